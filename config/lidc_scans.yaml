@@ -20,5 +20,11 @@ make_samples:
 split_patients:
   test_fraction: 0.0
 
-experiments: [centre_map]
+# For a GPU.
+train_model:
+  has_validation_fold: false
+  max_steps: 60000
+
+experiments: [reader_detection]
+final_models: [reader_detection]
 run_folds: [0, 1, 2, 3, 4]

@@ -9,7 +9,11 @@ source:
   kind: pasted_nodules
   root: $QUORUM_REAL_DATA
   volumes: lidc-vois/volumes.csv
-  lungs: [lidc-dicom/*, chest-ct/*.nii.gz]
+  lungs: [lidc-dicom/*, chest-ct/*.nii.gz, qin-lung-ct/*.tar.xz]
+  # From the nine outlines that come with this scan.
+  known: {QIN-LSC-0064: [[52.3, -85.8, 277.4, 39]]}
+  copies: 5
+  varied: 14
 
 plan_shards:
   num_shards: 2
@@ -20,11 +24,12 @@ make_samples:
 
 split_patients:
   test_fraction: 0.0
-  num_folds: 5
+  num_folds: 3
 
 train_model:
   has_validation_fold: false
+  max_steps: 3000
 
-experiments: [centre_map]
-run_folds: [0, 1, 2, 3, 4]
-final_models: [centre_map]
+experiments: [reader_detection]
+run_folds: [0, 1, 2]
+final_models: [reader_detection]

@@ -18,7 +18,7 @@ def not_selected(files: pd.DataFrame, series: pd.DataFrame, checked) -> pd.DataF
     """Return a finding for every local series that is in no shard."""
     files = files[~files["series_uid"].isin(checked)]
     found = files.drop_duplicates("series_uid")[["series_uid", "images_uid", "kind", "data_kind"]]
-    found["num_files"] = found["series_uid"].map(files["series_uid"].value_counts())
+    found["num_files"] = found["series_uid"].map(files["series_uid"].value_counts()).astype(int)
     found = found.merge(series[["series_uid", "patient_id", "num_instances"]], on="series_uid")
     found["num_expected"] = found["num_instances"].where(found["kind"] == "dicom")
     found["reason"] = "none of its nodules was selected"

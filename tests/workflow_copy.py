@@ -8,6 +8,7 @@ from pathlib import Path
 
 import yaml
 from forked_snakemake import run_forked
+from warm_python import warm_variables
 
 from quorum.core.config import load_yaml, merge
 
@@ -63,7 +64,7 @@ def call(folder: Path, *words, **variables) -> subprocess.CompletedProcess:
     return subprocess.run(
         [str(word) for word in words],
         cwd=folder,
-        env=environment_of(variables),
+        env=environment_of(warm_variables() | variables),
         text=True,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -74,7 +75,7 @@ def call(folder: Path, *words, **variables) -> subprocess.CompletedProcess:
 def snakemake(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
     """Run Snakemake in `folder`."""
     words = [str(flag) for flag in flags]
-    status, output = run_forked(folder, words, environment_of(variables))
+    status, output = run_forked(folder, words, environment_of(warm_variables() | variables))
     return subprocess.CompletedProcess(words, status, output)
 
 

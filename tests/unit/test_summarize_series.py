@@ -66,3 +66,7 @@ def test_every_local_series_is_listed(tmp_path):
     series = read_table(tmp_path / "all.csv", "findings").set_index("series_uid")
     assert series["decision"].to_dict() == {"1.1": "partial", "1.2": "not selected"}
     assert series["reason"]["1.2"].endswith("2 of its 140 slices found")
+    # None is left over if all were selected.
+    write_table(fill_rows("files", files[:1]), flags["files"], "files", {})
+    summarize_series.main([str(w) for name, path in flags.items() for w in (f"--{name}", path)])
+    assert read_table(tmp_path / "all.csv", "findings")["decision"].tolist() == ["partial"]

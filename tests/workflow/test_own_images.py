@@ -83,7 +83,8 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     scores = read_table(results / "score_predictions/unet3d/fold0_seed0.csv", "scores")
     among = scores[(scores["subject"] == "reader1") & (scores["reference"] == "reader2")]
     # Bob's outline is three quarters of Ann's; the other folders have one reader.
-    np.testing.assert_allclose(among["dice"], [6 / 7] * 8 if fill is table_of_two_readers else [])
+    # The fold has three of the eight patients.
+    np.testing.assert_allclose(among["dice"], [6 / 7] * 3 if fill is table_of_two_readers else [])
 
 
 @pytest.mark.slow

@@ -6,6 +6,7 @@ import shlex
 
 import pytest
 from needs import quick_only
+from warm_python import warm_variables
 from workflow_copy import (
     FEW_STEPS,
     ROOT,
@@ -65,7 +66,8 @@ def test_one_patients_samples_alone_outside_the_clone_without_an_activated_envir
     results = tmp_path / "scratch" / "results"
     settings = ("select_nodules={num_patients: 1}", "plan_shards={num_shards: 1}")
     flags = ("--cores", "2", "--config", f"pathvars={{results: {results}}}", *settings)
-    result = snakemake(project, "samples", *flags, PATH=os.defpath)
+    cold = dict.fromkeys(warm_variables(), "")
+    result = snakemake(project, "samples", *flags, PATH=os.defpath, **cold)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     assert len(open_shards([results / "make_samples" / "shard00.h5"])) > 0
     assert not (project / "results").exists()

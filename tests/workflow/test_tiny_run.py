@@ -174,7 +174,7 @@ def test_a_changed_key_reruns_the_rules_of_its_block_and_what_follows(tiny_run, 
 def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy):
     results = tiny_copy / "results"
     plans = {
-        shard: pd.read_csv(results / "plan_shards" / f"{shard}.csv")["patient_id"]
+        shard: pd.read_parquet(results / "plan_shards" / f"{shard}.parquet")["patient_id"]
         for shard in SHARDS
     }
     changed = max(SHARDS, key=lambda shard: plans[shard].nunique())
@@ -200,7 +200,7 @@ def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy
 def test_a_shard_that_fails_leaves_the_others_unharmed(tiny_copy):
     results = tiny_copy / "results"
     shutil.rmtree(results / "make_samples")
-    (results / "plan_shards" / "shard01.csv").write_text("sample_id\ntorn")
+    (results / "plan_shards" / "shard01.parquet").write_text("sample_id\ntorn")
     targets = [f"results/make_samples/{shard}.h5" for shard in SHARDS]
     result = tiny(tiny_copy, "--keep-going", *targets)
     assert result.returncode != 0
@@ -209,5 +209,5 @@ def test_a_shard_that_fails_leaves_the_others_unharmed(tiny_copy):
     logs = [path.read_text() for path in (results / "logs").rglob("shard01.log")]
     errors = [line for log in logs for line in log.splitlines() if line.startswith("error: ")]
     assert len(errors) == 1, logs
-    assert "shard01.csv" in errors[0]
+    assert "shard01.parquet" in errors[0]
     assert "to fix it" in errors[0]

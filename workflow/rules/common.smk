@@ -100,6 +100,9 @@ os.environ.setdefault("HDF5_USE_FILE_LOCKING", "FALSE")
 # By default, a thread that waits for the others keeps its core busy. If another program needs that
 # core, training takes three times as long.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
+# By default, glibc hands every large array back to the system, which has to clear it for the next.
+os.environ.setdefault("MALLOC_MMAP_THRESHOLD_", str(32 << 20))
+os.environ.setdefault("MALLOC_TRIM_THRESHOLD_", str(256 << 20))
 
 # Run the script named like the rule, with a flag for each name in the rule (see `command_of`).
 RUN = "{params.command} > {log} 2>&1"

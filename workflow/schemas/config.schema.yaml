@@ -626,9 +626,9 @@ properties:
         required: [name, learning_rate, weight_decay, momentum]
         properties:
           name:
-            description: the optimizer
-            enum: [adamw, sgd]
-            x-source: Loshchilov & Hutter 2019, arXiv 1711.05101
+            description: the optimizer; with muon, convolutions learn in fewer steps
+            enum: [adamw, muon, sgd]
+            x-source: Loshchilov & Hutter 2019, arXiv 1711.05101; Liu 2025, arXiv 2502.16982
           learning_rate:
             description: learning rate
             type: number

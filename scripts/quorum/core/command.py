@@ -2,6 +2,7 @@
 
 import argparse
 import functools
+import gc
 import importlib.metadata
 import json
 import logging
@@ -22,6 +23,8 @@ LOG = logging.getLogger("quorum")
 # Exit statuses after Ctrl-C and after a broken pipe, as in shells.
 INTERRUPTED, UNREAD = 130, 141
 PROGRESS_EVERY_S = 10.0
+# New objects between garbage collections: packages bring a million, none of them garbage.
+COLLECT_EVERY = 50_000
 PACKAGES = ("numpy", "scipy", "pandas", "pyarrow", "h5py", "pydicom", "SimpleITK", "torch", "monai")
 # Larger inputs aren't hashed: they are the images themselves, which have their own manifest, and
 # hashing them would read the whole collection again.
@@ -120,6 +123,7 @@ def run_command(main):
     """Run a script's `main` and exit; errors that the user can fix are printed as one line."""
     logging.basicConfig(level=logging.INFO, format="%(message)s", stream=sys.stderr)
     lean_monai.install()
+    gc.set_threshold(COLLECT_EVERY)
     line = None
     try:
         try:
@@ -139,6 +143,7 @@ def run_command(main):
         status = UNREAD
     if line:
         print(line, file=sys.stderr)
+    gc.freeze()  # or Python looks through all objects again as it ends
     raise SystemExit(status or 0)
 
 

@@ -137,7 +137,12 @@ def listed_nodules(path: Path, grid: Geometry) -> dict:
             f"{table} lists {lost[0]}, which isn't beside it", "names of files in its folder",
             "correct the name: its nodules would count as background",
         )  # fmt: skip
-    own = rows.loc[rows["file"] == path.name, [*LISTED[1:]]].to_numpy(float)
+    return as_nodules(rows.loc[rows["file"] == path.name, [*LISTED[1:]]], grid)
+
+
+def as_nodules(balls, grid: Geometry) -> dict:
+    """Return the fields DETECTION of rows of x, y, z (LPS) and diameter, in mm."""
+    own = np.array(balls, float)
     center = np.reshape([grid.lps_to_index(place) + 0.5 for place in own[:, :3]], (-1, 3))
     half = own[:, 3:] / SPACING_MM / 2
     unknown = np.full(len(own), np.nan)

@@ -2,7 +2,11 @@
 
 Each scan is used several times, with other nodules each time, and once as it is. The nodules of one
 patient are only pasted into one scan, so patients in different parts of the split share neither
-lungs nor nodules. Some nodules are enlarged to masses, which the cut-outs lack.
+lungs nor nodules.
+
+`varied` copies are only for training. Their lungs are turned, stretched and given thicker slices,
+and they hold more nodules, among them what the cut-outs lack: masses, also at the wall, and large
+ground glass. `known` has the nodules of scans that come without any: x, y, z and diameter in mm.
 
 To see what generated nodules are worth, `generated` names a folder of paint_nodules. There are then
 copies of three kinds: with `all` nodules, except those that the painter learned from; with these
@@ -15,28 +19,36 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 from scipy import ndimage
+from scipy.spatial.transform import Rotation
 
 from quorum.core.errors import InputError
 from quorum.core.tables import column_names, read_foreign_csv, read_table
 from quorum.datasets import MARGIN_VOX, lidc_scans
 from quorum.datasets.lidc_scans import SPACING_MM
 from quorum.datasets.phantom.patient import generator
-from quorum.images.geometry import Geometry, near_boxes
+from quorum.images.geometry import Geometry, near_boxes, tight_box
 from quorum.images.image_files import read_image
-from quorum.images.lungs import find_lungs
+from quorum.images.lungs import AIR_HU, find_lungs
 from quorum.images.resampling import resample_all
 from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
 NAMES = "scan", "patient"
-KEYS = {"lungs": "*", "copies": 20, "num_nodules": 20, "generated": None, "seed": 0}
+KEYS = {"lungs": "*", "copies": 20, "num_nodules": 20, "varied": 0, "known": {}, "generated": None,
+        "seed": 0}  # fmt: skip
 ALL, FEW, GENERATED = "all", "few", "generated"
 KINDS = ((ALL, ""), (FEW, "few"), (GENERATED, "generated"))  # of copies, with their part of the id
-# ASSUME: 2 mm around the outlines belong to the nodule, and fade over about 2 mm (choice).
-RIM_MM, BLUR_MM, PAD_MM = 2.0, 1.0, 6.0
-# ASSUME: one nodule in 7 becomes a mass of 25 to 55 mm, at most 4 times as large as it was; up to
-# 0.4 of it lies in the chest wall or the mediastinum (choice).
-MASS_SHARE, MASSES_MM, MOST_ENLARGED, ATTACHED = 0.15, (25.0, 55.0), 4.0, 0.4
+# ASSUME: a nodule fades out from 1 to 3 mm around its outlines (choice).
+RIM_MM, PAD_MM = (1.0, 3.0), 6.0
+# ASSUME: a nodule replaces some of the air in each voxel by soft tissue, of 40 HU (choice).
+TISSUE_HU = 40.0
+# ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 60 mm, 6 % ground glass of 7
+# to 32 mm; 30 % touch the wall, which hides up to half of them (choice).
+MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.06, (7.0, 32.0)
+WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
+# ASSUME: they have five times the nodules; lungs are turned by about 8 degrees along each axis,
+# stretched by up to 15 %, and every third has slices of up to 6 mm (choice).
+DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, 0.14, 0.15, 1 / 3, 1.1
 NUM_TRIES = 200
 
 
@@ -54,12 +66,16 @@ def fields(source: dict) -> list:
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:
     """Return one row per series, and per copy of it."""
-    scans = lidc_scans.list_samples(source, tables).assign(nodules_from=ALL)
+    scans = lidc_scans.list_samples(source, tables).assign(nodules_from=ALL, is_varied=False)
     scans["number"] = range(len(scans))
     copies = [
         scans.assign(sample_id=scans["sample_id"] + f"_{name}{copy:03d}", nodules_from=kind)
         for kind, name in KINDS[: None if source["generated"] else 1]
         for copy in range(source["copies"])
+    ]
+    copies += [
+        scans.assign(sample_id=scans["sample_id"] + f"_varied{copy:03d}", is_varied=True)
+        for copy in range(source["varied"])
     ]
     copies = pd.concat(copies).assign(is_copy=True)
     table = pd.concat([scans.assign(is_copy=False), copies])
@@ -68,38 +84,65 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
 
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:
-    """Return a scan's lungs, in copies with nodules of other patients instead of its own."""
-    about = {"nodules_from": row["nodules_from"], "only_trained": row["nodules_from"] != ALL}
-    if not row["is_copy"]:
-        sample = lidc_scans.read_sample(source, row, images)
-        sample.labels |= about
-        return sample
+    """Return a scan's lungs, in copies with nodules of other patients."""
     image, lungs, coverage, grid, own = lidc_scans.scan_of(row["path"])
-    coverage = coverage & ~near_boxes(own["nodules"], coverage.shape, MARGIN_VOX)
-    air = lungs_with_air(row["path"])
-    image, is_free, boxes, textures = image.astype(np.float32), coverage.copy(), [], []
-    rng = generator(source["seed"], row["sample_id"])
-    for path, texture in some_nodules(source, row, rng):
-        hu, share, outline = soft_nodule(path, rng)
-        place = free_place(air, is_free, outline >= min(0.5, outline.max()), rng)
-        if place is None:
-            continue
-        part = tuple(slice(a, a + n) for a, n in zip(place, hu.shape, strict=True))
-        image[part] += share * (hu - image[part])
-        is_free[part] = False
-        middle = place + np.array(ndimage.center_of_mass(outline)) + 0.5
-        half = (3 * outline.sum() / (4 * np.pi)) ** (1 / 3)
-        boxes.append([*(middle - half), *(middle + half)])
-        textures.append(texture)
-    # The scan's own nodules don't count, as if nobody had marked them.
-    count = len(own["nodules"])
+    if known := source["known"].get(row["patient_id"]):
+        own = lidc_scans.as_nodules(known, grid)
+    if row["is_copy"]:
+        rng, air = generator(source["seed"], row["sample_id"]), lungs_with_air(row["path"])
+        image = image.astype(np.float32)
+        if row["is_varied"]:
+            image, (lungs, air, coverage), own = turned(image, (lungs, air, coverage), own, rng)
+        is_free = coverage & ~near_boxes(own["nodules"], coverage.shape, MARGIN_VOX)
+        if not row["is_varied"]:  # its own nodules are scored once, in the scan as it is
+            coverage, own = is_free.copy(), own | {"marked_by": np.zeros(len(own["nodules"]))}
+        new = paste_all(image, air, is_free, some_nodules(source, row, rng), row["is_varied"], rng)
+        own = {name: np.concatenate([new[name], own[name]]) for name in own}
+        if row["is_varied"] and rng.random() < THICK_SHARE:
+            image = ndimage.gaussian_filter1d(image, rng.uniform(0.4, THICK_VOX), axis=0)
+    only_trained = row["is_varied"] or row["nodules_from"] != ALL
     return Sample(
         row["sample_id"], row["patient_id"], np.rint(image).astype(np.int16)[None],
-        lungs[None].astype(np.uint8), 1, coverage, grid, "pasted",
-        {"nodules": np.vstack([np.reshape(boxes, (-1, 6)), own["nodules"]]),
-         "marked_by": np.repeat([np.nan, 0], [len(boxes), count]),
-         "texture": np.append(textures, own["texture"]), **about},
+        lungs[None].astype(np.uint8), 1, coverage, grid, "pasted" if row["is_copy"] else "scan",
+        own | {"nodules_from": row["nodules_from"], "only_trained": only_trained},
     )  # fmt: skip
+
+
+def turned(image, masks: tuple, own: dict, rng) -> tuple:
+    """Return a scan's image, masks and nodules, turned and stretched at random."""
+    matrix = Rotation.from_rotvec(rng.normal(0, TURN_RAD, 3)).as_matrix()
+    matrix, middle = matrix * rng.uniform(1 - STRETCH, 1 + STRETCH, 3), np.array(image.shape) / 2
+    offset = middle - matrix @ middle
+    # Splines keep it as sharp as the nodules, which would otherwise stand out.
+    image = ndimage.affine_transform(image, matrix, offset, order=2, mode="mirror")
+    bits = ndimage.affine_transform(np.packbits(masks, axis=0)[0], matrix, offset, order=0)
+    centers = (own["nodules"][:, :3] + own["nodules"][:, 3:] - 1) / 2
+    moved = (centers - offset) @ np.linalg.inv(matrix).T - centers
+    masks = np.unpackbits(bits[None], axis=0, count=len(masks)) > 0
+    return image, masks, own | {"nodules": own["nodules"] + np.tile(moved, 2)}
+
+
+def paste_all(image, lungs, is_free, nodules: list, is_varied: bool, rng) -> dict:
+    """Paste nodules into an image, where it is free; return their fields DETECTION."""
+    air, boxes, textures = lungs & (image < AIR_HU), [], []
+    places, made = np.argwhere(air), [soft_nodule(*one, is_varied, rng) for one in nodules]
+    for tissue, outline, texture in sorted(made, key=lambda one: -one[0].size):
+        wanted = AT_WALL if is_varied and rng.random() < WALL_SHARE else IN_AIR
+        mask = outline >= min(0.5, outline.max())
+        for place in rng.choice(places, NUM_TRIES) - np.array(mask.shape) // 2:
+            part = tuple(slice(max(a, 0), a + n) for a, n in zip(place, mask.shape, strict=True))
+            if is_free[part].shape != mask.shape or not is_free[part][mask].all():
+                continue
+            if wanted[0] <= air[part][mask].mean() <= wanted[1]:
+                image[part] += tissue * np.maximum(TISSUE_HU - image[part], 0)
+                is_free[part], seen = False, outline * lungs[part]
+                middle = place + np.array(ndimage.center_of_mass(seen)) + 0.5
+                half = (3 * seen.sum() / (4 * np.pi)) ** (1 / 3)
+                boxes.append([*(middle - half), *(middle + half)])
+                textures.append(texture)
+                break
+    unread = np.full(len(boxes), np.nan)
+    return {"nodules": np.reshape(boxes, (-1, 6)), "marked_by": unread, "texture": textures}
 
 
 @functools.lru_cache(maxsize=1)
@@ -111,10 +154,10 @@ def lungs_with_air(path: str) -> np.ndarray:
 def some_nodules(source: dict, row: dict, rng) -> list:
     """Return the nodules to paste into a copy, as volume and texture, drawn at random."""
     kinds = [FEW, GENERATED] if row["nodules_from"] == GENERATED else [row["nodules_from"]]
-    found = []
+    found, count = [], source["num_nodules"] * (DENSER if row["is_varied"] else 1)
     for kind in kinds:
         nodules = nodules_for(source, row, kind)
-        chosen = rng.permutation(len(nodules))[: source["num_nodules"] // len(kinds)]
+        chosen = rng.permutation(len(nodules))[: count // len(kinds)]
         found += [nodules[k] for k in chosen]
     return found
 
@@ -155,42 +198,47 @@ def read_painted(folder) -> pd.DataFrame:
     return read_table(path, "painted_volumes")
 
 
-def soft_nodule(path: Path, rng) -> tuple:
-    """Return a nodule on a 2 mm grid, turned at random: HU, how much of it is pasted, and outline.
+@functools.lru_cache(maxsize=256)
+def read_nodule(path: Path) -> tuple:
+    """Return the share of air that a nodule replaces, the distance from it, and the voxels' size.
 
-    The outline is the share of each voxel that lies in the readers' union: a threshold would make
-    small nodules smaller. The nodule's file is in a folder `images` beside `masks`.
+    The distance is from the readers' union, in mm. The file is in a folder `images` beside `masks`.
     """
     image, own = read_image(path)
     mask = read_image(path.parents[1] / "masks" / path.name)[0][0] > 0
-    spacing_mm = np.array(own.spacing_mm) * enlargement(mask.sum() * np.prod(own.spacing_mm), rng)
-    widths = [(int(np.ceil(PAD_MM / step)),) * 2 for step in spacing_mm]
+    widths = [(int(np.ceil(PAD_MM / step)),) * 2 for step in own.spacing_mm]
     image, mask = np.pad(image[0], widths, mode="edge"), np.pad(mask, widths)
-    near = ndimage.distance_transform_edt(~mask, sampling=spacing_mm) <= RIM_MM
-    share = ndimage.gaussian_filter(near.astype(np.float32), BLUR_MM / spacing_mm)
-    geometry = Geometry.regular(mask.shape, spacing_mm)
+    apart_mm = ndimage.distance_transform_edt(~mask, sampling=own.spacing_mm)
+    lung_hu = np.median(np.append(image[~mask & (image < AIR_HU)], AIR_HU))
+    tissue, part = (image - lung_hu) / (TISSUE_HU - lung_hu), tight_box(apart_mm <= PAD_MM)
+    return np.float32(tissue[part]), np.float32(apart_mm[part]), np.array(own.spacing_mm)
+
+
+def soft_nodule(path: Path, texture: float, is_varied: bool, rng) -> tuple:
+    """Return a nodule on a 2 mm grid, mirrored at random: its tissue, outline and texture.
+
+    The outline is the share of each voxel that lies in the readers' union: a threshold would make
+    small nodules smaller.
+    """
+    tissue, apart_mm, spacing_mm = read_nodule(path)
+    mask, scale, lot = apart_mm == 0, 1.0, rng.random() if is_varied else 1
+    if lot < MASS_SHARE + FAINT_SHARE:
+        own_mm = (6 / np.pi * mask.sum() * spacing_mm.prod()) ** (1 / 3)
+        scale = rng.uniform(*(MASSES_MM if lot < MASS_SHARE else FAINT_MM)) / own_mm
+        tissue = (tissue / np.clip(np.percentile(tissue[mask], 70), 0.05, 1)).clip(0, 1)
+        part = tight_box(apart_mm * scale <= PAD_MM, margin=1)
+        tissue, apart_mm, mask = tissue[part], apart_mm[part], mask[part]
+    tissue = tissue * np.interp(apart_mm * scale, RIM_MM, (1, 0))
+    spacing_mm = spacing_mm * scale * (1 + is_varied * rng.uniform(-STRETCH, STRETCH, 3))
     count = np.array(mask.shape) * spacing_mm // SPACING_MM
     grid = Geometry.regular(count, (SPACING_MM,) * 3, rng.uniform(0, SPACING_MM, 3))
-    found = [resample_all(array, geometry, grid) for array in (image, share, mask)]
+    own = Geometry.regular(mask.shape, spacing_mm)
+    tissue, outline = (resample_all(array, own, grid) for array in (tissue, mask))
+    if lot < MASS_SHARE:  # its edge is as sharp as it was
+        tissue = ((tissue - 0.4) * max(scale, 1.25) + 0.5).clip(0, rng.uniform(0.96, 1.03))
+        tissue, texture = ndimage.gaussian_filter(tissue, rng.uniform(0.4, 0.8)), 5.0
+    elif lot < MASS_SHARE + FAINT_SHARE:
+        tissue, texture = tissue * rng.uniform(0.1, 0.45), 1.0
     flips = tuple(slice(None, None, int(step)) for step in rng.choice([-1, 1], 3))
     axes = (0, 1, 2) if rng.random() < 0.5 else (0, 2, 1)
-    return tuple(array.transpose(axes)[flips] for array in found)
-
-
-def enlargement(volume_mm3: float, rng) -> float:
-    """Return how much longer a nodule becomes: 1, or as much as makes it a mass."""
-    wanted_mm = rng.uniform(*MASSES_MM) if rng.random() < MASS_SHARE else 0.0
-    return float(np.clip(wanted_mm / (6 * volume_mm3 / np.pi) ** (1 / 3), 1, MOST_ENLARGED))
-
-
-def free_place(lungs, is_free, mask, rng) -> np.ndarray | None:
-    """Return where a nodule's array can begin so that it lies in the lungs, away from others."""
-    is_mass = mask.sum() * SPACING_MM**3 > np.pi / 6 * MASSES_MM[0] ** 3
-    least = 1 - ATTACHED if is_mass else 1
-    room = np.subtract(is_free.shape, mask.shape)
-    for _ in range(NUM_TRIES if (room > 0).all() else 0):
-        place = rng.integers(0, room)
-        part = tuple(slice(a, a + n) for a, n in zip(place, mask.shape, strict=True))
-        if is_free[part][mask].all() and lungs[part][mask].mean() >= least:
-            return place
-    return None
+    return tissue.transpose(axes)[flips], outline.transpose(axes)[flips], texture

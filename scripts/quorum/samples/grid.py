@@ -88,7 +88,7 @@ def to_grid(sample: Sample, spacing_mm, fields=()) -> Sample:
     apart = np.abs(np.array(own.spacing_mm) / spacing_mm - 1)[before > 1]
     shape = shape_on_grid(before, own.spacing_mm, spacing_mm)
     # Both grids fill the same box, so the corners of their first voxels coincide.
-    origin = own.to_lps_mm((np.array(spacing_mm) - own.spacing_mm) / 2)
+    origin = own.index_to_lps((np.array(spacing_mm) / own.spacing_mm - 1) / 2)
     grid = Geometry.regular(shape, spacing_mm, origin, own.direction)
     if (apart <= SAME_SPACING).all():
         return replace(sample, geometry=grid)

@@ -15,6 +15,37 @@ from quorum.training.batches import draw_batch
 from quorum.training.crops import read_crops, training_crop
 from quorum.training.precision import choose_speed
 
+# Of the iteration that brings a matrix's singular values close to 1 (Jordan 2024).
+NEWTON_SCHULZ, NUM_ITERATIONS = (3.4445, -4.775, 2.0315), 5
+
+
+class Muon(torch.optim.AdamW):
+    """AdamW, but kernels take orthogonalised steps of the same length: they learn in fewer steps.
+
+    torch.optim.Muon takes no convolutions, and computes in bf16, which many CPUs only emulate.
+    Source: Jordan 2024, kellerjordan.github.io/posts/muon; Liu 2025 (arXiv 2502.16982).
+    """
+
+    @torch.no_grad()
+    def step(self):
+        """Update the kernels, and leave the other weights to AdamW."""
+        (group,), (a, b, c) = self.param_groups, NEWTON_SCHULZ
+        for weight in group["params"]:
+            if weight.grad is None or weight.shape[2:].numel() == 1:
+                continue
+            if not (state := self.state[weight]):
+                state.update(step=torch.zeros(()), exp_avg=torch.zeros_like(weight))
+            mean = state["exp_avg"].lerp_(weight.grad, 1 - group["betas"][0])
+            step = weight.grad.lerp(mean, group["betas"][0]).flatten(1)
+            step = step / step.norm().clamp(min=1e-12)
+            for _ in range(NUM_ITERATIONS):
+                square = step @ step.T
+                step = a * step + (b * square + c * square @ square) @ step
+            step = 0.2 * max(step.shape) ** 0.5 * step.view(weight.shape)
+            weight -= group["lr"] * (step + group["weight_decay"] * weight)
+            weight.grad = None
+        super().step()
+
 
 class Task:
     """A task, configured by a plan; a trained model is one too.
@@ -74,7 +105,8 @@ class Task:
         if block["name"] == "sgd":
             options |= {"momentum": block["momentum"], "nesterov": block["momentum"] > 0}
             return [torch.optim.SGD(network.parameters(), **options)]
-        return [torch.optim.AdamW(network.parameters(), **options)]
+        kind = Muon if block["name"] == "muon" else torch.optim.AdamW
+        return [kind(network.parameters(), **options)]
 
     def draw(self, store, *, seed: int, number: int, ranks: tuple):
         """Return the draw of batch `number` on rank `ranks[0]` of `ranks[1]`: a pure function."""

@@ -32,21 +32,23 @@ def boxes_in(boxes, starts, is_flipped, crop_vox) -> torch.Tensor:
 
 
 def heat_of(boxes, crop_vox) -> torch.Tensor:
-    """Return each crop's heat map, 1 at the centres of `boxes_in`: float32 (batch, 1, z, y, x)."""
-    low, high = boxes[..., :3], boxes[..., 3:]
-    center = (low + high - 1) / 2
-    sigma = (SIGMA_SHARE / 2 * (high - low).mean(-1)).clamp(*SIGMAS_VOX)
-    # A Gaussian is the product of one along each axis.
-    center, scale = center[..., None], -2 * sigma[..., None] ** 2
-    z, y, x = (
-        torch.exp((torch.arange(side) - center[:, :, axis]) ** 2 / scale).nan_to_num().float()
-        for axis, side in enumerate(crop_vox)
-    )
-    heat = torch.zeros(len(boxes), *crop_vox)
-    for number in range(boxes.shape[1]):
-        plane = y[:, number, :, None] * x[:, number, None]
-        heat = torch.maximum(heat, z[:, number, :, None, None] * plane[:, None])
-    return heat[:, None]
+    """Return each crop's heat map, 1 at the centres of `boxes_in`: float32 (batch, 2, z, y, x).
+
+    In the second channel, each nodule's heat adds up to 1 instead.
+    """
+    low, high = boxes[..., :3].float(), boxes[..., 3:].float()
+    centers = (low + high - 1) / 2
+    sigmas = (SIGMA_SHARE / 2 * (high - low).mean(-1, keepdim=True)).clamp(*SIGMAS_VOX)
+    is_near = ((centers > -3 * sigmas) & (centers < torch.tensor(crop_vox) + 3 * sigmas)).all(-1)
+    heat = torch.zeros(len(boxes), 2, *crop_vox)
+    for row, number in is_near.nonzero().tolist():
+        # A Gaussian is the product of one along each axis.
+        width, axes = 2 * sigmas[row, number] ** 2, zip(crop_vox, centers[row, number], strict=True)
+        z, y, x = ((-((torch.arange(n) - at) ** 2) / width).clamp(min=-20).exp() for n, at in axes)
+        own = z[:, None, None] * (y[:, None] * x)
+        heat[row, 0].clamp_(min=own)
+        heat[row, 1] += own / (torch.pi * width) ** 1.5
+    return heat
 
 
 def stage_maps(predict, inputs, divisor: int, flip_axes=()) -> np.ndarray:

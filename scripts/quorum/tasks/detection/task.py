@@ -32,8 +32,8 @@ from quorum.training.crops import cut_batch, training_crop
 SOURCE = "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
 # ASSUME: two thirds of the crops are centred near a nodule, the others anywhere in the lungs.
 NODULE_SHARE = 2 / 3
-# ASSUME: a nodule that isn't solid is five times as likely to be chosen (choice; they are rare).
-FAINT_WEIGHT = 5
+# ASSUME: a nodule that isn't solid is twice as likely to be chosen (choice; they are rare).
+FAINT_WEIGHT = 2
 SOLID = TEXTURES[-2][0]  # the lowest mean rating of a solid nodule
 PLACES = 6  # the random stream of this task; see quorum.training.batches
 # ASSUME: this many scans are enough to choose between weights, and to weigh the stages.
@@ -41,7 +41,7 @@ NUM_VALIDATED = 12
 # ASSUME: the second stage learns a mark as a hit if the heat there is at least exp(-2), which is up
 # to the radius of nodules of 8 to 24 mm, and 4 mm for smaller ones.
 HIT = np.exp(-2)
-# ASSUME: a crop's nodules weigh as much as 50 voxels, whatever their size (choice).
+# ASSUME: a nodule weighs as much as 50 voxels, whatever its size (choice).
 NODULE_WEIGHT = 50
 
 
@@ -99,9 +99,9 @@ class Task(task.Task):
                 inputs = inputs.contiguous(memory_format=run.speed.layout())
                 return run.network.own_loss(inputs, boxes, counts)
         logits, second = run.predict(inputs).tensor_split([1], 1)
+        heat, share = heat.chunk(2, 1)
         entropy = torch.nn.functional.binary_cross_entropy_with_logits
         loss = entropy(logits, heat, reduction="none") * (heat - logits.sigmoid()) ** 2
-        share = heat / heat.sum((1, 2, 3, 4), keepdim=True).clamp(min=1)
         loss = loss * (1 - heat + NODULE_WEIGHT * share)
         loss = (loss * counts).sum() / len(heat)
         is_mark = second.isfinite() & counts[:, : second.shape[1]]
