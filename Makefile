@@ -45,7 +45,7 @@ read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume;
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
 page: env env-export  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own
-	@$(BIN)/python scripts/write_page.py $(if $(MODELS),--results $(call quoted,$(MODELS))) \
+	@$(BIN)/python scripts/write_page.py $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
 plan: env  ## estimate jobs, hours and disk space of a run
@@ -85,6 +85,7 @@ $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
 	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c envs/constraints.txt
+	@$(BIN)/python scripts/fetch_viewer.py --page || true
 	@touch $@
 
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed

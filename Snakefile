@@ -39,7 +39,7 @@ rule all:
     input:
         "<results>/write_report",
         FINAL_MODELS,
-        branch(READER, "<results>/write_reader"),
+        branch(NEEDED, "<results>/write_reader"),
 
 
 rule samples:

@@ -147,5 +147,4 @@ run_folds: [0]
 seeds: [0]
 final_models: []
 
-needs: []
-write_reader: {detection: null, outline: null, rating: null}
+needs: {}

@@ -2,10 +2,12 @@
 # after the detector of pasted_nodules.yaml.
 #   make run ARGS="--configfile config/reader.yaml"
 #   cp results/studies/reader/write_reader/* workflow/reader
+# On all of LIDC-IDRI, with the detector of lidc_scans.yaml, on a GPU:
+#   make run ARGS="--configfile config/reader.yaml --config 'source={kind: idc, root: null, volumes: null}' 'plan_shards={num_shards: 32}' 'train_model={max_steps: 20000}'"
 pathvars:
   results: results/studies/reader
 
-needs: [config/pasted_nodules.yaml]
+needs: {local: config/pasted_nodules.yaml, idc: config/lidc_scans.yaml}
 
 source:
   kind: local
@@ -24,20 +26,16 @@ split_patients:
 
 # End slices are hidden at random, because the coverage of a cut-out gives the nodule's extent away.
 train_model:
-  network: {channels: [16, 32, 64, 128], norm: instance, num_res_units: 2}
-  target: soft
-  max_hidden_end_slices: 2
-  batch_size: 8
-  max_steps: 4000
-  validate_every_steps: 400
-  ema_decay: 0.995
+  max_hidden_end_slices: 1
+  max_steps: 2000
   has_validation_fold: false
 
-experiments: [unet3d, rating]
-run_folds: [0, 1, 2, 3, 4]
-final_models: [unet3d, rating]
+predict_samples:
+  click_offsets_mm: [0, 4]
 
-write_reader:
-  detection: results/studies/pasted_nodules/train_model/centre_map
-  outline: results/studies/reader/train_model/unet3d
-  rating: results/studies/reader/train_model/rating
+explain_predictions:
+  methods: []
+
+experiments: [reader_rating, reader_outline]
+run_folds: [0, 1, 2, 3, 4]
+final_models: [reader_outline, reader_rating]

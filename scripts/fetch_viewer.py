@@ -14,19 +14,22 @@ Source
 
 from pathlib import Path
 
-from quorum.core.command import LOG, make_parser, run_command
-from quorum.report import NIIVUE, NIIVUE_SHA256, NIIVUE_VERSION
-from quorum.sources.npm import fetch_files
+from quorum.core.command import make_parser, run_command
+from quorum.report import NIIVUE, NIIVUE_SHA256, NIIVUE_VERSION, PAGE
+from quorum.sources.npm import fetch_files, fetch_packages
 
 
 def main(argv=None):
     """Download the bundle unless it exists."""
     parser = make_parser(__doc__)
     parser.add_argument("--out-bundle", default=str(NIIVUE), help="file to write")
-    path = Path(parser.parse_args(argv).out_bundle)
+    parser.add_argument("--page", action="store_true", help="also what runs networks in a browser")
+    args = parser.parse_args(argv)
+    path = Path(args.out_bundle)
     bundle = {path: ("dist/niivue.umd.js", NIIVUE_SHA256)}
     fetch_files("@niivue/niivue", NIIVUE_VERSION, bundle)
-    LOG.info("NiiVue: %s", path)
+    if args.page:
+        fetch_packages(PAGE / "packages.yaml")
 
 
 if __name__ == "__main__":

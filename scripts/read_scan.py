@@ -11,9 +11,9 @@ Reads
     --previous         an earlier scan of the same patient, as for --image
 Writes
     --out-folder  findings.csv: the table `scan_findings`, one row per finding;
-                  report.html: the scan with outlines, and a structured text made from that table;
+                  report.html: the scan with outlines to correct, and a text made from that table;
                   finding-<rank>.seg.dcm and finding.sr.dcm: outlines and measurements for a PACS,
-                  of DICOM series only and after `make env-export`;
+                  of DICOM series only;
                   regions/regions.csv: the table `predicted_regions`, one row per point or box;
                   regions/<name>.image.nii.gz (int16, HU), .probability.nii.gz (float32),
                   .mask.nii.gz and .tight.nii.gz (uint8: as LIDC-IDRI's readers outline, and only
@@ -44,25 +44,16 @@ import pandas as pd
 from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
-from quorum.core.run_files import require_packages
 from quorum.core.tables import column_names, write_table
 
 
-def read_models(args, data_kind: str) -> list:
-    """Return the models for outlines, ratings and detection; None for those not used.
-
-    The newest ones that were trained here become arguments if none is named.
-
-    Raises
-    ------
-    InputError
-        When one is no network for CT, or only one of model and scan is a phantom.
-    """
-    from quorum.core.model_files import read_model, refuse_other_kind
+def read_models(args, data_kind: str) -> dict:
+    """Return the models that are used, by part; those that weren't named become arguments."""
+    from quorum.core.model_files import PARTS, read_model, refuse_other_kind
     from quorum.prediction.regions import refuse_unfit
     from quorum.prediction.trained import newest_models
 
-    models = []
+    models = {}
     if not args.outline_model:
         newest = newest_models(args.results, data_kind)
         if args.point_lps_mm or args.box_lps_mm or args.whole_scan:
@@ -70,12 +61,11 @@ def read_models(args, data_kind: str) -> list:
         for part, path in newest.items():
             if path and not vars(args)[f"{part}_model"]:
                 setattr(args, f"{part}_model", str(path))
-    tasks = {"segmentation": args.outline_model, "rating": args.rating_model}
-    for task, path in {**tasks, "detection": args.detection_model}.items():
-        models.append(read_model(path, task) if path else None)
-        if path:
-            refuse_unfit(models[-1])
-            refuse_other_kind(models[-1], data_kind)
+    for task, part in PARTS.items():
+        if path := vars(args)[f"{part}_model"]:
+            models[part] = read_model(path, task)
+            refuse_unfit(models[part])
+            refuse_other_kind(models[part], data_kind)
     return models
 
 
@@ -94,21 +84,19 @@ def open_earlier(path, about: dict):
     return scan
 
 
-def write_results(args, scan, lungs, findings: list, about: dict, folder: Path):
-    """Write the table, the page, and the DICOM files if the packages are installed."""
-    from quorum.report.scan_page import write_page
+def write_results(args, scan, findings: list, folder: Path, **shown):
+    """Write the table, the page, and the DICOM files."""
+    from quorum.export.dicom_seg import write_findings
+    from quorum.export.page import write_report
 
     rows = pd.DataFrame([finding.row for finding in findings])
     names = [name for name in column_names("scan_findings") if "*" not in name]
     rows = rows.reindex(columns=list(dict.fromkeys([*names, *rows.columns])))
     write_table(rows, folder / "findings.csv", "scan_findings", provenance(__file__, args))
-    write_page(folder / "report.html", findings, scan=scan, lungs=lungs, about=about)
+    write_report(folder / "report.html", findings, scan=scan, **shown)
     outlined = [finding for finding in findings if finding.is_outlined]
     if outlined and scan.first["kind"] == "dicom":
         try:
-            require_packages("highdicom")
-            from quorum.export.dicom_seg import write_findings
-
             write_findings(outlined, scan, folder)
         except InputError as error:
             LOG.warning("no DICOM SEG and SR: %s", error)
@@ -168,8 +156,8 @@ def main(argv=None):
 
     torch.set_num_threads(args.threads)
     scan, about = open_series(args.image, args.series_uid)
-    outline_model, rating_model, detector = read_models(args, about["data_kind"])
-    lungs = lungs_of(scan)
+    models, lungs = read_models(args, about["data_kind"]), lungs_of(scan)
+    outline_model, rating_model, detector = map(models.get, ("outline", "rating", "detection"))
     marks = find_nodules(detector, scan, args.min_probability) if detector else None
     clicks = args.point_lps_mm or [], args.box_lps_mm or [], args.whole_scan
     regions = chosen_regions(scan, *clicks, marks=marks, model=outline_model)
@@ -195,9 +183,9 @@ def main(argv=None):
             both = (scan, earlier), (lungs, lungs_of(earlier))
             follow_back(outlined, *both, model=outline_model, **options)
         add_guidelines([finding.row for finding in outlined], guidelines, len(found))
-        about |= {"limits": limits, "guidelines": guidelines, "is_compared": bool(earlier)}
+        about |= {"limits": limits, "is_compared": bool(earlier)}
         about["num_left_out"] = len(found) - len(findings)
-        write_results(args, scan, lungs, findings, about, Path(folder))
+        write_results(args, scan, findings, folder, lungs=lungs, models=models, about=about)
     dropped = {"smaller": len(found) - len(findings)}
     log_counts("findings", came_in=len(found), dropped=dropped, went_out=len(findings))
     print(f"report: {Path(args.out_folder, 'report.html').resolve()}")

@@ -17,7 +17,7 @@ from pathlib import Path
 from quorum.core.command import LOG, make_parser, run_command
 from quorum.core.files import remove
 from quorum.jobs.console import Console, last_words, samples_told
-from quorum.jobs.flags import read_config, with_data
+from quorum.jobs.flags import read_config, split_flags, with_data
 from quorum.jobs.run_lock import LOCKS, is_locked, refuse_live_run, wait_for_jobs
 from quorum.jobs.run_log import Status
 
@@ -35,9 +35,9 @@ def main(argv=None):
         LOG.info("clearing the lock of a run that died")
         remove(LOCKS)
     config = read_config(flags)
-    for study in config.get("needs", []):
+    if study := config.get("needs", {}).get(config["source"]["kind"]):
         print(f"first: {study}")
-        if status := main(["--configfile", study, *cores_flags(flags)]):
+        if status := main([*split_flags(flags)[1], "--configfile", study]):
             return status
     exit_status = run_snakemake([*cores_flags(flags), "--rerun-incomplete", *flags])
     results = Path(config["pathvars"]["results"])

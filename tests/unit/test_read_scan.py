@@ -217,7 +217,7 @@ def bad_words(name: str, folder, cubes, index):
         ("two series", "contains 2 series"),
         ("unknown series", "does not contain the series 9.9"),
         ("not axial", "can't be used"),
-        ("cut short", "can't be used"),
+        ("cut short", "can't be read"),
         ("overlap", "overlap"),
     ],
 )
@@ -355,7 +355,7 @@ def test_the_page_says_what_the_table_says_and_what_limits_it(run, tmp_path):
     assert "Thick slices, 5 mm apart" in page
     assert "texture isn’t known" in page
     for row in found.to_dict("records"):
-        assert f"{row['rank']}. Left lung, {row['diameter_mm']:.1f} mm" in page
+        assert f"(mean {row['diameter_mm']:.1f} mm" in page
         assert f"Lung-RADS {row['lung_rads']}" in page
 
 
@@ -389,7 +389,7 @@ def test_a_rating_model_describes_the_findings(run, nodule, tmp_path):
     assert len(row["similar_nodules"]) == 3
     assert set(row["similar_nodules"]) <= learned, "none of the held-out fold or the test set"
     page = (tmp_path / "out" / "report.html").read_text()
-    assert f"suspicion {row['rating_malignancy']:.1f} of 5" in page
+    assert f"Suspicion of malignancy {row['rating_malignancy']:.1f} ±" in page
     said = row["similar_suspicion"][0].replace(",", ", ")
     assert f"{row['similar_nodules'][0]} ({said})" in page
 
@@ -422,7 +422,7 @@ def test_no_mark_of_a_detector_is_lost(run, tmp_path, monkeypatch):
     assert found["volume_mm3"].isna().tolist() == [False, False, True]
     assert found["center_lps_mm"][2] == pytest.approx([-70, 40, 0], abs=0.01)
     page = (tmp_path / "out" / "report.html").read_text()
-    assert "3. Right lung, not outlined" in page
+    assert "Right lung: marked with a probability of 0.60" in page
     assert "no whole nodule could be outlined there" in page
 
 

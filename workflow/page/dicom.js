@@ -2,26 +2,26 @@
 
 const LONG = ["OB", "OD", "OF", "OL", "OV", "OW", "SQ", "SV", "UC", "UN", "UR", "UT", "UV"];
 const NUMBERS = { US: [2, "setUint16"], UL: [4, "setUint32"], FD: [8, "setFloat64"] };
-const IMPLICIT = "1.2.840.10008.1.2", EXPLICIT = "1.2.840.10008.1.2.1", UNKNOWN = 0xffffffff;
+const IMPLICIT = "1.2.840.10008.1.2", EXPLICIT = "1.2.840.10008.1.2.1", UNKNOWN = 0xffffffff, LONGEST = 256;
 const ITEM = 0xfffee000, END_OF_ITEM = 0xfffee00d, END_OF_SEQUENCE = 0xfffee0dd, PIXELS = 0x7fe00010, SYNTAX = 0x00020010;
 
-export const textOf = (bytes) => new TextDecoder("latin1").decode(Uint8Array.from(bytes)).replace(/[\0 ]+$/, "");
+export const textOf = (bytes = []) => new TextDecoder("latin1").decode(Uint8Array.from(bytes)).replace(/[\0 ]+$/, "");
 
-/** Return the values of a file's own attributes by tag, as stored; those in sequences are left out. */
+/** Return the bytes of a file's own attributes by tag; long ones and those in sequences are left out. */
 export function readHeader(buffer) {
-  const view = new DataView(buffer), bytes = new Uint8Array(buffer), found = new Map();
-  let at = textOf(bytes.subarray(128, 132)) === "DICM" ? 132 : 0, isImplicit = false, depth = 0;
-  while (at + 8 <= buffer.byteLength) {
+  const view = new DataView(buffer), bytes = new Uint8Array(buffer), found = {};
+  let at = textOf(bytes.subarray(128, 132)) === "DICM" ? 132 : 0, isImplicit = !at && !/^[A-Z]{2}$/.test(textOf(bytes.subarray(4, 6))), depth = 0;
+  while (at + 12 <= buffer.byteLength) {
     const tag = view.getUint16(at, true) * 65536 + view.getUint16(at + 2, true), isItem = tag >= ITEM;
     if (tag === PIXELS) break;
-    isImplicit ||= tag > 0x0002ffff && textOf(found.get(SYNTAX) ?? []) === IMPLICIT;
+    isImplicit ||= tag > 0x0002ffff && textOf(found[SYNTAX]) === IMPLICIT;
     const isShort = isItem || isImplicit, isLong = !isShort && LONG.includes(textOf(bytes.subarray(at + 4, at + 6)));
     const size = isShort ? view.getUint32(at + 4, true) : isLong ? view.getUint32(at + 8, true) : view.getUint16(at + 6, true);
     at += isLong ? 12 : 8;
     if (tag === END_OF_SEQUENCE) depth--;
     else if (size === UNKNOWN && !isItem) depth++;
     else if (!isItem || (size !== UNKNOWN && tag !== END_OF_ITEM)) {
-      if (!depth) found.set(tag, bytes.slice(at, at + size));
+      if (!depth && size <= LONGEST) found[tag] = [...bytes.subarray(at, at + size)];
       at += size;
     }
   }
@@ -70,7 +70,7 @@ function contentOf(vr, value) {
 }
 
 /** Return a new unique identifier (PS3.5 B.2). */
-export const newUid = () => `2.25.${BigInt(`0x${crypto.randomUUID().replaceAll("-", "")}`)}`;
+export const newUid = () => `2.25.${crypto.getRandomValues(new BigUint64Array(2)).reduce((high, low) => (high << 64n) + low)}`;
 
 /** Return a DICOM file of attributes. */
 export function writeDicom(attributes) {

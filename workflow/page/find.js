@@ -37,7 +37,7 @@ export async function meanOverFlips(networks, name, data, shape, flips, tell = (
 /**
  * Return where a detector sees nodules, the most probable first.
  * @param {object} lungs from readLungs
- * @param {object} model the detector's settings, from write_page.py
+ * @param {object} model the detector's settings, from quorum.export.page
  * @returns {Promise<{point: number[], probability: number}[]>}
  */
 export async function findNodules(lungs, model, networks, tell) {
@@ -45,20 +45,20 @@ export async function findNodules(lungs, model, networks, tell) {
   const shape = part.shape.map((side) => Math.ceil(side / model.divisor) * model.divisor);
   const padded = repeatEnds(part, shape), flips = flipsOf(model.flip_axes);
   const found = await meanOverFlips(networks, "detection", padded, shape, flips,
-    (count) => tell(`looking for nodules: ${Math.round(100 * count / flips.length)} %`));
+    (count) => tell(`Looking for nodules: ${Math.round(100 * count / flips.length)} %.`));
   const stages = Array.from({ length: found.length / product(shape) }, (_, k) => found.subarray(k * product(shape), (k + 1) * product(shape)));
   const marks = findPeaks(stages, shape, lungs).map(({ place, heights }) => (
     { point: toPoint(part, place), probability: joinStages(heights, model.stage_weights) }));
   return marks.filter((mark) => mark.probability >= model.least).sort((a, b) => b.probability - a.probability);
 }
 
-/** Return a volume's voxels, with the last ones repeated up to a larger shape. */
-function repeatEnds({ data, shape }, larger) {
-  const found = new Float32Array(product(larger));
+/** Return a box of a volume; beyond its ends, the last voxels are repeated. */
+export function repeatEnds({ data, shape }, sides, start = [0, 0, 0]) {
+  const found = new Float32Array(product(sides)), near = (k, a) => Math.max(0, Math.min(shape[a] - 1, start[a] + k));
   let at = 0;
-  for (let z = 0; z < larger[0]; z++) for (let y = 0; y < larger[1]; y++) {
-    const row = (Math.min(z, shape[0] - 1) * shape[1] + Math.min(y, shape[1] - 1)) * shape[2];
-    for (let x = 0; x < larger[2]; x++) found[at++] = data[row + Math.min(x, shape[2] - 1)];
+  for (let z = 0; z < sides[0]; z++) for (let y = 0; y < sides[1]; y++) {
+    const row = (near(z, 0) * shape[1] + near(y, 1)) * shape[2];
+    for (let x = 0; x < sides[2]; x++) found[at++] = data[row + near(x, 2)];
   }
   return found;
 }

@@ -1,20 +1,22 @@
-// The findings in words, as in read_scan's report.
+// The findings in words.
 import { applyGuideline } from "./guidelines.js";
 
-const GUIDELINES = ["lung_rads", "fleischner"];
-const count = (value, digits = 0) => value.toFixed(digits);
+const PLACES = { left: "Left lung", right: "Right lung", unknown: "Unknown side" };
+const count = (value, digits = 0) => value.toLocaleString("en", { minimumFractionDigits: digits, maximumFractionDigits: digits });
 
-function element(name, text, ...children) {
+function element(name, ...children) {
   const made = document.createElement(name);
-  made.append(text, ...children);
+  made.append(...children);
   return made;
 }
 
-/** Return the rows of the table scan_findings, with what the guidelines say. */
+export const toLine = (text) => element("li", text);
+
+/** Return the rows of the table scan_findings, with what the guidelines say about nodules. */
 export function toRows(findings, guidelines) {
-  return findings.map(({ id, outline, ...finding }, k) => {
+  return findings.map(({ id, rank, outline, tight, ...finding }, k) => {
     const row = { rank: k + 1, ...finding };
-    for (const name of finding.is_outlined ? GUIDELINES : []) {
+    for (const name of finding.is_outlined && !finding.structure ? Object.keys(guidelines) : []) {
       const { answer, rule } = applyGuideline(guidelines[name], finding, findings.length === 1);
       Object.assign(row, { [name]: answer, [`${name}_rule`]: rule });
     }
@@ -24,29 +26,32 @@ export function toRows(findings, guidelines) {
 
 /** Return a finding's item of the list. */
 export function toItem(row, isChosen, choose) {
-  const size = row.is_outlined ? `${count(row.diameter_mm, 1)} mm` : "not outlined";
+  const size = !row.is_outlined ? "not outlined" : row.structure ? `${count(row.volume_mm3 / 1000, 1)} ml` : `${count(row.diameter_mm, 1)} mm`;
   const more = [
-    row.lung_rads && `Lung-RADS ${row.lung_rads}`, row.probability === null ? "added by you" : `probability ${count(row.probability, 2)}`,
-    row.texture && `suspicion ${count(row.rating_malignancy, 1)} of 5`,
+    row.lung_rads && `Lung-RADS ${row.lung_rads}`,
+    row.probability === null ? !row.structure && "added by hand" : `probability ${count(row.probability, 2)}`,
+    row.texture && `suspicion ${count(row.rating_malignancy, 1)} of 5`, row.is_corrected && "corrected",
   ].filter(Boolean).join(", ");
-  const button = element("button", `${row.rank}. ${row.side === "left" ? "Left" : "Right"} lung, ${size}`, element("span", more));
+  const button = element("button", `${row.rank}. ${row.structure ?? PLACES[row.side]}, ${size}`, element("span", more));
   button.type = "button";
-  button.ariaPressed = String(isChosen);
+  button.setAttribute("aria-pressed", isChosen);
   button.addEventListener("click", choose);
   return element("li", button);
 }
 
-/** Return what is known of a finding. */
-export function toDetails(row) {
+/** Return what is known of a finding, as terms and their descriptions; `scales` has each rating's highest value. */
+export function toDetails(row, scales = {}) {
   if (!row) return [];
-  if (!row.is_outlined) return [element("p", "Marked by the detector, but no whole nodule could be outlined there. Look at the scan.")];
-  const texture = row.texture ? `${row.texture} nodule, ` : "";
-  const found = [element("p", `${texture}${count(row.long_axis_mm, 1)} × ${count(row.short_axis_mm, 1)} mm, ${count(row.volume_mm3)} mm³, mean density ${count(row.mean_hu)} HU.`)];
-  found.push(...GUIDELINES.map((name) => element("p", `${row[`${name}_rule`]}.`)));
-  const ratings = Object.keys(row).filter((name) => /^rating_.*(?<!_spread)$/.test(name));
-  if (ratings.length) {
-    const words = ratings.map((name) => `${name.slice(7).replaceAll("_", " ")} ${count(row[name], 1)} ± ${count(row[`${name}_spread`], 1)}`);
-    found.push(element("p", `What radiologists would answer, from 1 to 5: ${words.join(", ")}.`));
-  }
-  return found;
+  const rated = Object.entries(scales).filter(([name]) => row[`rating_${name}`]);
+  const facts = {
+    Place: row.center_lps_mm && `${row.center_lps_mm.map((mm) => count(mm, 1)).join(", ")} mm (LPS)`,
+    Size: row.is_outlined ? `${count(row.long_axis_mm, 1)} × ${count(row.short_axis_mm, 1)} mm, ${count(row.volume_mm3)} mm³` : "Not outlined. You can paint it with the brush.",
+    Caution: row.is_truncated && "It reaches the edge of what the network saw, so it may be larger.",
+    "Tight outline": row.tight_volume_mm3 && `${count(row.tight_long_axis_mm, 1)} mm long, ${count(row.tight_volume_mm3)} mm³`,
+    Density: Number.isFinite(row.mean_hu) && `${count(row.mean_hu)} HU${row.texture ? `, ${row.texture}` : ""}`,
+    Category: row.lung_rads && `${row.lung_rads} (${row.lung_rads_rule})`,
+    "Follow-up": row.fleischner && `${row.fleischner} (${row.fleischner_rule})`,
+    Ratings: rated.map(([name, top]) => `${name.replaceAll("_", " ")} ${count(row[`rating_${name}`], 1)} of ${top}`).join(", "),
+  };
+  return Object.entries(facts).filter(([, text]) => text).flatMap(([term, text]) => [element("dt", term), element("dd", text)]);
 }

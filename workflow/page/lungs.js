@@ -1,26 +1,41 @@
 // The lungs in a chest CT, as in quorum.images.lungs.
 import { boxOf, cut, label, nearestOf, widen } from "./shapes.js";
-import { partOf, product } from "./volume.js";
+import { partOf, product, resample, wholeGrid } from "./volume.js";
 
 const AIR_HU = -500, SOFT_HU = -300;
 const MIN_VOLUME_MM3 = 5e5, MIN_SHARE = 0.1, MIN_PART = 0.2;
 const CLOSING_MM = 12, MARGIN_MM = 14, BESIDE_VOX = 2;
+const GRID_MM = 2, MIN_CHEST_MM = 200, MAX_END_CM2 = 20, THIN_MM = 2.5;
 
 /**
  * Return the part of a volume around its lungs, where they are in it, and where nodules can be in the
  * whole: close to the lungs.
- * @param {import("./volume.js").Volume & {covered: Uint8Array}} volume with voxels of about 2 mm
+ * @param {import("./volume.js").Volume} scan
+ * @param {object} [detector] its settings; without one, a part of a scan needs no lungs
  */
-export function readLungs(volume) {
-  const lungs = findLungs(volume), middle = bodyMiddle(volume), filled = fillSides(lungs, volume.shape, middle);
+export function readLungs(scan, detector) {
+  const volume = resample(scan, wholeGrid(scan, detector?.spacing_mm ?? GRID_MM)), lungs = findLungs(volume);
+  if (!lungs && (detector || Math.min(...volume.shape.slice(1)) * GRID_MM >= MIN_CHEST_MM)) throw new Error("no lungs were found; choose a CT scan of the chest");
+  if (!lungs) return { reach: { ...volume, data: volume.covered.fill(1) }, limits: ["No lungs found: this looks like a part of a scan."] };
+  const middle = bodyMiddle(volume), filled = fillSides(lungs, volume.shape, middle);
   const reach = { ...volume, data: widen(filled, volume.shape, BESIDE_VOX) };
   for (let k = 0; k < filled.length; k++) filled[k] &= volume.covered[k];
   const box = boxOf(filled, volume.shape, Math.ceil(MARGIN_MM / volume.spacing_mm[0]));
   const part = { ...partOf(volume, box.start, box.shape), data: cut(volume.data, volume.shape, box) };
-  return { part, inside: cut(filled, volume.shape, box), middle, reach };
+  return { part, inside: cut(filled, volume.shape, box), middle, reach, limits: limitsOf(scan, lungs, volume) };
 }
 
-/** Return the lungs with their vessels and nodules; throws an error if there are none. */
+/** Return what limits the reading of a scan, as in quorum.prediction.lungs. */
+function limitsOf({ spacing_mm: [apart] }, lungs, { shape, spacing_mm }) {
+  const size = shape[1] * shape[2], ends = { lower: lungs.subarray(0, size), upper: lungs.subarray(-size) };
+  const open = Object.keys(ends).filter((end) => ends[end].reduce((a, b) => a + b) * spacing_mm[1] ** 2 / 100 > MAX_END_CM2);
+  return [
+    apart > THIN_MM + 1e-3 && `Thick slices, ${Number(apart.toPrecision(3))} mm apart: small nodules can be missed, and volumes are imprecise.`,
+    open.length && `Partial scan: the lungs continue beyond its ${open.join(" and ")} end.`,
+  ].filter(Boolean);
+}
+
+/** Return the lungs with their vessels and nodules, or null. */
 function findLungs({ data, shape, spacing_mm }) {
   const { labels, sizes } = label(data.map((hu) => Number(hu < AIR_HU)), shape), [depth, height, width] = shape;
   // Air at the sides of the image is outside the body.
@@ -29,10 +44,8 @@ function findLungs({ data, shape, spacing_mm }) {
     for (let x = 0; x < width; x++) for (const y of [0, height - 1]) sizes[labels[(z * height + y) * width + x]] = 0;
   }
   const largest = sizes.reduce((a, b) => Math.max(a, b), 0), volume = largest * product(spacing_mm);
-  if (volume < MIN_VOLUME_MM3) {
-    throw new Error(`no lungs were found (the largest enclosed air has ${Math.round(volume / 1000)} ml); choose a CT scan of the chest`);
-  }
-  return close(Uint8Array.from(labels, (k) => Number(k > 0 && sizes[k] >= MIN_SHARE * largest)), shape, spacing_mm);
+  if (volume < MIN_VOLUME_MM3) return null;
+  return close(new Uint8Array(labels.map((k) => Number(k > 0 && sizes[k] >= MIN_SHARE * largest))), shape, spacing_mm);
 }
 
 /** Close gaps narrower than twice the reach; the ball moves on every other voxel. */

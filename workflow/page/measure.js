@@ -2,7 +2,7 @@
 import { label } from "./shapes.js";
 import { product, toPoint } from "./volume.js";
 
-const SOLID_HU = -300;
+export const SOLID_HU = -300;
 
 /**
  * Return centre, axes, volume and density of what a mask outlines.

@@ -1,4 +1,5 @@
 // Open what the user chose as a volume: NIfTI, DICOM files, or a zip of either.
+import { fromSession } from "./save.js";
 import { readNifti } from "./volume.js";
 
 const NIFTI = /\.nii(\.gz)?$/i;
@@ -8,29 +9,33 @@ const END_OF_ZIP = 0x06054b50, END_BYTES = 22, ENTRY_BYTES = 46, LONGEST_COMMENT
  * Return the scan in some files.
  * @param {File[]} files
  * @param {Record<string, Blob>} parts
- * @param {(progress: string) => void} tell
- * @returns {Promise<import("./volume.js").Volume & {name: string, session?: string, headers?: object[]}>} with the
- *   findings that were saved beside it, or its slices' headers
+ * @param {object} models the networks' settings
+ * @returns {Promise<{volume: import("./volume.js").Volume & {name: string}, limits: string[], headers?: object[],
+ *   session?: import("./save.js").Session}>} with what is wrong with its series, its slices' headers, and what was saved beside it
  */
-export async function openFiles(files, parts, tell) {
-  if (!files.length) throw new Error("the folder is empty; choose a chest CT");
-  tell("opening the files");
+export async function openFiles(files, parts, models) {
   const all = (await Promise.all(files.map((file) => (/\.zip$/i.test(file.name) ? unzip(file) : [file])))).flat();
-  const pathOf = (file) => file.webkitRelativePath || file.name;
-  const volume = all.find((file) => NIFTI.test(file.name) && !/masks_/.test(pathOf(file)));
-  if (volume) {
-    const saved = all.find((file) => /\.json\.gz$/.test(file.name)), name = volume.name.replace(NIFTI, "").replace(/^.*\//, "");
-    const session = saved && new TextDecoder().decode(await unpacked(saved));
-    return { ...readNifti(await unpacked(volume)), name, session };
+  if (!all.length) throw new Error("the folder is empty");
+  const isHu = models.whole?.is_hu ?? true, pathOf = (file) => file.webkitRelativePath || file.name;
+  const volumes = all.filter((file) => NIFTI.test(file.name) && !/(^|\/)(masks_[^/]*\/|\.)/.test(pathOf(file)));
+  const sessions = all.filter((file) => /session\.json\.gz$/.test(file.name));
+  if (volumes.length > 1 || sessions.length > 1) throw new Error("there are several scans or readings; choose one at a time");
+  if (volumes.length) {
+    const session = sessions[0] && fromSession(new TextDecoder().decode(await unpacked(sessions[0])));
+    const name = safeName(session?.name ?? volumes[0].name.replace(NIFTI, "").replace(/^.*\//, ""));
+    return { volume: { ...readNifti(await unpacked(volumes[0]), isHu), name }, session, headers: session?.headers, limits: [] };
   }
-  const { volume: found, about, headers } = await convert(all, parts);
-  return { ...readNifti(found.buffer), name: about.SeriesInstanceUID ?? about.name, headers };
+  const { nifti, name, isPhantom, ...about } = await convert({ files: all, parts, isHu });
+  if (isPhantom && !models.is_phantom) throw new Error("it is a phantom, and these networks are for patients");
+  return { volume: { ...readNifti(nifti.buffer, isHu), name: safeName(name) }, ...about };
 }
 
-/** Return the volume in some DICOM files: that of the largest CT series. */
-function convert(files, parts) {
-  const worker = new Worker(URL.createObjectURL(parts["convert.js"]));
-  worker.postMessage({ parts, files });
+const safeName = (text) => text.replace(/^\.|[^\p{L}\p{N}._-]+/gu, "_");
+
+/** Return the largest series in some DICOM files. */
+function convert(task) {
+  const worker = new Worker(URL.createObjectURL(task.parts["convert.js"]));
+  worker.postMessage(task);
   return new Promise((resolve, reject) => {
     worker.onmessage = ({ data }) => {
       worker.terminate();
@@ -51,7 +56,7 @@ async function unpacked(file) {
 
 /** Return the files in a zip archive. */
 async function unzip(file) {
-  const damaged = new Error(`${file.name} is no complete zip archive; download or pack it again`);
+  const damaged = new Error(`${file.name} is not a complete zip archive; download or pack it again`);
   const last = new DataView(await file.slice(-END_BYTES - LONGEST_COMMENT).arrayBuffer());
   let end = last.byteLength - END_BYTES;
   while (end >= 0 && last.getUint32(end, true) !== END_OF_ZIP) end--;

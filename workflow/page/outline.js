@@ -1,26 +1,31 @@
 // Outline the nodule at a point, as in quorum.prediction.regions and findings.
 import { flipsOf, meanOverFlips } from "./find.js";
-import { measure, planeAxes } from "./measure.js";
-import { boxOf, cut, label } from "./shapes.js";
+import { measure, planeAxes, SOLID_HU } from "./measure.js";
+import { boxOf, cut, isInside, label, trimmed } from "./shapes.js";
 import { boxAround, interpolate, parallel, partOf, product, resample, resampleMask, toIndex } from "./volume.js";
 
-const MIN_DIAMETER_MM = 3, FAINTEST = 0.2, TIGHT_SHARE = Math.fround(0.7);
+const MIN_DIAMETER_MM = 3, FAINTEST = 0.2, TIGHT_SHARE = Math.fround(0.7), SCALES = [1, 1.5, 2.25, 3.5, 5];
 
 /**
  * Return the finding at a point: its measures, and its mask with its grid; null if there is none.
  *
- * Where a nodule reaches beyond the crop, voxels are twice as long; where its outline still does, it
- * runs along the wall, and only the tight one is kept.
+ * If a nodule reaches beyond the crop, the voxels grow until it fits, and the crop moves to its centre.
  * @param {import("./volume.js").Volume} scan
  * @param {import("./volume.js").Grid} reach where nodules can be, from readLungs
  * @param {number[]} point LPS
- * @param {object} model the outline network's settings, from write_page.py
+ * @param {object} model the outline network's settings, from quorum.export.page
  */
 export async function outlineAt(scan, reach, point, model, networks) {
-  const near = describe(await predict(scan, reach, point, model, networks, 1));
-  if (!near?.is_truncated) return near;
-  const region = await predict(scan, reach, point, model, networks, 2), found = describe(region);
-  return found?.is_truncated ? describe({ ...region, mask: tightPart(region) }) : found;
+  let first, center = point;
+  for (const scale of SCALES) {
+    const region = await predict(scan, reach, center, model, networks, scale), found = describe(region), { data } = region.crop;
+    if (found && !found.is_truncated) return found;
+    if (scale === 1) first = found;
+    // Deep in a mass, there is no edge to outline.
+    if (!found && data.reduce((a, b) => a + b) / data.length <= SOLID_HU) break;
+    center = found?.center_lps_mm ?? center;
+  }
+  return first;
 }
 
 /** Return the crop around a point, its probability and its mask. */
@@ -31,7 +36,7 @@ async function predict(scan, reach, point, model, networks, scale) {
   interpolate(reach, reach.data, crop).forEach((isNear, k) => { if (isNear < 0.5) share[k] = 0; });
   const threshold = Math.fround(model.threshold), highest = share.reduce((a, b) => Math.max(a, b), 0);
   const least = highest >= FAINTEST && highest < threshold ? highest / 2 : threshold;
-  let mask = Uint8Array.from(share, (value) => Number(value >= least));
+  let mask = new Uint8Array(share.map((value) => Number(value >= least)));
   if (model.steps.includes("component")) mask = nearestPart(mask, shape, click);
   if (model.steps.includes("holes")) mask = fillHoles(mask, shape);
   // What was filled just reaches the threshold.
@@ -63,7 +68,7 @@ export const isWhole = (finding) => Boolean(finding) && !finding.is_truncated &&
 export async function outlineMarks(scan, reach, marks, model, networks, tell) {
   const findings = [];
   for (const [k, { point, probability }] of marks.entries()) {
-    tell(`outlining ${k + 1} of ${marks.length}`);
+    tell(`Outlining ${k + 1} of ${marks.length}.`);
     if (findings.some((finding) => holds(finding, point))) continue;
     const found = await outlineAt(scan, reach, point, model, networks);
     const alone = { center_lps_mm: point.map((v) => Math.round(v * 1000) / 1000), diameter_mm: null, volume_mm3: null, is_truncated: false };
@@ -73,11 +78,7 @@ export async function outlineMarks(scan, reach, marks, model, networks, tell) {
 }
 
 /** Return whether a point lies in a finding's outline. */
-function holds({ mask, grid }, point) {
-  if (!mask) return false;
-  const place = toIndex(grid, point).map(Math.round);
-  return place.every((v, a) => v >= 0 && v < grid.shape[a]) && mask[(place[0] * grid.shape[1] + place[1]) * grid.shape[2] + place[2]] > 0;
-}
+const holds = ({ mask, grid }, point) => mask && isInside({ start: [0, 0, 0], shape: grid.shape, mask }, toIndex(grid, point).map(Math.round));
 
 /** Return the connected part of a mask that is nearest to a voxel. */
 function nearestPart(mask, shape, place) {
@@ -100,12 +101,11 @@ function fillHoles(mask, shape) {
   return cut(labels.map((part) => Number(part !== labels[0])), wide, { start: [1, 1, 1], shape });
 }
 
-/** Return a finding with its outline in a box of another grid, instead of a mask on its own. */
-export function placeOn(target, { mask, tight, grid, ...finding }) {
-  if (!mask) return finding;
+/** Return a mask as an outline on another grid; null if it is empty. */
+export function placeOn(target, mask, grid) {
   // An empty border as wide as the kernel.
   const pad = grid.spacing_mm.map((step, a) => Math.ceil(target.spacing_mm[a] / step) + 2), start = pad.map((v) => -v);
   const shape = grid.shape.map((side, a) => side + 2 * pad[a]), wide = partOf(grid, start, shape), box = boxAround(target, wide);
   const own = resampleMask(wide, cut(mask, grid.shape, { start, shape }), partOf(target, box.start, box.shape));
-  return { ...finding, outline: { ...box, mask: own } };
+  return trimmed({ ...box, mask: own });
 }

@@ -3,8 +3,10 @@
 - package: onnxruntime-web
   version: 1.31.1
   files:
-    runtime.mjs: [dist/ort.wasm.bundle.min.mjs, 51bd7168175767324ab0acfcfc4ca94a096a3826e3ebac9ccc4f195eb865f8dd]
-    runtime.wasm: [dist/ort-wasm-simd-threaded.wasm, 4b884c203b0fa48d057be3332c65513ff85aa3c5bddd6946acc0fab7ecda001d]
+    wasm.mjs: [dist/ort.wasm.bundle.min.mjs, 51bd7168175767324ab0acfcfc4ca94a096a3826e3ebac9ccc4f195eb865f8dd]
+    wasm.wasm: [dist/ort-wasm-simd-threaded.wasm, 4b884c203b0fa48d057be3332c65513ff85aa3c5bddd6946acc0fab7ecda001d]
+    webgpu.mjs: [dist/ort.webgpu.bundle.min.mjs, c90275ffcd0e74e8929f527840ce9339399bfd45f11a74887e4b81a893907b70]
+    webgpu.wasm: [dist/ort-wasm-simd-threaded.asyncify.wasm, ca319e9539cd0f1e291cf56074760121eaf39650f5dbf84b6e52c07f4b2944ec]
 - package: "@niivue/dcm2niix"
   version: 1.2.0
   files:

@@ -10,13 +10,13 @@ const SUSPICIOUS = 3;
  * Return the columns about ratings for an outline.
  * @param {import("./volume.js").Volume} scan
  * @param {{center_lps_mm: number[], mask: Uint8Array, grid: import("./volume.js").Grid}} finding
- * @param {object} model the rating network's settings, from write_page.py
+ * @param {object} model the rating network's settings, from quorum.export.page
  */
 export async function rate(scan, finding, model, networks) {
   const shape = model.crop_vox, cube = parallel(scan, shape, model.spacing_mm, finding.center_lps_mm, shape.map((side) => (side - 1) / 2));
-  const { outline } = placeOn(cube, finding), data = new Float32Array(2 * product(shape));
+  const outline = placeOn(cube, finding.mask, finding.grid), data = new Float32Array(2 * product(shape));
   data.set(resample(scan, cube).data);
-  data.set(cut(outline.mask, outline.shape, { start: outline.start.map((v) => -v), shape }), product(shape));
+  if (outline) data.set(cut(outline.mask, outline.shape, { start: outline.start.map((v) => -v), shape }), product(shape));
   const shares = await meanOverFlips(networks, "rating", data, shape, flipsOf(model.flip_axes)), found = {};
   let at = 0;
   // Each rating has the share of readers over each step of its scale.

@@ -1,8 +1,10 @@
 // What the user saves: one zip archive with the scan, the outlines, a table, and all to go on with.
-import { segmentation } from "./segmentation.js";
+import { NEEDED, segmentation } from "./segmentation.js";
 import { writeNifti } from "./volume.js";
 
-const POSITION = 0x00200032;
+/** @typedef {{name: string, reader?: string, limits: string[], headers?: object[], findings: object[]}} Session */
+
+const COLUMNS = ["rank", "probability", "center_lps_mm", "diameter_mm", "volume_mm3"];
 const TABLE = Uint32Array.from({ length: 256 }, (_, k) => {
   let value = k;
   for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ 0xedb88320 : value >>> 1;
@@ -46,10 +48,10 @@ function zip(files) {
 }
 
 /** Return findings as the lines of a CSV file, with the columns of the table scan_findings. */
-export function toCsv(findings) {
-  const names = [...new Set(findings.flatMap(Object.keys))];
+function toCsv(findings) {
+  const names = [...new Set([...COLUMNS, ...findings.flatMap(Object.keys)])];
   const cell = (value) => {
-    const text = Array.isArray(value) ? value.join(" ") : String(value ?? "");
+    const text = Array.isArray(value) ? value.join(" ") : String(value ?? "").replace(/^(?=[=+@]|-\D)/, "'");
     return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
   };
   return [names, ...findings.map((finding) => names.map((name) => finding[name]))].map((row) => `${row.map(cell).join(",")}\n`).join("");
@@ -60,31 +62,33 @@ export function toCsv(findings) {
  *
  * Unpacked into one folder, archives of several scans are a data set for `make run DATA=folder`; each
  * person's outlines lie in a folder of their own.
- * @param {import("./volume.js").Volume & {name: string, headers?: object[]}} scan
- * @param {object[]} findings with outlines on the scan's grid
+ * @param {import("./volume.js").Volume} scan
+ * @param {Session} session
  * @param {object[]} rows of the table
- * @param {string} reader who corrected them
+ * @param {string[]} [structures] of a user's own network; otherwise, the findings are nodules
  */
-export async function archive(scan, findings, rows, reader) {
-  const mask = new Uint8Array(scan.data.length), [, height, width] = scan.shape;
-  for (const { outline } of findings) {
+export async function archive(scan, session, rows, structures) {
+  const { name, reader, findings } = session, mask = new Uint8Array(scan.data.length), [, height, width] = scan.shape;
+  for (const { outline, structure } of findings) {
+    const label = structures ? structures.indexOf(structure) + 1 : 1;
     outline?.mask.forEach((inside, k) => {
       const { start, shape } = outline, z = start[0] + Math.floor(k / shape[2] / shape[1]), y = start[1] + Math.floor(k / shape[2]) % shape[1];
-      if (inside) mask[(z * height + y) * width + start[2] + k % shape[2]] = 1;
+      if (inside) mask[(z * height + y) * width + start[2] + k % shape[2]] = label;
     });
   }
-  const session = findings.map(({ outline, ...finding }) => ({ ...finding, outline: outline && { ...outline, mask: [...outline.mask].join("") } }));
-  // As a part of the study, if it came as single slices.
-  const canRefer = scan.headers?.[0]?.has(POSITION) && findings.some(({ outline }) => outline);
+  const headers = session.headers?.map((header) => Object.fromEntries(NEEDED.map((tag) => [tag, header[tag]])));
+  const labels = Object.fromEntries(["background", ...structures ?? ["nodule"]].map((structure, k) => [structure, k]));
+  const about = { labels, channel_names: { 0: scan.isHu ? "CT" : "image" }, ...(!structures && { start_from: "reader" }) };
+  const own = `findings_${reader}/${name}`, encoder = new TextEncoder();
   return zip({
-    ...(canRefer && { [`findings/${scan.name}.seg.dcm`]: segmentation(scan, findings, scan.headers, reader) }),
-    [`images/${scan.name}.nii.gz`]: await gzip(writeNifti(scan, scan.data)),
-    [`masks_${reader}/${scan.name}.nii.gz`]: await gzip(writeNifti(scan, mask)),
-    [`findings/${scan.name}.csv`]: new TextEncoder().encode(toCsv(rows)),
-    [`findings/${scan.name}.json.gz`]: await gzip(JSON.stringify(session)),
+    "dataset.json": encoder.encode(JSON.stringify(about)),
+    [`images/${name}.nii.gz`]: await gzip(writeNifti(scan, scan.data)),
+    [`masks_${reader}/${name}.nii.gz`]: await gzip(writeNifti(scan, mask)),
+    [`${own}.csv`]: encoder.encode(toCsv(rows)),
+    [`${own}.session.json.gz`]: await gzip(JSON.stringify({ ...session, headers }, (key, value) => (key === "mask" ? value.join("") : value))),
+    ...(headers?.length && findings.some(({ outline }) => outline) && { [`${own}.seg.dcm`]: segmentation(scan, findings, headers, reader) }),
   });
 }
 
-/** Return the findings of a saved session. */
-export const fromSession = (text) => JSON.parse(text).map((finding) => (
-  finding.outline ? { ...finding, outline: { ...finding.outline, mask: Uint8Array.from(finding.outline.mask, Number) } } : finding));
+/** @returns {Session} as saved here, or by quorum.export.page */
+export const fromSession = (text) => JSON.parse(text, (key, value) => (key === "mask" ? new TextEncoder().encode(value).map((digit) => digit & 1) : value));

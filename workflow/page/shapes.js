@@ -130,3 +130,18 @@ export function widen(mask, shape, times) {
   }
   return found;
 }
+
+/** @typedef {{start: number[], shape: number[], mask: Uint8Array}} Outline a mask in a box of the scan */
+
+/** Return where a voxel of the scan is stored in a box. */
+export const offsetOf = ({ start, shape }, [z, y, x]) => ((z - start[0]) * shape[1] + y - start[1]) * shape[2] + x - start[2];
+
+/** Return whether an outline holds a voxel. */
+export const isInside = (outline, voxel) => voxel.every((v, a) => v >= outline.start[a] && v < outline.start[a] + outline.shape[a])
+  && outline.mask[offsetOf(outline, voxel)] > 0;
+
+/** Return an outline in its smallest box; null if it is empty. */
+export function trimmed({ start, shape, mask }) {
+  const box = boxOf(mask, shape);
+  return box && { start: start.map((v, a) => v + box.start[a]), shape: box.shape, mask: cut(mask, shape, box) };
+}

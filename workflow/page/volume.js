@@ -9,14 +9,14 @@ import { cut, nearestOf } from "./shapes.js";
  * @property {number[]} origin_lps_mm of the first voxel's centre
  * @property {number[][]} axes unit vectors of z, y, x, which point to the head, the back and the left
  */
-/** @typedef {Grid & {data: Int16Array}} Volume in HU */
+/** @typedef {Grid & {data: Int16Array, isHu: boolean}} Volume */
 
 // As in quorum.images.dicom_pixels: below, nothing was measured.
 const PADDING_BELOW_HU = -1500;
 const ROUNDING_HU = 1e-6;
 const AXES = [0, 1, 2];
-const READERS = { 4: "getInt16", 8: "getInt32", 16: "getFloat32", 64: "getFloat64", 512: "getUint16" };
-const NIFTI_BYTES = 352, MAX_CROP = 1e6;
+const READERS = { 2: "getUint8", 4: "getInt16", 8: "getInt32", 16: "getFloat32", 64: "getFloat64", 512: "getUint16" };
+const NIFTI_BYTES = 352, MAX_CROP = 1e6, MAX_VOXELS = 2 ** 27;
 
 const dot = (a, b) => a[0] * b[0] + a[1] * b[1] + a[2] * b[2];
 export const product = (values) => values.reduce((all, value) => all * value, 1);
@@ -35,6 +35,7 @@ export const parallel = (grid, shape, spacing_mm, point, at) =>
 /** Return a grid of cubes over a whole volume. */
 export function wholeGrid(grid, spacing_mm) {
   const shape = AXES.map((a) => Math.ceil(grid.shape[a] * grid.spacing_mm[a] / spacing_mm));
+  if (!(product(shape) < MAX_VOXELS)) throw new Error(`its voxels of ${grid.spacing_mm.join(" x ")} mm make it larger than a person`);
   const middle = toPoint(grid, grid.shape.map((side) => (side - 1) / 2));
   return parallel(grid, shape, spacing_mm, middle, shape.map((side) => (side - 1) / 2));
 }
@@ -42,15 +43,16 @@ export function wholeGrid(grid, spacing_mm) {
 /**
  * Return the volume in a NIfTI file, turned so that its axes point to the head, the back and the left.
  * @param {ArrayBuffer} buffer
+ * @param {boolean} isHu otherwise, values are scaled as in quorum.samples.from_files
  * @returns {Volume}
  */
-export function readNifti(buffer) {
+export function readNifti(buffer, isHu) {
   const view = new DataView(buffer), little = buffer.byteLength > NIFTI_BYTES && view.getInt32(0, true) === 348;
-  if (!little && !(buffer.byteLength > NIFTI_BYTES && view.getInt32(0) === 348)) throw new Error("this is no NIfTI file");
+  if (!little && !(buffer.byteLength > NIFTI_BYTES && view.getInt32(0) === 348)) throw new Error("it is not a NIfTI file");
   const short = (at) => view.getInt16(at, little), float = (at) => view.getFloat32(at, little);
   const sides = AXES.map((k) => short(42 + 2 * k)), read = READERS[short(70)];
   if (short(40) < 3 || Math.min(...sides) < 2 || (short(40) > 3 && short(48) > 1)) throw new Error("the file holds no single 3D volume");
-  if (!read) throw new Error("its voxels are no HU, but a mask or colours");
+  if (!read || (isHu && read === "getUint8")) throw new Error("its voxels are those of a mask or of a colour image");
   const columns = affineOf(short, float);
   const steps = columns.map((column) => Math.hypot(...column.slice(0, 3)));
   const units = columns.slice(0, 3).map((column, k) => column.map((v) => v / steps[k]));
@@ -66,17 +68,28 @@ export function readNifti(buffer) {
   const first = own.reduce((sum, a, k) => sum + (turned[k] ? (sides[a] - 1) * strides[a] : 0), 0);
   const [dz, dy, dx] = own.map((a, k) => (turned[k] ? -strides[a] : strides[a]));
   const origin_lps_mm = AXES.map((k) => own.reduce((sum, a, n) => sum + (turned[n] ? (sides[a] - 1) * columns[a][k] : 0), columns[3][k]));
-  const bytes = { getInt16: 2, getUint16: 2, getFloat64: 8 }[read] ?? 4, start = float(108) || NIFTI_BYTES;
+  const bytes = { getUint8: 1, getInt16: 2, getUint16: 2, getFloat64: 8 }[read] ?? 4, start = float(108) || NIFTI_BYTES;
   if (buffer.byteLength < start + bytes * product(sides)) throw new Error("the file is incomplete");
-  const slope = float(112) || 1, shift = float(112) ? float(116) : 0, data = new Int16Array(product(sides));
+  const slope = float(112) || 1, shift = (float(112) && float(116)) || 0, isScaled = !isHu && read !== "getUint8";
+  const values = new (isScaled ? Float32Array : Int16Array)(product(sides)), get = view[read].bind(view);
   let at = 0;
   for (let z = 0; z < shape[0]; z++) for (let y = 0; y < shape[1]; y++) {
     for (let x = 0, from = first + z * dz + y * dy; x < shape[2]; x++, from += dx) {
-      const hu = view[read](start + from * bytes, little) * slope + shift;
-      data[at++] = Math.max(-32768, Math.min(32767, Math.round(hu === hu ? hu : -32768)));
+      const value = get(start + from * bytes, little) * slope + shift;
+      values[at++] = isScaled ? value : toShort(value);
     }
   }
-  return { shape, spacing_mm: own.map((a) => steps[a]), origin_lps_mm, data, axes: own.map((a, k) => units[a].map((v) => (turned[k] ? -v : v))) };
+  const data = isScaled ? scaled(values) : values;
+  return { shape, spacing_mm: own.map((a) => steps[a]), origin_lps_mm, data, isHu, axes: own.map((a, k) => units[a].map((v) => (turned[k] ? -v : v))) };
+}
+
+const toShort = (value) => (value > -32768 ? Math.min(32767, Math.round(value)) : -32768);
+
+/** Return values without a unit, with their 0.5th and 99.5th percentile at 0 and 1000. */
+function scaled(values) {
+  const known = values.filter(Number.isFinite).sort(), [low, high] = [0.005, 0.995].map((share) => known[Math.round(share * (known.length - 1))]);
+  if (!(known.at(-1) > known[0])) throw new Error("all of its values are equal");
+  return new Int16Array(values.map((value) => toShort(((Number.isFinite(value) ? value : known[0]) - low) * 1000 / Math.max(high - low, 1e-9))));
 }
 
 /** Return the steps along a NIfTI file's axes and its first voxel, in LPS. */
@@ -95,8 +108,7 @@ function affineOf(short, float) {
 }
 
 /**
- * Return a NIfTI file of an array on a grid. Its axes point to the right, the front and the head, as
- * viewers like them: each slice is stored backwards.
+ * Return a NIfTI file of an array on a grid.
  * @param {Grid} grid
  * @param {Int16Array | Uint8Array} data
  */
@@ -113,22 +125,14 @@ export function writeNifti(grid, data) {
   float(112, 1);
   view.setUint8(123, 2);  // mm
   short(254, 1);
-  const corner = toPoint(grid, [0, rows - 1, columns - 1]);
   AXES.forEach((k) => {
     const sign = k < 2 ? -1 : 1;
-    [-dx * grid.axes[2][k], -dy * grid.axes[1][k], dz * grid.axes[0][k], corner[k]]
+    [dx * grid.axes[2][k], dy * grid.axes[1][k], dz * grid.axes[0][k], grid.origin_lps_mm[k]]
       .forEach((value, n) => float(280 + 16 * k + 4 * n, sign * value));
   });
   [0x6e, 0x2b, 0x31].forEach((byte, k) => view.setUint8(344 + k, byte));
-  new data.constructor(file, NIFTI_BYTES).set(turnSlices(grid, data));
+  new data.constructor(file, NIFTI_BYTES).set(data);
   return file;
-}
-
-/** Return an array with each slice stored backwards: between our order of voxels and NIfTI's. */
-export function turnSlices(grid, data) {
-  const turned = data.slice(), size = grid.shape[1] * grid.shape[2];
-  for (let at = 0; at < data.length; at += size) turned.subarray(at, at + size).reverse();
-  return turned;
 }
 
 /**
@@ -219,7 +223,7 @@ export function boxAround(volume, grid, more = [0, 0, 0]) {
 }
 
 /** Return the part of a volume in a parallel grid. */
-export function partAround(volume, grid, more) {
+function partAround(volume, grid, more) {
   const box = boxAround(volume, grid, more);
   return { ...partOf(volume, box.start, box.shape), data: cut(volume.data, volume.shape, box) };
 }
@@ -273,7 +277,9 @@ export function resample(whole, grid) {
 export function resampleMask(grid, mask, target) {
   const found = interpolate(grid, mask, target), inside = new Uint8Array(found.length);
   const volume = mask.reduce((sum, value) => sum + value, 0) * product(grid.spacing_mm) / product(target.spacing_mm);
-  const order = [...found.keys()].filter((k) => found[k] > 1e-6).sort((a, b) => found[b] - found[a] || a - b);
+  const order = [];
+  for (let k = 0; k < found.length; k++) if (found[k] > 1e-6) order.push(k);
+  order.sort((a, b) => found[b] - found[a] || a - b);
   for (const k of order.slice(0, Math.max(1, Math.floor(volume + 0.5)))) inside[k] = 1;
   return inside;
 }

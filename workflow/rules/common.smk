@@ -15,6 +15,7 @@ from quorum.core.config import (
     experiment_diff,
     experiment_settings,
     fill_in_path,
+    final_models,
     has_auto,
     is_streamed,
     quoted,
@@ -25,6 +26,7 @@ from quorum.core.files import listing_digest
 from quorum.evaluation.published_rows import nearest_experiments, published_files
 from quorum.core.plugs import DATA_SETS, NETWORKS, TASKS, loaded_by_name
 from quorum.core.schema import load_yaml
+from quorum.jobs.flags import read_config
 from quorum.jobs.steps import (
     complete_rules,
     folder_defaults,
@@ -77,11 +79,9 @@ COLLECTION = collection_of(config["source"])
 INDEX = f"<results>/list_{f'dataset/{COLLECTION}' if COLLECTION else 'series/series'}.csv"
 IMAGE_FILES = "<results>/find_images/files.csv" if IS_LOCAL else f"{IMAGE_FOLDER}.csv"
 OUTLINES = making("outlines")
-# The run after the last fold learns from all patients.
-FINAL = f"fold{config['split_patients']['num_folds']}_seed{config['seeds'][0]}/model.pt"
-# The parts of a reader for new scans, each with the folder of the runs that it comes from.
-READER = {part: folder for part, folder in config["write_reader"].items() if folder}
-FINAL_MODELS = [f"<results>/train_model/{name}/{FINAL}" for name in config["final_models"]]
+# The study of the detector that joins this one's final models in a reader for new scans.
+NEEDED = config["needs"].get(SOURCE["kind"])
+FINAL_MODELS = final_models(config)
 
 # Disk slots for one shard's images, held by the job that downloads them and by the jobs that use
 # them. A slot is briefly free between two jobs of a shard, so later jobs get a higher `priority`:
@@ -340,6 +340,11 @@ def papers_table(wildcards):
     if is_wanted or Path(whole_path(reproduced)).is_file():
         return reproduced
     return "<results>/compare_papers/papers.csv"
+
+
+def reader_models(wildcards):
+    """Return the final models of the study that `make run` runs first, and of this one."""
+    return [*final_models(read_config(["--configfile", NEEDED])), *FINAL_MODELS]
 
 
 def remove_leftovers():

@@ -103,8 +103,6 @@ rule write_reader:
     localrule: True
     params:
         templates_digest(TEMPLATES),
-        parts=[*READER],
-        # Some are from other studies, which `make run` runs first.
-        models=[f"{folder}/{FINAL}" for folder in READER.values()],
+        models=reader_models,
     shell:
         RUN

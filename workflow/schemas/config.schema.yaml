@@ -308,6 +308,11 @@ properties:
         maxItems: 3
         x-unit: mm
         x-source: "1 mm: the project's recipe of 2021; median: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z"
+      max_megavoxels:
+        description: for a quick run, the most voxels in all images together; if the voxel size is chosen from the images, it grows to fit; empty for no limit
+        type: [number, "null"]
+        exclusiveMinimum: 0
+        x-source: choice
       shape_vox:
         description: size of the cube that is cut out around each nodule (z, y, x); empty for whole images
         type: [array, "null"]
@@ -888,25 +893,7 @@ properties:
     items: {type: string}
     x-source: "as nnU-Net's fold `all` (Isensee 2021, 10.1038/s41592-020-01008-z)"
   needs:
-    description: "configuration files of other studies that `make run` runs first"
-    type: array
-    items: {type: string}
-    x-source: choice
-  write_reader:
-    description: "a reader for new chest CTs: for each of its parts the folder of the experiment's runs, whose final model it gets"
+    description: "by source.kind, the configuration file of a detector's study that `make run` runs first; the final models of both studies become a reader for new scans"
     type: object
-    additionalProperties: false
-    required: [detection, outline, rating]
-    properties:
-      detection:
-        description: that finds nodules
-        type: [string, "null"]
-        x-source: choice
-      outline:
-        description: that outlines them
-        type: [string, "null"]
-        x-source: choice
-      rating:
-        description: that rates them
-        type: [string, "null"]
-        x-source: choice
+    additionalProperties: {type: string}
+    x-source: choice

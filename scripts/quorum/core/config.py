@@ -163,6 +163,13 @@ def experiment_settings(config: dict, name: str) -> dict:
     return merge(base, diff)
 
 
+def final_models(config: dict) -> list:
+    """Return the paths of the runs after the last fold, which learn from all patients."""
+    run = f"fold{config['split_patients']['num_folds']}_seed{config['seeds'][0]}"
+    folder = fill_in_path(config, "<results>/train_model")
+    return [f"{folder}/{name}/{run}/model.pt" for name in config["final_models"]]
+
+
 def source_settings(config: dict) -> dict:
     """Return the source with its expanded root, and the rule that supplies its series, if any."""
     source = config["source"]

@@ -1,15 +1,17 @@
 """Export networks as ONNX files, and compare them with PyTorch: error and speed."""
 
 import contextlib
-import io
 import logging
 import timeit
 import warnings
+from io import BytesIO, StringIO
 from pathlib import Path
 
 import numpy as np
 import torch
 
+from quorum.core.errors import reading
+from quorum.core.run_files import require_packages
 from quorum.networks.blocks.convolution import highest_near
 from quorum.prediction.predict import fitted_network
 from quorum.tasks.segmentation.calibrate import probability
@@ -29,30 +31,43 @@ class Outputs(torch.nn.Module):
         return logits, torch.sigmoid(logits).mean(1, keepdim=True)
 
 
-class FromHU(torch.nn.Module):
-    """A model's network, from an image in HU to probabilities; a rating model also gets a mask."""
+class ForPage(torch.nn.Module):
+    """A model's network, from an image's values to probabilities, or to logits for whole images."""
 
-    def __init__(self, model: dict):
+    def __init__(self, part: str, model: dict):
         super().__init__()
-        self.network, self.model = fitted_network(model), model
+        self.network, self.part, self.model = fitted_network(model), part, model
 
     def forward(self, image):
-        """Return probabilities (1, ..) for an image (1, inputs, z, y, x)."""
-        settings = self.model["settings"]
-        shown = normalise(image[:, :1].clone(), settings["hu_window"])
-        logits = self.network(torch.cat([shown, image[:, 1:] * 2 - 1], 1))
-        if settings["task"]["name"] == "segmentation":
-            return probability(logits, self.model["temperature"])
-        found = torch.sigmoid(logits)
-        if settings["task"]["name"] == "rating":
-            return found
-        return torch.cat([found[:, :1], highest_near(found[:, 1:], 3)], 1)  # see `stage_maps`
+        """Return the output (1, ..) for an image (1, inputs, z, y, x); ratings need a mask too."""
+        shown = normalise(image[:, :1].clone(), self.model["settings"]["hu_window"])
+        if self.part == "rating":
+            return self.network(torch.cat([shown, image[:, 1:] * 2 - 1], 1)).sigmoid()
+        logits = self.network(shown)
+        if self.part == "detection":  # see `stage_maps`
+            return torch.cat([logits[:, :1], highest_near(logits[:, 1:], 3)], 1).sigmoid()
+        return logits if self.part == "whole" else probability(logits, self.model["temperature"])
+
+
+def for_page(part: str, model: dict) -> bytes:
+    """Return a model as ONNX; a detector for images of any size.
+
+    It is traced, which takes a tenth of the time: read_scan does this for every report.
+    """
+    require_packages("onnx")
+    image = torch.zeros(1, 1 + (part == "rating"), *model["settings"]["crop_vox"])
+    stream, names = BytesIO(), {"input_names": ["image"], "output_names": ["found"]}
+    names["dynamic_axes"] = {"image": [2, 3, 4]} if part == "detection" else None
+    what = f"for a browser, the network of {model['experiment']}"
+    with quietly(), reading(what, "layers that ONNX has", "choose another model", RuntimeError):
+        torch.onnx.export(ForPage(part, model).eval(), (image,), stream, dynamo=False, **names)
+    return stream.getvalue()
 
 
 def export_onnx(network, path, shape, threads: int) -> dict:
     """Write a network for crops (inputs, z, y, x) as ONNX; return how it compares, or why not."""
     try:
-        write_onnx(Outputs(network), path, shape, ["logits", "probability"])
+        write_onnx(Outputs(network).eval(), path, shape)
     except torch.onnx.OnnxExporterError as error:
         Path(path).unlink(missing_ok=True)
         cause = error
@@ -63,32 +78,24 @@ def export_onnx(network, path, shape, threads: int) -> dict:
     return {"is_exported": True, **compare_onnx(network, path, shape, threads)}
 
 
-def write_onnx(network, path, shape, outputs: list, divisor: int | None = None):
-    """Write a network for images (inputs, z, y, x) as one ONNX file with named outputs.
+def write_onnx(network, path, shape):
+    """Write a network of `Outputs` for images (inputs, z, y, x) as one ONNX file."""
+    names = {"input_names": ["image"], "output_names": ["logits", "probability"]}
+    with quietly():
+        program = torch.onnx.export(network, (torch.zeros(1, *shape),), verbose=False, **names)
+    for node in program.model.graph.all_nodes():
+        node.metadata_props.clear()  # which line of which file on this machine made it
+    program.save(path, external_data=False)
 
-    With a divisor, the images can have any sides that are multiples of it.
-    """
-    sides = {}
-    if divisor:
-        sides = {k: divisor * torch.export.Dim(name, min=2) for k, name in enumerate("zyx", 2)}
-    # The exporter prints its steps, and warnings about its own deprecations and Python's version.
+
+@contextlib.contextmanager
+def quietly():
+    """Hide the exporter's steps, and its warnings about its own deprecations."""
     level = logging.root.manager.disable
     logging.disable(logging.WARNING)
     try:
-        with warnings.catch_warnings(), contextlib.redirect_stdout(io.StringIO()):
-            warnings.simplefilter("ignore")
-            program = torch.onnx.export(
-                network.eval(),
-                (torch.zeros(1, *shape),),
-                dynamo=True,
-                dynamic_shapes={"image": sides},
-                verbose=False,
-                input_names=["image"],
-                output_names=outputs,
-            )
-        for node in program.model.graph.all_nodes():
-            node.metadata_props.clear()  # which line of which file on this machine made it
-        program.save(path, external_data=False)
+        with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(StringIO()):
+            yield
     finally:
         logging.disable(level)
 

@@ -91,7 +91,7 @@ def read_stored(path: Path, entries: list):
         detail = str(error) if isinstance(error, BadFile) else f"{type(error).__name__}: {error}"
         raise InputError(
             f"the pixels of {path} can't be read ({detail[:300]})",
-            "the complete DICOM file that check_images read",
+            "a complete DICOM file",
             "download or export that file again",
         ) from error
 

@@ -1,6 +1,6 @@
 """A series as a scan to read boxes from: DICOM slices, or a volume file."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import pandas as pd
@@ -10,7 +10,8 @@ from quorum.core.errors import Dropped
 from quorum.images.geometry import Axis, Geometry, flip_array
 from quorum.images.resampling import resample_image
 
-SLAB_VOX = 48  # large grids are read in slabs, so that memory stays small
+SLAB_VOX = 24  # large grids are read in slabs, so that memory stays small
+OUTSIDE_HU = -3024  # padding, as many scanners write it
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,6 +68,17 @@ class Scan:
     rows: object  # DataFrame, rows of the table series_slices: one per slice, or one for the volume
     is_top_down: bool  # whether the volume file is stored from the highest slice down
     root: str  # folder that paths are relative to
+    voxels: np.ndarray | None = None  # of a CT in memory: int16 [HU]
+
+    def in_memory(self) -> "Scan":
+        """Return a CT with all its voxels, so that each file is decoded only once."""
+        depth, high, wide = shape = self.raster.geometry.shape
+        voxels, step = np.empty(shape, np.int16), SLAB_VOX if len(self.rows) > 1 else depth
+        for first in range(0, depth, step):
+            hu, is_padding = self.read([(first, min(first + step, depth)), (0, high), (0, wide)])
+            hu[is_padding] = OUTSIDE_HU
+            voxels[first : first + step] = np.rint(hu, out=hu).clip(max=2**15 - 1, out=hu)
+        return replace(self, voxels=voxels)
 
     @property
     def first(self):
@@ -76,6 +88,9 @@ class Scan:
     def read(self, box):
         """Return HU and padding of a box ((start, stop) of z, y, x; as stored, lowest z first)."""
         (z0, z1), rows, columns = box
+        if self.voxels is not None:
+            hu = self.voxels[z0:z1, slice(*rows), slice(*columns)]
+            return hu, hu == OUTSIDE_HU
         if self.first["kind"] == "dicom":
             from quorum.images.dicom_pixels import read_slices_hu, read_straight_hu
 

@@ -178,7 +178,7 @@ def read_volume_hu(entry, *, box_zyx, root=""):
     except BadFile as error:
         raise InputError(
             f"the voxels of {path} can't be read ({itk_message(error)})",
-            "the complete volume file that check_images read",
+            "a complete volume file",
             "download or export that file again",
         ) from error
     is_padding = ~(hu >= PADDING_BELOW_HU)  # nan is neither

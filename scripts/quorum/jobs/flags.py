@@ -21,12 +21,17 @@ def with_data(flags: list, folder: str | None) -> list:
     return [*flags[:place], source, *flags[place:]]
 
 
-def read_config(flags: list) -> dict:
-    """Return config/config.yaml with the changes from `--configfile` and `--config`."""
+def split_flags(flags: list) -> tuple:
+    """Return the flags that change the configuration, and all others."""
     parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
     parser.add_argument("--configfile", "--configfiles", nargs="+", default=[])
     parser.add_argument("--config", "-C", nargs="+", default=[])
-    args, _ = parser.parse_known_args(flags)
+    return parser.parse_known_args(flags)
+
+
+def read_config(flags: list) -> dict:
+    """Return config/config.yaml with the changes from `--configfile` and `--config`."""
+    args, _ = split_flags(flags)
     changes = [load_yaml(path) or {} for path in args.configfile]
     for pair in args.config:
         key, _, value = pair.partition("=")

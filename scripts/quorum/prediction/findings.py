@@ -38,6 +38,8 @@ LATER = (
 MIN_DIAMETER_MM = 3.0
 # ASSUME: the solid part of a nodule is above -300 HU (Scholten 2015, 10.1007/s00330-014-3427-z)
 SOLID_HU = -300
+# ASSUME: in these steps, a crop of 24 mm grows to hold masses of 12 cm (choice).
+SCALES = (1.5, 2.25, 3.5, 5)
 # Voxels that touch within an axial slice, at a corner too, are one part.
 IN_SLICE = np.zeros((3, 3, 3), bool)
 IN_SLICE[1] = True
@@ -76,12 +78,12 @@ def outline_regions(scan, regions, *, model, about, folder: Path, made_by: dict,
         if is_mark and (known := finding_at(findings, point)):
             known.row["marks"].append(region.name)
             continue
-        region, found, new = outline(model, scan, region, **options)
+        own, found, new = outline(model, scan, region, **options)
         if is_mark:
             new = [one for one in new if is_whole(one.row)] or [mark_alone(region)]
         for what in ("image", "probability", "mask", "tight"):
             path = folder / f"{region.name}.{what}.nii.gz"
-            write_volume(path, found[what], region.geometry, f"{note}{region.name}")
+            write_volume(path, found[what], own.geometry, f"{note}{region.name}")
         row = {"region": region.name, "point_lps_mm": point}
         table.append({**shared, **row, "num_parts": sum(one.is_outlined for one in new)})
         for one in new:
@@ -117,26 +119,23 @@ def mark_alone(region) -> Finding:
 def outline(model: dict, scan, region, **options) -> tuple:
     """Return a region, what was predicted in it, and its findings.
 
-    Around a click, voxels are twice as long if a nodule reaches beyond the crop: a mass then looks
-    like the nodules that the network learned from. If that outline runs along the wall to the
-    crop's edge, only the tight one is kept.
+    If a nodule reaches beyond the crop around a click, the voxels grow until it fits: a mass then
+    looks like the nodules that the network learned from. The crop also moves to the nodule's
+    centre. If it never fits, the first outline is kept.
     """
-    found = predict_region(model, scan, region, **options)
-    findings = findings_of(region, found)
-    if region.is_click and is_cut(findings):
-        wider = point_region(scan, region.click_lps_mm, model=model, name=region.name, scale=2)
-        region = replace(wider, probability=region.probability)
-        found = predict_region(model, scan, region, **options)
-        findings = findings_of(region, found)
-        if is_cut(findings):
-            found["mask"] = found["tight"]
-            findings = findings_of(region, found)
-    return region, found, findings
-
-
-def is_cut(findings: list) -> bool:
-    """Return whether a finding touches the edge of its region."""
-    return any(one.row["is_truncated"] for one in findings)
+    own, first = region, None
+    for scale in (*SCALES, None):
+        found = predict_region(model, scan, own, **options)
+        findings = findings_of(own, found)
+        if not region.is_click or (findings and not findings[0].row["is_truncated"]):
+            return own, found, findings
+        first = first or (own, found, findings)
+        # Deep in a mass, there is no edge to outline.
+        if not scale or not (findings or found["image"].mean() > SOLID_HU):
+            return first
+        point = findings[0].row["center_lps_mm"] if findings else own.click_lps_mm
+        own = point_region(scan, point, model=model, name=region.name, scale=scale)
+        own = replace(own, probability=region.probability)
 
 
 def finding_at(findings: list, point_lps_mm) -> Finding | None:

@@ -11,7 +11,7 @@ from quorum.images.geometry import Geometry, whole_geometry
 from quorum.images.image_files import as_itk
 from quorum.images.scans import read_grid
 from quorum.prediction.findings import outline
-from quorum.prediction.lungs import first_header
+from quorum.prediction.lungs import header_of
 from quorum.prediction.regions import point_region
 
 SPACING_MM = 4.0
@@ -112,7 +112,7 @@ def days_between(now, before) -> int | None:
     dates = []
     for scan in (now, before):
         names = ["AcquisitionDate", "SeriesDate", "StudyDate"]
-        header = first_header(scan, names)
+        header = header_of(scan, names)
         text = next((str(header[name].value) for name in names if header.get(name)), "")
         try:
             dates.append(datetime.strptime(text, "%Y%m%d"))

@@ -75,7 +75,7 @@ def lungs_of(scan) -> Lungs:
 def limits_of(scan, about: dict, lungs: Lungs) -> list:
     """Return what limits the reading of a scan, a sentence each; `about` is from `open_series`."""
     spacing_mm, notes = scan.raster.geometry.spacing_mm[0], []
-    if spacing_mm > MAX_SPACING_MM:
+    if round(spacing_mm, 2) > MAX_SPACING_MM:
         notes.append(f"Thick slices, {spacing_mm:.3g} mm apart: small nodules can be missed, and "
                      "volumes are imprecise.")  # fmt: skip
     ends_cm2 = lungs.mask[[0, -1]].sum((1, 2)) * SPACING_MM**2 / 100
@@ -87,14 +87,14 @@ def limits_of(scan, about: dict, lungs: Lungs) -> list:
         notes.append("No lungs found: this looks like a part of a scan.")
     if about["reason"]:
         notes.append(f"About the series: {about['reason']}.")
-    if contrast := first_header(scan, ["ContrastBolusAgent"]).get("ContrastBolusAgent"):
+    if contrast := header_of(scan, ["ContrastBolusAgent"]).get("ContrastBolusAgent"):
         notes.append(f"Contrast agent ({contrast}): densities are higher than without.")
     return notes
 
 
-def first_header(scan, names: list) -> pydicom.Dataset:
-    """Return some attributes of a scan's first slice; none if it isn't DICOM."""
+def header_of(scan, names: list, index: int = 0) -> pydicom.Dataset:
+    """Return some attributes of a scan's slice; none if it isn't DICOM."""
     if scan.first["kind"] != "dicom":
         return pydicom.Dataset()
-    path = local_path(scan.root, scan.first["path"])
+    path = local_path(scan.root, scan.rows["path"].iloc[index])
     return pydicom.dcmread(path, stop_before_pixels=True, specific_tags=names)

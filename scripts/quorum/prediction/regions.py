@@ -48,13 +48,13 @@ class Region:
         return [round(float(value), 3) for value in point]
 
 
-def why_unfit(model: dict) -> str | None:
+def why_unfit(model: dict, is_whole: bool = False) -> str | None:
     """Return why a model can't read a scan: it must be a network whose only image is the CT.
 
-    Detectors learn from whole scans, all others from nodules.
+    Detectors learn from whole scans, all others from nodules, unless `is_whole`.
     """
     settings = model["settings"]
-    is_detector = settings["task"]["name"] == "detection"
+    is_whole |= settings["task"]["name"] == "detection"
     low, high = LIKELY_SPACING_MM
     is_likely = low <= np.min(model["spacing_mm"]) and np.max(model["spacing_mm"]) <= high
     reasons = {
@@ -62,8 +62,9 @@ def why_unfit(model: dict) -> str | None:
         f"uses {settings['inputs']}, not only the image": settings["inputs"] != "image",
         "uses images with several channels": model["num_channels"] > 1,
         f"has voxels of {model['spacing_mm']} mm": not is_likely,
+        "uses clinical data": model["clinical"],
         "uses 2D images": settings["network"].get("dimensions") == 2,
-        "has learned other structures than nodules": model["structures"] and not is_detector,
+        "has learned other structures than nodules": model["structures"] and not is_whole,
     }
     return next((reason for reason, is_true in reasons.items() if is_true), None)
 
@@ -117,7 +118,7 @@ def mark_regions(scan, marks, *, model: dict) -> list:
     ]
 
 
-def point_region(scan, point_lps_mm, *, model: dict, name: str, scale: int = 1) -> Region:
+def point_region(scan, point_lps_mm, *, model: dict, name: str, scale: float = 1) -> Region:
     """Return the crop around a point, in voxels `scale` times as long as in training.
 
     InputError if the point is outside the scan.

@@ -1,6 +1,5 @@
 """Find the models that read a scan: the newest in the results, or the reader in the box."""
 
-import json
 from pathlib import Path
 
 from quorum.core.command import LOG
@@ -8,7 +7,26 @@ from quorum.core.errors import InputError
 from quorum.core.model_files import PARTS, READER, read_model
 from quorum.prediction.regions import why_unfit
 
-MODELS = ("train_model/*/*/model.pt", "studies/*/train_model/*/*/model.pt")
+
+def trained_models(place):
+    """Yield part, path and content of the usable models in a folder or a file, the newest first.
+
+    The part `whole` segments whole 3D images.
+    """
+    is_file = Path(place).is_file()
+    paths = [Path(place)] if is_file else Path(place).rglob("model.pt")
+    for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):
+        try:
+            model = read_model(path, None)
+        except InputError as error:
+            LOG.warning("not used: %s", error.what)
+            continue
+        part = PARTS.get(model["settings"]["task"]["name"])
+        part = "whole" if part == "outline" and model["structures"] else part
+        # Models of a sweep, or of few patients, are there to be compared.
+        is_trial = "~" in model["experiment"] or model["settings"]["training_patients"]
+        if part and (is_file or not is_trial) and not why_unfit(model, part == "whole"):
+            yield part, path, model
 
 
 def newest_models(results, data_kind: str) -> dict:
@@ -18,17 +36,9 @@ def newest_models(results, data_kind: str) -> dict:
     nothing outlines nodules. `data_kind` is that of the scan: phantom or scan.
     """
     found = dict.fromkeys(PARTS.values())
-    paths = [path for names in MODELS for path in Path(results).glob(names)]
-    paths = [path for path in paths if path.with_name("record.json").is_file()]
-    for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):
-        record = json.loads(path.with_name("record.json").read_text("utf-8"))
-        task = record["plan"]["settings"]["task"]["name"]
-        part = PARTS.get(task)
-        # Models of a sweep, or of few patients, are there to be compared.
-        if "~" in record["experiment"] or record["plan"]["settings"]["training_patients"]:
-            continue
-        is_same = (record["data_kind"] == "phantom") == (data_kind == "phantom")
-        if part and not found[part] and is_same and not why_unfit(read_model(path, task)):
+    for part, path, model in trained_models(results) if results else ():
+        is_same = (model["data_kind"] == "phantom") == (data_kind == "phantom")
+        if part in found and not found[part] and is_same:
             found[part] = path
     for part, path in found.items():
         boxed = READER / f"{part}.pt"

@@ -21,7 +21,7 @@ from quorum.core.files import sha256_file, sha256_text
 from quorum.core.plugs import Plugs
 
 WORKFLOW = Path(__file__).resolve().parents[3] / "workflow"
-LOOK, TEMPLATES = WORKFLOW / "report", WORKFLOW / "handover"
+LOOK, TEMPLATES, PAGE = WORKFLOW / "report", WORKFLOW / "handover", WORKFLOW / "page"
 
 SECTIONS = Plugs("section", "report/sections", "section")
 HEADLINES = Plugs("headline", "tasks/headlines", "headline")

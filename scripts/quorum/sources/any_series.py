@@ -11,7 +11,7 @@ from quorum.images.limits import BadFile
 from quorum.images.scans import Scan, scans_of
 from quorum.images.series_checks import NO_NODULES, check_dicom
 from quorum.images.volume_checks import volume_row
-from quorum.images.volume_files import SUFFIXES, check_whole, read_volume_header
+from quorum.images.volume_files import SUFFIXES, read_volume_header
 from quorum.sources.archives import is_archive, unpack
 from quorum.sources.local_files import read_index
 
@@ -46,14 +46,13 @@ def open_series(path, series_uid: str = "") -> tuple[Scan, dict]:
         )
     about = {key: finding.get(key) for key in ("decision", "reason")}
     about |= {"series_uid": files.series_uid.iloc[0], "data_kind": files.data_kind.iloc[0]}
-    return scans_of(pd.DataFrame(rows), str(path))[0], about
+    return scans_of(pd.DataFrame(rows), str(path))[0].in_memory(), about
 
 
 def open_volume(path: Path) -> tuple[Scan, dict]:
     """Return a volume as a scan, and what is known about it; see `open_series`."""
     try:
         header = read_volume_header(path)
-        check_whole(path, header)
         if min(header.shape) < 2:
             raise BadFile("a single slice is no volume")
     except BadFile as error:
@@ -68,7 +67,7 @@ def open_volume(path: Path) -> tuple[Scan, dict]:
     )  # fmt: skip
     rows = pd.DataFrame([volume_row(entry, header)], columns=column_names("series_slices"))
     about = {"series_uid": path.name, "data_kind": "scan", "decision": "accepted", "reason": None}
-    return scans_of(rows, str(path.parent))[0], about
+    return scans_of(rows, str(path.parent))[0].in_memory(), about
 
 
 def choose_series(files: pd.DataFrame, series_uid: str, path: Path) -> pd.DataFrame:

@@ -1,5 +1,6 @@
 """Download single files of JavaScript packages from npm's registry, verified."""
 
+import sys
 import tarfile
 import tempfile
 from hashlib import sha256
@@ -7,6 +8,16 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, write_whole
+from quorum.core.schema import load_yaml
+
+
+def fetch_packages(listing: Path):
+    """Yield the paths of the files that a YAML file lists; the environment keeps them."""
+    for one in load_yaml(listing):
+        folder = Path(sys.prefix, "share", "page", one["version"])
+        files = {folder / name: about for name, about in one["files"].items()}
+        fetch_files(one["package"], one["version"], files)
+        yield from files
 
 
 def fetch_files(package: str, version: str, files: dict):
@@ -30,7 +41,7 @@ def fetch_files(package: str, version: str, files: dict):
                 f"the SHA-256 {files[path][1][:16]}..",
                 "check which registry npm uses, and try again",
             )
-        with write_whole(path) as temporary:
+        with write_whole(path, is_shared=True) as temporary:
             temporary.write_bytes(content)
 
 
@@ -46,6 +57,6 @@ def pack(release: str, folder) -> Path:
         raise InputError(
             f"npm could not download {release} ({words[:200]})",
             "a reachable npm registry, as set in npm's configuration",
-            "try again once it is reachable; without NiiVue, reports have no 3D viewer",
+            "try again once it is reachable",
         )
     return archives[0]

@@ -5,8 +5,8 @@ Other weights are loaded if they fit. For a 3D network, 2D kernels are repeated 
 2017, arXiv 1705.07750). If the image has another number of channels, the first layer's kernels are
 averaged over them; what else the network sees, such as an outline, has no effect at first.
 
-An encoder's features become additional inputs of a network with other layers, so that any can start
-from it.
+The features of an encoder, or of the reader, become additional inputs of a network with other
+layers, so that any can start from them.
 """
 
 import importlib.util
@@ -39,10 +39,11 @@ def describe_start(settings: dict) -> tuple:
     content = read_content(find_start(settings))
     encoder, own = content.get("settings", {}).get("network", {}), settings["network"]
     is_encoder = encoder and getattr(NETWORKS.load(encoder["name"]), "IS_ENCODER", False)
-    if not is_encoder or "strides" not in encoder:
+    if not (is_encoder and "strides" in encoder) and encoder.get("name") != "compact_unet":
         return None, content.get("patients", ())
     encoder, own = complete_network(encoder), complete_network(own)
-    is_same = all(own.get(key) == encoder[key] for key in LAYERS)
+    is_same = all(own.get(key) == encoder.get(key) for key in LAYERS)
+    is_same &= is_encoder or own["name"] == encoder["name"]
     is_painter = getattr(NETWORKS.load(own["name"]), "IS_PAINTER", False)
     if encoder["dimensions"] != own["dimensions"] or (is_painter and not is_same):
         raise InputError(f"{own['name']} can't start from the encoder {block['weights']}",
@@ -56,8 +57,8 @@ def refuse_seen(seen, patients):
     if lost := {one for one in patients if sha256_text(str(one)) in seen}:
         raise InputError(
             f"{len(lost)} of {len(set(patients))} held-out patients, such as {min(lost)}, were "
-            "among those that the encoder in start_from.weights learned from",
-            "an encoder that has seen none of them",
+            "among those that start_from.weights learned from",
+            "weights that have seen none of them",
             "use the split of the study that made it, or train it again on this one; if these are "
             "different patients, rename them",
         )
@@ -124,12 +125,17 @@ def reshaped(given, own, num_images: int | None):
 
 
 def find_start(settings: dict) -> Path:
-    """Return the file that `start_from` names; for `reader`, the part that has learned the task."""
+    """Return the file that `start_from` names; for `reader`, its part with the same network.
+
+    Any other network gets the features of its outlines.
+    """
     block = settings["start_from"]
     if block["weights"] != "reader":
         return find_file(block["weights"], block["sha256"])
-    task = settings["task"]["name"]
-    return find_file(str(READER / f"{PARTS.get(task, task)}.pt"), None)
+    path = READER / f"{PARTS.get(settings['task']['name'], 'outline')}.pt"
+    blocks = read_content(path)["settings"]["network"], settings["network"]
+    theirs, ours = map(complete_network, blocks)
+    return path if theirs == ours else READER / "outline.pt"
 
 
 def find_file(place: str, digest: str | None) -> Path:

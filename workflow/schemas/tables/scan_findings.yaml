@@ -13,7 +13,7 @@ columns:
   - {name: diameter_mm, dtype: number, unit: mm, nullable: true, meaning: mean of long and short axis}
   - {name: long_axis_mm, dtype: number, unit: mm, nullable: true, meaning: long axis in the axial slice where it is largest}
   - {name: short_axis_mm, dtype: number, unit: mm, nullable: true, meaning: short axis in the same slice}
-  - {name: volume_mm3, dtype: number, unit: mm3, nullable: true, meaning: "volume of the outline that LIDC-IDRI's readers would draw, like all sizes above; no larger than tight_volume_mm3 where that outline ran along the wall and only the tight one was kept"}
+  - {name: volume_mm3, dtype: number, unit: mm3, nullable: true, meaning: "volume of the outline that LIDC-IDRI's readers would draw, like all sizes above"}
   - {name: mean_hu, dtype: number, unit: HU, nullable: true, meaning: mean density}
   - {name: solid_diameter_mm, dtype: number, unit: mm, nullable: true, meaning: "mean diameter of the largest connected part above -300 HU in an axial slice; 0 if there is none"}
   - {name: tight_long_axis_mm, dtype: number, unit: mm, nullable: true, meaning: "long axis of the tight outline: the nodule up to its edge, as other data sets outline it; readers of LIDC-IDRI draw around it"}

@@ -63,10 +63,11 @@ class Beside(nn.Module):
     """An encoder's features of all resolutions as NUM_FEATURES channels of the image's size."""
 
     def __init__(self, block: dict, num_images: int):
-        from quorum.networks import class_map  # imports MONAI: only if needed
+        from quorum.networks import class_map, compact_unet  # imports MONAI: only if needed
 
         super().__init__()
-        self.features = class_map.build(block, num_images, 1).features
+        build = compact_unet.Network if block["name"] == "compact_unet" else class_map.build
+        self.features = build(block, num_images, 1).features
         layers, self.is_flat = Layers(block["dimensions"]), block["dimensions"] == 2
         self.mixed = nn.ModuleList(
             layers.Conv(width, NUM_FEATURES, 1) for width in self.features.widths

@@ -13,6 +13,8 @@ from quorum.training.crops import BATCH, cut_batch, read_crops
 # ASSUME: crops overlap by half and are weighted less towards their edges (as in nnU-Net,
 # doi 10.1038/s41592-020-01008-z).
 OVERLAP = 0.5
+# ASSUME: in images larger than 20 crops, by a quarter (as in MONAI): a third of the time in 3D.
+LARGE_OVERLAP, LARGE_CROPS = 0.25, 20
 # ASSUME: a third of the crops, at least one per batch, is centred near an outlined voxel (as in
 # nnU-Net), at most a quarter of the crop away (choice).
 MARKED_SHARE, BESIDE = 3, 4
@@ -94,8 +96,8 @@ def whole_shares(predict, one, settings: dict) -> np.ndarray:
     from monai.inferers import sliding_window_inference
 
     inputs, _, _ = cut_batch(one, plain_draw([0], [[0, 0, 0]]), one.shape_vox, settings)
+    crop_vox = settings["crop_vox"]
+    overlap = LARGE_OVERLAP if np.prod(one.shape_vox) > LARGE_CROPS * np.prod(crop_vox) else OVERLAP
     with torch.inference_mode():
-        logits = sliding_window_inference(
-            inputs, settings["crop_vox"], BATCH, predict, overlap=OVERLAP, mode="gaussian"
-        )
+        logits = sliding_window_inference(inputs, crop_vox, BATCH, predict, overlap, "gaussian")
     return shares(logits, one.arrays["readers"].shape[1])[0].cpu().numpy()

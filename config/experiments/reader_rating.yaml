@@ -1,0 +1,15 @@
+# The reader's nine ratings, from what is measured in an outline by the readers or by reader_outline.
+task: {name: rating, outlines: reader_outline}
+network: {name: measured}
+crop_vox: [32, 32, 32]
+training_crop_vox: null
+hu_window: [-1000.0, 800.0]
+flip_axes: []
+max_shift_vox: [1, 1, 1]
+max_hidden_end_slices: 0
+intensity: {max_shift_hu: 20.0, max_scale: 0.02, noise_hu: 0.0}
+batch_size: 24
+max_steps: 600
+optimizer: {learning_rate: 0.01, weight_decay: 0.1}
+speed: {precision: fp32, is_channels_last: false}
+ema_decay: 0.0
