@@ -38,7 +38,7 @@ test-full: test-env env-nnunet env-radiomics system-packages  ## run all tests
 	  $(BIN)/python -m pytest $(WORKERS) --timeout 3600 $(ARGS)
 
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
-	@$(BIN)/python tests/check_gpu.py
+	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py
 
 read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder to write
 	@$(BIN)/python scripts/read_scan.py --image $(call quoted,$(SCAN)) \
@@ -121,10 +121,10 @@ $(BIN)/python:
 # Without these, tests of DICOM files, of the report in a browser and of SLURM are skipped.
 system-packages:
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get > /dev/null && \
-	    ! { command -v dciodvfy && command -v chromium && command -v slurmdbd && \
+	    ! { command -v dciodvfy && command -v chromium && command -v firefox-esr && command -v slurmdbd && \
 	        command -v slurmctld && command -v slurmd && command -v mariadbd; } > /dev/null; then \
 	  { apt-get update -q && DEBIAN_FRONTEND=noninteractive \
-	    apt-get install -q -y --no-install-recommends dicom3tools chromium munge \
+	    apt-get install -q -y --no-install-recommends dicom3tools chromium firefox-esr munge \
 	      slurm-wlm slurmctld slurmd slurmdbd mariadb-server; } > /dev/null || \
-	  echo "dicom3tools, chromium or SLURM could not be installed: their tests are skipped"; \
+	  echo "dicom3tools, browsers or SLURM could not be installed: their tests are skipped"; \
 	fi

@@ -58,6 +58,7 @@ check_images:
 
 make_samples:
   spacing_mm: [1, 1, 1]
+  max_megavoxels: null
   shape_vox: [40, 80, 80]
   staple_padding_vox: 8
 

@@ -2,8 +2,9 @@
 #   make run DATA=my_folder
 # Results are in results/studies, in a folder of the same name. The experiments are unet3d if there are
 # masks, and classes if there are classes; for others, add ARGS="--config experiments=[vnet]".
+# This is a first run of minutes; its report says how to train in full.
 make_samples:
-  spacing_mm: null
+  max_megavoxels: 100
   shape_vox: null
 
 train_model:
@@ -19,3 +20,6 @@ train_model:
   hu_window: auto
   intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
   batch_size: auto
+  max_steps: 500
+  validate_every_steps: 250
+  optimizer: {name: muon}

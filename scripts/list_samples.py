@@ -108,7 +108,7 @@ def secret_key() -> bytes:
 def main(argv=None):
     """List the samples, choose the voxel size if it isn't given, write the list."""
     writes = "samples=listed_samples dropped=dropped_samples names"
-    flags = "tables?+ spacing-mm? threads=1"
+    flags = "tables?+ spacing-mm? max-megavoxels? threads=1"
     parser = make_parser(__doc__, flags, writes=writes, outputs="about")
     parser.add_argument("--source", required=True, type=json.loads)
     args = parser.parse_args(argv)
@@ -128,7 +128,7 @@ def main(argv=None):
         )
     if not spacing_mm:
         is_seen_whole = all(row.get("num_masks") == 0 for row in kept)
-        spacing_mm, why = choose_spacing(sizes, is_seen_whole=is_seen_whole)
+        spacing_mm, why = choose_spacing(sizes, args.max_megavoxels, is_seen_whole=is_seen_whole)
     about = describe(source, spacing_mm, why)
     write_rows(kept, args.out_samples, provenance(__file__, args))
     args.write(__file__, dropped=dropped, names=names)

@@ -40,7 +40,7 @@ from quorum.core.plugs import DATA_SETS
 from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
 from quorum.jobs.flags import read_config, with_data
-from quorum.samples.grid import shape_on_grid
+from quorum.samples.grid import choose_spacing, shape_on_grid
 from quorum.samples.listing import read_rows
 from quorum.sources.disk_space import CUBE_MB
 from quorum.training.auto_settings import AUTO, STEP_VOXELS
@@ -51,8 +51,10 @@ NODULES, SERIES = 897, 559
 CUBE_VOXELS = 40 * 80 * 80  # of the measured samples
 # ASSUME: a small image takes a tenth of a cube's time, for opening its file (choice).
 LEAST_SIZE = 0.1
-# ASSUME: an image that isn't there yet covers 300 x 350 x 350 mm in voxels of 2 mm3 (a chest CT).
-IMAGE_MM3, VOXEL_MM3 = 300 * 350 * 350, 2
+# ASSUME: an image that isn't there yet is a chest CT, of this size and spacing (choice).
+CHEST = (150, 512, 512), (2.0, 0.7, 0.7)
+# Per voxel, a whole image takes this share of a cube's time (tests/bench/bench_first_run.py).
+WHOLE_SHARE = 0.2
 PREDICTION_MB = 0.3  # per cube and click in predict_samples' file
 PHANTOM_MB = 30.0  # per simulated series, measured: 28.0 MB for 53 slices
 NUM_MEASURED = 20  # images
@@ -86,18 +88,19 @@ def list_rows(config: dict, source: dict, entry: dict) -> list:
     return [{"images": [number % series]} for number in range(num)]
 
 
-def sample_size(config: dict, source: dict, rows: list) -> float:
-    """Return the mean size of a sample, in cubes of the measured runs."""
-    grid, found = config["make_samples"], []
+def sample_sizes(config: dict, source: dict, rows: list) -> np.ndarray:
+    """Return the mean size of a sample as it is read and stored, in cubes of the measured runs."""
+    grid, sizes = config["make_samples"], []
     if grid["shape_vox"]:
-        return prod(grid["shape_vox"]) / CUBE_VOXELS
+        return np.full(2, prod(grid["shape_vox"]) / CUBE_VOXELS)
     for row in rows[:: ceil(len(rows) / NUM_MEASURED)]:
         with contextlib.suppress(InputError, KeyError):  # not there yet, or without a header
-            size = measure(DATA_SETS.load(source["kind"]), source, row)
-            if not isinstance(size, Dropped):
-                found.append(prod(shape_on_grid(*size, grid["spacing_mm"] or size[1])))
-    usual = IMAGE_MM3 / (prod(grid["spacing_mm"]) if grid["spacing_mm"] else VOXEL_MM3)
-    return float(np.mean(found or [usual])) / CUBE_VOXELS
+            sizes.append(measure(DATA_SETS.load(source["kind"]), source, row))
+    sizes = [size for size in sizes if not isinstance(size, Dropped)] or [CHEST]
+    most = (grid["max_megavoxels"] or 0) * len(sizes) / len(rows)
+    spacing_mm = grid["spacing_mm"] or choose_spacing(sizes, most)[0]
+    voxels = [(prod(size[0]), prod(shape_on_grid(*size, spacing_mm))) for size in sizes]
+    return np.mean(voxels, axis=0) / CUBE_VOXELS
 
 
 def work_of_step(settings: dict) -> float:
@@ -124,14 +127,16 @@ def estimate(config: dict, counts: Counter) -> tuple:
     if source["rule"] == "download_images":
         entry = load_yaml(ROOT / "config" / "datasets.yaml")[collection_of(source) or "lidc_idri"]
     rows, num_shards = list_rows(config, source, entry), config["plan_shards"]["num_shards"]
-    cubes = len(rows) * max(sample_size(config, source, rows), LEAST_SIZE)
+    read, stored = sample_sizes(config, source, rows)
+    share = 1 if config["make_samples"]["shape_vox"] else WHOLE_SHARE
+    made, cubes = (len(rows) * max(size, LEAST_SIZE) for size in (read * share, stored))
     fold = cubes / config["split_patients"]["num_folds"]
     series = len({name for row in rows for name in row.get("images") or ()}) / num_shards
     settings = [experiment_settings(config, name) for name in experiment_names(config)]
     steps = [one["max_steps"] * work_of_step(one) for one in settings if one["method"] == "network"]
     measured = work_of_step(load_yaml(ROOT / "config" / "config.yaml")["train_model"])
-    items = {"simulate_images": series, "check_images": series, "make_samples": cubes / num_shards}
-    items |= {"predict_samples": fold, "score_predictions": fold}
+    items = {"simulate_images": series, "check_images": series, "make_samples": made / num_shards}
+    items |= {"predict_samples": fold * share, "score_predictions": fold}
     items["train_model"] = sum(steps) / measured / max(1, len(settings))
 
     series_mb = PHANTOM_MB if source["rule"] == "simulate_images" else 0

@@ -10,6 +10,8 @@ import time
 from pathlib import Path
 
 import torch
+from task_runs import do_steps, make_runs, run_on
+from torch.utils.flop_counter import FlopCounterMode
 
 NUM_COMPARED, NUM_TIMED = 3, 20
 # These draw numbers in every step, which differ between devices; so do the means of their losses.
@@ -72,9 +74,6 @@ def check(device: str, folder: Path, side: int = SIDE) -> list:
 if __name__ == "__main__":
     if not torch.cuda.is_available():
         sys.exit("error: this machine has no GPU that torch can use; expected one for this check.")
-    from task_runs import do_steps, make_runs, run_on
-    from torch.utils.flop_counter import FlopCounterMode
-
     with tempfile.TemporaryDirectory() as place:
         if found := check("cuda", Path(place)):
             sys.exit(f"error: the losses of {', '.join(found)} differ between CPU and GPU.")

@@ -104,7 +104,7 @@ def planned_jobs(result: subprocess.CompletedProcess) -> set:
 def failed_logs(folder: Path) -> str:
     """Return the ends of all logs that contain an error."""
     ends = []
-    for path in sorted(folder.glob("results/logs/**/*.log")):
+    for path in sorted(folder.glob("results/**/*.log")):
         text = path.read_text(errors="replace")
         if "Error" in text or "error:" in text:
             ends.append(f"\n--- {path}\n{text[-1500:]}")

@@ -1,7 +1,9 @@
 """Detection: heat maps and marks, whole scans in one pass, lungs, phantoms, and any chest CT."""
 
+import pkgutil
 import shutil
 from types import SimpleNamespace
+from unittest import mock
 
 import numpy as np
 import pandas as pd
@@ -310,3 +312,24 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_painter_knew(rea
     sample = pasted_nodules.read_sample(source, rows["generated"])
     assert sample.labels["only_trained"]
     assert np.isnan(sample.labels["marked_by"]).sum() == 2
+
+
+@pytest.mark.parametrize(
+    ("lungs", "reader", "num_files"),
+    [("lidc-dicom/*1", "dicom_pixels.read_stored", 133),
+     ("chest-ct/*0028.nii.gz", "volume_files.read_voxels", 1)],
+)  # fmt: skip
+def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, reader, num_files):
+    """For the scan as it is and all its copies; in the varied one, its own nodule moves with it."""
+    spy = mock.Mock(wraps=pkgutil.resolve_name(f"quorum.images.{reader}"))
+    monkeypatch.setattr(f"quorum.images.{reader}", spy)
+    source = {**pasted_nodules.KEYS, "root": str(real_data), "volumes": "lidc-vois/volumes.csv"}
+    source |= {"lungs": lungs, "copies": 1, "varied": 1, "num_nodules": 2}
+    pasted_nodules.lidc_scans.scan_of.cache_clear()
+    for row in pasted_nodules.list_samples(source).to_dict("records"):
+        sample = pasted_nodules.read_sample(source, row)
+        assert sample.labels["only_trained"] == row["is_varied"]
+        center = sample.labels["nodules"][-1].reshape(2, 3).mean(0).astype(int)
+        assert sample.image[0][tuple(center)] > -100
+    paths = [call.args[0] for call in spy.call_args_list if "lidc-vois" not in str(call.args[0])]
+    assert len(paths) == len(set(paths)) == num_files

@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 
+import check_gpu
 import pytest
 import torch
 from needs import ROOT
@@ -60,9 +61,17 @@ def test_a_task_computes_its_loss_backward_pass_and_update_on_its_device(runs, n
     run.do_step(*Steps(run.task, run.stores[0], run.seed)[0])
 
 
+@pytest.mark.slow
+def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(check_gpu, "NUM_TIMED", 1)
+    monkeypatch.setattr(check_gpu, "FAST", check_gpu.PLAIN)
+    assert check_gpu.check("cpu", tmp_path, side=64) == []
+    assert capsys.readouterr().out.count("of the peak") == len(EXPERIMENTS)
+
+
 def test_without_a_gpu_its_check_is_one_line():
     words = [sys.executable, ROOT / "tests" / "check_gpu.py"]
-    hidden = {**os.environ, "CUDA_VISIBLE_DEVICES": ""}
+    hidden = {**os.environ, "CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": str(ROOT / "scripts")}
     result = subprocess.run(words, env=hidden, capture_output=True, text=True, check=False)
     assert (result.returncode, result.stdout) == (1, "")
     assert result.stderr.startswith("error: this machine has no GPU")

@@ -21,6 +21,7 @@ from image_folders import make_seg, write
 from PIL import Image
 
 from quorum.core.errors import Dropped, InputError
+from quorum.core.files import listing_digest
 from quorum.datasets import folder
 
 Z_MM = [3.0 * k for k in range(8)]
@@ -103,6 +104,8 @@ def test_a_series_with_more_or_less_than_its_slices_is_read(tmp_path, change):
     (sample,) = read(tmp_path).values()
     assert is_whole(sample), sample
     assert sample.shape_vox == (8, ROWS, COLUMNS)
+    told = {add_copies: "2 duplicate slices dropped", add_localizer: "such as a localizer"}
+    assert told[change] in sample.repairs if change in told else sample.repairs is None
 
 
 def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tmp_path):
@@ -114,6 +117,7 @@ def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tm
         "outlines without image: 1 of 3 outlined slices are missing in the series"
     )
     assert is_whole(elsewhere)
+    assert "1 gaps (3 mm) left uncovered" in elsewhere.repairs
     assert elsewhere.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False, True]
 
 
@@ -393,6 +397,16 @@ def test_linked_patients_are_read_and_circles_end(tmp_path):
     (store / "back").symlink_to(root)
     (sample,) = read(root).values()
     assert is_whole(sample)
+
+
+def test_a_change_behind_a_link_is_noticed(tmp_path):
+    write(tmp_path / "disk" / "a.nii", VOLUME)
+    (tmp_path / "mine").mkdir()
+    (tmp_path / "mine" / "images").symlink_to(tmp_path / "disk")
+    (tmp_path / "disk" / "circle").symlink_to(tmp_path / "mine")
+    before = listing_digest(tmp_path / "mine")
+    write(tmp_path / "disk" / "a.nii", VOLUME[1:])
+    assert listing_digest(tmp_path / "mine") != before
 
 
 def test_anonymous_patients_are_told_apart_by_their_folders(tmp_path):

@@ -128,10 +128,10 @@ def test_a_download_that_was_never_listed(planned):
 
 
 @pytest.mark.parametrize(
-    ("shape", "suffix", "cubes"), [((60, 160, 160), ".nii.gz", 6.0), ((64, 64), ".png", 0.1)]
+    ("shape", "suffix", "cubes"), [((60, 160, 160), ".nii.gz", 1.2), ((64, 64), ".png", 0.1)]
 )
 def test_own_images_count_by_their_size(planned, tmp_path, shape, suffix, cubes):
-    """Whole volumes of six times a cube's voxels, and small photographs."""
+    """Whole volumes of six times a cube's voxels, each a fifth of the work, and photographs."""
     for name in ("ill", "well"):
         for number in range(3):
             path = tmp_path / "own" / name / f"{name}{number}{suffix}"

@@ -10,8 +10,11 @@ from score_predictions import main as score
 from train_model import main as train
 
 from quorum.core.tables import read_table, read_tables
+from quorum.images.geometry import Geometry
 from quorum.prediction import prediction_files
 from quorum.prediction.prediction_files import PredictionsWriter, open_predictions, read_masks
+from quorum.samples.grid import choose_spacing, to_grid
+from quorum.samples.sample import Sample
 from quorum.samples.shards import open_shards
 from quorum.tasks.segmentation import whole
 from quorum.training.batches import plain_draw
@@ -140,3 +143,20 @@ def test_a_third_of_the_crops_lies_on_something_marked(store):
     for start in draw.start[:2].tolist():
         window = [slice(a, a + n) for a, n in zip(start, (4, 8, 8), strict=True)]
         assert store.arrays["readers"][0, :, *window].any()
+
+
+@pytest.mark.parametrize("spacing_mm", [2.0, 4.0])
+def test_a_part_of_a_grid_stays_in_its_place(spacing_mm):
+    """Lungs are cut out of their scan."""
+    part = Geometry.regular((20, 20, 20), (2, 2, 2), (5, 6, 7)).part([(2, 10), (4, 12), (6, 14)])
+    sample = to_grid(Sample("a", "a", np.ones((1, 8, 8, 8)), geometry=part), (spacing_mm,) * 3)
+    middle = sample.geometry.index_to_lps((np.array(sample.shape_vox) - 1) / 2)
+    assert middle == pytest.approx([24, 21, 18])
+
+
+def test_a_first_run_makes_large_images_coarser_and_says_so():
+    chest = (400, 500, 500), (1.0, 1.0, 1.0)
+    spacing_mm, why = choose_spacing([chest] * 8, 100)
+    assert spacing_mm == (2.0, 2.0, 2.0)
+    assert "first run" in why
+    assert choose_spacing([chest], 100)[0] == choose_spacing([chest] * 8)[0] == chest[1]

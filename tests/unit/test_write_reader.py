@@ -7,7 +7,7 @@ import pytest
 import read_scan
 import torch
 from scipy.special import expit
-from write_reader import NODULES_PER_SCAN, TABLES, stage_weights
+from write_reader import NODULES_PER_SCAN, stage_weights, weighted_marks
 
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
@@ -15,6 +15,7 @@ from quorum.core.model_files import PARTS, READER, read_model
 from quorum.core.tables import read_table
 from quorum.networks import build_network
 from quorum.sources.archives import unpack
+from quorum.tasks import make_task
 from quorum.tasks.detection.marks import join_stages
 from quorum.training.transfer import describe_start, refuse_seen, take_weights
 
@@ -36,7 +37,7 @@ def test_half_of_the_marks_with_a_probability_of_one_half_are_nodules():
         marks.assign(subject="network", probability=stages.prod(0)),
         marks.assign(subject="first_stage", probability=stages[0]), nodules,
     ])  # fmt: skip
-    probability = join_stages(stages.T, stage_weights(table))
+    probability = join_stages(stages.T, stage_weights(weighted_marks(table)))
     near = (probability > 0.4) & (probability < 0.6)
     hits = (near & is_hit).sum() * NODULES_PER_SCAN / NUM_NODULES
     assert hits / (hits + (near & ~is_hit).sum()) == pytest.approx(0.5, abs=0.1)
@@ -45,7 +46,7 @@ def test_half_of_the_marks_with_a_probability_of_one_half_are_nodules():
 def test_the_reader_in_the_box_is_small_and_whole():
     card = (READER / "card.md").read_text("utf-8")
     patients = read_table(READER / "patients.csv", "reader_patients")
-    assert set(patients["part"]) == set(TABLES) == set(PARTS.values())
+    assert set(patients["part"]) == set(PARTS.values())
     size = 0
     for task, part in PARTS.items():
         path = READER / f"{part}.pt"
@@ -73,6 +74,21 @@ def test_a_network_starts_from_the_reader_but_not_to_be_scored_on_its_patients()
         )
 
 
+@pytest.mark.parametrize(("task", "name"), [("segmentation", "fcn"), ("rating", "class_map")])
+def test_any_other_network_gets_the_features_of_the_reader(task, name):
+    model = read_model(READER / "outline.pt")
+    start = {"weights": "reader", "sha256": None, "frozen_steps": 0}
+    settings = model["settings"] | {"start_from": start, "task": {"name": task}}
+    settings["network"] = {"name": name}
+    own = make_task(model | {"settings": settings, "encoder": describe_start(settings)[0]})
+    network, first = own.build(0), "features.0.0.0.weight"
+    take_weights(network, settings, 1)
+    weight = network.get_parameter(f"beside.{first}")
+    assert torch.equal(weight, model["weights"][first])
+    network(torch.randn(2, own.num_inputs(), 32, 32, 32)).square().sum().backward()
+    assert weight.grad.any()
+
+
 def test_a_real_scan_is_read_with_one_command(real_data, tmp_path):
     """The final detector has learned from this scan: this shows that all parts work together."""
     image = str(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
@@ -98,13 +114,12 @@ def planes_of(path, segment=None) -> dict:
     return planes
 
 
+@pytest.mark.slow
 def test_the_tight_outline_agrees_with_other_algorithms(real_data, tmp_path):
-    """No part has seen this patient, whose tumour three algorithms outlined in three runs each."""
+    """Three algorithms outlined this tumour three times each; our outlines never saw it."""
     folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz")
-    read_scan.main([
-        *("--image", str(folder), "--results", str(tmp_path), "--out-folder", str(tmp_path / "a")),
-        *("--point-lps-mm", "52.3", "-85.8", "277.4"),
-    ])  # fmt: skip
+    flags = ["--image", folder, "--results", tmp_path, "--out-folder", tmp_path / "a"]
+    read_scan.main([str(word) for word in flags])
     others = [planes_of(path) for path in folder.glob("*/seg/*.dcm")]
     ours = planes_of(tmp_path / "a" / "finding-1.seg.dcm", segment=2)
     votes = {z: sum(one.get(z, 0) * 1 for one in others) for one in others for z in one}

@@ -1,18 +1,21 @@
 """Public collections: listed in the index, downloaded in parts and turned into samples."""
 
 import contextlib
+import shutil
 
 import numpy as np
 import pandas as pd
 import pydicom
 import pytest
 import yaml
-from dicom_factory import COLUMNS, ROWS, write_series
+from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
 from image_folders import make_seg, write_brain
 from s3_server import put_series, s3_server
 from workflow_copy import FEW_STEPS, change, failed_logs, planned_jobs, snakemake
 
 from quorum.core.tables import read_table, read_tables
+from quorum.samples.series_masks import grid_of
+from quorum.samples.shards import open_shards
 
 BUCKET = "another-bucket"
 ENTRY = {
@@ -72,7 +75,8 @@ def public_collection(folder, collection: str, port: int):
 
 
 @pytest.mark.slow
-def test_a_new_entry_is_downloaded_a_shard_at_a_time_and_becomes_samples(project, tmp_path):
+@pytest.mark.parametrize("is_new", [True, False], ids=["a new entry", "lung_tumours"])
+def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new):
     register = project / "config" / "datasets.yaml"
     register.write_text(register.read_text() + yaml.safe_dump({"new_ct": ENTRY}))
     for number in range(1, 7):
@@ -81,9 +85,18 @@ def test_a_new_entry_is_downloaded_a_shard_at_a_time_and_becomes_samples(project
         about |= {"FrameOfReferenceUID": "1.2.4", "SeriesInstanceUID": uid}
         paths = write_series(tmp_path / "made" / uid, [0.0, 1.0, 2.0], **about)
         masks.mkdir()
-        make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1").save_as(masks / "seg.dcm")
-    with public_collection(tmp_path / "made", ENTRY["collection"], 5785) as source:
-        source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
+        if is_new:
+            drawn = make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1")
+        else:
+            # As many pixels as MASK has, in one slice.
+            corners = np.array([(4.5, 9.5), (24.5, 9.5), (24.5, 19.5), (4.5, 19.5)]) * 0.7
+            drawn = make_rtstruct(uid, (corners - (20, 30)).round(2).tolist(), 1.0, "GTV-1")
+            drawn.update(about | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
+        drawn.save_as(masks / "outlines.dcm", enforce_file_format=True)
+    collection = ENTRY["collection"] if is_new else "nsclc_radiomics"
+    with public_collection(tmp_path / "made", collection, 5785) as source:
+        if is_new:
+            source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
         settings = {"source": source, "plan_shards": {"num_shards": 3}}
         (project / "config" / "new.yaml").write_text(yaml.safe_dump(settings))
         files = ("config/lung_tumours.yaml", "config/new.yaml")
@@ -96,6 +109,24 @@ def test_a_new_entry_is_downloaded_a_shard_at_a_time_and_becomes_samples(project
     assert not list(results.glob("download_images/**/*.dcm")), "deleted once they are samples"
     outlines = read_tables(results.glob("make_samples/*.outlines.csv"), "outlines")
     assert outlines["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)
+    shards = sorted(results.glob("make_samples/*.h5"))
+    assert open_shards(shards).attributes["image_unit"] == "HU"
+
+
+@pytest.mark.slow
+def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_path, real_data):
+    shutil.copytree(real_data / "lidc-dicom" / "LIDC-IDRI-0001", tmp_path / "made" / "series")
+    config = project / "config/lidc_scans.yaml"
+    with public_collection(tmp_path / "made", "lidc_idri", 5787) as source:
+        change(config, {"source": source, "plan_shards": {"num_shards": 2}})
+        result = snakemake(project, "samples", "--cores", "2", "--configfile", config)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    results = project / "results/studies/lidc_scans"
+    assert not list(results.glob("download_images/**/*.dcm"))
+    samples = open_shards(sorted(results.glob("make_samples/*.h5")))
+    ((box,),) = samples.nodules
+    center = grid_of(samples, 0).index_to_lps((box[:3] + box[3:] - 1) / 2)
+    assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
 
 
 @pytest.mark.slow

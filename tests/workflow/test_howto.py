@@ -87,6 +87,7 @@ def test_a_recipe_works_as_it_stands(title, finished):
     patients = [f"LIDC-IDRI-{k}" for k in ("0052", "0031", "0067", "0188")]
     chosen = patients if "classifier" in title else []
     change(config, {"select_nodules": {"patients": chosen}})
+    change(config.with_name("folder.yaml"), {"train_model": FEW_STEPS})
     blocks = BLOCK.findall(RECIPES[title])
     assert any(language == "bash" for _, language, _ in blocks)
     for name, language, text in blocks:

@@ -42,6 +42,7 @@ def series_with_segmentations(root):
         image, mask = make_case(k)
         paths = write_series(root / uid, range(0, 24, 3), image, **about)
         make_seg(paths, mask, f"1.2.5.{k}").save_as(root / f"{k}.dcm")
+    paths[-2].unlink()
 
 
 def folder_per_class(root):
@@ -65,6 +66,7 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     fill(tmp_path / "mine")
     small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
     change(project / "config" / "config.yaml", small)
+    change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     change(project / "config" / "experiments" / "classes.yaml", FEW_STEPS)
     words = ("scripts/run_workflow.py", "--data", tmp_path / "mine", "--cores", "2")
     result = call(project, sys.executable, *words)
@@ -76,6 +78,9 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     assert f"{num_images} of {num_images} cases used" in result.stdout
     is_dicom = fill is series_with_segmentations
     assert ("who is who: results/studies/mine/list_samples/names.csv" in result.stdout) == is_dicom
+    assert ("1 used after repairs: see" in result.stdout) == is_dicom
+    assert ("left uncovered" in (results / "write_report/data.html").read_text()) == is_dicom
+    assert "--configfile config/full.yaml" in (results / "write_report/index.html").read_text()
     # Neither where the files are, nor a hospital's ids.
     secrets = [str(tmp_path).encode(), b"1.2.826.77"]
     for path in (path for path in (results / "write_report").rglob("*") if path.is_file()):
@@ -97,6 +102,7 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     small = {"train_model": FEW_STEPS, "train_nnunet": {"epochs": 1, "iterations_per_epoch": 2}}
     small |= {"predict_samples": {"flips": False}}
     change(project / "config" / "config.yaml", small)
+    change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     words = ("scripts/run_workflow.py", "--data", tmp_path / "mine", "--cores", "2")
     result = call(project, sys.executable, *words, "--config", "train_nnunet={schedules: [small]}")
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
@@ -120,6 +126,7 @@ def test_encoders_learn_from_any_folder(few, has_classes, project, tmp_path):
         (tmp_path / "mine" / "images.csv").write_text(f"image,mask\n{rows}")
     small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
     change(project / "config" / "config.yaml", small)
+    change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     names = ["images_masked", "images_contrastive", "images_autoencoder", few]
     for name in names:
         change(project / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)

@@ -52,6 +52,10 @@ dropped:
   caption: Samples left out
   schema: dropped_samples
   columns: {sample_id, patient_id, reason, detail}
+repaired:
+  caption: Samples used after repairs
+  schema: samples
+  columns: {sample_id, patient_id, repairs}
 explanation-sanity:
   caption: Similarity to maps of randomised weights
   columns: {experiment: model, method, randomised_share: layers randomised, num_nodules: maps,

@@ -23,6 +23,7 @@ rule list_samples:
         *data_digests(),
         source=json.dumps(SOURCE, sort_keys=True),
         spacing_mm=config["make_samples"]["spacing_mm"],
+        max_megavoxels=config["make_samples"]["max_megavoxels"],
     shell:
         RUN
 

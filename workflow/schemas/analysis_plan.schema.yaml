@@ -2,7 +2,7 @@
 $schema: https://json-schema.org/draft/2020-12/schema
 type: object
 additionalProperties: false
-required: [question, part, network, co_primary, nodules, margin_dice, margin_reason, margin_volume, margin_volume_reason, averaging, one_sided_alpha, interval, resamples, seed, min_seeds, min_patients, groups, experiments_alpha, experiments_correction, limits]
+optional: []
 properties:
   question: {type: string, minLength: 10, description: "the research question"}
   part: {const: test, description: "test, the locked test set"}
@@ -15,7 +15,7 @@ properties:
     items:
       type: object
       additionalProperties: false
-      required: [name, meaning]
+      optional: []
       properties:
         name: {enum: [others, readers, volume], description: "others, readers or volume"}
         meaning: {type: string, minLength: 10, description: "description of the endpoint"}
@@ -23,7 +23,7 @@ properties:
     description: "nodules to include"
     type: object
     additionalProperties: false
-    required: [num_readers, meaning]
+    optional: []
     properties:
       num_readers: {type: integer, minimum: 4, maximum: 8, description: "number of readers per nodule, at least 4"}
       meaning: {type: string, minLength: 10, description: "description of the choice"}
@@ -42,7 +42,7 @@ properties:
     description: "boundaries between groups, by characteristic"
     type: object
     additionalProperties: false
-    required: [diameter_mm, texture, subtlety, spiculation, malignancy, slice_thickness_mm]
+    optional: []
     properties:
       diameter_mm: {$ref: "#/$defs/edges"}
       texture: {$ref: "#/$defs/edges"}

@@ -53,6 +53,7 @@ max-findings: {type: integer, help: how many findings to describe}
 max-spacing-deviation: {type: number, help: "how far steps between slices may differ, as a share"}
 max-viewer-nodules: {type: integer, help: "how many nodules the viewer has (default: all)"}
 max-tilt-deg: {type: number, help: "how far slices may be tilted [degrees]"}
+max-megavoxels: {type: number, help: "a chosen voxel size grows until all images together have no more"}
 memory-mb: {type: integer, help: "memory limit [MB] (default: what is free)"}
 min-probability: {type: number, help: "of marks (default: 0.5; 0.125 if uncalibrated)"}
 minutes: {type: number, help: "time limit for joining, and for a site's round"}

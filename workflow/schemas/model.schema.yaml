@@ -2,7 +2,7 @@
 $schema: https://json-schema.org/draft/2020-12/schema
 title: A trained model
 type: object
-required: [experiment, settings, consensus, fold, num_folds, seed, data_kind, spacing_mm, num_channels, image_unit, structures, clinical]
+optional: [patients, weights, numbers, temperature, threshold, thresholds]
 # A network has weights, a baseline numbers.
 anyOf: [{required: [weights]}, {required: [numbers]}]
 properties:

@@ -1,7 +1,7 @@
 # Content of the files in config/published, depending on `topic`.
 $schema: https://json-schema.org/draft/2020-12/schema
 type: object
-required: [topic, rows]
+optional: []
 properties:
   topic: {enum: [segmentation, distribution, malignancy, detection, counts, guideline], description: "the kind of results"}
 oneOf:
@@ -18,7 +18,7 @@ oneOf:
       topic: {const: counts}
       rows: {type: array, items: {$ref: "#/$defs/count"}}
     additionalProperties: false
-  - required: [name, version, applies_to, source, url, read, note, unknown]
+  - optional: [topic, rows]
     properties:
       topic: {const: guideline}
       name: {$ref: "#/$defs/text"}
@@ -40,7 +40,7 @@ $defs:
   score:
     type: object
     additionalProperties: false
-    required: [method, metric, value, spread, nodules, readers, consensus, split, source, url, read, note]
+    optional: [input, reader_values, nearest]
     properties:
       method: {$ref: "#/$defs/text", description: "method, first author, year"}
       metric: {enum: [Dice, IoU, GED², accuracy, AUC]}
@@ -60,7 +60,7 @@ $defs:
   detection:
     type: object
     additionalProperties: false
-    required: [method, sensitivities, cpm, split, source, url, read, note]
+    optional: []
     properties:
       method: {$ref: "#/$defs/text"}
       sensitivities: {type: [array, "null"], minItems: 7, maxItems: 7, items: {type: number, minimum: 0, maximum: 1}}
@@ -73,7 +73,7 @@ $defs:
   count:
     type: object
     additionalProperties: false
-    required: [what, value, marked_by_all, source, url, read, note]
+    optional: []
     properties:
       what: {$ref: "#/$defs/text"}
       value: {type: integer, minimum: 0}
@@ -85,7 +85,7 @@ $defs:
   rule:
     type: object
     additionalProperties: false
-    required: [when, answer]
+    optional: [advice]
     properties:
       when:
         type: object

@@ -119,12 +119,19 @@ def sha256_file(path) -> str:
 
 def listing_digest(folder) -> str:
     """Return a digest of the names, sizes and times (not contents) of all files in a folder."""
-    listed = []
-    for place, _, names in os.walk(folder or os.devnull):
+    return sha256_text(repr(list_files(folder)))[:16]
+
+
+def list_files(folder) -> list:
+    """Return name, size and time of all files in a folder, also behind links; circles end."""
+    listed, seen = [], set()
+    for place, inside, names in os.walk(folder or os.devnull, followlinks=True):
+        inside[:] = [] if os.path.realpath(place) in seen else sorted(inside)
+        seen.add(os.path.realpath(place))
         for path in (os.path.join(place, name) for name in names):
-            about = os.lstat(path)
+            about = os.stat(path, follow_symlinks=os.path.exists(path))
             listed.append((os.path.relpath(path, folder), about.st_size, about.st_mtime_ns))
-    return sha256_text(repr(sorted(listed)))[:16]
+    return sorted(listed)
 
 
 def sha256_text(text: str) -> str:

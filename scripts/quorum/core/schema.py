@@ -26,10 +26,15 @@ def load_yaml(path):
 
 
 def validator(schema: dict):
-    """Return what checks values against a schema."""
+    """Return what checks values against a schema; with `optional`, all other keys are required."""
     import jsonschema  # notebooks that only read tables don't need it
 
-    return jsonschema.Draft202012Validator(schema)
+    def others(own, optional, value, block):
+        required = [key for key in block["properties"] if key not in optional]
+        return own.descend(value, {"required": required, "of": block["properties"]})
+
+    kind = jsonschema.Draft202012Validator
+    return jsonschema.validators.extend(kind, {"optional": others})(schema)
 
 
 def check_against(value, schema: dict, origin: str):
@@ -54,7 +59,7 @@ def check_against(value, schema: dict, origin: str):
         lacking = next(key for key in error.validator_value if key not in error.instance)
         raise InputError(
             f"{origin} lacks the key {lacking!r} at {place}",
-            error.schema["properties"][lacking]["description"],
+            (error.schema.get("of") or error.schema["properties"])[lacking]["description"],
             "add it (config/README.md lists every key with its default)",
         )
     meaning = error.schema.get("description", "a value that the schema allows")

@@ -22,9 +22,11 @@ and optionally
 LIDC-IDRI's nodules (phantom, local, idc, tcia) are in the folder lidc.
 """
 
-from quorum.samples.sample import BOXES, Field
+from quorum.samples.sample import BOXES, GRID, Field
 
 NAMES = "image", "patient"
+# Without this field, new images would be scaled like MR before a network sees them.
+CT = Field("image", None, f"channel {GRID}", "HU", "CT")
 # What data sets of whole scans have, to detect nodules. As in LUNA16, nodules that fewer than
 # MIN_READERS marked are neither to be found nor false positives.
 MIN_READERS = 3

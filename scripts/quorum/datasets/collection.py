@@ -4,11 +4,14 @@ Only the public index is known when its samples are listed; a shard's files tell
 are downloaded.
 """
 
+import numpy as np
 import pandas as pd
 
+from quorum.core.config import ROOT
 from quorum.core.errors import InputError
+from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
-from quorum.datasets import folder
+from quorum.datasets import CT, folder
 from quorum.images.dicom_files import STACKS
 
 SOURCE = "a public collection of the Imaging Data Commons; see config/datasets.yaml"
@@ -16,6 +19,12 @@ SOURCE = "a public collection of the Imaging Data Commons; see config/datasets.y
 KEYS = {"collection": None, "structures": None, "patient": "", "reader": None}
 
 measure, read_sample = folder.measure, folder.read_sample
+
+
+def fields(source: dict) -> list:
+    """Return that the images are in HU, if the collection is of CT."""
+    entry = load_yaml(ROOT / "config" / "datasets.yaml").get(source["collection"], {})
+    return [CT] if "CT" in np.ravel(entry.get("modality")) else []
 
 
 def structures(source: dict) -> list:

@@ -14,6 +14,8 @@ import SimpleITK as sitk
 
 from quorum.core.command import LOG
 from quorum.core.errors import Dropped, InputError
+from quorum.core.files import list_files
+from quorum.datasets import CT
 from quorum.datasets.layouts import (
     OUTLINE,
     Case,
@@ -22,13 +24,14 @@ from quorum.datasets.layouts import (
     pairs,
     plain_name,
     plain_names,
+    read_json,
     table,
 )
 from quorum.images.dicom_pixels import PADDING_BELOW_HU
 from quorum.images.image_files import as_itk, read_header, read_image
 from quorum.images.whole_series import draw_masks, even_geometry, read_series, to_axial
 from quorum.samples.from_files import MAX_LABELS, in_units, read_channels, read_readers, usable
-from quorum.samples.sample import BOXES, GRID, TEXT, Field, Sample
+from quorum.samples.sample import BOXES, TEXT, Field, Sample
 
 SOURCE = "your own images"
 KEYS = {"patient": None, "reader": None, "structures": None}
@@ -41,6 +44,8 @@ NUM_READ = 20  # ASSUME: every label occurs in one of 20 masks (choice)
 MOST_LOST = 0.01
 # ASSUME: unless specified, images with values below -500 are CT, in HU; the first image decides.
 AIR_HU = -500
+# ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
+SHARD_BYTES, FILE_BYTES = 2e9, 2e5
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:
@@ -135,7 +140,7 @@ def layout_of(source: dict):
 
 
 def default_settings(source: dict) -> dict:
-    """Return the folder of results and the experiments that suit a folder of images."""
+    """Return the folder of results, the shards and the experiments that suit a folder of images."""
     source = {**KEYS, **source}
     root, layout = Path(source["root"] or ""), layout_of(source)
     name = plain_name(os.path.basename(os.path.abspath(root)))
@@ -149,7 +154,17 @@ def default_settings(source: dict) -> dict:
         has_masks = not found
     if has_masks:
         found.insert(0, "unet3d")
-    return {"pathvars": {"results": f"results/studies/{name}"}, "experiments": found}
+    settings = {"pathvars": {"results": f"results/studies/{name}"}, "experiments": found}
+    # A power of two, so that more images seldom move the others to new shards.
+    work = sum(size + FILE_BYTES for _, size, _ in list_files(root)) / SHARD_BYTES
+    settings["plan_shards"] = {"num_shards": 2 ** max(1, int(work).bit_length())}
+    settings["make_samples"] = {"spacing_mm": None}
+    if (root / pairs.ABOUT).is_file() and read_json(root / pairs.ABOUT).get("start_from"):
+        # Saved by the page. Two scans are enough to begin with.
+        folds = {"num_folds": int(np.clip(len(pairs.list_cases(root, source)), 2, 5))}
+        settings |= {"experiments": ["from_reader"], "split_patients": folds}
+        settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
+    return settings
 
 
 def first_case(source: dict):
@@ -167,7 +182,7 @@ def fields(source: dict) -> list:
     """Return the fields of each image besides its pixels."""
     kinds = {str: {"dtype": TEXT}, list: {"shape": BOXES, "unit": "voxel"}}
     case = first_case(source)
-    unit = [Field("image", None, f"channel {GRID}", "HU", "CT")] if case.is_ct else []
+    unit = [CT] if case.is_ct else []
     return unit + [Field(name, **kinds.get(type(v), {})) for name, v in case.labels.items()]
 
 
@@ -186,9 +201,9 @@ def measure(source: dict, row: dict, images=None) -> tuple:
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return an image with every reader's structures."""
-    case = Case(**row["case"])
+    case, repairs = Case(**row["case"]), None
     if case.is_series:
-        image, coverage, geometry, readers = read_case(source, case, images)
+        image, coverage, geometry, readers, repairs = read_case(source, case, images)
         drawn = [{bit for *_, own, bit in case.masks if own == k} for k in range(len(readers))]
         bits = max(drawn, key=len, default=())
     else:
@@ -207,7 +222,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
               for key, value in case.labels.items()}  # fmt: skip
     return Sample(
         case.name, case.patient, image, readers, len(bits), coverage, geometry, case.data_kind,
-        labels, reader_bits=sum(1 << bit for bit in bits),
+        labels, reader_bits=sum(1 << bit for bit in bits), repairs=repairs,
     )  # fmt: skip
 
 
@@ -220,12 +235,12 @@ def series_of(source: dict, case: Case, images, channel: int = 0):
 
 
 def read_case(source: dict, case: Case, images) -> tuple:
-    """Return channels, coverage, geometry and readers of DICOM series, on the first one's grid."""
-    scan = series_of(source, case, images)
+    """Return channels, coverage, geometry, readers and repairs of series, on the first's grid."""
+    scan, *others = (series_of(source, case, images, k) for k in range(len(case.images)))
+    repairs = "; ".join(one.repairs for one in (scan, *others) if one.repairs) or None
     values, coverage, geometry = read_series(scan)
     channels = [values]
-    for channel in range(1, len(case.images)):
-        other, _, own = read_series(series_of(source, case, images, channel))
+    for other, _, own in map(read_series, others):
         grid = as_itk(np.zeros(geometry.shape, np.uint8), geometry)
         moved = sitk.GetArrayFromImage(
             sitk.Resample(as_itk(other, own), grid, sitk.Transform(), sitk.sitkLinear, np.nan)
@@ -235,4 +250,4 @@ def read_case(source: dict, case: Case, images) -> tuple:
             raise Dropped("channels apart", f"share {shared:.0%} of the first one's volume")
         channels.append(np.nan_to_num(moved))
     readers = draw_masks(scan, case.masks, len(case.structures))
-    return np.stack(channels), coverage, geometry, readers
+    return np.stack(channels), coverage, geometry, readers, repairs

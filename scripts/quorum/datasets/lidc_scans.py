@@ -103,14 +103,14 @@ def measure(source: dict, row: dict) -> tuple:
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a scan's lungs with their nodules."""
-    image, lungs, coverage, grid, labels = scan_of(row["path"])
-    ids = row["sample_id"], row["patient_id"]
-    return Sample(*ids, image[None], lungs[None].astype(np.uint8), 1, coverage, grid, labels=labels)
+    image, lungs, coverage, grid, labels, repairs = scan_of(row["path"])
+    ids, readers = (row["sample_id"], row["patient_id"]), lungs[None].astype(np.uint8)
+    return Sample(*ids, image[None], readers, 1, coverage, grid, labels=labels, repairs=repairs)
 
 
 @functools.lru_cache(maxsize=2)  # a series takes seconds to read
 def scan_of(path: str) -> tuple:
-    """Return image, lungs, coverage, grid and labels; nodules of fewer readers aren't covered.
+    """Return image, lungs, coverage, grid, labels and repairs; doubtful nodules aren't covered.
 
     An unusable series, or one without lungs, is dropped; the others are still used.
     """
@@ -125,7 +125,7 @@ def scan_of(path: str) -> tuple:
     labels = find_marked(scan, known, grid) if is_lidc else listed_nodules(Path(path), grid)
     doubtful = labels["nodules"][labels["marked_by"] < MIN_READERS]
     coverage &= ~near_boxes(doubtful, coverage.shape, MARGIN_VOX)
-    return image, lungs, coverage, grid, labels
+    return image, lungs, coverage, grid, labels, about["reason"]
 
 
 def listed_nodules(path: Path, grid: Geometry) -> dict:

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.datasets import collection, folder
+from quorum.datasets import CT, collection, folder
 
 SOURCE = (
     "Aerts et al. 2014, Nature Communications 5, 4006, doi 10.1038/ncomms5006; collection doi "
@@ -14,6 +14,11 @@ COLLECTION = "nsclc_radiomics"
 TUMOUR = "GTV-1"  # the largest tumour; lungs, heart and spinal cord are outlined too
 
 measure, read_sample = folder.measure, folder.read_sample
+
+
+def fields(source: dict) -> list:
+    """Return that the images are in HU."""
+    return [CT]
 
 
 def structures(source: dict) -> list:

@@ -85,7 +85,7 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a scan's lungs, in copies with nodules of other patients."""
-    image, lungs, coverage, grid, own = lidc_scans.scan_of(row["path"])
+    image, lungs, coverage, grid, own, repairs = lidc_scans.scan_of(row["path"])
     if known := source["known"].get(row["patient_id"]):
         own = lidc_scans.as_nodules(known, grid)
     if row["is_copy"]:
@@ -104,7 +104,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
     return Sample(
         row["sample_id"], row["patient_id"], np.rint(image).astype(np.int16)[None],
         lungs[None].astype(np.uint8), 1, coverage, grid, "pasted" if row["is_copy"] else "scan",
-        own | {"nodules_from": row["nodules_from"], "only_trained": only_trained},
+        own | {"nodules_from": row["nodules_from"], "only_trained": only_trained}, repairs=repairs,
     )  # fmt: skip
 
 

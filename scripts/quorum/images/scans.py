@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG
 from quorum.core.errors import Dropped
 from quorum.images.geometry import Axis, Geometry, flip_array
 from quorum.images.resampling import resample_image
@@ -68,6 +67,7 @@ class Scan:
     rows: object  # DataFrame, rows of the table series_slices: one per slice, or one for the volume
     is_top_down: bool  # whether the volume file is stored from the highest slice down
     root: str  # folder that paths are relative to
+    repairs: str | None = None  # what its check found
     voxels: np.ndarray | None = None  # of a CT in memory: int16 [HU]
 
     def in_memory(self) -> "Scan":
@@ -118,11 +118,12 @@ class Images:
     """
 
     def __init__(self, slices=None, findings=None, root: str = "", files=None):
-        self.root, self.reasons, self.rows = str(root), {}, {}
+        self.root, self.reasons, self.rows, self.repairs = str(root), {}, {}, {}
         self.files = {} if files is None else dict(iter(files.groupby("series_uid")))
         if slices is not None:
             self.rows = dict(iter(slices.groupby("series_uid")))
         for row in findings.itertuples(index=False) if findings is not None else ():
+            self.repairs[row.series_uid] = row.reason if pd.notna(row.reason) else None
             if row.decision == "excluded":
                 self.reasons[row.series_uid] = ("series excluded", str(row.reason))
             for name in row.uncovered_nodules:
@@ -149,7 +150,7 @@ class Images:
 
     def scan(self, series_uid: str) -> Scan:
         """Return a series' only scan; raises Dropped like `scans`."""
-        return self.scans(series_uid)[0]
+        return replace(self.scans(series_uid)[0], repairs=self.repairs.get(series_uid))
 
     def check(self, series_uid: str):
         """Check a series that check_images didn't."""
@@ -160,9 +161,7 @@ class Images:
         if finding["decision"] == "excluded":
             self.reasons[series_uid] = ("series excluded", finding["reason"])
         else:
-            self.rows[series_uid] = pd.DataFrame(rows)
-            if finding["reason"]:
-                LOG.warning("the series %s: %s", series_uid, finding["reason"])
+            self.rows[series_uid], self.repairs[series_uid] = pd.DataFrame(rows), finding["reason"]
 
 
 def read_cube(scan: Scan, cube: Geometry):

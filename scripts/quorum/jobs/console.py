@@ -69,17 +69,19 @@ def samples_told(results: Path) -> list:
         return []
     where = f"; {left_out} left out: see {results / LEFT_OUT}" if left_out else ""
     lines = [f"{used} of {used + left_out} cases used{where}"]
+    if repaired := num_rows(results / SAMPLES, "repairs"):
+        lines.append(f"{repaired} used after repairs: see column repairs in {results / SAMPLES}")
     if names:
         lines.append(f"patients have pseudonyms; who is who: {results / NAMES} (don't share it)")
     return lines
 
 
-def num_rows(path: Path) -> int | None:
-    """Return the number of rows of a CSV table, or None if there is none."""
+def num_rows(path: Path, filled: str = "") -> int | None:
+    """Return the number of rows of a CSV table, or of those with a column `filled`; or None."""
     if not path.is_file():
         return None
     with open(path, newline="", encoding="utf-8") as stream:
-        return sum(1 for _ in csv.DictReader(stream))
+        return sum(1 for row in csv.DictReader(stream) if not filled or row.get(filled))
 
 
 def last_words(status: Status, output: str) -> list:

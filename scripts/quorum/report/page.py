@@ -82,6 +82,7 @@ def describe_run(inputs) -> dict:
         "data_kind": inputs.data_kind,
         "is_phantom": inputs.data_kind == "phantom",
         "is_test": inputs.settings.get("compare_with_readers", {}).get("opens_test_set"),
+        "is_first": inputs.settings.get("make_samples", {}).get("max_megavoxels"),
         "looks": records(looks.sort_values("look")),
         "owners": inputs.owners,
         # Columns that say nothing new if every sample is its own owner.

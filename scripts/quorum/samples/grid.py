@@ -18,6 +18,8 @@ SAME_SPACING = 0.01
 HALF = 0.5
 # ASSUME: a classifier on a CPU sees images of 64 x 64 x 32 voxels or 224 x 224 pixels (choice).
 WHOLE_VOXELS, WHOLE_PIXELS = 1 << 17, 224 * 224
+# ASSUME: however many images there are, each keeps 128 x 128 x 64 voxels for outlines (choice).
+LEAST_VOXELS = 1 << 20
 # ASSUME: this many outlined voxels per structure are enough to centre crops on (choice).
 NUM_PLACES = 32
 PLACES = Field(
@@ -27,7 +29,7 @@ PLACES = Field(
 PERCENTILES = (0.5, 99.5)
 
 
-def choose_spacing(sizes: list, *, is_seen_whole=False) -> tuple:
+def choose_spacing(sizes: list, max_megavoxels=None, *, is_seen_whole=False) -> tuple:
     """Return a voxel size (z, y, x) for all images, and how it was chosen.
 
     `sizes` are the images' (shape, spacing). Without outlines, a classifier sees whole images
@@ -42,7 +44,10 @@ def choose_spacing(sizes: list, *, is_seen_whole=False) -> tuple:
         found[worst] = max(np.percentile(spacings[:, worst], THICK_PERCENTILE), others)
     chosen, why = tuple(round(float(step), 4) for step in found), "chosen as in nnU-Net"
     if is_seen_whole:
-        chosen, why = whole_spacing(sizes, chosen), "small enough for a classifier"
+        chosen, why = coarser(sizes, chosen), "small enough for a classifier"
+    elif max_megavoxels:
+        quick = coarser(sizes, chosen, max(LEAST_VOXELS, 1e6 * max_megavoxels / len(sizes)))
+        chosen, why = quick, why if quick == chosen else "coarse, for a quick first run"
     ends = [" x ".join(f"{step:.3g}" for step in end) for end in (spacings.min(0), spacings.max(0))]
     return chosen, f"{why}; the images have {' to '.join(dict.fromkeys(ends))}"
 
@@ -61,10 +66,10 @@ def describe_grid(samples, about: dict) -> list:
     return [dict(zip(("property", "values", "why"), row, strict=True)) for row in rows]
 
 
-def whole_spacing(sizes: list, spacing_mm: tuple) -> tuple:
-    """Return a spacing that makes the median image small enough for a classifier."""
+def coarser(sizes: list, spacing_mm: tuple, most: float | None = None) -> tuple:
+    """Return a spacing that gives the median image at most so many voxels, or a classifier's."""
     sides = np.median([shape_on_grid(*size, spacing_mm) for size in sizes], axis=0)
-    most = WHOLE_VOXELS if sides[0] > 1 else WHOLE_PIXELS
+    most = most or (WHOLE_VOXELS if sides[0] > 1 else WHOLE_PIXELS)
     scale = max((np.prod(sides) / most) ** (1 / max(np.count_nonzero(sides > 1), 1)), 1.0)
     pairs = zip(spacing_mm, sides, strict=True)
     return tuple(round(float(step * (scale if side > 1 else 1)), 4) for step, side in pairs)

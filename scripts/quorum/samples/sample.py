@@ -46,6 +46,7 @@ class Sample:
     # The data set's own fields by name: a class, boxes, an age, further arrays.
     labels: dict = field(default_factory=dict)
     reader_bits: int = 0  # bit k: reader k + 1 outlined it; by default, the first num_readers did
+    repairs: str | None = None  # of its series, such as gaps or copies of slices
 
     def __post_init__(self):
         """Number the readers, unless the data set did."""

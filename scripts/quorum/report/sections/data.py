@@ -18,6 +18,8 @@ def section(inputs) -> Section:
     kind, tables = inputs.settings.get("source", {}).get("kind"), inputs.tables
     dropped = tables["dropped_samples"]
     shown, decisions = [declared("dropped", dropped)], {}
+    if "samples" in tables and len(repaired := tables["samples"].dropna(subset="repairs")):
+        shown.append(declared("repaired", repaired))
     citations = [DATA_SETS.load(kind).SOURCE] if kind in DATA_SETS.files() else []
     if {"series", "findings"} <= set(tables):
         findings, entry = tables["findings"], inputs.datasets.get(DATASET, {})

@@ -97,17 +97,16 @@ def join_stages(heights: np.ndarray, weights: list | None) -> np.ndarray:
     return expit(stage_logits(heights) @ weights[:-1] + weights[-1])
 
 
-def weigh_stages(heights: np.ndarray, is_hit: np.ndarray, share: float = 1.0) -> list | None:
+def weigh_stages(heights: np.ndarray, is_hit: np.ndarray, counts=None) -> list | None:
     """Return the weights for `join_stages`, or None if a stage would count against nodules.
 
-    A hit counts as much as `share` of a false mark.
+    `counts` says how much each mark counts.
     """
     from sklearn.linear_model import LogisticRegression
 
     if is_hit.all() or not is_hit.any():
         return None
-    weights = np.where(is_hit, share, 1.0)
-    fitted = LogisticRegression().fit(stage_logits(heights), is_hit, weights)
+    fitted = LogisticRegression().fit(stage_logits(heights), is_hit, counts)
     weights = fitted.coef_[0].tolist()
     return [*weights, float(fitted.intercept_[0])] if min(weights) > 0 else None
 

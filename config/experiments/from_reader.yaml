@@ -1,0 +1,11 @@
+# Nodules in whole scans that were corrected in the browser, starting from the reader's outlines.
+network: {name: compact_unet}
+start_from: {weights: reader}
+crop_vox: [48, 48, 48]
+hu_window: [-1000.0, 400.0]
+flip_axes: [z, y, x]
+batch_size: 4
+has_validation_fold: false
+optimizer: {name: muon, learning_rate: 0.003}
+# Batch normalisation tracks the current weights, not their average.
+ema_decay: 0.0
