@@ -7,6 +7,9 @@ BIN := $(VENV)/bin
 ARGS ?=
 # One more than the number of cores needed: some tests wait for a server or a cluster.
 WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
+# Memory is kept for the next array, as in workflow/rules/common.smk.
+PYTEST = PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 MALLOC_MMAP_THRESHOLD_=33554432 \
+  MALLOC_TRIM_THRESHOLD_=268435456 $(BIN)/python -m pytest
 # Folders and files of your own; their names can contain spaces.
 DATA ?=
 SCAN ?=
@@ -30,12 +33,10 @@ run: env  ## run the pipeline and print the report's path; DATA=folder for your 
 	@$(BIN)/python scripts/run_workflow.py $(OWN) $(ARGS)
 
 test: test-env system-packages  ## run all tests except the slow ones
-	PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 \
-	  $(BIN)/python -m pytest -m "not slow" $(WORKERS) $(ARGS)
+	$(PYTEST) -m "not slow" $(WORKERS) $(ARGS)
 
 test-full: test-env env-nnunet env-radiomics system-packages  ## run all tests
-	PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 \
-	  $(BIN)/python -m pytest $(WORKERS) --timeout 3600 $(ARGS)
+	$(PYTEST) $(WORKERS) --timeout 3600 $(ARGS)
 
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
 	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py

@@ -52,7 +52,7 @@ def page(name: str) -> str:
 def config() -> dict:
     """Return the facts of the page of all settings."""
     keys = load_yaml(SCHEMAS / "config.schema.yaml")["properties"]
-    blocks = {name: block for name, block in keys.items() if block.get("type") == "object"}
+    blocks = {name: block for name, block in keys.items() if "properties" in block}
     return {
         "blocks": blocks,
         "plain": {name: key for name, key in keys.items() if name not in blocks},

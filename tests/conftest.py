@@ -1,5 +1,6 @@
 """Fixtures for all tests: the repository's root, and the optional folder of real files."""
 
+import compileall
 import gc
 import os
 import shutil
@@ -11,7 +12,8 @@ import hypothesis
 import pytest
 from needs import ROOT, require
 
-from quorum.core import lean_monai
+from quorum.core import code_digest, lean_monai
+from quorum.core.command import COLLECT_EVERY
 
 # Tests run in the background ignore interrupts, and so would their child processes.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -26,6 +28,10 @@ def pytest_configure(config):
     """Make the folder of `made_once`, before the parallel workers start."""
     if not hasattr(config, "workerinput"):
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
+        # Copies of the project then neither compile nor parse its code again.
+        compileall.compile_dir(ROOT / "scripts", quiet=2)
+        code_digest.collect_imports([*(ROOT / "scripts").rglob("*.py")])
+        code_digest.keep(code_digest.known()[1], 0)
 
 
 def pytest_collection_modifyitems(items):
@@ -48,6 +54,7 @@ def pytest_collection_finish():
     """Let garbage collections skip a million objects of imported packages, 0.3 s each time."""
     gc.freeze()
     gc.enable()
+    gc.set_threshold(COLLECT_EVERY)
 
 
 def pytest_unconfigure(config):

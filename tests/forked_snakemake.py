@@ -1,5 +1,6 @@
 """Run Snakemake in copies of one process that has imported it: each saves 2 s of loading."""
 
+import gc
 import multiprocessing
 import os
 import runpy
@@ -8,7 +9,8 @@ import tempfile
 from pathlib import Path
 
 # What a dry run imports, all but the project's own modules.
-PRELOADED = ("snakemake.cli", "snakemake.report", "pandas", "snakemake_executor_plugin_slurm")
+PRELOADED = ("snakemake.cli", "snakemake.report", "pandas", "snakemake_executor_plugin_slurm",
+             "smart_open", "jsonschema", "pulp", "psutil")  # fmt: skip
 
 
 def run_forked(folder: Path, words: list, environment: dict) -> tuple:
@@ -24,6 +26,7 @@ def run_forked(folder: Path, words: list, environment: dict) -> tuple:
 
 def enter(folder: str, words: list, environment: dict, output: str):
     """Turn this new process into one that a shell has started."""
+    gc.freeze()  # a collection would copy all shared pages
     os.environ.clear()
     os.environ.update(environment)
     os.chdir(folder)

@@ -33,7 +33,8 @@ def warm_variables() -> dict:
     atexit.register(folder.cleanup)
     atexit.register(subprocess.Popen([sys.executable, __file__], stdin=door).kill)
     client = shlex.join([sys.executable, "-S", __file__, door.getsockname()])
-    is_job = "[[ $1 = scripts/* && -z ${SLURM_JOB_ID:-} ]]"
+    root = shlex.quote(os.path.dirname(os.path.dirname(__file__)))
+    is_job = f"[[ $1 = scripts/* && -f {root}/$1 && -z ${{SLURM_JOB_ID:-}} ]]"
     body = f'if {is_job}; then {client} "$@"; else command python "$@"; fi'
     return {"BASH_FUNC_python%%": f"() {{ {body}; }}"}
 

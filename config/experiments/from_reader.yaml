@@ -1,7 +1,7 @@
 # Nodules in whole scans that were corrected in the browser, starting from the reader's outlines.
 network: {name: compact_unet}
 start_from: {weights: reader}
-crop_vox: [48, 48, 48]
+crop_vox: [40, 48, 48]
 hu_window: [-1000.0, 400.0]
 flip_axes: [z, y, x]
 batch_size: 4

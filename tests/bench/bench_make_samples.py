@@ -3,7 +3,7 @@
     python tests/bench/bench_make_samples.py
 
 The cases are synthetic: CT of 64 x 128 x 128 voxels with an organ and a tumour. Every script runs
-in its own process. Required: 20 cases in under a minute, linear time, constant memory.
+in its own process. Required: 20 cases in 15 s, linear time, constant memory.
 """
 
 import json
@@ -128,7 +128,7 @@ def main():
             wall_s, cpu_s = (sum(one[key] for one in found.values()) for key in ("wall_s", "cpu_s"))
             print(f"{count} cases: {own['wall_s']:.1f} s for the samples ({own['cpu_s']:.1f} s of "
                   f"CPU, peak {own['peak_mb']:.0f} MB), {wall_s:.1f} s to the end of the first "
-                  f"training step ({cpu_s:.1f} s of CPU)", flush=True)  # fmt: skip
+                  f"training step ({cpu_s:.1f} s of CPU), {wall_s / 15:.2f} of 15 s")  # fmt: skip
 
 
 if __name__ == "__main__":

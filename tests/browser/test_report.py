@@ -65,7 +65,7 @@ def gallery(browser, report):
     assert complaints == []
 
 
-@pytest.mark.parametrize("name", quick_only(NAMES, *NAMES[:3]))
+@pytest.mark.parametrize("name", quick_only(NAMES, NAMES[0]))
 def test_every_page_opens_in_every_shape(browser, report, name):
     for viewport in (DESKTOP, PHONE):
         for scheme in ("light", "dark"):
@@ -193,6 +193,7 @@ def table_ids(page):
     return page.locator("#table-samples tbody tr:visible [data-nodule]").all_text_contents()
 
 
+@pytest.mark.slow
 def test_the_gallery_shows_all_and_follows_any_column(gallery):
     for expected in (24, 30):
         gallery.locator("#gallery-more").click()
@@ -235,6 +236,7 @@ def test_a_nodule_opens_by_keyboard_turns_and_closes(gallery):
     assert not gallery.locator("dialog").is_visible()
 
 
+@pytest.mark.slow
 def test_a_nodule_opens_from_the_models_page_and_by_its_address(browser, report):
     page, complaints = opened(browser, report, "models")
     page.locator("#failures summary").click()
@@ -297,6 +299,7 @@ def test_the_first_stop_of_the_keyboard_skips_the_list_of_pages(gallery):
     assert gallery.evaluate("document.activeElement.id") == "main"
 
 
+@pytest.mark.slow
 def test_everything_that_is_seen_has_a_name(browser, report):
     for name in NAMES:
         page, _ = opened(browser, report, name)

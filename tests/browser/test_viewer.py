@@ -15,6 +15,7 @@ from quorum.prediction.explanation_files import write_explanations
 from quorum.report import NIIVUE
 from quorum.samples.shards import open_shards
 
+pytestmark = pytest.mark.slow  # WebGL without a graphics card
 BROWSER = "/usr/bin/chromium"
 # Rendered on the CPU, because the test machine has no graphics card.
 ARGUMENTS = [
@@ -123,7 +124,6 @@ def test_a_phantom_is_called_one_however_far_a_phone_is_scrolled(page):
     page.set_viewport_size(SCREEN)
 
 
-@pytest.mark.slow
 def test_outlines_switch_off_and_on(page):
     # From here on only one plane, because rendering the volume takes a second on a CPU.
     page.locator("dialog.viewer").get_by_label("show").select_option(label="axial")
@@ -139,7 +139,6 @@ def test_outlines_switch_off_and_on(page):
     assert num_coloured(drawn(page)) == 0
 
 
-@pytest.mark.slow
 def test_consensus_and_prediction_are_layers_of_their_own(page):
     outlines_off(page)
     plain = drawn(page)
@@ -157,7 +156,6 @@ def test_consensus_and_prediction_are_layers_of_their_own(page):
     switch(page, "unet3d", False)
 
 
-@pytest.mark.slow
 def test_maps_switch_on_and_off(page):
     outlines_off(page)
     for label in ("probability, unet3d", "uncertainty (entropy, bits), unet3d", "Grad-CAM, unet3d"):
@@ -171,7 +169,6 @@ def test_maps_switch_on_and_off(page):
     switch(page, "Grad-CAM, unet3d, randomised weights", False)
 
 
-@pytest.mark.slow
 def test_windows_change_the_brightness_and_sliders_the_plane(page):
     outlines_off(page)
     viewer = page.locator("dialog.viewer")

@@ -154,6 +154,7 @@ def seen(result) -> str:
 
 
 @pytest.mark.parametrize("name", quick_only(PERMANENT, "404"))
+@pytest.mark.slow
 def test_a_permanent_fault_ends_in_one_sentence_and_mends(network, tmp_path, name):
     proxy, address, sound, expected = network
     stand = beside(sound, tmp_path, address)
@@ -231,6 +232,7 @@ def test_a_server_that_restarts_is_waited_for(network, tmp_path):
     assert content(stand) == expected
 
 
+@pytest.mark.slow
 def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
     proxy, _, sound, expected = network
     row = sound.rows[0]

@@ -670,6 +670,7 @@ def test_the_real_series_is_accepted_with_its_padding_told_right(real_data, tmp_
     assert is_padding[0, 0, 0]
 
 
+@pytest.mark.slow
 def test_all_706_real_volumes_lie_where_their_table_says(real_data, tmp_path):
     from types import SimpleNamespace
 

@@ -195,6 +195,7 @@ def assert_same_run(*folders):
         assert torch.equal(weights, models[1]["weights"][name]), name
 
 
+@pytest.mark.slow
 def test_a_run_killed_and_resumed_is_the_undisturbed_one(root, tmp_path):
     cohort = make_cohort(tmp_path)
     plan = cohort.plan(max_steps=100, validate_every_steps=25, checkpoint_every_steps=3)

@@ -71,6 +71,7 @@ def test_a_part_that_is_left_out_changes_nothing_any_more(name):
     assert torch.equal(network(inputs), network(other))
 
 
+@pytest.mark.slow
 def test_without_either_part_the_scores_are_worse(generated, tmp_path):
     settings = tiny_settings(
         task={"name": "classification", "label": "median_without_3"}, crop_vox=[16, 24, 24],

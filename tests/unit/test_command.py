@@ -122,6 +122,7 @@ def test_inputs_of_the_same_name_are_all_kept(tmp_path):
     assert len(made_by["input_sha256"]) == 2
 
 
+@pytest.mark.slow
 def test_scripts_import_monai_without_what_it_only_may_use():
     code = (
         "import sys; from quorum.core import lean_monai; lean_monai.install();"

@@ -58,6 +58,7 @@ def test_known_means_and_the_paired_difference():
     assert table.loc[("dice", "consensus"), "value"] == pytest.approx(0.73 + 0.15)
 
 
+@pytest.mark.slow
 def test_seeds_are_averaged_within_nodules_and_folds_pooled():
     parts = [make_scores(seed=0, lift=0.0), make_scores(seed=1, lift=0.2)]
     parts.append(make_scores(fold=1, nodules=2))
@@ -67,6 +68,7 @@ def test_seeds_are_averaged_within_nodules_and_folds_pooled():
     assert (row["num_nodules"], row["num_patients"], row["num_runs"]) == (6, 3, 3)
 
 
+@pytest.mark.slow
 def test_a_reader_left_out_without_dice_is_left_out_on_both_sides():
     scores = make_scores()
     lost = (scores["sample_id"] == "nodule00") & (scores["reference"] == "others4")
@@ -77,6 +79,7 @@ def test_a_reader_left_out_without_dice_is_left_out_on_both_sides():
     assert row["num_nodules"] == 4
 
 
+@pytest.mark.slow
 def test_a_missing_mask_is_a_penalty_that_is_counted_on_its_side():
     scores = make_scores()
     lost = (scores["sample_id"] == "nodule01") & (scores["reference"] == "others2")

@@ -130,6 +130,7 @@ def learned(shard) -> float:
     return float(((network(images[1::2])[:, 0] > 0) == is_tumour[1::2]).float().mean())
 
 
+@pytest.mark.slow
 def test_a_network_that_reads_the_callipers_knows_nothing_once_they_are_hidden(tmp_path):
     write_ultrasound(tmp_path / "generated", 40)
     found = {}

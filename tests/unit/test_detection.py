@@ -44,7 +44,7 @@ def phantom():
 
 def test_one_pass_over_a_scan_gives_the_scores_of_each_position_alone():
     torch.manual_seed(0)
-    network = build_network({"name": "centre_map"}, 1, 1)
+    network = build_network({"name": "centre_map", "channels": [8, 8]}, 1, 1)
     network(torch.randn(4, 1, 16, 16, 16))  # statistics for the normalisation
     network.eval()
     scan = torch.randn(1, 1, 71, 74, 77)
@@ -65,7 +65,7 @@ def test_peaks_lie_where_nodules_are(flip):
     )
     start, flips = torch.tensor([[4, 0, 2]]), torch.tensor([[flip, False, False]])
     crop_vox = (24, 24, 24)
-    heat = heat_of(boxes_in(boxes, start, flips, crop_vox), crop_vox)[0].numpy()
+    heat = heat_of(boxes_in(boxes, start, flips, crop_vox), crop_vox)[0, :1].numpy().round(6)
     places, heights = find_peaks(heat, np.ones_like(heat[0], bool))
     expected = {(7.0, 13.0, 13.0), (18.0, 6.3, 7.7)}
     expected = {(23 - z if flip else z, y, x) for z, y, x in expected}
@@ -94,7 +94,8 @@ def test_a_scan_without_lungs_is_one_sentence():
 
 @pytest.mark.parametrize(("network", "num_steps", "learning_rate"), [
     ({"name": "centre_map", "channels": [8, 8], "second_channels": [8, 8]}, 40, 0.02),
-    ({"name": "retinanet", "channels": [8, 16, 16], "width": 16}, 80, 0.005),
+    pytest.param({"name": "retinanet", "channels": [8, 16, 16], "width": 16}, 80, 0.005,
+                 marks=pytest.mark.slow),
 ])  # fmt: skip
 def test_a_detector_learns_to_find_balls_and_its_tables_say_so(
     tmp_path, network, num_steps, learning_rate
@@ -193,6 +194,7 @@ def test_on_the_test_set_every_fold_has_its_own_scan():
     assert len(tables["submission"]) == 1
 
 
+@pytest.mark.slow
 def test_a_scan_of_lidc_that_can_not_be_used_is_dropped_with_its_reason(tmp_path):
     write_series(tmp_path / "scan", [0.0, 1.0, 5.0, 6.0])
     source = {"root": str(tmp_path), "lungs": "*"}

@@ -168,6 +168,7 @@ def check_the_test_set(folder, flags):
     assert "Exploratory: look 1 (a)." in page, "the analysis plan names another network"
 
 
+@pytest.mark.slow
 def test_features_are_learned_without_labels_and_probed_with_few(tmp_path):
     samples, _ = make_data_set(
         tmp_path, spacing_mm=(1, 1, 1), kind="digits", root=None, num_samples=400

@@ -4,6 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import write_report
+from needs import quick_only
 from report_inputs import MADE_BY
 
 from quorum.core.errors import InputError
@@ -59,7 +60,7 @@ def noise_hu(image, low) -> float:
     return float(np.sqrt(np.square(spreads(low)[0][is_plain]).mean()))
 
 
-@pytest.mark.parametrize("kernel", [SHARP, SOFT, ITERATIVE])
+@pytest.mark.parametrize("kernel", quick_only([SHARP, SOFT, ITERATIVE], SHARP))
 def test_a_quarter_of_the_dose_has_twice_the_noise(phantom, kernel):
     image = phantom.image[0]
     low = at_dose(image, (PIXEL_MM,) * 3, 0.25, np.random.default_rng(0), kernel, electronic=0.0)
@@ -82,6 +83,7 @@ def test_a_tenth_of_the_dose_has_the_noise_of_such_a_scan(kernel):
     assert ratio == pytest.approx(np.sqrt(10), rel=0.1)
 
 
+@pytest.mark.slow
 def test_electronic_noise_matters_at_a_very_low_dose(phantom):
     noise = [
         noise_hu(phantom.image[0], at_dose(phantom.image[0], (PIXEL_MM,) * 3, 0.01,
@@ -97,6 +99,7 @@ def test_an_impossible_dose_or_kernel_is_refused(wrong):
         low_dose.list_samples({**low_dose.KEYS, "root": None, **wrong})
 
 
+@pytest.mark.slow
 def test_a_real_scan_gets_a_low_dose_too(real_data):
     source = {**low_dose.KEYS, "root": str(real_data), "lungs": "lidc-dicom/*1", "dose": 0.1}
     (row,) = low_dose.list_samples(source).to_dict("records")

@@ -123,6 +123,7 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(stand, monkeypa
     assert len(content(stand)) == 6
 
 
+@pytest.mark.slow
 def test_its_child_dies_with_a_killed_job_and_the_next_one_goes_on(stand):
     words = [sys.executable, ROOT / "scripts" / "download_images.py", *write_inputs(stand)]
     for wait_s in (0.9, 1.3, 1.7):

@@ -325,6 +325,7 @@ def test_a_missing_run_is_named(phantom, tmp_path):
         export_nifti(phantom[0], tmp_path / "out", "--fold", "1")
 
 
+@pytest.mark.slow
 def test_an_ensembles_answer_goes_out_as_a_runs_does(tmp_path):
     results = phantom_results(tmp_path)
     folder = results / "predict_samples" / EXPERIMENT

@@ -45,6 +45,7 @@ def test_a_run_is_written_once_with_all_that_it_is(run, tmp_path):
     assert [path.read_bytes() for path in copies] == [(run / "record.json").read_bytes()]
 
 
+@pytest.mark.slow
 def test_a_folder_without_a_run_is_refused(run, tmp_path):
     store = f"sqlite:///{tmp_path}/mlflow.db"
     with pytest.raises(InputError, match=r"has no record\.json"):

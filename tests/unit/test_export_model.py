@@ -228,6 +228,7 @@ def check_exports(table):
             assert row["speed_ratio"] > 0
 
 
+@pytest.mark.slow
 def test_networks_go_to_onnx_or_say_why_not(tmp_path):
     table = catalogue(["fcn", "pspnet"], tmp_path)
     check_exports(table)

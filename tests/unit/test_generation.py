@@ -46,6 +46,7 @@ def scored(cohort, folder, task: dict, **changes):
     return {name: read_table(folder / "tables" / f"{name}.csv", name) for name in names}
 
 
+@pytest.mark.slow
 def test_a_painted_nodule_has_the_diameter_that_was_asked_for(cohort, tmp_path):
     task = {"name": "generation", "num_steps": 8}
     steps = {"max_steps": 200, "validate_every_steps": 200, "checkpoint_every_steps": 200}
@@ -59,6 +60,7 @@ def test_a_painted_nodule_has_the_diameter_that_was_asked_for(cohort, tmp_path):
     assert "not a patient" in shown.values["pictures"][1]["picture"]
 
 
+@pytest.mark.slow
 def test_a_gan_paints_with_the_same_interface_and_makes_volumes(cohort, tmp_path):
     """The volumes of nodules that it learned from say that they are generated."""
     tables = scored(cohort, tmp_path, {"name": "adversarial"})

@@ -69,6 +69,7 @@ def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, 
     assert capsys.readouterr().out.count("of the peak") == len(EXPERIMENTS)
 
 
+@pytest.mark.slow
 def test_without_a_gpu_its_check_is_one_line():
     words = [sys.executable, ROOT / "tests" / "check_gpu.py"]
     hidden = {**os.environ, "CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": str(ROOT / "scripts")}

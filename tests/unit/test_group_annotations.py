@@ -167,6 +167,7 @@ def test_thin_series_and_their_nodules(nodules):
     assert (len(three), len(thin)) == (1192, 897)
 
 
+@pytest.mark.slow
 def test_two_runs_write_the_same_bytes(tmp_path, nodules):
     paths = {name: path for name, path in real_tables().items() if name != "nodules"}
     group(paths, tmp_path / "nodules.csv")

@@ -143,6 +143,7 @@ def test_a_database_of_something_else(tmp_path, monkeypatch):
     assert not (tmp_path / "series.csv").exists()
 
 
+@pytest.mark.slow
 def test_two_runs_write_the_same_bytes_and_name_what_they_read(tmp_path):
     for name in ("a", "b"):
         (tmp_path / name).mkdir()

@@ -46,6 +46,10 @@ def network_of(name, crop_vox=CROP, *, num_channels=1, num_outputs=1):
     return build_network(network, num_inputs, num_outputs), num_inputs
 
 
+def has_2d(name) -> bool:
+    return 2 in KNOWN[name].get("DIMENSIONS", (2, 3))
+
+
 def loss_of(network, image, target):
     """Return the loss used in training."""
     counts = torch.ones_like(target)
@@ -57,7 +61,7 @@ def loss_of(network, image, target):
 @pytest.mark.parametrize(
     ("name", "crop_vox"),
     quick_only(
-        [(n, crop) for n in SEGMENTING for crop in (FLAT, CROP)],
+        [(n, crop) for n in SEGMENTING for crop in (FLAT, CROP) if crop == CROP or has_2d(n)],
         *((n, CROP) for n in QUICK_TO_LEARN),
         *((n, FLAT) for n in SEGMENTING),
     ),
@@ -100,6 +104,7 @@ def test_a_classifier_answers_with_its_logits_and_every_parameter_has_a_gradient
     name, keys, dimensions
 ):
     torch.manual_seed(0)
+    dimensions = dimensions if has_2d(name) else 3
     network = build_network({"name": name, "dimensions": dimensions, **keys}, 2, 3).eval()
     image = torch.randn(1, 2, *((1, 64, 64) if dimensions == 2 else (32, 32, 32)))
     logits = network(image)
@@ -181,6 +186,7 @@ def learn(name, most_steps) -> tuple:
 
 
 @pytest.mark.parametrize("name", QUICK_TO_LEARN)
+@pytest.mark.slow
 def test_a_network_learns_two_nodules_by_heart(name):
     assert learn(name, most_steps=300)[0] > 0.9
 

@@ -81,6 +81,7 @@ def lifted(lifts, data_kind="scan", nodules=40):
     return values
 
 
+@pytest.mark.slow
 def test_all_pairs_and_measures_are_corrected_together():
     values = lifted({"a": 0.1, "b": 0.0, "c": 0.0})
     table = compare_pairs(values, data_kind="scan", plan=read_plan(PLAN), **CHANCE)

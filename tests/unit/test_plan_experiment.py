@@ -25,6 +25,7 @@ def test_the_plan_holds_the_settings_whole_and_reads_back(tmp_path):
     assert read_plan(out) == {**expected, "diff": {"batch_size": 2}}
 
 
+@pytest.mark.slow
 def test_every_experiment_of_the_repository_has_a_plan(root):
     from quorum.core.config import experiment_settings
 

@@ -17,6 +17,7 @@ from quorum.training.privacy import PrivateRun
 CHANGES = {"ema_decay": 0.0, "batch_size": 16}
 
 
+@pytest.mark.slow
 def test_a_private_run_trains_and_differs_each_time(cohort, tmp_path):
     private = {"epsilon": 10.0, "delta": 0.01, "max_norm": 1.0}
     plan, weights = cohort.plan("private", privacy=private, **CHANGES), []
@@ -69,6 +70,7 @@ def test_batch_normalisation_is_refused(cohort, tmp_path):
         train(cohort.train_flags(path, tmp_path))
 
 
+@pytest.mark.slow
 def test_a_model_that_learned_by_heart_gives_its_patients_away(cohort, tmp_path):
     many = {"max_steps": 150, "validate_every_steps": 150, "checkpoint_every_steps": 150}
     network = {"channels": [16, 32], "dropout": 0.0}

@@ -28,7 +28,7 @@ from quorum.evaluation.guidelines import add_guidelines, read_guidelines
 from quorum.evaluation.scores import reference_masks
 from quorum.images.geometry import Geometry
 from quorum.images.scans import read_grid
-from quorum.prediction.findings import findings_of, measure, outline
+from quorum.prediction.findings import measure, outline
 from quorum.prediction.growth import coarse_image, growth_of, register
 from quorum.prediction.lungs import lungs_of
 from quorum.prediction.regions import point_region, predict_region
@@ -119,12 +119,25 @@ def test_a_point_gives_what_predict_samples_gives_on_the_same_crop(run, nodule, 
     corner = [float(v) for v in point_of(cubes, index, box[:3])]
     assert np.allclose(region.geometry.index_to_lps((0, 0, 0)), corner, atol=1e-4)
     assert about["data_kind"] == "scan"
-    # A nodule beyond the crop is seen with voxels twice as long.
-    wider, _, findings = outline(model, scan, region, has_flips=False, overlap=0.25)
-    is_cut = any(one.row["is_truncated"] for one in findings_of(region, found))
-    assert wider.geometry.shape == CROP
-    assert wider.geometry.spacing_mm == pytest.approx(((1.0 + is_cut) * cubes.spacing_mm,) * 3)
-    assert all(one.geometry.spacing_mm == wider.geometry.spacing_mm for one in findings)
+
+
+def draw_dense(_model, scan, region, **_options):
+    """Outline soft tissue within 45 mm of the middle of the left lung, in place of a network."""
+    image, _ = read_grid(scan, region.geometry)
+    middle = region.geometry.lps_to_index((70, 0, 0)).reshape(3, 1, 1, 1)
+    apart_mm = np.linalg.norm(np.indices(image.shape) - middle, axis=0)
+    mask = (image > -400) & (apart_mm * region.geometry.spacing_mm[0] < 45)
+    return {"image": image, "mask": mask, "probability": mask.astype(np.float32), "tight": mask}
+
+
+def test_a_mass_larger_than_the_crop_is_outlined_whole(run, tmp_path, monkeypatch):
+    monkeypatch.setattr("quorum.prediction.findings.predict_region", draw_dense)
+    scan, _ = open_series(chest(tmp_path / "chest.nii.gz", radius_mm=26))
+    model = read_model(run[1] / "model.pt")
+    *_, (found,) = outline(model, scan, point_region(scan, (80, 5, 12), model=model, name="a"))
+    assert not found.row["is_truncated"]
+    assert found.row["center_lps_mm"] == pytest.approx([70, 0, 0], abs=1)
+    assert found.row["diameter_mm"] == pytest.approx(52, abs=2)
 
 
 def test_a_whole_scan_is_covered_voxel_by_voxel(run, nodule, tmp_path):
@@ -277,6 +290,7 @@ def test_without_a_model_the_newest_fitting_ones_in_the_results_are_used(
     assert "outline_model:model.pt" in made_by["input_sha256"]
 
 
+@pytest.mark.slow
 def test_a_real_series_is_read_and_predicted_in_place(run, real_data, tmp_path):
     """LIDC-IDRI-0001: GE, 133 slices 2.5 mm apart, a nodule in the left lower lobe."""
     folder = real_data / "lidc-dicom"
@@ -297,7 +311,8 @@ def test_a_real_series_is_read_and_predicted_in_place(run, real_data, tmp_path):
     assert np.percentile(hu, 2) < -700
 
 
-def test_an_answer_is_scored_against_the_users_own_masks(run, nodule, tmp_path):
+def test_an_answer_is_scored_against_the_users_own_masks(run, nodule, tmp_path, monkeypatch):
+    monkeypatch.setattr("quorum.prediction.findings.SCALES", ())  # so both have one grid
     cubes, index, click, *_ = nodule
     path = write_cube(tmp_path / "scan.nii.gz", cubes, index)
     predict(run, path, tmp_path / "out", "--point-lps-mm", *point_of(cubes, index, click))
@@ -323,8 +338,7 @@ def test_an_answer_is_scored_against_the_users_own_masks(run, nodule, tmp_path):
     window = tuple(slice(a, a + s) for a, s in zip(starts, answer.shape, strict=True))
     reference = reference_masks(np.pad(readers, 64)[window], len(masks))["consensus"]
     ours = table[(table["subject"] == "model") & (table["reference"] == "consensus")]
-    # The region's voxels can be twice as long as the masks'.
-    assert ours["dice"].tolist() == pytest.approx([dice(answer, reference)], abs=0.03)
+    assert ours["dice"].tolist() == pytest.approx([dice(answer, reference)], abs=0.01)
     assert set(table["experiment"]) == {"tiny"}
 
 
@@ -451,6 +465,7 @@ def test_a_folder_with_other_files_is_never_replaced(run, nodule, tmp_path):
     assert (out / "thesis.txt").read_text() == "years of work"
 
 
+@pytest.mark.slow
 def test_a_nodule_is_found_again_in_an_earlier_scan(run, tmp_path, monkeypatch):
     def draw(_model, scan, region, **_options):
         image, _ = read_grid(scan, region.geometry)
@@ -470,6 +485,7 @@ def test_a_nodule_is_found_again_in_an_earlier_scan(run, tmp_path, monkeypatch):
     assert "beyond the error of measurement" in (tmp_path / "out" / "report.html").read_text()
 
 
+@pytest.mark.slow
 def test_a_place_outside_the_earlier_scan_is_not_called_new(run, tmp_path, monkeypatch):
     monkeypatch.setattr("quorum.prediction.findings.predict_region", draw_cube)
     now = chest(tmp_path / "now.nii.gz")

@@ -207,6 +207,7 @@ def test_one_whole_dicom_series_gives_its_cube(dicom, tmp_path):
     assert_kernel(cubes, dicom, 200)
 
 
+@pytest.mark.slow
 def test_real_volumes_on_their_own_points_are_themselves(volumes):
     for scan in list(scans_by_path(volumes).values())[::70]:
         hu, is_padding = whole_of(scan)

@@ -69,6 +69,7 @@ def test_scans_without_a_mark_count_and_the_curve_is_linear():
         ),
     ],
 )  # fmt: skip
+@pytest.mark.slow
 def test_the_challenges_own_numbers(
     real_data, tmp_path, caplog, submission, series, counts, sensitivity, cpm
 ):

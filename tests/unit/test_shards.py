@@ -77,6 +77,7 @@ def write_samples(path, samples, **attributes):
 
 @settings(deadline=None, max_examples=40)
 @given(samples=sample_lists(), is_size_given=st.booleans(), num_first=st.integers(0, 4))
+@pytest.mark.slow
 def test_samples_of_any_kind_and_size_come_back(
     tmp_path_factory, samples, is_size_given, num_first
 ):

@@ -116,6 +116,7 @@ def run_of(kind, store, **options):
     return Run(kind(plan), 0, stores=(store, store), fabric=launch(), **options)
 
 
+@pytest.mark.slow
 def test_a_toy_task_learns_resumes_exactly_and_scores(store, tmp_path):
     changes = {"max_steps": 60, "validate_every_steps": 15, "checkpoint_every_steps": 5}
     changes |= {"optimizer": {"learning_rate": 0.02}, "ema_decay": 0.5}

@@ -328,6 +328,7 @@ def test_without_its_environment_nothing_is_begun(tmp_path):
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel's own way to end a child")
+@pytest.mark.slow
 def test_nnunet_ends_with_the_job_that_started_it(tmp_path, stand_in):
     cohort, (program, seen) = make_cohort(tmp_path), stand_in
     program.write_text(f'#!/bin/sh\n[ "$1" = -c ] && exit 0\necho $$ > {seen}\nexec sleep 100\n')

@@ -280,6 +280,7 @@ def test_the_largest_batch_is_found_by_trying():
         assert len(tried) == len(set(tried))
 
 
+@pytest.mark.slow
 def test_a_batch_that_fits_is_said_on_request_and_nothing_written(cohort, tmp_path, caplog):
     caplog.set_level("INFO")
     flags = cohort.train_flags(cohort.plan("fits"), tmp_path)

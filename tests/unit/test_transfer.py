@@ -102,6 +102,7 @@ def test_what_does_not_fit_is_counted(tmp_path, monkeypatch):
         take_weights(network, settings_of(path))
 
 
+@pytest.mark.slow
 def test_features_are_frozen_then_learn_and_a_killed_run_is_the_undisturbed_one(cohort, tmp_path):
     first = cohort.plan("first", max_steps=2, validate_every_steps=2)
     assert train(cohort.train_flags(first, tmp_path / "fold0")) == 0

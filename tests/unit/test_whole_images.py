@@ -76,6 +76,7 @@ def test_model_and_readers_are_compared_by_structure(images, tmp_path):
     assert liver["volume_error_mm3"].max() == 6 * 4 * 18 * 3 * 1.5**2
 
 
+@pytest.mark.slow
 def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     paths = scored(images, tmp_path, lambda masks: masks * [[[[1]]], [[[0]]]])
     outputs = ("summary", "offsets", "pairs", "spread", "ranks", "bland-altman", "calibration")

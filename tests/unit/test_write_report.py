@@ -111,6 +111,7 @@ def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):
     assert page.count('<details class="part"') >= 6
 
 
+@pytest.mark.slow
 def test_without_a_comparison_with_readers_there_is_a_report_all_the_same(tmp_path):
     """Photographs with masks by one person, and a table without its own section."""
     shard, shape = tmp_path / "shard.h5", (1, 30, 40)

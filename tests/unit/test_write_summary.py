@@ -37,6 +37,7 @@ def words_of(folder, data_kind) -> str:
     return " ".join(" ".join(text.get_text().split()) for text in texts)
 
 
+@pytest.mark.slow
 def test_one_page_that_says_phantom_and_is_the_same_each_time(tmp_path):
     path, flags = write(tmp_path)
     first = path.read_bytes()

@@ -140,6 +140,7 @@ def test_no_file_names_an_index_of_packages():
         assert not re.search(r"index-url|extra-index|https?://", text), path
 
 
+@pytest.mark.slow
 def test_pip_install_makes_the_library_importable(tmp_path):
     """Build a wheel without network and read a shard's schema and a table's schema from it."""
     copy = tmp_path / "source"

@@ -2,9 +2,11 @@
 
 import sys
 
+import pytest
 from workflow_copy import ROOT, call, snakemake
 
 
+@pytest.mark.slow
 def test_snakemakes_own_linter(project):
     result = snakemake(project, "--lint")
     assert result.returncode == 0, result.stdout

@@ -45,7 +45,7 @@ def commands(tmp_path_factory) -> dict:
         "experiments=[unet3d, suspicion]",
         "train_nnunet={schedules: [small]}",
         "compare_with_readers={opens_test_set: true}",
-        "write_reader={outline: results/train_model/unet3d}",
+        "needs={phantom: config/pasted_nodules.yaml}",
     ]
     found = {}
     sources = {

@@ -211,6 +211,7 @@ def test_a_job_that_does_not_end_is_one_sentence(folder):
     assert num_starts(folder) == 1
 
 
+@pytest.mark.slow
 def test_a_live_run_is_refused_and_left_alone(folder):
     starter = start(folder)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
@@ -226,6 +227,7 @@ def test_a_live_run_is_refused_and_left_alone(folder):
     assert num_starts(folder) == 1
 
 
+@pytest.mark.slow
 def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_told(folder):
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     with open(folder / "output.txt", "w") as stream:
@@ -305,6 +307,7 @@ def test_the_error_of_a_failed_step_is_the_last_line(folder):
     assert "report: " not in result.stdout
 
 
+@pytest.mark.slow
 def test_a_step_that_crashes_names_its_log(folder):
     (folder / "scripts" / "step.py").write_text("{}['0']\n")
     last = run(folder).stdout.splitlines()[-1]
@@ -312,6 +315,7 @@ def test_a_step_that_crashes_names_its_log(folder):
     assert "results/second.log" in last
 
 
+@pytest.mark.slow
 def test_a_step_that_was_killed_says_what_kills(folder):
     (folder / "scripts" / "step.py").write_text("import os\nos.kill(os.getpid(), 9)\n")
     assert "was killed, probably because memory ran out" in run(folder).stdout.splitlines()[-1]
@@ -332,6 +336,7 @@ def own_terminal():
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
+@pytest.mark.slow
 def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     ours, theirs = pty.openpty()
     words = [sys.executable, "scripts/run_workflow.py", "--cores", "1"]
@@ -364,6 +369,7 @@ def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     assert num_starts(folder) == 2
 
 
+@pytest.mark.slow
 def test_a_full_disk_is_one_line(folder):
     """The disk with Snakemake's own files, which it writes after each step."""
     notes = folder / ".snakemake" / "metadata"

@@ -1,0 +1,67 @@
+"""Benchmark of `make run DATA=folder`, as a ratio to ten minutes, beside what `make plan` expected.
+
+    python tests/bench/bench_first_run.py photographs chests small
+
+photographs  8 real ones of 999 x 960 pixels, with two readers' vessels
+chests       12 copies of a real chest CT of 133 slices, with its air as the mask
+small        10,000 generated images of 28 x 28 pixels in two classes
+The first two need QUORUM_REAL_DATA.
+"""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import numpy as np
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
+
+from image_folders import write  # noqa: E402
+from summarize_benchmarks import job_rows  # noqa: E402
+
+from quorum.sources.any_series import open_series  # noqa: E402
+
+LIMIT_S, REAL = 600, Path(os.environ.get("QUORUM_REAL_DATA", ""))
+
+
+def photographs(folder: Path):
+    for name, ending in {"images": ".jpg", "masks_1": "1stHO*", "masks_2": "2ndHO*"}.items():
+        (folder / name).mkdir(parents=True)
+        for k, path in enumerate(sorted((REAL / "chase-db1").rglob(f"*{ending}"))[:16:2]):
+            shutil.copy(path, folder / name / f"{k}{path.suffix}")
+
+
+def chests(folder: Path):
+    hu = open_series(REAL / "lidc-dicom" / "LIDC-IDRI-0001")[0].voxels
+    for name, values in {"images": hu, "masks": np.uint8((hu > -950) & (hu < -500))}.items():
+        write(folder / name / "0.nii.gz", values, (0.7, 0.7, 2.5))
+        for k in range(1, 12):
+            shutil.copy(folder / name / "0.nii.gz", folder / name / f"{k}.nii.gz")
+
+
+def small(folder: Path):
+    for k, image in enumerate(np.random.default_rng(0).integers(0, 200, (10_000, 28, 28))):
+        write(folder / ("dark", "bright")[k % 2] / f"{k}.png", image + 20 * (k % 2))
+
+
+def main(fill, place: Path):
+    """Make a folder, plan it, run it, and print the longest jobs."""
+    fill(place / "own")
+    flags = ["--data", place / "own", "--config", f"pathvars={{results: {place / 'results'}}}"]
+    for script in ("plan_run", "run_workflow"):
+        start = time.perf_counter()
+        subprocess.run([sys.executable, f"scripts/{script}.py", *flags], cwd=ROOT, check=True)
+    seconds = time.perf_counter() - start
+    print(job_rows(place / "results").nlargest(8, "s").to_string(index=False))
+    print(f"{fill.__name__}: {seconds:.0f} s, {seconds / LIMIT_S:.2f} of {LIMIT_S} s")
+
+
+if __name__ == "__main__":
+    for kind in sys.argv[1:]:
+        with tempfile.TemporaryDirectory() as temporary:
+            main({one.__name__: one for one in (photographs, chests, small)}[kind], Path(temporary))
