@@ -24,12 +24,12 @@ make_samples:
 
 split_patients:
   test_fraction: 0.0
-  num_folds: 3
+  num_folds: 2
 
 train_model:
   has_validation_fold: false
-  max_steps: 3000
+  max_steps: 2800
 
 experiments: [reader_detection]
-run_folds: [0, 1, 2]
+run_folds: [0, 1]
 final_models: [reader_detection]

@@ -36,7 +36,7 @@ def listed_now(rows: list, source: dict) -> list:
     module = DATA_SETS.load(source["kind"])
     found = {row["sample_id"]: row for row in module.list_samples(source).to_dict("records")}
     lost = ("no image", "the downloaded files have no such sample")
-    return [found.get(row["sample_id"], {**row, "dropped": lost}) for row in rows]
+    return [row | found.get(row["sample_id"], {"dropped": lost}) for row in rows]
 
 
 def write_shard(writer, rows: list, *, source: dict, images: Images, structures: list) -> dict:

@@ -65,7 +65,8 @@ def main(argv=None):
         num_bytes = dict(read_columns(args.series, "series_uid", "num_bytes").to_numpy())
     shards = divide(rows, args.num_shards)
     log_counts("samples", came_in=len(rows), went_out=sum(map(len, shards.values())))
-    made_by = provenance(__file__, args)
+    # Without the whole list's digest: a shard whose samples are the same stays the same file.
+    made_by = provenance(__file__, args) | {"input_sha256": {}}
     for path, part in zip(args.out_shards, shards.values(), strict=True):
         write_rows(part, path, made_by)
     plan = plan_disk(shards, num_bytes)

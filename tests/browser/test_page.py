@@ -20,6 +20,7 @@ from needs import require
 from workflow_copy import FEW_STEPS, call, change, copy_project, failed_logs
 
 from quorum.core.errors import InputError
+from quorum.core.model_files import READER, read_model, write_model
 from quorum.core.tables import read_table
 from quorum.datasets import folder
 from quorum.images.geometry import Geometry
@@ -340,10 +341,14 @@ def test_firefox_finds_the_same(index, scan, in_python):
 
 
 @pytest.mark.slow
-def test_webgpu_finds_the_same(page, index, scan, in_python):
-    """Without a graphics card, Chromium runs the same shaders on the processor."""
-    go_to(page, f"{index.as_uri()}#gpu")
-    assert_same(read(page, scan), in_python / "findings.csv")
+def test_webgpu_finds_the_same(page, scan, tmp_path):
+    """Without a graphics card, Chromium runs the shaders slowly: one pass over few voxels."""
+    model = read_model(READER / "detection.pt", "detection")
+    model["settings"]["flip_axes"], model["spacing_mm"] = [], [4.0] * 3
+    write_model(tmp_path / "model.pt", model)
+    write_page.main(["--models", str(tmp_path), "--out-folder", str(tmp_path / "page")])
+    go_to(page, f"{(tmp_path / 'page' / 'index.html').as_uri()}#gpu")
+    assert_same(read(page, scan), read_in_python(scan, tmp_path) / "findings.csv")
     assert page.get_attribute("body", "data-device") == "gpu"
 
 

@@ -50,7 +50,7 @@ def finished(tiny_run, tmp_path_factory) -> Path:
         change(folder / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)
     shutil.copy(ROOT / "LICENSE", folder)
     (folder / ".venv").mkdir()
-    for part in ("bin", "lib", "pyvenv.cfg"):
+    for part in ("bin", "lib", "share", "pyvenv.cfg"):
         (folder / ".venv" / part).symlink_to(Path(sys.prefix) / part)
     for name in (".installed", ".installed-test", ".installed-export"):
         (folder / ".venv" / name).touch()

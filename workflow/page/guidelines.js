@@ -7,8 +7,8 @@ const isMet = (wanted, value) => (Array.isArray(wanted) ? wanted[0] <= value && 
 function inWords([name, wanted]) {
   if (name === "is_single") return wanted ? "the only finding" : "one of several findings";
   if (!Array.isArray(wanted)) return wanted;
-  const [low, high] = wanted, ends = [low && `from ${low}`, high < Infinity && `below ${high}`].filter(Boolean);
-  return `${WORDS[name]} ${ends.join(" to ")} mm`;
+  const [low, high] = wanted, ends = [low && `from ${low} mm`, high < Infinity && `below ${high} mm`].filter(Boolean);
+  return `${WORDS[name]} ${ends.join(" to ")}`;
 }
 
 /** Return a guideline's answer and rule for a finding; without a rated texture, those of each. */

@@ -4,7 +4,7 @@ import { partOf, product, resample, wholeGrid } from "./volume.js";
 
 const AIR_HU = -500, SOFT_HU = -300;
 const MIN_VOLUME_MM3 = 5e5, MIN_SHARE = 0.1, MIN_PART = 0.2;
-const CLOSING_MM = 12, MARGIN_MM = 14, BESIDE_VOX = 2;
+const CLOSING_MM = 12, MARGIN_MM = 14, BESIDE_VOX = 4;
 const GRID_MM = 2, MIN_CHEST_MM = 200, MAX_END_CM2 = 20, THIN_MM = 2.5;
 
 /**

@@ -28,6 +28,13 @@ export async function outlineAt(scan, reach, point, model, networks) {
   return first;
 }
 
+/** Return a first outline at a point, or null: one pass, without mirror images, in a crop that holds most nodules. */
+export async function sketchAt(scan, reach, point, model, networks) {
+  const { crop, mask } = await predict(scan, reach, point, { ...model, flip_axes: [], steps: ["component"] }, networks, SCALES[1]);
+  const box = boxOf(mask, crop.shape);
+  return box && placeOn(scan, cut(mask, crop.shape, box), partOf(crop, box.start, box.shape));
+}
+
 /** Return the crop around a point, its probability and its mask. */
 async function predict(scan, reach, point, model, networks, scale) {
   const shape = model.crop_vox, click = shape.map((side) => side >> 1);

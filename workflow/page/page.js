@@ -73,6 +73,7 @@ async function read(files) {
     one("#read").hidden = false;
     one("#zoom").value = viewer.zoom = 1;
     viewer.open(scan);
+    if (one("#files")) one("#status").scrollIntoView({ behavior: "instant" });
     begin(session?.findings ?? await ask("find"));
     say(`${saved.length || "No"} finding${saved.length === 1 ? "" : "s"}.${models.outline ? " Double-click on a nodule that was missed." : ""}`);
     dataset.state = "done";
@@ -94,7 +95,7 @@ async function add(voxel) {
   if (known) return show(known);
   if (!models.outline) return say("This page has no network for clicks. Use the brush.");
   const point = toPoint(viewer.scan, voxel), sketch = await ask("sketch", { point });
-  if (sketch) viewer.update({ findings: [...before, sketch], chosen: sketch });
+  viewer.update({ findings: [...before, sketch], chosen: sketch });
   say("Measuring.");
   const found = await ask("outline", { point }), finding = found && withId(found);
   if (finding) change([...before, finding], finding);

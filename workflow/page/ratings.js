@@ -2,18 +2,19 @@
 import { flipsOf, meanOverFlips } from "./find.js";
 import { placeOn } from "./outline.js";
 import { cut } from "./shapes.js";
-import { parallel, product, resample } from "./volume.js";
+import { parallel, product, resample, toPoint } from "./volume.js";
 
 const SUSPICIOUS = 3;
 
 /**
  * Return the columns about ratings for an outline.
  * @param {import("./volume.js").Volume} scan
- * @param {{center_lps_mm: number[], mask: Uint8Array, grid: import("./volume.js").Grid}} finding
+ * @param {{mask: Uint8Array, grid: import("./volume.js").Grid}} finding
  * @param {object} model the rating network's settings, from quorum.export.page
  */
 export async function rate(scan, finding, model, networks) {
-  const shape = model.crop_vox, cube = parallel(scan, shape, model.spacing_mm, finding.center_lps_mm, shape.map((side) => (side - 1) / 2));
+  const shape = model.crop_vox, half = (sides) => sides.map((side) => side >> 1);
+  const cube = parallel(scan, shape, model.spacing_mm, toPoint(finding.grid, half(finding.grid.shape)), half(shape));
   const outline = placeOn(cube, finding.mask, finding.grid), data = new Float32Array(2 * product(shape));
   data.set(resample(scan, cube).data);
   if (outline) data.set(cut(outline.mask, outline.shape, { start: outline.start.map((v) => -v), shape }), product(shape));

@@ -177,16 +177,19 @@ function weigh(grid, sliceOf, target) {
   const [slices, rows, columns] = weights, width = grid.shape[2], wide = columns.length, size = rows.length * wide;
   const found = new Float32Array(slices.length * size), narrow = new Float32Array(grid.shape[1] * wide), plane = new Float32Array(size);
   const low = Math.min(...rows.map((one) => one.from)), high = Math.max(...rows.map((one) => one.from + one.weights.length));
-  for (let z = 0; z < grid.shape[0]; z++) {
-    const uses = slices.flatMap(({ from, weights: own }, k) => (own[z - from] ? [[k, own[z - from]]] : []));
+  const users = Array.from({ length: grid.shape[0] }, () => []), floats = new Float32Array(grid.shape[1] * width);
+  slices.forEach(({ from, weights: own }, k) => own.forEach((weight, n) => weight && users[from + n].push([k, weight])));
+  for (const [z, uses] of users.entries()) {
     if (!uses.length) continue;
     const values = sliceOf(z);
     if (values) {
+      // One type of array keeps the loop fast.
+      floats.set(values.subarray(low * width, high * width), low * width);
       for (let x = 0; x < wide; x++) {
         const { from, weights: own } = columns[x];
         for (let y = low; y < high; y++) {
           let sum = 0;
-          for (let n = 0, at = y * width + from; n < own.length; n++) sum += own[n] * values[at + n];
+          for (let n = 0, at = y * width + from; n < own.length; n++) sum += own[n] * floats[at + n];
           narrow[y * wide + x] = sum;
         }
       }
@@ -245,8 +248,9 @@ export function resample(whole, grid) {
     return measured.get(z);
   };
   const { found, weights: [slices, rows, columns] } = weigh(volume, (z) => {
-    const values = sliceOf(z);
-    return measuredOf(z) ? values.map((hu) => (hu < PADDING_BELOW_HU ? 0 : hu)) : values;
+    const known = measuredOf(z), values = sliceOf(z).slice();
+    if (known) for (let k = 0; k < size; k++) values[k] *= known[k];
+    return values;
   }, grid);
   const hasPadding = [...measured.values()].some((known) => known);
   const share = hasPadding ? weigh(volume, measuredOf, grid).found : null;
@@ -277,9 +281,19 @@ export function resample(whole, grid) {
 export function resampleMask(grid, mask, target) {
   const found = interpolate(grid, mask, target), inside = new Uint8Array(found.length);
   const volume = mask.reduce((sum, value) => sum + value, 0) * product(grid.spacing_mm) / product(target.spacing_mm);
-  const order = [];
-  for (let k = 0; k < found.length; k++) if (found[k] > 1e-6) order.push(k);
-  order.sort((a, b) => found[b] - found[a] || a - b);
+  const order = [], sum = [0, 0, 0], [, height, width] = target.shape;
+  const indexOf = (k) => [Math.floor(k / width / height), Math.floor(k / width) % height, k % width];
+  let total = 0;
+  for (let k = 0; k < found.length; k++) {
+    if (!(found[k] = Math.round(1e5 * found[k]))) continue;
+    order.push(k);
+    total += found[k];
+    indexOf(k).forEach((v, a) => { sum[a] += v * found[k]; });
+  }
+  // Of equal voxels, those nearer to the centre come first.
+  const apart = new Float32Array(found.length);
+  for (const k of order) apart[k] = indexOf(k).reduce((square, v, a) => square + (v - sum[a] / total) ** 2, 0);
+  order.sort((a, b) => found[b] - found[a] || apart[a] - apart[b] || a - b);
   for (const k of order.slice(0, Math.max(1, Math.floor(volume + 0.5)))) inside[k] = 1;
   return inside;
 }

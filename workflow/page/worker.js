@@ -4,7 +4,7 @@ import { readLungs } from "./lungs.js";
 import { measure } from "./measure.js";
 import { Networks } from "./networks.js";
 import { openFiles } from "./open.js";
-import { outlineAt, outlineMarks, placeOn } from "./outline.js";
+import { outlineAt, outlineMarks, placeOn, sketchAt } from "./outline.js";
 import { rate } from "./ratings.js";
 import { archive } from "./save.js";
 import { cut } from "./shapes.js";
@@ -50,11 +50,8 @@ const calls = {
     const marks = models.detection ? await findNodules(lungs, models.detection, networks, tell) : [];
     return Promise.all((await outlineMarks(scan, lungs.reach, marks, models.outline, networks, tell)).map(complete));
   },
-  /** Return a first outline at a point, without mirror images, or null. */
-  async sketch({ point }) {
-    const found = await outlineAt(scan, lungs.reach, point, { ...models.outline, flip_axes: [] }, networks);
-    return found && { outline: placeOn(scan, found.mask, found.grid) };
-  },
+  /** Return a first outline at a point, to show at once. */
+  sketch: async ({ point }) => ({ outline: await sketchAt(scan, lungs.reach, point, models.outline, networks) }),
   /** Return the finding at a point, or null. */
   async outline({ point }) {
     const found = await outlineAt(scan, lungs.reach, point, models.outline, networks);

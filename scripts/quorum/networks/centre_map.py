@@ -39,9 +39,8 @@ class Network(compact_unet.Network):
         self.second, widths = None, [len(SCALES) * (num_inputs + 1), *network["second_channels"]]
         self.reach = len(widths) - 1
         if self.reach:
-            layers = *stages(unpadded, widths[:-1]), nn.Flatten()
-            dense = nn.Linear(27 * widths[-2], widths[-1]), nn.ReLU(), nn.Linear(widths[-1], 1)
-            self.second = nn.Sequential(*layers, *dense)
+            last = nn.Flatten(), nn.Linear(widths[-1], 1)
+            self.second = nn.Sequential(*stages(unpadded, widths), *last)
 
     def forward(self, image):
         heat = super().forward(image)
@@ -71,8 +70,8 @@ def cubes_at(image, places, reach: int):
     points = torch.stack([slices, rows - slices * image.shape[-2], places - rows * wide])
     steps, cubes = torch.arange(-reach, reach + 1, device=image.device), []
     for scale in SCALES:
-        image = nn.functional.avg_pool3d(image, 2) if scale > 1 else image
+        image = nn.functional.avg_pool3d(image[None], 2)[0] if scale > 1 else image
         axes = zip(points[..., None] // scale + steps, image.shape[1:], strict=True)
         z, y, x = (along.clamp(0, side - 1) for along, side in axes)
         cubes.append(image[:, z[:, :, None, None], y[:, None, :, None], x[:, None, None]])
-    return torch.cat(cubes).transpose(0, 1).contiguous(memory_format=torch.channels_last_3d)
+    return torch.cat(cubes).transpose(0, 1)

@@ -60,7 +60,7 @@ def to_channels(image):
     batch, channels, *sides = image.shape
     parts = image.reshape(batch, channels, *(n for side in sides for n in (side // 2, 2)))
     blocks = parts.permute(0, 2, 4, 6, 1, 3, 5, 7).reshape(batch, *(s // 2 for s in sides), -1)
-    return blocks.movedim(-1, 1)
+    return blocks.permute(0, 4, 1, 2, 3)
 
 
 def from_channels(maps):

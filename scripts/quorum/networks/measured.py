@@ -34,7 +34,7 @@ class Network(nn.Module):
         core, rim = inside * near**4, (1 - inside) * blurred(near)
         zones = torch.stack([inside, core, rim], 1).flatten(2)
         above = (image.flatten(1)[:, None] - self.levels).mul_(NUM_LEVELS).add_(0.5).clamp_(0, 1)
-        shares = (zones / (zones.sum(2, keepdim=True) + 1e-3)) @ above.mT
+        shares = (zones / (zones.sum(2, keepdim=True) + 1e-3)) @ above.transpose(1, 2)
         bays = (1 - inside) * (near - 0.4).relu()
         parts = core, rim, bays, inside.amax(1), inside * (image + 1), inside * (0.6 - near).relu()
         volume, *sums = (one.flatten(1).sum(1) + 1 for one in (inside, *parts))

@@ -11,7 +11,7 @@ from scipy import ndimage
 from quorum.core.command import log_counts, progress
 from quorum.core.tables import write_table
 from quorum.datasets.lidc.ratings import MIDDLE, RATINGS, texture_name
-from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.scans import read_grid
 from quorum.prediction.predict import ready_network
@@ -228,8 +228,9 @@ def rate_findings(model: dict, scan, findings: list):
     flips = [[axis + 2 for axis in range(3) if flip[axis]]
              for flip in flip_sets(settings["flip_axes"]).tolist()]  # fmt: skip
     for finding in findings:
-        center = finding.row["center_lps_mm"]
-        grid = cube_geometry(finding.geometry, center, shape=shape, spacing_mm=model["spacing_mm"])
+        # On the outline's own voxels: between them, its edge would be ragged.
+        center = finding.geometry.index_to_lps(np.array(finding.mask.shape) // 2)
+        grid = point_region(scan, center, model=model, name="rated").geometry
         image, _ = read_grid(scan, grid)
         placed = to_series(finding.mask, finding.geometry, grid)
         outline = torch.from_numpy(paste(placed.mask, placed.start, shape)).float()

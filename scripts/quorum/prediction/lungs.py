@@ -19,9 +19,9 @@ MAX_END_CM2 = 20.0
 MAX_SPACING_MM = 2.5
 # ASSUME: a smaller field of view can't hold both lungs (choice)
 MIN_CHEST_MM = 200.0
-# ASSUME: masses reach up to 4 mm beyond their lung's convex hull (a tumour of 39 mm at the wall was
-# outlined with a Dice of 0.87 instead of 0.82)
-BESIDE_VOX = 2
+# ASSUME: masses reach up to 8 mm beyond their lung's convex hull (a tumour of 39 mm at the wall was
+# outlined with a Dice of 0.91, and of 0.88 with 4 mm)
+BESIDE_VOX = 4
 
 
 class Lungs(NamedTuple):
