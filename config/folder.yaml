@@ -20,6 +20,6 @@ train_model:
   hu_window: auto
   intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
   batch_size: auto
-  max_steps: 500
-  validate_every_steps: 250
+  max_steps: 400
+  validate_every_steps: 200
   optimizer: {name: muon}

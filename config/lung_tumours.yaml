@@ -22,6 +22,5 @@ train_model:
   max_shift_vox: auto
   hu_window: auto
   intensity: {max_shift_hu: auto, max_scale: 0.1, noise_hu: auto}
-  batch_size: auto
 
 experiments: [unet3d]

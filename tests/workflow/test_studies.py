@@ -51,7 +51,7 @@ def test_the_command_at_the_head_of_a_configuration_runs_after_the_default(
     )
     result = snakemake(project, "-n", *shlex.split(command), QUORUM_REAL_DATA=real_files)
     assert planned_jobs(result)
-    if "configfile" in command:
+    if f"configfile config/{file}" in command:
         name = file.removesuffix(".yaml")
         assert load_yaml(ROOT / "config" / file)["pathvars"]["results"] == f"results/studies/{name}"
 

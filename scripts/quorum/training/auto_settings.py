@@ -5,7 +5,8 @@ import numpy as np
 from quorum.core.config import AUTO, has_auto
 from quorum.core.errors import InputError
 
-# ASSUME: crops and batches of the nodules' size suit a CPU: four crops of 32 x 64 x 64 voxels.
+# ASSUME: crops and batches of the nodules' size suit a CPU: four crops of 32 x 64 x 64 voxels;
+# for outlines two, as in nnU-Net.
 CROP_VOXELS, STEP_VOXELS = 1 << 17, 1 << 19
 FLAT_CROP_VOXELS = 1 << 16
 MAX_BATCH = 16
@@ -44,6 +45,7 @@ def settle(settings: dict, about: dict) -> dict:
     found["max_shift_vox"] = np.maximum(shape - crop + 1, 0) // 2
     most = STEP_VOXELS // max(int(np.prod(settings["training_crop_vox"] or crop)), 1)
     found = {name: value.astype(int).tolist() for name, value in found.items()}
+    most //= 2 if settings["task"]["name"] == "segmentation" else 1
     found["batch_size"] = min(max(most, 2), MAX_BATCH)
     found["hu_window"] = about["window"]
     window = about["window"] if settings["hu_window"] == AUTO else settings["hu_window"]
