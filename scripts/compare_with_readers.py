@@ -80,10 +80,12 @@ def compare(parts: dict, groups, *, frozen: dict, looks) -> dict:
 
 def main(argv=None):
     """Read the scores, run the test, write the tables."""
-    reads = "scores+ test-scores=scores?+ samples frozen-plan looks"
+    reads = "scores+ test-scores=scores?+ samples splits? frozen-plan looks"
     args = make_parser(__doc__, reads=reads, writes=WRITES).parse_args(argv)
     frozen, looks = read_frozen_plan(args.frozen_plan), read_looks(args.looks)
-    samples = args.read("samples")
+    samples, splits = args.read("samples", "splits")
+    if splits is not None and splits["site"].notna().any():
+        samples["site"] = samples["patient_id"].map(splits.set_index("patient_id")["site"])
     parts = read_parts(args, set(samples["sample_id"]))
     groups = sample_groups(samples, frozen["plan"])
     tables = compare(parts, groups, frozen=frozen, looks=looks)

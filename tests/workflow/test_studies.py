@@ -85,7 +85,8 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     result = snakemake(project, *flags, QUORUM_REAL_DATA=str(real_data))
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
-    assert ("Too few patients" in page) == (study != "chest_xray")
+    owners = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
+    assert re.findall(r"Too few (\w+) for conclusions", page) == owners.get(study, [])
 
 
 @pytest.mark.slow

@@ -76,6 +76,7 @@ rule compare_with_readers:
             expand("<results>/score_predictions/{experiment}/ensemble.csv", experiment=OUTLINES),
         ),
         samples=rules.check_samples.output.samples,
+        splits=rules.split_patients.output.splits,
         frozen_plan=rules.freeze_plan.output.plan,
     output:
         fifth_reader=report(
