@@ -58,7 +58,7 @@ def stage_weights(marks: pd.DataFrame) -> list | None:
 def known_nodules(marks: pd.DataFrame, nodules: pd.DataFrame):
     """Yield each nodule with the rank and probability of its first mark, and the scan's others."""
     for scan, own in nodules.rename(columns=TO_LUNA16).groupby(SCAN):
-        found = marks[(marks[SCAN] == scan).all(axis=1)].sort_values("probability")[::-1]
+        found = marks.groupby(SCAN).get_group(scan).sort_values("probability")[::-1]
         is_hit, values = hits(found[COORDINATES].to_numpy(float), own), found["probability"].array
         others = {"num_others": int(np.sum(values[~is_hit.any(1)] >= LEAST))}
         for row, column in zip(records(own), is_hit.T, strict=True):
