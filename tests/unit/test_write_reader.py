@@ -16,7 +16,7 @@ from quorum.core.tables import read_table
 from quorum.networks import build_network
 from quorum.sources.archives import unpack
 from quorum.tasks import make_task
-from quorum.tasks.detection.marks import join_stages
+from quorum.tasks.detection.marks import join_stages, weigh_stages
 from quorum.training.transfer import describe_start, refuse_seen, take_weights
 
 NUM_SCANS, NUM_NODULES, NUM_OTHERS = 2000, 20, 30
@@ -41,6 +41,13 @@ def test_half_of_the_marks_with_a_probability_of_one_half_are_nodules():
     near = (probability > 0.4) & (probability < 0.6)
     hits = (near & is_hit).sum() * NODULES_PER_SCAN / NUM_NODULES
     assert hits / (hits + (near & ~is_hit).sum()) == pytest.approx(0.5, abs=0.1)
+
+
+def test_a_stage_that_misleads_leaves_the_other_one_calibrated():
+    random = np.random.default_rng(0)
+    logits = random.normal(0, 2, (20_000, 2))
+    is_hit = random.random(len(logits)) < expit(logits @ [-0.1, 1.0] - 2)
+    assert weigh_stages(expit(logits), is_hit) == pytest.approx([0, 1, -2], abs=0.08)
 
 
 def test_the_reader_in_the_box_is_small_and_whole():

@@ -22,8 +22,7 @@ from quorum.tasks.detection.marks import find_peaks, join_stages, stage_maps
 from quorum.tasks.detection.measures import COORDINATES_MM
 from quorum.training.augmentation import normalise
 
-# ASSUME: one in eight of the marks shown is a nodule, as missing one is worse than looking twice.
-# In the six whole scans at hand, five of which it had learned from, at most three other marks did.
+# ASSUME: a chance of one in eight is worth a look, as missing a nodule is worse than looking twice.
 LEAST = 0.125
 
 

@@ -98,17 +98,21 @@ def join_stages(heights: np.ndarray, weights: list | None) -> np.ndarray:
 
 
 def weigh_stages(heights: np.ndarray, is_hit: np.ndarray, counts=None) -> list | None:
-    """Return the weights for `join_stages`, or None if a stage would count against nodules.
+    """Return the weights for `join_stages`, or None if the marks can't tell.
 
-    `counts` says how much each mark counts.
+    `counts` says how much each mark counts. A stage that would count against nodules gets none.
     """
     from sklearn.linear_model import LogisticRegression
 
     if is_hit.all() or not is_hit.any():
         return None
-    fitted = LogisticRegression().fit(stage_logits(heights), is_hit, counts)
-    weights = fitted.coef_[0].tolist()
-    return [*weights, float(fitted.intercept_[0])] if min(weights) > 0 else None
+    logits = stage_logits(heights)
+    while logits.any():
+        fitted = LogisticRegression().fit(logits, is_hit, counts)
+        if fitted.coef_.min() >= 0:
+            return [*fitted.coef_[0].tolist(), float(fitted.intercept_[0])]
+        logits[:, fitted.coef_.argmin()] = 0
+    return None
 
 
 def stage_logits(heights: np.ndarray) -> np.ndarray:
