@@ -85,6 +85,7 @@ async function read(files) {
 }
 
 function open(files) {
+  if (saved !== states[now] && !confirm("Your corrections aren't saved. Open another scan anyway?")) return;
   dataset.state = "busy";
   inTurn(() => read(files));
 }

@@ -20,11 +20,20 @@ from quorum.training.precision import choose_speed
 from quorum.training.store import load_store
 
 
+class WithRates(torch.overrides.TorchFunctionMode):
+    """Keep the values of linspace on the device `meta`: Swin UNETR reads its dropout rates."""
+
+    def __torch_function__(self, function, types, args=(), kwargs=None):
+        on_cpu = {"device": "cpu"} if function is torch.linspace else {}
+        return function(*args, **(kwargs or {}) | on_cpu)
+
+
 def fitted_network(model: dict):
     """Return a model's network with its weights, on the CPU, in evaluation mode."""
     settings, task = model["settings"], make_task(model)
     try:
-        with torch.device("meta"):  # needs no memory, however large the settings want it
+        # Needs no memory, however large the settings want it.
+        with torch.device("meta"), WithRates():
             task.build(model["seed"]).load_state_dict(model["weights"], assign=True)
         network = task.build(model["seed"])
         network.load_state_dict(model["weights"])
