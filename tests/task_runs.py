@@ -76,7 +76,7 @@ def make_runs(folder: Path, **changes) -> dict:
         task = make_task(plan)
         if name in SCANS:
             store = make_scans(8)
-            store.arrays["low_dose"] = store.arrays["image"][:, 0]
+            store.arrays["low_dose"] = store.arrays["image"][:, 0].roll(1, -1)  # so there is a loss
         else:
             samples = open_shards(cohort.shards)
             chosen = task.select(samples, list(range(len(samples))), "all")

@@ -69,7 +69,7 @@ def test_values_are_pylidcs(annotations, contours):
         row = rows.loc[str(mark.id)]
         assert row["diameter_mm"] == pytest.approx(mark.diameter, abs=1e-5)
         assert [row[name] for name in RATINGS] == list(mark.feature_vals())
-        assert row["mark_id"] == mark._sample_id
+        assert row["mark_id"] == mark._nodule_id
         (row0, row1), (column0, column1), _ = mark.bbox_matrix()
         found = row[["min_row", "max_row", "min_column", "max_column"]].tolist()
         assert found == [row0, row1, column0, column1]
