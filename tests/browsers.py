@@ -70,7 +70,8 @@ def firefox_page(url: str):
     with contextlib.ExitStack() as stack:
         profile = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
         words = [program, "--headless", "--profile", profile, "--remote-debugging-port", "0"]
-        firefox = stack.enter_context(subprocess.Popen(words, stderr=subprocess.PIPE, text=True))
+        streams = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE, "text": True}
+        firefox = stack.enter_context(subprocess.Popen(words, **streams))
         stack.callback(firefox.terminate)
         address = next(found[0] for told in firefox.stderr if (found := re.search(r"ws:\S+", told)))
         line = stack.enter_context(connect(f"{address}/session", proxy=None, ping_interval=None))
