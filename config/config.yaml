@@ -37,6 +37,7 @@ select_nodules:
   max_slice_thickness_mm: null
   num_patients: 60
   patients: []
+  held_out_in: null
   seed: 0
 
 plan_shards:

@@ -13,7 +13,7 @@ source:
   # From the nine outlines that come with this scan.
   known: {QIN-LSC-0064: [[52.3, -85.8, 277.4, 39]]}
   copies: 5
-  varied: 14
+  varied: 22
 
 plan_shards:
   num_shards: 2
@@ -24,12 +24,13 @@ make_samples:
 
 split_patients:
   test_fraction: 0.0
-  num_folds: 2
+  num_folds: 3
 
 train_model:
   has_validation_fold: false
-  max_steps: 2800
+  max_steps: 3600
 
 experiments: [reader_detection]
-run_folds: [0, 1]
+run_folds: [0, 1, 2]
+seeds: [0, 1]
 final_models: [reader_detection]

@@ -27,7 +27,7 @@ split_patients:
 # End slices are hidden at random, because the coverage of a cut-out gives the nodule's extent away.
 train_model:
   max_hidden_end_slices: 1
-  max_steps: 2000
+  max_steps: 2600
   has_validation_fold: false
 
 predict_samples:
@@ -38,4 +38,5 @@ explain_predictions:
 
 experiments: [reader_rating, reader_outline]
 run_folds: [0, 1, 2, 3, 4]
+seeds: [0, 1]
 final_models: [reader_outline, reader_rating]

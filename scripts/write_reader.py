@@ -42,7 +42,7 @@ def weighted_marks(detections: pd.DataFrame) -> pd.DataFrame:
     kinds = dict(list(detections.rename(columns=TO_LUNA16).groupby("subject")))
     first = kinds["first_stage"].set_index(SCAN + COORDINATES)["probability"].rename("first")
     marks = kinds["network"].join(first, on=SCAN + COORDINATES)
-    marks["second"] = (marks["probability"] / marks["first"]).fillna(0).clip(0, 1)
+    marks["second"] = marks["probability"]
     num_nodules = (kinds["nodule"]["outcome"] != "not_counted").sum()
     share = min(1.0, NODULES_PER_SCAN * marks.groupby(SCAN).ngroups / num_nodules)
     weights = marks["outcome"].map({"hit": share, "false_positive": 1.0, "not_counted": 0.0})

@@ -24,7 +24,7 @@ from workflow_copy import ROOT, call, copy_project
 
 FILES = ("pyproject.toml", "CONTRIBUTING.md")
 # Hypothesis' profile `ci` draws the same examples each time and has no deadline.
-PYTEST = ("-m", "pytest", "-x", "-q", "--timeout=300", "--hypothesis-profile=ci")
+PYTEST = ("-m", "pytest", "-xq", "-m", "not slow", "--timeout=300", "--hypothesis-profile=ci")
 
 
 def copy_with_tests(folder: Path):

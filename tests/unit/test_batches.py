@@ -11,7 +11,9 @@ from model_factory import tiny_settings
 from shard_factory import make_shard
 
 from quorum.core.plugs import LOSSES
+from quorum.datasets.lidc.ratings import RATINGS
 from quorum.samples.shards import open_shards
+from quorum.tasks import make_task
 from quorum.tasks.segmentation.calibrate import probability
 from quorum.tasks.segmentation.losses import supervised_loss, total_loss
 from quorum.tasks.segmentation.losses.boundary import signed_distance
@@ -69,6 +71,16 @@ def test_an_epoch_visits_every_nodule_once_over_all_ranks(num_nodules, size, wor
     for epoch in (0, 1):
         epoch_visits = visits[epoch * num_nodules : (epoch + 1) * num_nodules]
         assert sorted(epoch_visits) == list(range(num_nodules))
+
+
+def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
+    ratings = torch.full((len(store), 9, 8), 5.0)
+    ratings[[1, 2], RATINGS.index("texture")] = 1
+    store = replace(store, columns=store.columns | {"ratings": ratings})
+    chosen = tiny_settings() | {"task": {"name": "segmentation", "favours_ground_glass": True}}
+    task = make_task({"settings": chosen, "consensus": "majority"})
+    draws = [task.draw(store, seed=0, number=number, ranks=(0, 1)) for number in range(6)]
+    assert [draw.sample[0] for draw in draws] == [1, 2] * 3
 
 
 def test_a_plain_cut_is_the_cube_itself(store):

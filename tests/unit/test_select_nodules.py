@@ -22,6 +22,7 @@ ALL = {
     "max_slice_thickness_mm": None,
     "num_patients": None,
     "patients": [],
+    "held_out_in": None,
     "seed": 0,
 }
 
@@ -70,6 +71,14 @@ def test_the_count_of_thin_series(tmp_path):
     bounds = {"min_annotations": 3, "max_annotations": 8, "max_slice_thickness_mm": 2.5}
     selected, attrition = run(real_tables(), tmp_path, **bounds)
     assert len(selected) == 1192
+    assert adds_up(attrition)
+
+
+def test_only_the_patients_whom_another_study_held_out(tmp_path):
+    rows = [{"patient_id": f"LIDC-IDRI-000{n}", "part": f"fold{n % 3}"} for n in (1, 3, 4)]
+    write_table(fill_rows("splits", rows), tmp_path / "splits.csv", "splits", {})
+    selected, attrition = run(real_tables(), tmp_path, held_out_in=str(tmp_path / "splits.csv"))
+    assert set(selected["patient_id"]) == {"LIDC-IDRI-0003"}
     assert adds_up(attrition)
 
 

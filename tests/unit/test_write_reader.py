@@ -34,7 +34,7 @@ def test_half_of_the_marks_with_a_probability_of_one_half_are_nodules():
     })  # fmt: skip
     nodules = marks[is_hit].assign(subject="nodule", outcome="found")
     table = pd.concat([
-        marks.assign(subject="network", probability=stages.prod(0)),
+        marks.assign(subject="network", probability=stages[1]),
         marks.assign(subject="first_stage", probability=stages[0]), nodules,
     ])  # fmt: skip
     probability = join_stages(stages.T, stage_weights(weighted_marks(table)))

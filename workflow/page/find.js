@@ -3,6 +3,7 @@ import { widen } from "./shapes.js";
 import { product, toPoint } from "./volume.js";
 
 const PEAK_VOX = 5, OUTSIDE_VOX = 2, MAX_MARKS = 100, MAX_LOGIT = 10;
+const sigmoid = (logit) => 1 / (1 + Math.exp(-logit));
 
 /** Return every combination of flips along the named axes, none first. */
 export const flipsOf = (names) => names.reduce((sets, name) => [...sets, ...sets.map((set) => [...set, "zyx".indexOf(name)])], [[]]);
@@ -86,7 +87,9 @@ function findPeaks(stages, shape, { part, inside }) {
       total += value;
       step.forEach((by, a) => { shift[a] += by * value; });
     }
-    return { place: place.map((v, a) => v + shift[a] / total), heights: stages.map((stage) => stage[at]) };
+    // Later stages were averaged as logits.
+    const heights = stages.map((stage, k) => (k ? sigmoid(stage[at]) : stage[at]));
+    return { place: place.map((v, a) => v + shift[a] / total), heights };
   });
 }
 
@@ -106,9 +109,9 @@ function highestNear(heat, shape) {
   return found;
 }
 
-/** Return the probability that a mark is a nodule: without weights, the stages' product. */
+/** Return the probability that a mark is a nodule: without weights, the last stage's. */
 function joinStages(heights, weights) {
-  if (!weights) return product(heights);
+  if (!weights) return heights.at(-1);
   const logits = heights.map((p) => Math.max(-MAX_LOGIT, Math.min(MAX_LOGIT, Math.log(p / (1 - p)))));
-  return 1 / (1 + Math.exp(-logits.reduce((sum, logit, k) => sum + logit * weights[k], weights.at(-1))));
+  return sigmoid(logits.reduce((sum, logit, k) => sum + logit * weights[k], weights.at(-1)));
 }

@@ -176,6 +176,10 @@ properties:
         items: {type: string, pattern: "^LIDC-IDRI-[0-9]{4}$"}
         uniqueItems: true
         x-source: choice
+      held_out_in:
+        description: the `splits.csv` of another study, to use only the patients of its fold 0, whom that fold's models haven't seen
+        type: [string, "null"]
+        x-source: choice
       seed:
         description: seed for drawing patients
         type: integer

@@ -61,12 +61,12 @@ def read_points(name: str, sweep) -> list:
 
 
 def value_text(value) -> str:
-    """Return a value as part of a name: lists joined by x, null as none, experiments by name."""
+    """Return a value as part of a name: lists joined by x, null as none, models by experiment."""
     if isinstance(value, list):
         return "x".join(value_text(member) for member in value)
     if value is None or isinstance(value, bool):
         return str(value).lower()
-    return str(value).removeprefix("experiment:")
+    return re.sub(r"^experiment:|.*/train_model/|/fold\d+_seed\d+/model.pt$", "", str(value))
 
 
 def nested(point: dict) -> dict:

@@ -4,9 +4,9 @@ Each scan is used several times, with other nodules each time, and once as it is
 patient are only pasted into one scan, so patients in different parts of the split share neither
 lungs nor nodules.
 
-`varied` copies are only for training. Their lungs are turned, stretched and given thicker slices,
-and they hold more nodules, among them what the cut-outs lack: masses, also at the wall, and large
-ground glass. `known` has the nodules of scans that come without any: x, y, z and diameter in mm.
+`varied` copies are only for training. Their lungs are turned, stretched, made denser and given
+thicker slices. They hold more nodules, among them what the cut-outs lack: masses, also at the wall,
+and large ground glass. `known` has the nodules of scans without any: x, y, z and diameter in mm.
 
 To see what generated nodules are worth, `generated` names a folder of paint_nodules. There are then
 copies of three kinds: with `all` nodules, except those that the painter learned from; with these
@@ -47,8 +47,11 @@ TISSUE_HU = 40.0
 MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.06, (7.0, 32.0)
 WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
 # ASSUME: they have five times the nodules; lungs are turned by about 8 degrees along each axis,
-# stretched by up to 15 %, and every third has slices of up to 6 mm (choice).
-DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, 0.14, 0.15, 1 / 3, 1.1
+# stretched by up to 20 %, and every third has slices of up to 6 mm (choice).
+DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, 0.14, 0.2, 1 / 3, 1.1
+# ASSUME: up to 15 % of their air is breathed out; vessels get wider if the share of air in each
+# voxel, against a lung of -860 HU, is raised to a power above 1 (choice).
+HAZE, WIDER, LUNG_HU = (-0.06, 0.15), (0.8, 1.4), -860.0
 NUM_TRIES = 200
 
 
@@ -93,6 +96,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
         image = image.astype(np.float32)
         if row["is_varied"]:
             image, (lungs, air, coverage), own = turned(image, (lungs, air, coverage), own, rng)
+            image = breathed(image, rng)
         is_free = coverage & ~near_boxes(own["nodules"], coverage.shape, MARGIN_VOX)
         if not row["is_varied"]:  # its own nodules are scored once, in the scan as it is
             coverage, own = is_free.copy(), own | {"marked_by": np.zeros(len(own["nodules"]))}
@@ -120,6 +124,14 @@ def turned(image, masks: tuple, own: dict, rng) -> tuple:
     moved = (centers - offset) @ np.linalg.inv(matrix).T - centers
     masks = np.unpackbits(bits[None], axis=0, count=len(masks)) > 0
     return image, masks, own | {"nodules": own["nodules"] + np.tile(moved, 2)}
+
+
+def breathed(image, rng):
+    """Return an image with denser or clearer lungs, region by region, and other vessels' width."""
+    air = ((TISSUE_HU - image) / (TISSUE_HU - LUNG_HU)).clip(min=0)
+    haze = rng.uniform(*HAZE) * rng.uniform(0, 2, (3, 3, 3))
+    haze = ndimage.zoom(np.float32(haze), np.array(image.shape) / 3, order=1, mode="nearest")
+    return image + (TISSUE_HU - LUNG_HU) * (air - air ** rng.uniform(*WIDER) * (1 - haze))
 
 
 def paste_all(image, lungs, is_free, nodules: list, is_varied: bool, rng) -> dict:

@@ -12,8 +12,8 @@ import torch
 
 from quorum.core.errors import reading
 from quorum.core.run_files import require_packages
-from quorum.networks.blocks.convolution import highest_near
 from quorum.prediction.predict import fitted_network
+from quorum.tasks.detection.marks import for_averaging
 from quorum.tasks.segmentation.calibrate import probability
 from quorum.training.augmentation import normalise
 
@@ -45,7 +45,7 @@ class ForPage(torch.nn.Module):
             return self.network(torch.cat([shown, image[:, 1:] * 2 - 1], 1)).sigmoid()
         logits = self.network(shown)
         if self.part == "detection":  # see `stage_maps`
-            return torch.cat([logits[:, :1], highest_near(logits[:, 1:], 3)], 1).sigmoid()
+            return for_averaging(logits)
         return logits if self.part == "whole" else probability(logits, self.model["temperature"])
 
 

@@ -20,6 +20,14 @@ HALVED_PER = "channels"
 layer = functools.partial(Layers(3).conv_block, norm="BatchNorm")
 
 
+class Pointwise(nn.Conv3d):
+    """A convolution of single voxels. PyTorch's own changes the memory's order on one thread."""
+
+    def forward(self, maps):
+        rows = nn.functional.linear(maps.permute(0, 2, 3, 4, 1), self.weight.flatten(1), self.bias)
+        return rows.permute(0, 4, 1, 2, 3)
+
+
 class Features(Levels):
     """The encoder; other networks can get its features as inputs."""
 
@@ -41,11 +49,11 @@ class Network(nn.Module):
         super().__init__()
         first, steps = network["channels"][0], list(pairwise(network["channels"]))
         self.features = Features(network, num_inputs)
-        self.narrow = nn.ModuleList(nn.Conv3d(b, a, 1) for a, b in reversed(steps))
+        self.narrow = nn.ModuleList(Pointwise(b, a, 1) for a, b in reversed(steps))
         self.up = nn.ModuleList(layer(a, a) for a, _ in reversed(steps))
-        self.detail = nn.Conv3d(8 * num_inputs, 2 * first, 1)
-        self.wide = nn.Conv3d(first, 2 * first, 1)
-        self.head = nn.Conv3d(2 * first, 8 * num_outputs, 1)
+        self.detail = Pointwise(8 * num_inputs, 2 * first, 1)
+        self.wide = Pointwise(first, 2 * first, 1)
+        self.head = Pointwise(2 * first, 8 * num_outputs, 1)
 
     def forward(self, image):
         blocks = to_channels(image)

@@ -15,6 +15,7 @@ from quorum.tasks.detection.froc import MAX_MARKS
 SIGMA_SHARE, SIGMAS_VOX = 0.5, (1.0, 5.0)
 # ASSUME: of two peaks less than 5 voxels (1 cm) apart, the higher one counts.
 PEAK_VOX = 5
+NO_PEAK = -5.0  # ASSUME: the logit of a place that a later stage hasn't looked at (choice)
 # ASSUME: nodules at the wall can be centred up to 2 voxels (4 mm) outside the lungs' mask.
 OUTSIDE_VOX = 2
 # ASSUME: radii from 2 to 12 mm; the second Gaussian is 1.6 times as wide (Marr and Hildreth 1980,
@@ -66,13 +67,21 @@ def stage_maps(predict, inputs, divisor: int, flip_axes=()) -> np.ndarray:
     with torch.inference_mode():
         for axes in flips:
             turned = ["zyx".index(axis) + 2 for axis in axes]
-            heights = torch.sigmoid(predict(inputs.flip(turned)).flip(turned))
-            if len(flips) > 1:  # a later stage's peaks can differ by a voxel
-                heights = torch.cat([heights[:, :1], highest_near(heights[:, 1:], 3)], 1)
+            heights = for_averaging(predict(inputs.flip(turned)).flip(turned))
             maps, count = maps + heights, count + 1
             if (heights[:, 0] == 0).float().mean() > 0.5:
                 break
-    return (maps / count)[0, :, : sides[0], : sides[1], : sides[2]].cpu().numpy()
+    maps = (maps / count)[0, :, : sides[0], : sides[1], : sides[2]]
+    return torch.cat([maps[:1], maps[1:].sigmoid()]).cpu().numpy()
+
+
+def for_averaging(logits):
+    """Return the first stage's probabilities, and the others' logits at the nearest peak.
+
+    A mass has its peak elsewhere in each mirror image. One that lacks it mustn't outvote the rest.
+    """
+    later = highest_near(logits[:, 1:], PEAK_VOX).clamp(min=NO_PEAK)
+    return torch.cat([logits[:, :1].sigmoid(), later], 1)
 
 
 def find_peaks(maps: np.ndarray, inside: np.ndarray) -> tuple:
@@ -91,9 +100,9 @@ def find_peaks(maps: np.ndarray, inside: np.ndarray) -> tuple:
 
 
 def join_stages(heights: np.ndarray, weights: list | None) -> np.ndarray:
-    """Return the probability that a mark is a nodule: without weights, the stages' product."""
+    """Return the probability that a mark is a nodule: without weights, the last stage's."""
     if weights is None:
-        return heights.prod(1)
+        return heights[:, -1]
     return expit(stage_logits(heights) @ weights[:-1] + weights[-1])
 
 

@@ -12,7 +12,8 @@ import torch
 from quorum.core.errors import InputError
 from quorum.datasets import MIN_READERS
 from quorum.datasets.lidc.ratings import TEXTURES
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, tight_box
+from quorum.images.lungs import MARGIN_MM
 from quorum.networks import crop_divisors
 from quorum.tasks.detection.froc import froc, match_marks
 from quorum.tasks.detection.marks import (
@@ -43,6 +44,8 @@ NUM_VALIDATED = 12
 HIT = np.exp(-2)
 # ASSUME: a nodule weighs as much as 50 voxels, whatever its size (choice).
 NODULE_WEIGHT = 50
+# ASSUME: a false mark weighs as much as three nodules, as crops are full of these (choice).
+FALSE_WEIGHT = 3.0
 
 
 class Task(task.Task):
@@ -106,7 +109,9 @@ class Task(task.Task):
         loss = (loss * counts).sum() / len(heat)
         is_mark = second.isfinite() & counts[:, : second.shape[1]]
         if is_mark.any():
-            loss = loss + entropy(second[is_mark], (heat[is_mark] >= HIT).float())
+            is_hit = heat[is_mark] >= HIT
+            weights = torch.where(is_hit, 1.0, FALSE_WEIGHT)
+            loss = loss + entropy(second[is_mark], is_hit.float(), weights)
         return loss
 
     def validate(self, predict, store) -> dict:
@@ -150,14 +155,16 @@ class Task(task.Task):
             inputs, masks, _ = cut_batch(one, draw, one.shape_vox, self.settings)
             lungs = masks["readers"][0, 0].cpu().numpy() > 0
             found = {"nodule": nodules_of(one.columns, self.spacing_mm)}
-            maps = stage_maps(predict, inputs, divisor, flip_axes)
+            part = tight_box(lungs, margin=int(np.ceil(MARGIN_MM / min(self.spacing_mm))))
+            maps = stage_maps(predict, inputs[..., *part], divisor, flip_axes)
+            lungs, corner = lungs[part], [side.start for side in part]
             places, heights = find_peaks(maps, lungs)
             stages = {f"stage{number}": one for number, one in enumerate(heights.T)}
-            found["network"] = places, {"probability": join_stages(heights, None), **stages}
+            found["network"] = places + corner, {"probability": heights[:, -1], **stages}
             if is_final:
-                image = one.arrays["image"][0, 0].cpu().numpy()
+                image = one.arrays["image"][0, 0][part].cpu().numpy()
                 places, heights = find_peaks(blob_map(image, self.spacing_mm)[None], lungs)
-                found["blobs"] = places, {"probability": heights[:, 0]}
+                found["blobs"] = places + corner, {"probability": heights[:, 0]}
             grid = Geometry.regular(
                 one.shape_vox, self.spacing_mm, one.columns["origin_lps_mm"][0].numpy(),
                 one.columns["direction"][0].numpy().reshape(3, 3),

@@ -5,6 +5,7 @@ import functools
 import torch
 
 from quorum.core.errors import InputError
+from quorum.datasets.lidc.ratings import RATINGS, TEXTURES
 from quorum.tasks.segmentation import whole
 from quorum.tasks.segmentation.calibrate import (
     THRESHOLDS,
@@ -16,13 +17,15 @@ from quorum.tasks.segmentation.calibrate import (
 from quorum.tasks.segmentation.losses import supervised_loss
 from quorum.tasks.segmentation.targets import HALF, make_target, num_heads
 from quorum.training import task
-from quorum.training.batches import MARKS
+from quorum.training.batches import MARKS, NTH_READER
 from quorum.training.crops import cut_batch, training_crop
 
 SOURCE = (
     "Milletari 2016, V-Net (arXiv 1606.04797); Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
 )
 MAKES = ("outlines",)
+# favours_ground_glass: one nodule of each batch is ground glass, which is rare and learned last
+KEYS = {"favours_ground_glass": False}
 
 
 class Task(task.Task):
@@ -40,6 +43,8 @@ class Task(task.Task):
                              "majority, a level in (0, 1] or one reader",
                              "correct consensus, or train_model.target")  # fmt: skip
         self.COLUMNS = ("places",) if self.structures else ()
+        if self.settings["task"].get("favours_ground_glass") and not self.structures:
+            self.COLUMNS = ("ratings",)
         self.ARRAYS = (*self.ARRAYS, "staple") if has_staple else self.ARRAYS
 
     def num_outputs(self) -> int:
@@ -61,6 +66,11 @@ class Task(task.Task):
         if self.structures:
             seeds = [seed, number, ranks[0], MARKS]
             whole.move_to_marks(draw, store, training_crop(self.settings), seeds)
+        elif self.COLUMNS and not self.settings["privacy"]["epsilon"]:  # which needs equal chances
+            texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
+            if faint := (texture < TEXTURES[0][0]).nonzero()[:, 0].tolist():
+                draw.sample[0] = one = faint[(number * ranks[1] + ranks[0]) % len(faint)]
+                draw.reader[0] = NTH_READER[int(store.columns["reader_bits"][one]), 0]
         return draw
 
     def cut(self, store, draw) -> tuple:
