@@ -17,6 +17,7 @@ make_samples:
   shape_vox: null
 
 train_model:
+  max_steps: 1200
   network: {channels: [16, 32, 64, 128], norm: instance, num_res_units: 2, strides: auto}
   crop_vox: auto
   training_crop_vox: null

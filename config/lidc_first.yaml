@@ -10,6 +10,7 @@ select_nodules:
   num_patients: 20
 
 train_model:
+  max_steps: 1200
   network: {channels: [16, 32, 64, 128], norm: instance, num_res_units: 2}
 
 plan_shards:

@@ -24,6 +24,7 @@ split_patients:
 
 # End slices are hidden at random, because the coverage of a cut-out gives the nodule's extent away.
 train_model:
+  max_steps: 1200
   network: {channels: [16, 32, 64, 128], norm: instance, num_res_units: 2}
   target: soft
   max_hidden_end_slices: 2

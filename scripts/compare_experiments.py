@@ -46,27 +46,26 @@ from quorum.evaluation.paired_tests import (
 SUBSETS = {"whole": False, "truncated": True}
 
 
-def summarise(experiment: str, scores, distributions, **chance) -> list:
+def summarise(experiment: str, scores, distributions, values: dict, **chance) -> list:
     """Return one experiment's rows of the summary: all samples, truncated ones, each structure."""
-    rows = summary_rows(experiment, scores, distributions, SUBSETS, **chance)
+    rows = summary_rows(experiment, scores, values, SUBSETS, **chance)
     names = scores["structure"].unique()
     for name in names if len(names) > 1 else ():
-        own = (frame[frame["structure"] == name] for frame in (scores, distributions))
-        rows += summary_rows(experiment, *own, {name: False}, **chance)
+        own = [frame[frame["structure"] == name] for frame in (scores, distributions)]
+        rows += summary_rows(experiment, own[0], nodule_values(*own), {name: False}, **chance)
     return rows
 
 
-def summary_rows(experiment: str, scores, distributions, subsets: dict, **chance) -> list:
+def summary_rows(experiment: str, scores, values: dict, subsets: dict, **chance) -> list:
     """Return the rows of some subsets, which are named, and truncated or not."""
     penalized, rows = penalized_nodules(scores), []
-    values = nodule_values(scores, distributions)
+    values = {key: average_seeds(frame) for key, frame in values.items()}
     distances = {name for name, one in MEASURES.items() if one.empty == FARTHEST}
     shared = {"experiment": experiment, "data_kind": scores["data_kind"].iloc[0]}
     shared["num_runs"] = len(scores[["fold", "seed"]].drop_duplicates())
     for subset, is_truncated in subsets.items():
         for (measure, reference), frame in values.items():
-            nodules = average_seeds(frame)
-            nodules = nodules[nodules["is_truncated"].astype(bool) == is_truncated]
+            nodules = frame[frame["is_truncated"].astype(bool) == is_truncated]
             if nodules.empty:
                 continue
             interval = bootstrap_mean(nodules["value"], nodules["patient_id"], **chance)
@@ -111,7 +110,7 @@ def make_tables(scores, nodules, *, plan: dict, **chance) -> dict:
     for experiment, part in scores.groupby("experiment", sort=False):
         own = nodules[nodules["experiment"] == experiment]
         found = values[experiment] = nodule_values(part, own)
-        summary += summarise(experiment, part, own, **chance)
+        summary += summarise(experiment, part, own, found, **chance)
         spread += spread_rows(experiment, found)
         volumes += bland_altman_rows(experiment, part, **chance)
     ranks = [row for key in COMPARED for row in rank_rows(values, key, **chance)]

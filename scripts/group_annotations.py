@@ -77,9 +77,8 @@ def describe_ratings(groups) -> pd.DataFrame:
     ratings = {}
     for name in RATINGS:
         values = groups[name]
-        ratings[f"{name}_values"] = values.agg(
-            lambda group: group.to_numpy(dtype=float, na_value=np.nan).tolist()
-        )
+        rated = values.obj.to_numpy(dtype=float, na_value=np.nan)
+        ratings[f"{name}_values"] = [rated[rows].tolist() for rows in groups.indices.values()]
         ratings[f"{name}_median"] = values.median()
         ratings[f"{name}_spread"] = values.max() - values.min()
     return pd.DataFrame(ratings)

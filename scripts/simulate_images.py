@@ -18,6 +18,7 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import pydicom
 
 from quorum.core.command import log_counts, make_parser, progress, run_command
 from quorum.core.errors import InputError
@@ -75,6 +76,8 @@ def write_slices(place: Path, header, raster: Raster, chunks):
             where = (number + 1, raster.z_mm[number])
             sop_uid = phantom_uid("slice", header.SeriesInstanceUID, number + 1)
             write_slice(path, header, sop_uid, plane, raster=raster, place=where)
+            if not number:  # pydicom writes elements that it has read without encoding them again
+                header = pydicom.dcmread(path)
             yield {
                 "path": f"{place.name}/{path.name}",
                 "sop_instance_uid": sop_uid,

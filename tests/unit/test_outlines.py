@@ -14,8 +14,7 @@ from quorum.images.geometry import nearest_index
 from quorum.images.outlines import (
     Outline,
     annotation_mask,
-    draw_outlines,
-    fill_outline,
+    fill_outlines,
     outline_box,
     outlines_by_annotation,
     slice_masks,
@@ -27,6 +26,11 @@ POINTS = st.lists(st.tuples(st.integers(-3, 14), st.integers(-3, 14)), min_size=
 def outline(points, z_mm=0.0, is_inclusion=True) -> Outline:
     rows, columns = np.array(points).T
     return Outline(z_mm, is_inclusion, rows, columns)
+
+
+def draw_outlines(*arguments):
+    (mask,) = slice_masks(*arguments).values()
+    return mask
 
 
 def square(half, is_inclusion=True, z_mm=0.0) -> Outline:
@@ -61,7 +65,8 @@ def test_even_odd_rule_is_matplotlibs(points):
     closed = np.array([*points, points[0]])
     grid = np.argwhere(np.ones((12, 12), bool))
     expected = Path(closed, closed=True).contains_points(grid).reshape(12, 12)
-    np.testing.assert_array_equal(fill_outline(outline(points), (0, 12), (0, 12)), expected)
+    found = fill_outlines([square(3), outline(points), square(2)], (0, 12), (0, 12))
+    np.testing.assert_array_equal(found[1], expected)
 
 
 @given(POINTS, st.integers(-40, 40), st.integers(-40, 40))

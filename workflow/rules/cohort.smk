@@ -16,6 +16,7 @@ rule select_nodules:
             category="Cohort",
         ),
     localrule: True
+    priority: 1
     params:
         criteria=json.dumps(config["select_nodules"], sort_keys=True),
     shell:

@@ -195,11 +195,13 @@ def models_of(wildcards):
 def num_threads(wildcards):
     """Return the threads of an experiment's jobs.
 
-    Baselines and digits have little to share out; the many short runs of a sweep run side by side.
+    Baselines, digits and the default's narrow network have little to share out; the many short
+    runs of a sweep run side by side.
     """
-    is_network = experiment_settings(config, wildcards.experiment)["method"] == "network"
-    is_short = config["source"]["kind"] == "digits" or "~" in wildcards.experiment
-    return 2 if is_network and not is_short else 1
+    settings = experiment_settings(config, wildcards.experiment)
+    is_narrow = SOURCE["kind"] == "phantom" and settings["network"].get("channels", [])[:1] == [8]
+    is_short = is_narrow or SOURCE["kind"] == "digits" or "~" in wildcards.experiment
+    return 2 if settings["method"] == "network" and not is_short else 1
 
 
 def settings_json(wildcards):

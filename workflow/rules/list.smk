@@ -14,7 +14,9 @@ rule list_samples:
         dropped="<results>/list_samples/dropped.csv",
         about="<results>/list_samples/about.json",
         names="<results>/list_samples/names.csv",
-    threads: 2
+    priority: 1
+    # Images that are yet to come have no headers to read.
+    threads: 1 if SOURCE["rule"] else 2
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
         mem_mb=grows(2000),

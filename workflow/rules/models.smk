@@ -35,7 +35,7 @@ rule train_model:
         ),
     priority: 20
     retries: 2
-    # Two threads take 0.58 of the time of one for a step of the default network.
+    # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
     threads: num_threads
     resources:
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.

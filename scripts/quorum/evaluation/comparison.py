@@ -95,10 +95,8 @@ def with_others(rows: pd.DataFrame) -> pd.DataFrame:
 
 def run_means(rows: pd.DataFrame, measure: str) -> pd.DataFrame:
     """Return the mean of a measure per run and sample: the columns of KEY, value."""
-    found = rows.assign(value=rows[measure].astype(float))
-    for columns in ([*KEY, "structure"], KEY):
-        found = found.groupby(columns, as_index=False, sort=False)["value"].mean()
-    return found
+    found = rows[measure].astype(float).groupby([rows[k] for k in (*KEY, "structure")], sort=False)
+    return found.mean().groupby(KEY, sort=False).mean().reset_index(name="value")
 
 
 def average_seeds(frame: pd.DataFrame, columns=("value",)) -> pd.DataFrame:

@@ -64,18 +64,20 @@ def outlines_by_annotation(contours, annotation_ids=None) -> dict:
     return {name: [one for piece in pieces_of(name) for one in outlines[piece]] for name in names}
 
 
-def fill_outline(outline: Outline, row_range: tuple, column_range: tuple) -> np.ndarray:
-    """Return the pixels enclosed by an outline (even-odd rule), including its points.
+def fill_outlines(outlines: list, row_range: tuple, column_range: tuple) -> np.ndarray:
+    """Return the pixels enclosed by each outline (even-odd rule), including its points.
 
     Ties are resolved as in matplotlib's `Path.contains_points`, which pylidc uses, but in integers:
-    a pixel on an edge is inside if the edge runs towards larger columns. The mask is bool (rows,
-    columns), for half-open ranges of pixels; points may lie outside them.
+    a pixel on an edge is inside if the edge runs towards larger columns. The masks are bool
+    (outlines, rows, columns), for half-open ranges of pixels; points may lie outside them.
     """
     num_rows, num_columns = row_range[1] - row_range[0], column_range[1] - column_range[0]
-    rows = outline.rows.astype(np.int64) - row_range[0]
-    columns = outline.columns.astype(np.int64) - column_range[0]
-    next_rows = np.concatenate([rows[1:], rows[:1]])
-    next_columns = np.concatenate([columns[1:], columns[:1]])
+    sizes = np.array([len(one.rows) for one in outlines])
+    rows = np.concatenate([one.rows for one in outlines], dtype=np.int64) - row_range[0]
+    columns = np.concatenate([one.columns for one in outlines], dtype=np.int64) - column_range[0]
+    owner, after = np.repeat(np.arange(len(sizes)), sizes), np.arange(len(rows)) + 1
+    after[sizes.cumsum() - 1] -= sizes
+    next_rows, next_columns = rows[after], columns[after]
     # Each edge crosses the pixel columns above its smaller end, up to its larger end.
     first = np.maximum(np.minimum(columns, next_columns) + 1, 0)
     stop = np.minimum(np.maximum(columns, next_columns) + 1, num_columns)
@@ -89,31 +91,24 @@ def fill_outline(outline: Outline, row_range: tuple, column_range: tuple) -> np.
     part = (next_columns[edge] - column) * (next_rows[edge] - rows[edge]) * np.sign(rise)
     up_to = next_rows[edge] - np.where(rise > 0, -((-part) // width), part // width + 1)
     last = np.minimum(up_to, num_rows - 1)
-    column, last = column[last >= 0], last[last >= 0]
-    flips = np.bincount(last * num_columns + column, minlength=num_rows * num_columns)
-    flips = flips.reshape(num_rows, num_columns)[::-1].cumsum(axis=0)[::-1]
-    return flips % 2 == 1
+    places = ((owner[edge] * num_rows + last) * num_columns + column)[last >= 0]
+    flips = np.bincount(places, minlength=len(sizes) * num_rows * num_columns) & 1 > 0
+    flips = flips.reshape(len(sizes), num_rows, num_columns)
+    return np.logical_xor.accumulate(flips[:, ::-1], axis=1)[:, ::-1]
 
 
-def draw_outlines(outlines: list, row_range: tuple, column_range: tuple) -> np.ndarray:
-    """Return a reader's mask in one slice: inclusions minus exclusions, without the points."""
-    mask = np.zeros((row_range[1] - row_range[0], column_range[1] - column_range[0]), bool)
-    for outline in sorted(outlines, key=lambda one: not one.is_inclusion):
-        filled = fill_outline(outline, row_range, column_range)
-        mask = mask | filled if outline.is_inclusion else mask & ~filled
+def slice_masks(outlines: list, row_range: tuple, column_range: tuple) -> dict:
+    """Return a reader's mask by ascending z_mm: inclusions minus exclusions, without the points."""
+    masks, outlines = {}, sorted(outlines, key=lambda one: (one.z_mm, not one.is_inclusion))
+    areas = fill_outlines(outlines, row_range, column_range) if outlines else ()
+    for outline, filled in zip(outlines, areas, strict=True):
+        mask = masks.get(outline.z_mm, False)
+        mask = masks[outline.z_mm] = mask | filled if outline.is_inclusion else mask & ~filled
         rows, columns = outline.rows - row_range[0], outline.columns - column_range[0]
         within = (rows >= 0) & (rows < mask.shape[0])
         within &= (columns >= 0) & (columns < mask.shape[1])
         mask[rows[within], columns[within]] = False
-    return mask
-
-
-def slice_masks(outlines: list, row_range: tuple, column_range: tuple) -> dict:
-    """Return a reader's mask, maybe empty, in each slice with an outline, by ascending z_mm."""
-    by_z = {}
-    for outline in outlines:
-        by_z.setdefault(outline.z_mm, []).append(outline)
-    return {z_mm: draw_outlines(by_z[z_mm], row_range, column_range) for z_mm in sorted(by_z)}
+    return masks
 
 
 def outline_box(outlines: list, slice_z_mm: np.ndarray) -> tuple:
