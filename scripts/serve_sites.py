@@ -91,15 +91,15 @@ def welcome(listener: socket.socket, context: ssl.SSLContext, names: dict, sites
                              "start train_model there, or raise --minutes") from error  # fmt: skip
         connection.settimeout(HANDSHAKE_S)
         try:
-            link = Link(context.wrap_socket(connection, server_side=True))
+            connection = context.wrap_socket(connection, server_side=True)
             # A certificate that was signed with a site's own is no site.
-            name = names[link.connection.getpeercert(binary_form=True)]
+            name = names[connection.getpeercert(binary_form=True)]
         except (OSError, KeyError) as error:
             LOG.info("refused a stranger from %s (%s)", host, error or type(error).__name__)
             connection.close()
             continue
         LOG.info("%s has joined from %s", name, host)
-        sites.links[name] = link
+        sites.links[name] = Link(connection)
 
 
 def agree(sites: Sites, counts: dict) -> tuple:

@@ -2,6 +2,7 @@
 
 import compileall
 import gc
+import json
 import os
 import shutil
 import signal
@@ -11,6 +12,7 @@ from pathlib import Path
 import hypothesis
 import pytest
 from needs import ROOT, require
+from warm_python import warm_variables
 
 from quorum.core import code_digest, lean_monai
 from quorum.core.command import COLLECT_EVERY
@@ -25,9 +27,11 @@ hypothesis.settings.load_profile("patient")
 
 
 def pytest_configure(config):
-    """Make the folder of `made_once`, before the parallel workers start."""
+    """Make the folder of `made_once` and one warm Python, before the parallel workers start."""
     if not hasattr(config, "workerinput"):
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
+        if config.option.numprocesses:
+            os.environ["QUORUM_TESTS_WARM"] = json.dumps(warm_variables())
         # Copies of the project then neither compile nor parse its code again.
         compileall.compile_dir(ROOT / "scripts", quiet=2)
         code_digest.collect_imports([*(ROOT / "scripts").rglob("*.py")])

@@ -31,6 +31,7 @@ CRITERIA = {
     "max_slice_thickness_mm": None,
     "num_patients": None,
     "patients": [],
+    "held_out_in": None,
     "seed": 0,
 }
 

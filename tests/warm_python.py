@@ -26,6 +26,8 @@ def warm_variables() -> dict:
     import subprocess
     import tempfile
 
+    if shared := os.environ.get("QUORUM_TESTS_WARM"):
+        return json.loads(shared)
     folder = tempfile.TemporaryDirectory()
     door = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     door.bind(f"{folder.name}/door")

@@ -44,6 +44,7 @@ CRITERIA = {
     "max_slice_thickness_mm": None,
     "num_patients": None,
     "patients": ["LIDC-IDRI-0001"],
+    "held_out_in": None,
     "seed": 0,
 }
 

@@ -197,6 +197,7 @@ def test_what_is_no_chest_is_one_line(page, tmp_path, name, words):
     assert words in page.text_content("#status")
 
 
+@pytest.mark.slow
 def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
     """Their rows and columns run backwards, as in twelve of LIDC-IDRI's series."""
     about = {"StudyInstanceUID": "1.2.3", "FrameOfReferenceUID": "1.2.4", "RescaleIntercept": 0}
@@ -218,6 +219,7 @@ def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
     assert [line for line in told.splitlines() if line.startswith("Error")] == []
 
 
+@pytest.mark.slow
 def test_in_the_report_a_finding_is_removed_outlined_again_and_brought_back(report, in_python):
     found = report.evaluate("window.quorum.findings")
     assert_same(found, in_python / "findings.csv")
@@ -237,6 +239,7 @@ def test_in_the_report_a_finding_is_removed_outlined_again_and_brought_back(repo
     assert len(after(report, lambda: report.click("#redo"), "Redone")) == len(found) - 1
 
 
+@pytest.mark.slow
 def test_brush_and_eraser_work_in_three_planes(report):
     first, scan = report.evaluate("window.quorum.findings[0]"), report.locator("#scan")
     scan.scroll_into_view_if_needed()
@@ -266,6 +269,7 @@ def test_brush_and_eraser_work_in_three_planes(report):
         after(report, lambda: scan.press("Control+z"), "Undone")
 
 
+@pytest.mark.slow
 def test_two_peoples_corrections_are_two_readers_and_a_session_goes_on(report, index, tmp_path):
     found = report.evaluate("window.quorum.findings")
     archive = save(report, "Müller", tmp_path / "set")

@@ -81,6 +81,7 @@ def test_every_page_opens_in_every_shape(browser, report, name):
             assert complaints == []
 
 
+@pytest.mark.slow
 def test_the_models_page_answers_in_one_screen(browser, report):
     page, complaints = opened(browser, report, "models", viewport={"width": 1300, "height": 900})
     table = page.locator("#table-answer").bounding_box()
@@ -263,6 +264,7 @@ def test_layers_of_the_dialog_and_the_page_are_one(gallery):
     assert not gallery.locator("fieldset input[data-layer='reader1']").is_checked()
 
 
+@pytest.mark.slow
 def test_a_field_of_the_confusion_matrix_leads_to_its_images(browser, tmp_path):
     """With the keyboard: a 0 that was taken for a 2 is two fields to the right of the first."""
     write_report.main([*make_digits(tmp_path), "--out-report", str(tmp_path / "report")])
@@ -278,6 +280,7 @@ def test_a_field_of_the_confusion_matrix_leads_to_its_images(browser, tmp_path):
     assert complaints == []
 
 
+@pytest.mark.slow
 def test_the_theme_is_kept_from_page_to_page(browser, report):
     page, complaints = opened(browser, report)
     paper = "getComputedStyle(document.body).backgroundColor"

@@ -54,6 +54,7 @@ def sentence(process) -> str:
 
 
 @pytest.mark.parametrize("content", ["nothing", "text", "volumes without a list", "phantom"])
+@pytest.mark.slow
 def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, root, content):
     images = tmp_path / "images"
     images.mkdir()

@@ -208,11 +208,13 @@ def test_a_server_that_is_not_there_ends_in_one_sentence(network, tmp_path):
     check_sentence(run(stand, attempts=1), "Connection refused")
 
 
+@pytest.mark.slow
 def test_a_host_that_nobody_knows_ends_in_one_sentence(network, tmp_path):
     stand = beside(network[2], tmp_path, "http://no-such-host.invalid")
     check_sentence(run(stand, attempts=1), "no-such-host.invalid")
 
 
+@pytest.mark.slow
 def test_a_server_that_restarts_is_waited_for(network, tmp_path):
     proxy, _, sound, expected = network
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"

@@ -24,6 +24,7 @@ def read_local_rules() -> set:
     return {name for name, body in bodies if "localrule:" in body}
 
 
+@pytest.mark.slow
 def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):  # noqa: F811
     """32 shards, 5 folds, one experiment: determined by the profile's groups and local rules."""
     monkeypatch.chdir(project)
@@ -106,6 +107,7 @@ def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):  # no
     assert set(count_jobs([])) <= set(measured["rule"])
 
 
+@pytest.mark.slow
 def test_without_slurm_one_sentence_says_so(tmp_path):
     folder = fresh_project(tmp_path / "project")
     programs = tmp_path / "bin"

@@ -204,6 +204,7 @@ def test_a_scan_of_lidc_that_can_not_be_used_is_dropped_with_its_reason(tmp_path
             read(source, row)
 
 
+@pytest.mark.slow
 def test_a_whole_scan_of_lidc_has_luna16s_nodule(real_data):
     source = {"root": str(real_data / "lidc-dicom"), "lungs": "LIDC-IDRI-0001"}
     (row,) = lidc_scans.list_samples(source).to_dict("records")
@@ -219,6 +220,7 @@ def test_a_whole_scan_of_lidc_has_luna16s_nodule(real_data):
     assert sample.coverage[tuple(sample.geometry.lps_to_index(center).round().astype(int))]
 
 
+@pytest.mark.slow
 def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(phantom, tmp_path, monkeypatch):
     """With the blob detector in place of a trained network."""
 
@@ -321,6 +323,7 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_painter_knew(rea
     [("lidc-dicom/*1", "dicom_pixels.read_stored", 133),
      ("chest-ct/*0028.nii.gz", "volume_files.read_voxels", 1)],
 )  # fmt: skip
+@pytest.mark.slow
 def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, reader, num_files):
     """For the scan as it is and all its copies; in the varied one, its own nodule moves with it."""
     spy = mock.Mock(wraps=pkgutil.resolve_name(f"quorum.images.{reader}"))

@@ -136,6 +136,7 @@ def test_the_gradient_points_where_that_of_the_enumerated_likelihood_does(dense)
     assert torch.cosine_similarity(*pair, dim=0) > 0.95
 
 
+@pytest.mark.slow
 def test_perceptrons_learn_the_gates_that_a_line_separates(tmp_path):
     parts = [load_yaml(EXPERIMENTS.parent / name) for name in ("config.yaml", "digits.yaml")]
     settings = experiment_settings(merge(*parts), "gates")

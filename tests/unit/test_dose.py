@@ -69,6 +69,7 @@ def test_a_quarter_of_the_dose_has_twice_the_noise(phantom, kernel):
 
 
 @pytest.mark.parametrize("kernel", [SHARP, SOFT])
+@pytest.mark.slow
 def test_a_tenth_of_the_dose_has_the_noise_of_such_a_scan(kernel):
     """Its noise is that of the same scanner at full dose: neither white nor the same everywhere."""
     plain, random = np.where(disc() == 300, 0, disc()), np.random.default_rng(0)
@@ -148,6 +149,7 @@ def test_the_share_given_back_counts_nodules():
     [((None, None), "there is no interval"), ((0.6, 0.9), "at least half"),
      ((0.1, 0.4), "less than half"), ((0.1, 0.9), "whether it is half can’t be told")],
 )  # fmt: skip
+@pytest.mark.slow
 def test_the_report_says_whether_half_was_given_back(ends, words, tmp_path):
     shared = {"experiment": "a", "data_kind": "phantom", "num_nodules": 9, "num_scans": 4,
               "num_erased": 1, "num_invented": 2}  # fmt: skip

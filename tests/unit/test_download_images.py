@@ -288,6 +288,7 @@ def test_permission_by_its_number(stand, monkeypatch):
         run(stand)
 
 
+@pytest.mark.slow
 def test_two_jobs_on_one_shard_take_turns(tmp_path):
     words = (
         "import sys, time; sys.path.insert(0, 'scripts'); from pathlib import Path;"

@@ -44,6 +44,7 @@ def numbers(monkeypatch):
 
 
 @pytest.mark.parametrize("name", NETWORKS.files())
+@pytest.mark.slow
 def test_a_network_stays_on_its_device(name):
     with torch.device("meta"):
         network, num_inputs = network_of(name)

@@ -21,6 +21,7 @@ def test_the_plan_holds_the_settings_whole_and_reads_back(tmp_path):
     flags = ["--experiment", "tiny", "--settings", json.dumps(settings), "--consensus", "0.75"]
     main([*flags, "--diff", '{"batch_size": 2}', "--out-plan", str(out)])
     assert yaml.safe_load(out.read_text()) == read_plan(out)
+    settings["task"] = {"name": "segmentation", "favours_ground_glass": False}  # with its defaults
     expected = {"name": "tiny", "consensus": 0.75, "settings": settings}
     assert read_plan(out) == {**expected, "diff": {"batch_size": 2}}
 

@@ -154,7 +154,7 @@ def test_the_897(real_data, tmp_path):
 
     tables = real_tables()
     keys = ("min_diameter_mm", "max_diameter_mm", "max_slice_thickness_mm", "num_patients")
-    criteria = dict.fromkeys(keys) | {"patients": [], "seed": 0}
+    criteria = dict.fromkeys(keys) | {"patients": [], "held_out_in": None, "seed": 0}
     criteria |= {"min_annotations": 4, "max_annotations": 4}
     words = [f"--{name}={tables[name]}" for name in ("nodules", "series", "slices")]
     chosen = tmp_path / "nodules.csv"

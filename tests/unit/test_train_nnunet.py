@@ -229,6 +229,7 @@ def inputs_of(flags, consensus="majority"):
 
 @pytest.mark.parametrize("direction", [(1, 1), (-1, 1), (-1, -1)])
 @pytest.mark.parametrize("consensus", ["majority", "staple", "1.0"])
+@pytest.mark.slow
 def test_native_inputs_are_the_series_own_voxels(tmp_path, direction, consensus):
     inputs = inputs_of(native_cohort(tmp_path, direction), consensus)
     picture, mask, coverage = inputs.example(0)

@@ -152,6 +152,7 @@ def test_brain_tumours_run_from_the_public_collection_to_their_report(project, t
 
 
 @pytest.mark.parametrize("keep_dicom", ["true", "false"])
+@pytest.mark.slow
 def test_every_download_counts_whether_its_images_are_kept_or_not(project, keep_dicom):
     settings = f"source={{kind: idc, keep_dicom: {keep_dicom}}}"
     (project / "config" / "few.yaml").write_text("plan_shards: {num_shards: 1}\n")

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from workflow_copy import planned_jobs, snakemake
 
 BOTH = {"make_samples", "check_images", "train_model", "score_predictions", "write_report"}
@@ -46,6 +47,7 @@ def test_the_network_in_the_analysis_plan_sees_the_test_set_first(project):
     assert scored == ["unet3d/ensemble", "ball/ensemble"]
 
 
+@pytest.mark.slow
 def test_the_whole_collection_plans_one_job_a_shard(project, tmp_path):
     flags = ("-n", "--configfile", "config/lidc.yaml", "--config")
     result = snakemake(project, *flags, f"source={{kind: local, root: {tmp_path}}}")
@@ -53,6 +55,7 @@ def test_the_whole_collection_plans_one_job_a_shard(project, tmp_path):
     assert re.search(r"^train_model +45$", result.stdout, re.M), "3 experiments, 5 folds, 3 seeds"
 
 
+@pytest.mark.slow
 def test_reproducing_papers_ends_in_a_report_with_their_table(project):
     jobs = planned_jobs(snakemake(project, "-n", "reproduce_papers"))
     assert "compare_papers:reproduced" in jobs

@@ -3,6 +3,7 @@
 import textwrap
 
 import pandas as pd
+import pytest
 from workflow_copy import failed_logs, snakemake
 
 TOYS = {
@@ -116,6 +117,7 @@ TOYS = {
 }
 
 
+@pytest.mark.slow
 def test_a_toy_data_set_task_and_loss_run_to_the_report_with_nothing_else_touched(project):
     for name, text in TOYS.items():
         assert not (project / name).exists()

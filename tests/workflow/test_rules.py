@@ -87,6 +87,7 @@ def test_a_script_says_what_it_reads_and_writes(name):
     assert "Writes" in text
 
 
+@pytest.mark.slow
 def test_only_scripts_that_need_them_import_the_slow_packages():
     """torch takes 2 s to import, and most of a run's fifty jobs don't need it."""
     code = (

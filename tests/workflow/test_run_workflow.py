@@ -265,6 +265,7 @@ logging.getLogger("snakemake.logging").addHandler(Ending())
 
 
 @pytest.mark.parametrize("is_group", [True, False])
+@pytest.mark.slow
 def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_group):
     if is_group:
         (folder / "Snakefile").write_text(SNAKEFILE + ENDING)
@@ -283,6 +284,7 @@ def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_gr
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
 
 
+@pytest.mark.slow
 def test_two_clones_dont_write_to_one_results_folder(folder, tmp_path_factory):
     clone = tmp_path_factory.mktemp("clone") / "here"
     shutil.copytree(folder, clone)
@@ -321,6 +323,7 @@ def test_a_step_that_was_killed_says_what_kills(folder):
     assert "was killed, probably because memory ran out" in run(folder).stdout.splitlines()[-1]
 
 
+@pytest.mark.slow
 def test_the_error_of_the_configuration_is_the_last_line(folder):
     (folder / "Snakefile").write_text("import sys\nsys.exit('error: an unknown key.')\n")
     assert run(folder).stdout == "error: an unknown key.\n"
@@ -397,6 +400,7 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
     assert samples_told(tmp_path) == [f"312 of 319 cases used; 7 left out: see {table}"]
 
 
+@pytest.mark.slow
 def test_a_home_that_nobody_may_write_to_is_one_line(folder, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", "/sys/cache")
     result = run(folder)

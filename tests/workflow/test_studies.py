@@ -41,7 +41,7 @@ def real_files(tmp_path) -> str:
     return str(tmp_path)
 
 
-@pytest.mark.parametrize(("file", "command"), quick_only(COMMANDS, *COMMANDS[::6]))
+@pytest.mark.parametrize(("file", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
 def test_the_command_at_the_head_of_a_configuration_runs_after_the_default(
     project, real_files, file, command
 ):

@@ -122,6 +122,7 @@ def test_a_second_run_finds_nothing_to_do(tiny_run):
     assert dry_run(tiny_run) == set()
 
 
+@pytest.mark.slow
 def test_touched_files_and_edited_comments_rerun_nothing(tiny_copy):
     for path in (tiny_copy / "scripts").rglob("*.py"):
         path.write_text("# A comment.\n" + path.read_text())

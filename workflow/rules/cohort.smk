@@ -15,8 +15,8 @@ rule select_nodules:
             caption=caption("attrition"),
             category="Cohort",
         ),
-    localrule: True
     priority: 1
+    localrule: True
     params:
         criteria=json.dumps(config["select_nodules"], sort_keys=True),
     shell:
