@@ -32,5 +32,4 @@ train_model:
 
 experiments: [reader_detection]
 run_folds: [0, 1, 2]
-seeds: [0, 1]
 final_models: [reader_detection]

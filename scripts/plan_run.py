@@ -117,7 +117,9 @@ def job_seconds(rule: str, costs: pd.DataFrame, items: dict) -> float:
     rows = costs[costs["rule"] == rule]
     if rule == "train_model":  # steps of the default configuration
         rows = rows[(rows["item"] == "step") & (rows["data_kind"] == "phantom")]
-    return float(rows["cpu_s_per_item"].max()) * items.get(rule, 1) if len(rows) else 0.0
+    # Snakemake looks at a job's CPU time every 30 s, and misses the rest.
+    seconds = rows[["cpu_s_per_item", "wall_s_per_item"]].to_numpy(float).max(initial=0)
+    return float(seconds) * items.get(rule, 1)
 
 
 def estimate(config: dict, counts: Counter) -> tuple:

@@ -253,6 +253,7 @@ def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
     assert content(stand) == expected
 
 
+@pytest.mark.slow
 def test_two_files_of_one_instance_are_told(network, tmp_path):
     proxy = network[0]
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"

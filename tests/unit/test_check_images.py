@@ -460,6 +460,7 @@ SYNTAXES = {
 
 
 @pytest.mark.parametrize("name", SYNTAXES)
+@pytest.mark.slow
 def test_every_transfer_syntax_gives_the_same_hu(tmp_path, name):
     paths = write_series(tmp_path / "images", EVEN)
     before, _ = read_all(tmp_path, paths)

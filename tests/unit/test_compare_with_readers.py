@@ -107,6 +107,7 @@ def test_a_model_above_the_margin_gets_its_verdict_on_the_test_part_alone(study)
 @pytest.mark.parametrize(
     ("lift", "verdict"), [(-0.02, "not_inferior"), (-0.04, "not_shown"), (0.1, "not_inferior")]
 )
+@pytest.mark.slow
 def test_the_margin_decides(study, lift, verdict):
     # Every nodule has the same difference, so the interval has no width.
     fifth, *_ = study(make_runs("scan", lift), [make_ensemble("scan", lift)])

@@ -338,3 +338,14 @@ def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, read
         assert sample.image[0][tuple(center)] > -100
     paths = [call.args[0] for call in spy.call_args_list if "lidc-vois" not in str(call.args[0])]
     assert len(paths) == len(set(paths)) == num_files
+
+
+def test_one_mirror_image_without_the_peak_does_not_outvote_seven_sure_ones():
+    scan, calls = torch.zeros(1, 1, 8, 8, 8), iter(range(8))
+    scan[..., 3, 3, 3] = 1
+
+    def predict(image):
+        is_seen = (image.roll(2, -1) > 0) & (next(calls) > 0)
+        return torch.cat([image, torch.where(is_seen, 7.0, -torch.inf)], 1)
+
+    assert stage_maps(predict, scan, 4, "zyx")[1, 3, 3, 3] > 0.99

@@ -100,6 +100,7 @@ def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, 
         *(("lenet", {"activation": name}) for name in ACTIVATIONS),
     ],
 )
+@pytest.mark.slow
 def test_a_classifier_answers_with_its_logits_and_every_parameter_has_a_gradient(
     name, keys, dimensions
 ):

@@ -442,6 +442,7 @@ def archive(real_data, tmp_path_factory):
     "07-nan/data", "07-nan/one", "09-no-dataset-json/data", "14-links/data",
     "20-no-preamble/data", "26-fractional-seg/data", "29-excel-csv/data", "29-excel-csv/windows",
 ])  # fmt: skip
+@pytest.mark.slow
 def test_the_balls_of_the_archive_are_where_they_should_be(archive, name):
     samples, num_right = read(archive / name), 0
     for sample in samples.values():

@@ -97,6 +97,7 @@ def test_all_pairs_and_measures_are_corrected_together():
 
 
 @pytest.mark.parametrize("kind", ["phantom", "cut_out"])
+@pytest.mark.slow
 def test_phantoms_and_cut_outs_get_numbers_and_no_claim(kind):
     values = lifted({"a": 0.1, "b": 0.0}, kind)
     table = compare_pairs(values, data_kind=kind, plan=read_plan(PLAN), **CHANCE)

@@ -140,6 +140,7 @@ def test_a_mass_larger_than_the_crop_is_outlined_whole(run, tmp_path, monkeypatc
     assert found.row["diameter_mm"] == pytest.approx(52, abs=2)
 
 
+@pytest.mark.slow
 def test_a_whole_scan_is_covered_voxel_by_voxel(run, nodule, tmp_path):
     cubes, index, *_ = nodule
     path = write_cube(tmp_path / "scan.nrrd", cubes, index)

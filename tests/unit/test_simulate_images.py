@@ -261,6 +261,7 @@ def test_the_body_ends_at_the_latent_surface():
 
 
 @pytest.mark.parametrize(("attachment", "limit"), [("vessel", 0.85), ("wall", 0.5)])
+@pytest.mark.slow
 def test_a_threshold_fails_where_a_nodule_is_attached(attachment, limit):
     free_image, mask = render_ball("none")
     assert dice(central_component(free_image), mask) > 0.95

@@ -25,7 +25,6 @@ QUICK = {
     "Read your own CT",
     "Score it against your own masks",
     "Share images without names",
-    "Use a SLURM cluster",
 }
 
 

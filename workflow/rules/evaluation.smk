@@ -59,6 +59,8 @@ rule compare_experiments:
         ranks="<results>/compare_experiments/ranks.csv",
         bland_altman="<results>/compare_experiments/bland_altman.csv",
         calibration="<results>/compare_experiments/calibration.csv",
+    # The summary waits for it, and the report for the summary.
+    priority: 1
     localrule: True
     params:
         resamples=config["compare_experiments"]["bootstrap_resamples"],

@@ -138,7 +138,8 @@ def is_bare(stream) -> bool:
 
 def parse_header(stream, path, keywords) -> Dataset:
     """Return the requested elements before the pixels; the stream is left at the pixels."""
-    only = {"specific_tags": keywords, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
+    tags = [pydicom.datadict.keyword_dict[name] for name in keywords]
+    only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
     try:
         if is_bare(stream):
             return read_bare(stream, **only)

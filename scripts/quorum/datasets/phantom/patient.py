@@ -98,8 +98,8 @@ def render_chunks(patient: Patient, noise_hu: float, rng):
         count = len(part.z_mm)
         texture = scanner.lung_texture(count, rng)
         seen = scanner.render_slices(chest, part, tubes, bodies, texture, start)
-        noise = scanner.noise_slices(count, carry=carry, previous=previous, **shared)
+        noise = scanner.noise_slices(count, raster.window, carry=carry, previous=previous, **shared)
         previous = noise[-1]
-        image = np.full_like(noise, scanner.AIR_HU)
-        image[:, *raster.window] = seen
-        yield start, scanner.to_pixels(image + noise)
+        image = np.full((count, AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
+        image[:, *raster.window] = scanner.to_pixels(seen + noise)
+        yield start, image

@@ -110,22 +110,22 @@ def noise_filter() -> np.ndarray:
     return (amplitude / np.sqrt(power)).astype(np.float32)
 
 
-def noise_slices(num_slices: int, *, sigma_hu: float, carry: float, previous, rng) -> np.ndarray:
-    """Return correlated noise: float32 (slices, rows, columns) [HU].
+def noise_slices(num_slices: int, window=np.s_[:, :], *, sigma_hu, carry: float, previous, rng):
+    """Return correlated noise in a window: float32 (slices, rows, columns) [HU].
 
     `carry` is its correlation with the slice below (overlapping thick slices share photons);
     `previous` is the slice below the first one, or None.
     """
-    noise = np.empty((num_slices, AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
-    for index in range(num_slices):
+    noise, used = [], int(NOISE_END * AXIAL_PIXELS / 2) + 1  # higher frequencies are filtered out
+    for _ in range(num_slices):
         white = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
-        spectrum = fft.rfft2(white, workers=1, overwrite_x=True)
-        fresh = fft.irfft2(spectrum * noise_filter(), workers=1, overwrite_x=True) * sigma_hu
+        spectrum = fft.fft(fft.rfft(white)[:, :used], axis=0) * noise_filter()[:, :used]
+        rows = fft.ifft(spectrum, axis=0, overwrite_x=True)[window[0]]
+        fresh = fft.irfft(rows, AXIAL_PIXELS)[:, window[1]] * sigma_hu
         if previous is not None and carry > 0:
             fresh = carry * previous + np.sqrt(1 - carry**2) * fresh
-        noise[index] = fresh
-        previous = noise[index]
-    return noise
+        noise.append(previous := fresh.astype(np.float32))
+    return np.stack(noise)
 
 
 def to_pixels(image_hu: np.ndarray) -> np.ndarray:

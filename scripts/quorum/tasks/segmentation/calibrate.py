@@ -137,7 +137,7 @@ def choose_answer(predict, store, plan: dict, thresholds, *, flips) -> dict:
     """
     settings, against = plan["settings"], plan["settings"]["chosen_against"]
     batches = list(answered_crops(predict, store, plan, against=against))
-    entropy = {t: cross_entropy(batches, t) for t in TEMPERATURES}
+    entropy = cross_entropies(batches)
     temperature = min(entropy, key=entropy.get)
     shares = [probability(crops.logits, temperature) for crops in batches]
     names = choices(settings["postprocess"])
@@ -170,15 +170,17 @@ def pick_answer(found: dict, has_flips: bool) -> dict:
     return {**plain, "is_flipped": False}
 
 
-def cross_entropy(batches: list, temperature: float) -> float:
-    """Return the mean binary cross-entropy over the covered voxels of all crops."""
-    total, count = 0.0, 0
+def cross_entropies(batches: list) -> dict:
+    """Return the mean binary cross-entropy over the covered voxels of all crops, by temperature."""
+    totals, count = dict.fromkeys(TEMPERATURES, 0.0), 0
     for crops in batches:
-        share = probability(crops.logits, temperature)[crops.covered].clamp(SMALLEST, 1 - SMALLEST)
+        logits = crops.logits.movedim(1, -1)[crops.covered]
         inside = crops.inside[crops.covered].float()
-        total += float(torch.nn.functional.binary_cross_entropy(share, inside, reduction="sum"))
+        for t in TEMPERATURES:
+            share = probability(logits, t).clamp(SMALLEST, 1 - SMALLEST)
+            totals[t] -= float(torch.lerp(1 - share, share, inside).log().sum())
         count += inside.numel()
-    return total / count
+    return {t: total / count for t, total in totals.items()}
 
 
 def best_answer(shares: list, batches: list, names: list, thresholds) -> dict:
