@@ -61,7 +61,6 @@ def noise_hu(image, low) -> float:
 
 
 @pytest.mark.parametrize("kernel", quick_only([SHARP, SOFT, ITERATIVE], SHARP))
-@pytest.mark.slow
 def test_a_quarter_of_the_dose_has_twice_the_noise(phantom, kernel):
     image = phantom.image[0]
     low = at_dose(image, (PIXEL_MM,) * 3, 0.25, np.random.default_rng(0), kernel, electronic=0.0)
