@@ -92,7 +92,7 @@ train_model:
   elastic: {max_displacement_vox: 0.0, grid_vox: 16}
   batch_size: 4
   accumulate_batches: 1
-  max_steps: 300
+  max_steps: 400
   validate_every_steps: 300
   has_validation_fold: true
   training_patients: null

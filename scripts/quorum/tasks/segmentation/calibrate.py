@@ -137,7 +137,7 @@ def choose_answer(predict, store, plan: dict, thresholds, *, flips) -> dict:
     """
     settings, against = plan["settings"], plan["settings"]["chosen_against"]
     batches = list(answered_crops(predict, store, plan, against=against))
-    entropy = cross_entropies(batches)
+    entropy = {t: cross_entropy(batches, t) for t in TEMPERATURES}
     temperature = min(entropy, key=entropy.get)
     shares = [probability(crops.logits, temperature) for crops in batches]
     names = choices(settings["postprocess"])
@@ -170,17 +170,15 @@ def pick_answer(found: dict, has_flips: bool) -> dict:
     return {**plain, "is_flipped": False}
 
 
-def cross_entropies(batches: list) -> dict:
-    """Return the mean binary cross-entropy over the covered voxels of all crops, by temperature."""
-    totals, count = dict.fromkeys(TEMPERATURES, 0.0), 0
+def cross_entropy(batches: list, temperature: float) -> float:
+    """Return the mean binary cross-entropy over the covered voxels of all crops."""
+    total, count = 0.0, 0
     for crops in batches:
-        logits = crops.logits.movedim(1, -1)[crops.covered]
+        share = probability(crops.logits, temperature)[crops.covered].clamp(SMALLEST, 1 - SMALLEST)
         inside = crops.inside[crops.covered].float()
-        for t in TEMPERATURES:
-            share = probability(logits, t).clamp(SMALLEST, 1 - SMALLEST)
-            totals[t] -= float(torch.lerp(1 - share, share, inside).log().sum())
+        total += float(torch.nn.functional.binary_cross_entropy(share, inside, reduction="sum"))
         count += inside.numel()
-    return {t: total / count for t, total in totals.items()}
+    return total / count
 
 
 def best_answer(shares: list, batches: list, names: list, thresholds) -> dict:
