@@ -39,7 +39,7 @@ rule all:
     input:
         "<results>/write_report",
         FINAL_MODELS,
-        branch(NEEDED, "<results>/write_reader"),
+        branch(NEEDED and FINAL_MODELS, "<results>/write_reader"),
 
 
 rule samples:

@@ -1,32 +1,30 @@
-# What the trained reader is worth as a start, with about 40 nodules of one's own. The reader in the box has seen
-# all patients, so this takes its run of fold 0, and the patients whom that run held out. After reader.yaml:
+# What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
+# without generated ones, and from all others. First run config/painted_nodules.yaml. Needs at least two
+# patients' whole series in $QUORUM_REAL_DATA/lidc-dicom, one folder each.
 #   make run ARGS="--configfile config/few_nodules.yaml"
 pathvars:
   results: results/studies/few_nodules
 
 source:
-  kind: local
+  kind: pasted_nodules
   root: $QUORUM_REAL_DATA
   volumes: lidc-vois/volumes.csv
+  lungs: lidc-dicom/*
+  generated: results/studies/painted_nodules/paint_nodules/painted_few/fold0_seed0
 
-select_nodules:
-  min_annotations: 3
-  num_patients: null
-  held_out_in: results/studies/reader/split_patients/splits.csv
+plan_shards:
+  num_shards: 2
+
+make_samples:
+  spacing_mm: [2, 2, 2]
+  shape_vox: null
 
 split_patients:
   test_fraction: 0.0
   num_folds: 2
 
 train_model:
-  max_hidden_end_slices: 1
   has_validation_fold: false
 
-predict_samples:
-  click_offsets_mm: [0]
-
-explain_predictions:
-  methods: []
-
-experiments: [forty]
-run_folds: [0, 1]
+experiments: [few_nodules]
+run_folds: [0]

@@ -1,5 +1,5 @@
 # Find nodules in whole scans, learned from few of them: real nodules are pasted into their lungs. Needs
-# at least two patients' whole series in $QUORUM_REAL_DATA/lidc-dicom, one folder each.
+# whole scans of at least three patients in $QUORUM_REAL_DATA; see `lungs` below.
 #   make run ARGS="--configfile config/pasted_nodules.yaml"
 # Pasted nodules are easier to find than nodules where they grew.
 pathvars:
@@ -32,4 +32,5 @@ train_model:
 
 experiments: [reader_detection]
 run_folds: [0, 1, 2]
+seeds: [0, 1]
 final_models: [reader_detection]

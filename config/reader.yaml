@@ -38,4 +38,5 @@ explain_predictions:
 
 experiments: [reader_rating, reader_outline]
 run_folds: [0, 1, 2, 3, 4]
+seeds: [0, 1]
 final_models: [reader_outline, reader_rating]

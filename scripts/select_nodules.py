@@ -17,7 +17,7 @@ from quorum.core.schema import SCHEMAS, check_against, load_yaml
 
 def main(argv=None):
     """Read the tables, apply the criteria, write the cohort and its attrition."""
-    files = {"reads": "nodules series slices files?", "writes": "attrition nodules"}
+    files = {"reads": "nodules series slices files? splits?", "writes": "attrition nodules"}
     args = make_parser(__doc__, "criteria", **files).parse_args(argv)
     nodules, *tables = args.read()
     schema = load_yaml(SCHEMAS / "config.schema.yaml")["properties"]["select_nodules"]

@@ -21,6 +21,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.command import make_parser, provenance, run_command
+from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text, write_whole_folder
 from quorum.core.model_files import PARTS, read_model, write_model
 from quorum.core.tables import read_foreign_csv, read_table, write_table
@@ -68,6 +69,9 @@ def known_nodules(marks: pd.DataFrame, nodules: pd.DataFrame):
 
 def detection(read, model: dict, real_scans) -> dict:
     """Return the card's figures about the detector, and calibrate its model."""
+    if model["settings"]["has_validation_fold"]:
+        raise InputError("the detector's marks were calibrated on a validation fold", "raw marks",
+                         "set train_model.has_validation_fold to false")  # fmt: skip
     rows, spread = read("detections"), []
     marks = weighted_marks(rows)
     model["stage_weights"] = stage_weights(marks)
@@ -135,6 +139,7 @@ def describe(path: Path, folder: Path) -> dict:
     write_model(folder / f"{part}.pt", model)
     about |= {"part": part, "model": model, "digest": sha256_file(folder / f"{part}.pt")}
     about |= {"num_patients": len(patients), "num_samples": len(samples)}
+    about["num_scanned"] = samples["patient_id"].nunique()
     return about | {"runs": read("runs", "list_runs"), "patients": patients.assign(part=part)}
 
 

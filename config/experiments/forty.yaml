@@ -1,7 +1,7 @@
 # Sweep: outlines from about 40 nodules, from scratch and from the reader's run of fold 0.
 sweep:
   start_from.weights: [results/studies/reader/train_model/reader_outline/fold0_seed0/model.pt, null]
-training_patients: 23
+training_patients: 19
 max_steps: 400
 network: {name: compact_unet}
 target: soft

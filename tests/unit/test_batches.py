@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from model_factory import tiny_settings
 from shard_factory import make_shard
 
+from quorum.core.errors import InputError
 from quorum.core.plugs import LOSSES
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.samples.shards import open_shards
@@ -81,6 +82,9 @@ def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
     task = make_task({"settings": chosen, "consensus": "majority"})
     draws = [task.draw(store, seed=0, number=number, ranks=(0, 1)) for number in range(6)]
     assert [draw.sample[0] for draw in draws] == [1, 2] * 3
+    for change in ({"batch_size": 1}, {"privacy": {"epsilon": 8}}):
+        with pytest.raises(InputError, match="favours_ground_glass"):
+            make_task({"settings": chosen | change, "consensus": "majority"})
 
 
 def test_a_plain_cut_is_the_cube_itself(store):

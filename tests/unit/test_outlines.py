@@ -175,3 +175,8 @@ def test_every_real_volumes_mask_is_the_union_of_its_readers(real_data):
             unequal.append(volume.file)
     assert len(volumes) == 706
     assert unequal == []
+
+
+def test_outlines_that_would_fill_the_memory_are_refused():
+    with pytest.raises(InputError, match="3 outlines across 8192 rows"):
+        slice_masks([square(3)] * 3, (0, 8192), (0, 8192))

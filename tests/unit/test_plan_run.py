@@ -65,8 +65,9 @@ def test_a_job_costs_its_items():
         ("train_model", "job", "phantom", 5),
     ]
     costs = pd.DataFrame(rows, columns=["rule", "item", "data_kind", "cpu_s_per_item"])
+    costs["wall_s_per_item"] = [0.06, 0.2, 0.2, 5]  # counts where it is more than the CPU time
     assert job_seconds("train_model", costs, {"train_model": 10}) == pytest.approx(3)
-    assert job_seconds("make_samples", costs, {"make_samples": 28}) == pytest.approx(2.8)
+    assert job_seconds("make_samples", costs, {"make_samples": 28}) == pytest.approx(5.6)
     assert job_seconds("write_report", costs, {}) == 0.0
 
 

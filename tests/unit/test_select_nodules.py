@@ -27,12 +27,13 @@ ALL = {
 }
 
 
-def run(tables: dict, folder, files=None, **criteria) -> tuple:
+def run(tables: dict, folder, files=None, splits=None, **criteria) -> tuple:
     outputs = folder / "selected.csv", folder / "attrition.csv"
     flags = [
         word for name in ("nodules", "series", "slices") for word in (f"--{name}", tables[name])
     ]
     flags += ["--files", files] if files else []
+    flags += ["--splits", splits] if splits else []
     flags += ["--criteria", json.dumps(ALL | criteria)]
     flags += ["--out-nodules", outputs[0], "--out-attrition", outputs[1]]
     select_nodules.main([str(word) for word in flags])
@@ -77,7 +78,7 @@ def test_the_count_of_thin_series(tmp_path):
 def test_only_the_patients_whom_another_study_held_out(tmp_path):
     rows = [{"patient_id": f"LIDC-IDRI-000{n}", "part": f"fold{n % 3}"} for n in (1, 3, 4)]
     write_table(fill_rows("splits", rows), tmp_path / "splits.csv", "splits", {})
-    selected, attrition = run(real_tables(), tmp_path, held_out_in=str(tmp_path / "splits.csv"))
+    selected, attrition = run(real_tables(), tmp_path, splits=tmp_path / "splits.csv")
     assert set(selected["patient_id"]) == {"LIDC-IDRI-0003"}
     assert adds_up(attrition)
 

@@ -275,6 +275,11 @@ def test_values_of_a_file_keep_their_types(root, config, name):
     assert config == before
 
 
+def test_a_model_in_a_sweep_is_named_by_its_experiment(config):
+    names = settings.experiment_names(config | {"experiments": ["forty"]})
+    assert names == ["forty~weights=reader_outline", "forty~weights=none"]
+
+
 def test_a_sweep_stands_for_its_points_and_has_seeds_of_its_own(config, monkeypatch, tmp_path):
     monkeypatch.setattr(settings, "EXPERIMENTS", tmp_path)
     grid = "sweep: {optimizer.learning_rate: [0.001, 0.00001], losses.dice: [1, 0.5]}\n"

@@ -7,7 +7,7 @@ import pytest
 import read_scan
 import torch
 from scipy.special import expit
-from write_reader import NODULES_PER_SCAN, stage_weights, weighted_marks
+from write_reader import NODULES_PER_SCAN, detection, stage_weights, weighted_marks
 
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
@@ -48,6 +48,11 @@ def test_a_stage_that_misleads_leaves_the_other_one_calibrated():
     logits = random.normal(0, 2, (20_000, 2))
     is_hit = random.random(len(logits)) < expit(logits @ [-0.1, 1.0] - 2)
     assert weigh_stages(expit(logits), is_hit) == pytest.approx([0, 1, -2], abs=0.08)
+
+
+def test_marks_are_not_calibrated_twice():
+    with pytest.raises(InputError, match="has_validation_fold"):
+        detection(None, {"settings": {"has_validation_fold": True}}, [])
 
 
 def test_the_reader_in_the_box_is_small_and_whole():

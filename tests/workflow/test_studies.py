@@ -49,6 +49,10 @@ def test_the_command_at_the_head_of_a_configuration_runs_after_the_default(
     (project / "results/source.json").write_text(
         '{"kind": "phantom", "root": null, "volumes": null}'
     )
+    # from_reader.yaml needs this of the study that `make run` runs first.
+    if splits := load_yaml(ROOT / "config" / file).get("select_nodules", {}).get("held_out_in"):
+        (project / splits).parent.mkdir(parents=True)
+        (project / splits).touch()
     result = snakemake(project, "-n", *shlex.split(command), QUORUM_REAL_DATA=real_files)
     assert planned_jobs(result)
     if f"configfile config/{file}" in command:

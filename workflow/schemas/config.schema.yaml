@@ -828,7 +828,7 @@ properties:
     items: {type: string}
     x-source: "as nnU-Net's fold `all` (Isensee 2021, 10.1038/s41592-020-01008-z)"
   needs:
-    description: "by source.kind, the configuration file of a detector's study that `make run` runs first; the final models of both studies become a reader for new scans"
+    description: "by source.kind, the configuration file of a study that `make run` runs first; if both have final models, these become a reader for new scans"
     type: object
     additionalProperties: {type: string}
     x-source: choice

@@ -55,7 +55,6 @@ max-viewer-nodules: {type: integer, help: "how many nodules the viewer has (defa
 max-tilt-deg: {type: number, help: "how far slices may be tilted [degrees]"}
 max-megavoxels: {type: number, help: "a chosen voxel size grows until all images together have no more"}
 memory-mb: {type: integer, help: "memory limit [MB] (default: what is free)"}
-min-probability: {type: number, help: "of marks (default: 0.5; 0.125 if uncalibrated)"}
 minutes: {type: number, help: "time limit for joining, and for a site's round"}
 nodes: {type: integer, help: number of machines}
 noise-hu: {type: number, help: "standard deviation of the noise [HU]"}

@@ -8,7 +8,7 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.schema import nearest_phrase
-from quorum.core.tables import column_names, read_table
+from quorum.core.tables import column_names
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.pylidc_grouping import MAX_READERS
 from quorum.images.geometry import nearest_index
@@ -38,7 +38,7 @@ class Cohort:
         self.nodules = kept
 
 
-def select_cohort(nodules, settings: dict, series, slices, files=None) -> Cohort:
+def select_cohort(nodules, settings: dict, series, slices, files=None, splits=None) -> Cohort:
     """Apply the criteria of the block select_nodules in order; without `files`, none is lacking."""
     cohort, most = Cohort(nodules), settings["max_annotations"]
     # Four readers marked each scan, so five annotations are two nodules, or one marked twice.
@@ -60,9 +60,9 @@ def select_cohort(nodules, settings: dict, series, slices, files=None) -> Cohort
         refuse_unknown(settings["patients"], sorted(set(series["patient_id"])))
         is_listed = cohort.nodules["patient_id"].isin(settings["patients"])
         cohort.keep("a patient of the list", is_listed)
-    if path := settings["held_out_in"]:
-        unseen = read_table(path, "splits").query("part == 'fold0'")["patient_id"]
-        cohort.keep("held out in another study", cohort.nodules["patient_id"].isin(unseen), path)
+    if splits is not None:
+        unseen = splits.query("part == 'fold0'")["patient_id"]
+        cohort.keep("held out in another study", cohort.nodules["patient_id"].isin(unseen))
     if files is not None:
         is_there = cohort.nodules["series_uid"].isin(files["series_uid"])
         note = "dropped: series not among the local files"

@@ -49,8 +49,8 @@ WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
 # ASSUME: they have five times the nodules; lungs are turned by about 8 degrees along each axis,
 # stretched by up to 20 %, and every third has slices of up to 6 mm (choice).
 DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, 0.14, 0.2, 1 / 3, 1.1
-# ASSUME: up to 15 % of their air is breathed out; vessels get wider if the share of air in each
-# voxel, against a lung of -860 HU, is raised to a power above 1 (choice).
+# ASSUME: lungs lose up to 15 % of their air, and twice that in places. To widen vessels, each
+# voxel's share of air (1 at -860 HU) is raised to a power above 1 (choice).
 HAZE, WIDER, LUNG_HU = (-0.06, 0.15), (0.8, 1.4), -860.0
 NUM_TRIES = 200
 
@@ -96,7 +96,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
         image = image.astype(np.float32)
         if row["is_varied"]:
             image, (lungs, air, coverage), own = turned(image, (lungs, air, coverage), own, rng)
-            image = breathed(image, rng)
+            image = vary_density(image, rng)
         is_free = coverage & ~near_boxes(own["nodules"], coverage.shape, MARGIN_VOX)
         if not row["is_varied"]:  # its own nodules are scored once, in the scan as it is
             coverage, own = is_free.copy(), own | {"marked_by": np.zeros(len(own["nodules"]))}
@@ -126,8 +126,8 @@ def turned(image, masks: tuple, own: dict, rng) -> tuple:
     return image, masks, own | {"nodules": own["nodules"] + np.tile(moved, 2)}
 
 
-def breathed(image, rng):
-    """Return an image with denser or clearer lungs, region by region, and other vessels' width."""
+def vary_density(image, rng):
+    """Return an image with patches of denser or clearer lung, and wider or thinner vessels."""
     air = ((TISSUE_HU - image) / (TISSUE_HU - LUNG_HU)).clip(min=0)
     haze = rng.uniform(*HAZE) * rng.uniform(0, 2, (3, 3, 3))
     haze = ndimage.zoom(np.float32(haze), np.array(image.shape) / 3, order=1, mode="nearest")

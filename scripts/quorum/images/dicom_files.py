@@ -138,7 +138,7 @@ def is_bare(stream) -> bool:
 
 def parse_header(stream, path, keywords) -> Dataset:
     """Return the requested elements before the pixels; the stream is left at the pixels."""
-    tags = [pydicom.datadict.keyword_dict[name] for name in keywords]
+    tags = [pydicom.datadict.keyword_dict[name] for name in keywords]  # quicker than by name
     only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
     try:
         if is_bare(stream):

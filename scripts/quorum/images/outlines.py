@@ -20,6 +20,7 @@ from quorum.images.geometry import nearest_index
 # Slices' z are read from text with a few decimals; 0.1 mm is far below the smallest slice spacing
 # of LIDC-IDRI (0.45 mm) and far above rounding errors.
 MAX_Z_DEVIATION_MM = 0.1
+MAX_PIXELS = 1 << 27  # of one annotation: 512 outlines of 512 x 512
 
 
 class Outline(NamedTuple):
@@ -72,6 +73,9 @@ def fill_outlines(outlines: list, row_range: tuple, column_range: tuple) -> np.n
     (outlines, rows, columns), for half-open ranges of pixels; points may lie outside them.
     """
     num_rows, num_columns = row_range[1] - row_range[0], column_range[1] - column_range[0]
+    if len(outlines) * num_rows * num_columns > MAX_PIXELS:
+        raise InputError(f"an annotation has {len(outlines)} outlines across {num_rows} rows",
+                         "the size of a nodule", "correct or remove it")  # fmt: skip
     sizes = np.array([len(one.rows) for one in outlines])
     rows = np.concatenate([one.rows for one in outlines], dtype=np.int64) - row_range[0]
     columns = np.concatenate([one.columns for one in outlines], dtype=np.int64) - column_range[0]

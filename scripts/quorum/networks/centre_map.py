@@ -54,7 +54,7 @@ class Network(compact_unet.Network):
         chosen = peaks.topk(count + 2).indices
         image = torch.cat([image, 2 * heat.sigmoid()], 1)
         cubes = torch.cat([cubes_at(*pair, self.reach) for pair in zip(image, chosen, strict=True)])
-        if self.training:
+        if self.training:  # as augmentation, half of the cubes swap y and x
             cubes[::2] = cubes[::2].transpose(-1, -2).clone()
         logits = self.second(cubes).reshape(chosen.shape).float()
         return torch.full_like(peaks, -torch.inf).scatter(1, chosen, logits).reshape(heat.shape)

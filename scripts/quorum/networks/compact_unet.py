@@ -21,7 +21,7 @@ layer = functools.partial(Layers(3).conv_block, norm="BatchNorm")
 
 
 class Pointwise(nn.Conv3d):
-    """A convolution of single voxels. PyTorch's own changes the memory's order on one thread."""
+    """A 1 x 1 x 1 convolution that keeps channels last; PyTorch's own doesn't on one thread."""
 
     def forward(self, maps):
         rows = nn.functional.linear(maps.permute(0, 2, 3, 4, 1), self.weight.flatten(1), self.bias)

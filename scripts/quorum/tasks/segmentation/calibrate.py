@@ -174,10 +174,9 @@ def cross_entropy(batches: list, temperature: float) -> float:
     """Return the mean binary cross-entropy over the covered voxels of all crops."""
     total, count = 0.0, 0
     for crops in batches:
-        share = probability(crops.logits, temperature)[crops.covered].clamp(SMALLEST, 1 - SMALLEST)
-        inside = crops.inside[crops.covered].float()
-        total += float(torch.nn.functional.binary_cross_entropy(share, inside, reduction="sum"))
-        count += inside.numel()
+        share = probability(crops.logits, temperature).clamp(SMALLEST, 1 - SMALLEST)
+        total -= float((share.where(crops.inside, 1 - share).log() * crops.covered).sum())
+        count += int(crops.covered.count_nonzero())
     return total / count
 
 

@@ -24,7 +24,7 @@ SOURCE = (
     "Milletari 2016, V-Net (arXiv 1606.04797); Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
 )
 MAKES = ("outlines",)
-# favours_ground_glass: one nodule of each batch is ground glass, which is rare and learned last
+# favours_ground_glass: in LIDC-IDRI's cubes, one nodule of each batch is this rare kind
 KEYS = {"favours_ground_glass": False}
 
 
@@ -44,6 +44,10 @@ class Task(task.Task):
                              "correct consensus, or train_model.target")  # fmt: skip
         self.COLUMNS = ("places",) if self.structures else ()
         if self.settings["task"].get("favours_ground_glass") and not self.structures:
+            if self.settings["privacy"]["epsilon"] or self.settings["batch_size"] < 2:
+                raise InputError("favours_ground_glass chooses one nodule of each batch",
+                                 "batches of two or more, and no differential privacy",
+                                 "set it to false")  # fmt: skip
             self.COLUMNS = ("ratings",)
         self.ARRAYS = (*self.ARRAYS, "staple") if has_staple else self.ARRAYS
 
@@ -66,7 +70,7 @@ class Task(task.Task):
         if self.structures:
             seeds = [seed, number, ranks[0], MARKS]
             whole.move_to_marks(draw, store, training_crop(self.settings), seeds)
-        elif self.COLUMNS and not self.settings["privacy"]["epsilon"]:  # which needs equal chances
+        elif "ratings" in self.COLUMNS:
             texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
             if faint := (texture < TEXTURES[0][0]).nonzero()[:, 0].tolist():
                 draw.sample[0] = one = faint[(number * ranks[1] + ranks[0]) % len(faint)]

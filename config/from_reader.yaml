@@ -1,0 +1,35 @@
+# What the trained reader is worth as a start, with about 40 nodules of one's own. The reader in the box has seen
+# all patients, so this takes its run of fold 0, and the patients whom that run held out. reader.yaml
+# runs first, which takes hours unless its results are there.
+#   make run ARGS="--configfile config/from_reader.yaml"
+pathvars:
+  results: results/studies/from_reader
+
+needs: {local: config/reader.yaml}
+
+source:
+  kind: local
+  root: $QUORUM_REAL_DATA
+  volumes: lidc-vois/volumes.csv
+
+select_nodules:
+  min_annotations: 3
+  num_patients: null
+  held_out_in: results/studies/reader/split_patients/splits.csv
+
+split_patients:
+  test_fraction: 0.0
+  num_folds: 2
+
+train_model:
+  max_hidden_end_slices: 1
+  has_validation_fold: false
+
+predict_samples:
+  click_offsets_mm: [0]
+
+explain_predictions:
+  methods: []
+
+experiments: [forty]
+run_folds: [0, 1]
