@@ -21,6 +21,8 @@ from quorum.core.command import COLLECT_EVERY
 signal.signal(signal.SIGINT, signal.default_int_handler)
 lean_monai.install()  # as in every script; saves each worker 3 s
 gc.disable()  # until everything is imported
+# No test cuts the power, so none has to wait for the disk: that took an eighth of their time.
+os.fsync = os.fstat
 # A busy machine is not a defect.
 hypothesis.settings.register_profile("patient", deadline=None)
 hypothesis.settings.load_profile("patient")

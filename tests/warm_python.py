@@ -53,6 +53,7 @@ def ask(address: str, *words) -> int:
 def serve():
     """Import the packages, none of the project's own, and make a copy for each job."""
     gc.disable()
+    os.fsync = os.fstat  # as in conftest.py
     runpy.run_path(f"{sys.path[0]}/../scripts/quorum/core/lean_monai.py")["install"]()
     for name in PRELOADED.split():
         __import__(name)

@@ -46,6 +46,7 @@ def commands(tmp_path_factory) -> dict:
         "train_nnunet={schedules: [small]}",
         "compare_with_readers={opens_test_set: true}",
         "needs={phantom: config/pasted_nodules.yaml}",
+        "final_models=[unet3d]",
     ]
     found = {}
     sources = {
