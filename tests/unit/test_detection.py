@@ -25,7 +25,7 @@ from quorum.report.inputs import Inputs
 from quorum.report.sections.detection import differences, section
 from quorum.sources.any_series import open_series
 from quorum.tasks.detection.marks import blob_map, boxes_in, find_peaks, heat_of, stage_maps
-from quorum.tasks.detection.measures import COORDINATES_MM, summarize
+from quorum.tasks.detection.measures import as_luna16, COORDINATES_MM, summarize
 from quorum.tasks.detection.task import Task
 from quorum.training.loop import Run
 from quorum.training.processes import launch
@@ -142,6 +142,13 @@ def test_detectors_are_compared_on_the_same_nodules():
     assert (row["experiment"], row["first"], row["num_nodules"]) == ("b", "a", 39)
     assert row["value"] == pytest.approx(-20 / 39)
     assert -0.8 < row["low"] < row["value"] < row["high"] < -0.2
+
+
+def test_pasted_nodules_count_also_in_a_table_that_was_read():
+    """There, a missing number of readers is neither below three nor not below it."""
+    rows = pd.DataFrame({"num_readers": [None, 2, 4]}, dtype="Int64")
+    _, nodules, doubtful, _ = as_luna16(rows.assign(sample_id="a", subject="nodule"), "network")
+    assert (list(nodules.index), list(doubtful.index)) == ([0, 2], [1])
 
 
 def test_radiologists_stand_beside_the_curve_and_doubtful_nodules_do_not_count():

@@ -21,7 +21,7 @@ def as_luna16(rows: pd.DataFrame, subject: str) -> tuple:
     """Return the arguments of `match_marks` for a subject's marks: a scan per sample and run."""
     rows = rows.assign(scan=scans_of(rows)).rename(columns=TO_LUNA16)
     nodules = rows[rows["subject"] == "nodule"]
-    is_doubtful = nodules["num_readers"] < MIN_READERS
+    is_doubtful = nodules["num_readers"].astype(float) < MIN_READERS  # pasted ones have none
     tables = rows[rows["subject"] == subject], nodules[~is_doubtful], nodules[is_doubtful]
     return *tables, list(rows["seriesuid"].unique())
 
