@@ -25,7 +25,7 @@ from quorum.report.inputs import Inputs
 from quorum.report.sections.detection import differences, section
 from quorum.sources.any_series import open_series
 from quorum.tasks.detection.marks import blob_map, boxes_in, find_peaks, heat_of, stage_maps
-from quorum.tasks.detection.measures import as_luna16, COORDINATES_MM, summarize
+from quorum.tasks.detection.measures import COORDINATES_MM, as_luna16, summarize
 from quorum.tasks.detection.task import Task
 from quorum.training.loop import Run
 from quorum.training.processes import launch
