@@ -97,6 +97,7 @@ def test_a_recipe_works_as_it_stands(title, finished):
         elif language == "bash":
             # This run is smaller than the page's.
             text = re.sub(r"(?<=north.pem=)\d+", str(num_trained_on(finished)), text)
+            text = text.replace("/tmp/", f"{finished.parent}/")  # not an earlier test's folder
             result = call(finished, "bash", "-euo", "pipefail", "-c", text)
             assert result.returncode == 0, result.stdout[-4000:]
 

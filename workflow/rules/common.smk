@@ -195,13 +195,13 @@ def models_of(wildcards):
 def num_threads(wildcards):
     """Return the threads of an experiment's jobs.
 
-    Baselines, digits and the default's narrow network have little to share out; the many short
-    runs of a sweep run side by side.
+    Baselines and tiny images have little to share out. Short runs, on cubes or of a sweep, run
+    side by side.
     """
     settings = experiment_settings(config, wildcards.experiment)
-    is_narrow = SOURCE["kind"] == "phantom" and settings["network"].get("channels", [])[:1] == [8]
-    is_short = is_narrow or SOURCE["kind"] == "digits" or "~" in wildcards.experiment
-    return 2 if settings["method"] == "network" and not is_short else 1
+    is_light = settings["method"] != "network" or DATA_SETS.keys(SOURCE["kind"], "IS_TINY")
+    is_short = (IS_CUT_OUT and settings["max_steps"] <= 400) or "~" in wildcards.experiment
+    return 1 if is_light or is_short else 2
 
 
 def settings_json(wildcards):

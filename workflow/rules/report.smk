@@ -37,7 +37,7 @@ rule write_report:
             ),
             branch(OUTLINES and COHORT, rules.describe_splits.output),
             branch(OUTLINES and PUBLISHED, papers_table),
-            branch(SOURCE["kind"] == "digits", rules.learn_gates.output.gates),
+            branch("perceptron" in config["experiments"], rules.learn_gates.output.gates),
             branch(
                 MARKS["xml"],
                 [

@@ -14,6 +14,7 @@ from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "Alpaydin and Kaynak 1998 (doi 10.24432/C50P49, CC BY 4.0); LeCun 1998, MNIST"
 NAMES = "digit", "digit"
+IS_TINY = True  # a second thread has nothing to do
 KEYS = {"num_samples": None}
 FILES = {"train": "train-{}-idx{}-ubyte*", "test": "t10k-{}-idx{}-ubyte*"}
 HIGHEST = 16  # scikit-learn's brightest pixel
