@@ -22,6 +22,8 @@ def main(argv=None):
     nodules, *tables = args.read()
     schema = load_yaml(SCHEMAS / "config.schema.yaml")["properties"]["select_nodules"]
     check_against(args.criteria, schema, "--criteria")
+    if args.criteria["held_out_in"] and not args.splits:
+        raise InputError("held_out_in is set without --splits", "both", "pass its file as --splits")
     cohort = select_cohort(nodules, args.criteria, *tables)
     dropped = {f"not {row['criterion']}": row["num_dropped"] for row in cohort.attrition}
     log_counts("nodules", came_in=len(nodules), dropped=dropped, went_out=len(cohort.nodules))

@@ -80,6 +80,8 @@ def test_only_the_patients_whom_another_study_held_out(tmp_path):
     write_table(fill_rows("splits", rows), tmp_path / "splits.csv", "splits", {})
     selected, attrition = run(real_tables(), tmp_path, splits=tmp_path / "splits.csv")
     assert set(selected["patient_id"]) == {"LIDC-IDRI-0003"}
+    with pytest.raises(InputError, match="without --splits"):
+        run(real_tables(), tmp_path, held_out_in="splits.csv")
     assert adds_up(attrition)
 
 
