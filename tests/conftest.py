@@ -53,7 +53,8 @@ def pytest_collection_modifyitems(items):
             return -1 if item.path.stem == "test_tiny_run" else folders.index("browser")
         return folders.index(item.path.parent.name)
 
-    items.sort(key=rank)
+    real = {item.path for item in items if "real_data" in item.fixturenames}
+    items.sort(key=lambda item: (rank(item), item.path not in real, -item.path.stat().st_size))
 
 
 def pytest_collection_finish():

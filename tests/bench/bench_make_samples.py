@@ -3,15 +3,19 @@
     python tests/bench/bench_make_samples.py
 
 The cases are synthetic: CT of 64 x 128 x 128 voxels with an organ and a tumour. Every script runs
-in its own process. Required: 20 cases in 15 s, linear time, constant memory.
+in its own process, two at a time where the workflow allows it.
+Required: 20 cases in 15 s, linear time, constant memory.
 """
 
 import json
+import os
 import resource
 import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -44,7 +48,7 @@ def make_folder(root: Path, count: int):
 
 
 def run(script: str, *, until=None, **flags) -> dict:
-    """Run a script with two threads; return its seconds, and the peak memory of a process.
+    """Run a script; return its seconds, and the peak memory of a process.
 
     `until` is a folder: the script is ended as soon as there is a checkpoint in it.
     """
@@ -53,7 +57,8 @@ def run(script: str, *, until=None, **flags) -> dict:
         values = value if isinstance(value, list) else [value]
         words += [f"--{name.replace('_', '-')}", *values]
     start, cpu_s = time.perf_counter(), used_cpu_s()
-    with subprocess.Popen(list(map(str, words)), stderr=subprocess.PIPE) as process:
+    own = os.environ | {"OMP_NUM_THREADS": str(flags.get("threads", 1))}  # as Snakemake does
+    with subprocess.Popen(list(map(str, words)), stderr=subprocess.PIPE, env=own) as process:
         while until and process.poll() is None and not list(until.rglob("step*.pt")):
             time.sleep(0.1)
         wall_s = time.perf_counter() - start
@@ -65,6 +70,12 @@ def run(script: str, *, until=None, **flags) -> dict:
     wall_s = wall_s if until else time.perf_counter() - start
     peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
     return {"wall_s": wall_s, "cpu_s": used_cpu_s() - cpu_s, "peak_mb": peak_mb}
+
+
+def side_by_side(*jobs) -> dict:
+    """Start jobs together; return the figures of the last to end, whose CPU time includes all."""
+    with ThreadPoolExecutor() as pool:
+        return max(pool.map(lambda job: job(), jobs), key=lambda one: one["wall_s"])
 
 
 def used_cpu_s() -> float:
@@ -84,30 +95,33 @@ def measure(folder: Path, count: int) -> dict:
     settings = experiment_settings(read_config(with_data([], str(root))), "unet3d")
     settings |= {"checkpoint_every_steps": 1}
     out.mkdir()
-    listed, about, plan = out / "listed.parquet", out / "about.json", out / "shard00.parquet"
-    shard = out / "shard00.h5"
+    listed, about = out / "listed.parquet", out / "about.json"
+    plans, shards = ([out / f"shard0{k}.{end}" for k in range(2)] for end in ("parquet", "h5"))
     source = json.dumps({"kind": "folder", "root": str(root)})
     found = {"list_samples": run(
         "list_samples", source=source, threads=2, out_samples=listed, out_about=about,
         out_dropped=out / "left_out.csv", out_names=out / "names.csv")}  # fmt: skip
     found["plan_shards"] = run(
-        "plan_shards", samples=listed, num_shards=1, out_shards=plan,
+        "plan_shards", samples=listed, num_shards=2, out_shards=plans,
         out_summary=out / "shards.csv")  # fmt: skip
-    made = {name: out / f"shard00.{name}.csv" for name in ("samples", "outlines", "dropped")}
-    flags = {f"out_{name}": path for name, path in made.items()}
-    found["make_samples"] = run("make_samples", plan=plan, about=about, out_shard=shard, **flags)
+    made = {name: [one.with_suffix(f".{name}.csv") for one in shards]
+            for name in ("samples", "outlines", "dropped")}  # fmt: skip
+
+    found["make_samples"] = side_by_side(*(
+        partial(run, "make_samples", plan=plans[k], about=about, out_shard=shards[k],
+                **{f"out_{name}": paths[k] for name, paths in made.items()})
+        for k in range(2)))  # fmt: skip
     checked = ("checks", "volumes", "samples", "outlines", "dropped", "grid")
-    found["check_samples"] = run(
-        "check_samples", listed=listed, left_out=out / "left_out.csv", about=about, shards=shard,
-        **made, **{f"out_{name}": out / f"{name}.csv" for name in checked})  # fmt: skip
-    found["split_patients"] = run(
-        "split_patients", samples=listed, num_folds=5, test_fraction=0.2, seed=0,
-        out_splits=out / "splits.csv")  # fmt: skip
+    found["check_samples"] = side_by_side(
+        partial(run, "check_samples", listed=listed, left_out=out / "left_out.csv", about=about,
+                shards=shards, **made, **{f"out_{name}": out / f"{name}.csv" for name in checked}),
+        partial(run, "split_patients", samples=listed, num_folds=5, test_fraction=0.2, seed=0,
+                out_splits=out / "splits.csv"))  # fmt: skip
     found["plan_experiment"] = run(
         "plan_experiment", experiment="unet3d", settings=json.dumps(settings), consensus="majority",
         grid=out / "grid.csv", out_plan=out / "plan.yaml")  # fmt: skip
     found["train_model"] = run(
-        "train_model", plan=out / "plan.yaml", splits=out / "splits.csv", shards=shard, fold=0,
+        "train_model", plan=out / "plan.yaml", splits=out / "splits.csv", shards=shards, fold=0,
         num_folds=5, seed=0, threads=2, checkpoints=out / "checkpoints",
         until=out / "checkpoints", out_model=out / "model.pt",
         out_history=out / "history.csv", out_record=out / "record.json")  # fmt: skip

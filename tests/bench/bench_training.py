@@ -181,18 +181,20 @@ def bench_batches(store, cubes, settings, args):
 def bench_streaming(folder: Path, settings, args):
     """Print how long a step takes if crops are streamed, relative to samples in memory."""
     samples = open_shards([make_shard(folder / "lungs.h5", 8, shape=LUNGS)])
-    settings, seconds = {**settings, "max_steps": args.steps + WARM_UP}, {}
-    for _ in range(3):
+    settings, seconds = {**settings, "max_steps": args.steps + 2 * WARM_UP}, {}
+    for _ in range(15):
         for load in (load_store, StreamedStore):
             store = load(samples, range(len(samples)), device=args.device)
-            run, _ = make_run(store, settings)
+            (run, _), ends = make_run(store, settings), []
             for step, parts in Steps(run.task, store, 0).loaded(args.threads):
-                if step == WARM_UP:
-                    start = time.perf_counter()
                 run.do_step(step, parts)
-            seconds.setdefault(load, []).append((time.perf_counter() - start) / args.steps)
-    memory_s, streamed_s = map(statistics.median, seconds.values())
-    print(f"a step on whole lungs: {memory_s:.3f} s, streamed {streamed_s / memory_s:.2f} times")
+                ends.append(time.perf_counter())
+            # Without the workers' start and end, and the last steps, when nothing is left to read.
+            seconds.setdefault(load, []).append((ends[-WARM_UP] - ends[WARM_UP]) / args.steps)
+    ratios = [streamed / memory for memory, streamed in zip(*seconds.values(), strict=True)]
+    memory_s, ratio = statistics.median(seconds[load_store]), statistics.median(ratios)
+    print(f"a step on whole lungs: {memory_s:.3f} s, streamed {ratio:.2f} times "
+          f"({min(ratios):.2f} to {max(ratios):.2f} in {len(ratios)} pairs)")  # fmt: skip
 
 
 def bench_five_folds(folder: Path, settings, args):

@@ -30,9 +30,7 @@ def code_digest(*names: str) -> str:
 
     Modules that are loaded by name, such as `quorum.networks.unet3d`, are in no import statement.
     """
-    closure = collect_imports(
-        [SCRIPTS.joinpath(*name.split(".")).with_suffix(".py") for name in names]
-    )
+    closure = collect_imports([SCRIPTS / f"{name.replace('.', '/')}.py" for name in names])
     total = hashlib.sha256()
     for path in sorted(closure):
         total.update(str(path.relative_to(SCRIPTS)).encode())
@@ -57,18 +55,16 @@ def imported_files(path: Path) -> tuple:
     found = []
     for module in parsed(path)[1]:
         parts = module.split(".")
-        if parts[0] not in top_names():
-            continue
         for length in range(1, len(parts) + 1):
             stem = "/".join(parts[:length])
             found += [f"{stem}.py", f"{stem}/__init__.py"]
-    return tuple(file for name in dict.fromkeys(found) if (file := SCRIPTS / name).is_file())
+    return tuple(own_files()[name] for name in dict.fromkeys(found) if name in own_files())
 
 
 @functools.cache
-def top_names() -> set:
-    """Return the names of this project's scripts and packages."""
-    return {path.stem for path in SCRIPTS.iterdir()}
+def own_files() -> dict:
+    """Return this project's Python files, by their path in scripts."""
+    return {str(path).removeprefix(f"{SCRIPTS}/"): path for path in SCRIPTS.rglob("*.py")}
 
 
 @functools.cache

@@ -17,7 +17,7 @@ from pathlib import Path
 from quorum.core import lean_monai
 from quorum.core.errors import InputError
 from quorum.core.files import raise_if_disk, sha256_file, sha256_text
-from quorum.core.schema import SCHEMAS, load_yaml
+from quorum.core.schema import SCHEMAS, read_yaml
 
 LOG = logging.getLogger("quorum")
 # Exit statuses after Ctrl-C and after a broken pipe, as in shells.
@@ -66,7 +66,7 @@ class Parser(argparse.ArgumentParser):
 
     def __init__(self, **options):
         super().__init__(**options)
-        self.known, self.schemas = load_yaml(SCHEMAS / "flags.yaml"), {}
+        self.known, self.schemas = read_yaml(SCHEMAS / "flags.yaml"), {}
 
     def parse_known_args(self, args=None, namespace=None) -> tuple:
         """Return the flags, which know the schemas of their tables, and unknown words."""
@@ -93,7 +93,7 @@ class Parser(argparse.ArgumentParser):
             flag, _, table = word.rstrip("?+").partition("=")
             own = {"metavar": "FILE", **options}
             if prefix or table or flag not in self.known:
-                about = load_yaml(SCHEMAS / "tables" / f"{table or flag}.yaml")
+                about = read_yaml(SCHEMAS / "tables" / f"{table or flag}.yaml")
                 own["help"] = f"{about['meaning']} (table {about['table']})".replace("%", "%%")
                 self.schemas[f"{prefix}{flag}".replace("-", "_")] = about["table"]
             self.add_flag(group, f"{prefix}{flag}{word[len(word.rstrip('?+')) :]}", **own)

@@ -6,6 +6,7 @@ without importing the file, which can take seconds.
 
 import ast
 import contextlib
+import functools
 import importlib
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.core.schema import check_name, nearest_phrase
 
 LIBRARY = Path(__file__).resolve().parents[1]
+parse = functools.cache(ast.parse)
 
 
 @dataclass(frozen=True)
@@ -52,7 +54,7 @@ class Plugs:
     def constants(self, name: str) -> dict:
         """Return the constants of a plugin's file, without importing it; its functions are None."""
         found = {}
-        for node in ast.parse(self.file(name).read_text(encoding="utf-8")).body:
+        for node in parse(self.file(name).read_text(encoding="utf-8")).body:
             if isinstance(node, ast.FunctionDef):
                 found[node.name] = None
             elif isinstance(node, ast.Assign):

@@ -6,6 +6,7 @@ the whole configuration is checked.
 
 import copy
 import difflib
+import functools
 from pathlib import Path
 
 import yaml
@@ -17,12 +18,16 @@ ANYTHING_ELSE = {"not": {}}
 NOTHING = ("null", "~", "")
 # The same in C, ten times as fast, where PyYAML was built with it.
 SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+parse_yaml = functools.lru_cache(512)(functools.partial(yaml.load, Loader=SafeLoader))
 SCHEMAS = (Path(__file__).parents[1] / "schemas").resolve()  # a link to workflow/schemas
 
 
 def load_yaml(path):
     """Return the content of a YAML file, loaded safely."""
-    return yaml.load(Path(path).read_text(encoding="utf-8"), SafeLoader)
+    return copy.deepcopy(parse_yaml(Path(path).read_text(encoding="utf-8")))
+
+
+read_yaml = functools.cache(load_yaml)  # for files that stay as they are
 
 
 def validator(schema: dict):

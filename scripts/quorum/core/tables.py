@@ -27,7 +27,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError, reading
 from quorum.core.files import write_text, write_whole
-from quorum.core.schema import SCHEMAS, load_yaml
+from quorum.core.schema import SCHEMAS, read_yaml
 
 TABLES = SCHEMAS / "tables"
 SHARED = "columns.yaml"  # beside the folder of tables
@@ -40,7 +40,6 @@ TEXTS = ("string", "strings")
 LISTS = {"strings": str, "integers": int, "numbers": float}
 # Only empty cells are missing: to pandas, so are texts such as None, NA and null.
 ONLY_EMPTY = {"keep_default_na": False, "na_values": [""]}
-read_yaml = functools.cache(load_yaml)  # for files that stay as they are
 
 
 @functools.cache
@@ -99,7 +98,7 @@ def check_table(frame: pd.DataFrame, table: str, origin: str) -> pd.DataFrame:
                     f"{dtype} everywhere",
                     f"recreate it with the rule {schema['made_by']}",
                 ) from error
-        if not column.get("nullable", False) and values.isna().any():
+        if not column.get("nullable", False) and values.array.isna().any():
             raise InputError(
                 f"column {name} of the table {origin} lacks {int(values.isna().sum())} values",
                 "a value in every row",
@@ -138,8 +137,9 @@ def write_table(frame: pd.DataFrame | list, path, table: str, made_by: dict):
 
 def quote_formulas(texts: pd.Series, *, is_written=True) -> pd.Series:
     """Return a column of texts for a CSV file, or as it was before that."""
-    quote = "'" if is_written else ""
-    return texts.astype("string").str.replace(QUOTE[is_written], quote, regex=True)
+    texts, pattern = texts.astype("string"), QUOTE[is_written]
+    has_one = any(map(pattern.match, set(texts.to_numpy(object, na_value=""))))
+    return texts.str.replace(pattern, "'" if is_written else "", regex=True) if has_one else texts
 
 
 def csv_text(frame: pd.DataFrame) -> str:
@@ -228,7 +228,7 @@ def split_column(texts: pd.Series, column: dict, origin: str) -> pd.Series:
     """Return a column of space-separated texts as lists; missing text gives an empty list."""
     kind = LISTS[column["dtype"]]
     try:
-        lists = [[kind(member) for member in text.split()] for text in texts.fillna("")]
+        lists = [list(map(kind, text.split())) for text in texts.to_numpy(object, na_value="")]
     except ValueError as error:
         raise InputError(
             f"column {column['name']} of the table {origin} has an invalid item ({error})",

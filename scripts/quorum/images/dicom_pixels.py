@@ -7,9 +7,9 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import scipy  # loads its parts on first use
 from pydicom.pixels import get_decoder, iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian as DEFLATED
-from scipy.ndimage import affine_transform
 
 from quorum.core.errors import InputError
 from quorum.images.dicom_files import open_checked, parse_header, read_headers, read_whole
@@ -62,9 +62,9 @@ def read_straight_hu(slices: pd.DataFrame, raster, box, root=""):
     hu, is_padding = read_slices_hu(slices, row_range=whole[0], column_range=whole[1], root=root)
     shape = tuple(stop - start for start, stop in box)
     first = np.add([start for start, _ in box], (raster.row0, raster.column0))
-    moved, is_outside = [], []
+    moved, is_outside, transform = [], [], scipy.ndimage.affine_transform
     for plane, padding, shift in zip(hu, is_padding, slices["shift_px"], strict=True):
-        move = partial(affine_transform, matrix=(1, 1), offset=first - shift, output_shape=shape)
+        move = partial(transform, matrix=(1, 1), offset=first - shift, output_shape=shape)
         known = move((~padding).astype(np.float32), order=1, mode="grid-constant")
         moved.append(move(plane, order=1, mode="nearest"))
         is_outside.append(known < 1 - SAME_SHARE)

@@ -1,12 +1,12 @@
 """Whole series as arrays on regular axes, with the masks of their DICOM SEG and RTSTRUCT files."""
 
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 
 import numpy as np
+import scipy  # loads its parts on first use
 from pydicom.pixels import iter_pixels
-from scipy.ndimage import affine_transform
-from scipy.optimize import linear_sum_assignment
 
 from quorum.core.errors import Dropped
 from quorum.images.dicom_files import group_value, open_checked, parse_header, read_whole
@@ -25,7 +25,7 @@ def axial_order(geometry: Geometry) -> tuple:
     """Return which array axes run closest to z, y and x of LPS: 0, 1, 2 for an axial scan."""
     # Row: the patient's axis; column: the array's.
     closeness = np.abs(geometry.direction[::-1, ::-1])
-    return tuple(int(axis) for axis in linear_sum_assignment(-closeness)[1])
+    return max(permutations(range(3)), key=lambda order: closeness[:, order].trace())
 
 
 def to_axial(geometry: Geometry, *arrays) -> tuple:
@@ -157,7 +157,7 @@ def place_plane(mask, geometry: Geometry, value) -> tuple:
     if apart < SAME_PX and mask.shape == geometry.shape[1:]:
         return index, mask
     back = np.linalg.inv(steps[1:])
-    moved = affine_transform(
+    moved = scipy.ndimage.affine_transform(
         mask.astype(np.float32), back, -back @ first, geometry.shape[1:], order=1,
         mode="grid-constant",
     )  # fmt: skip

@@ -5,7 +5,8 @@ from dataclasses import dataclass, field
 
 import pandas as pd
 
-from quorum.core.tables import TABLES, csv_text, load_schema, read_yaml
+from quorum.core.schema import read_yaml
+from quorum.core.tables import TABLES, csv_text, load_schema
 from quorum.report import LOOK
 from quorum.report.svg import number
 from quorum.report.words import MEASURES, code_words, say

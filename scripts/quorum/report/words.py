@@ -4,7 +4,7 @@ import functools
 import re
 
 from quorum.cohort.split import MOST_VALIDATED
-from quorum.core.tables import read_yaml
+from quorum.core.schema import read_yaml
 from quorum.evaluation.comparison import split_measure
 from quorum.evaluation.measures import MEASURES as declared
 from quorum.report import LOOK, TEMPLATES

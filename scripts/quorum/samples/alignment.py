@@ -10,7 +10,7 @@ Only images and masks are used, so phantom and real cubes are treated the same.
 from typing import NamedTuple
 
 import numpy as np
-from scipy import ndimage
+import scipy  # loads its parts on first use
 
 from quorum.images.geometry import tight_box
 from quorum.samples.reader_masks import paste
@@ -51,8 +51,8 @@ def alignment_score(image, mask, coverage=None) -> float:
     box = tight_box(mask)
     image, mask = np.asarray(image)[box], mask[box]
     image = np.clip(image.astype(np.float32), *HU_RANGE)
-    inner = mask & ~ndimage.binary_erosion(mask, border_value=1)
-    outer = ndimage.binary_dilation(mask) & ~mask
+    inner = mask & ~scipy.ndimage.binary_erosion(mask, border_value=1)
+    outer = scipy.ndimage.binary_dilation(mask) & ~mask
     if coverage is not None:
         known = np.asarray(coverage)[box] > 0
         inner, outer = inner & known, outer & known

@@ -91,11 +91,11 @@ def check_centres(cubes, scope: str) -> list:
 def measure_sample(samples, index: int) -> dict:
     """Return what the checks need to know about a sample: counts and ranges of its arrays."""
     readers, covered = samples.readers(index), samples.coverage(index) > 0
-    inside = samples.image(index)[:, covered]
+    inside = samples.image(index)[:, ... if covered.all() else covered]
     return {
         "stray_bits": int(np.count_nonzero(readers & ~samples.reader_bits[index])),
         "marked": int(np.count_nonzero(readers)),
-        "uncovered": int(np.count_nonzero(readers[:, ~covered])),
+        "uncovered": int(np.count_nonzero(readers * ~covered)),
         "low": inside.min() if inside.size else 0,
         "high": inside.max() if inside.size else 0,
     }

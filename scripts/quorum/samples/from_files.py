@@ -7,7 +7,7 @@ import functools
 from pathlib import Path
 
 import numpy as np
-from scipy.ndimage import maximum_filter, minimum_filter
+import scipy  # loads its parts on first use
 
 from quorum.core.command import LOG
 from quorum.core.errors import Dropped, InputError
@@ -51,7 +51,7 @@ def read_readers(case, geometry: Geometry) -> tuple:
         if case.ignored is not None:
             coverage &= mask != case.ignored
         for own, values in zip(readers, case.structures.values(), strict=True):
-            inside = outlined(mask, path) if values is None else np.isin(mask, values)
+            inside = outlined(mask, path) if values is None else np.isin(mask, values, kind="sort")
             own |= inside.astype(np.uint8) << bit
     return readers, coverage
 
@@ -66,7 +66,7 @@ def outlined(mask: np.ndarray, path) -> np.ndarray:
     if len(values) < 3 or (top <= MAX_LABELS and not (values % 1).any()):
         return mask != 0
     low, high = (share * top for share in EDGES)
-    is_flat = maximum_filter(mask, (1, 3, 3)) == minimum_filter(mask, (1, 3, 3))
+    is_flat = scipy.ndimage.morphological_gradient(mask, (1, 3, 3)) == 0
     if (is_flat & (mask > low) & (mask < high)).any():
         greys = values[(values > low) & (values < high)][:5].tolist()
         detail = f"{path} has areas of the grey levels {greys}, not one outline"
@@ -105,7 +105,7 @@ def read_mask(path, case, geometry: Geometry) -> np.ndarray:
         raise Dropped("coloured mask", f"{path}; one number per voxel expected")
     values = case.structures.values()
     known = [0, case.ignored or 0, *(value for one in values if one for value in one)]
-    if None not in values and not np.isin(mask[0], known).all():
+    if None not in values and not np.isin(mask[0], known, kind="sort").all():
         unknown = np.setdiff1d(mask[0], known)[:5].tolist()
         names = f"{sorted(set(known))} ({', '.join(case.structures)})"
         raise Dropped("unknown labels", f"{path} has {unknown}; known are {names}")

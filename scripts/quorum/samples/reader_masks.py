@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 import numpy as np
-from scipy.ndimage import shift
+import scipy  # loads its parts on first use
 
 from quorum.core.errors import InputError
 from quorum.images.geometry import Axis, Geometry, flip_array, tight_box
@@ -55,7 +55,7 @@ def draw_readers(outlines: list, raster: Raster, *, margin_mm: float) -> NativeM
         mask = annotation_mask(own, z_mm, [(0, len(axis_z)), *ranges])
         if shifts.any():  # of a tilted series, like its images
             planes = zip(mask.astype(np.float32), shifts, strict=True)
-            mask = np.stack([shift(plane, by, order=1) for plane, by in planes]) >= HALF
+            mask = np.stack([scipy.ndimage.shift(*pair, order=1) for pair in planes]) >= HALF
         readers |= mask.astype(np.uint8) << np.uint8(k)
     return NativeMasks(readers, len(outlines), geometry)
 

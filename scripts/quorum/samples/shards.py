@@ -155,7 +155,7 @@ class SampleSet:
         if self._pid != os.getpid():
             self._files, self._pid = {}, os.getpid()
         if path not in self._files:
-            self._files[path] = dict(open_shard(path).items())
+            self._files[path] = open_shard(path)
         return self._files[path]
 
     def array(self, name: str, index: int) -> np.ndarray:
@@ -259,7 +259,7 @@ class SampleSet:
 
 
 def joined(parts: list) -> np.ndarray:
-    """Return several shards' values of a column as one; shorter rows (boxes) are end in nan."""
+    """Return several shards' values of a column as one; shorter rows (boxes) end in nan."""
     longest = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
     for k, part in enumerate(parts):
         spare = longest - part.shape[1:]
@@ -277,16 +277,18 @@ def open_shards(paths) -> SampleSet:
     return SampleSet([paths] if isinstance(paths, str | Path) else paths)
 
 
-def open_shard(path):
-    """Return a shard's open file after checking its schema."""
+def open_shard(path) -> dict:
+    """Return a shard's datasets by name, after checking them; HDF5 would follow links anywhere."""
     file = open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
     with readable(path):
-        wrong = {field.name: "missing" for field in FIELDS if field.name not in file}
-        wrong |= {name: fault for name in file if (fault := fault_of(file, name))}
-        if not wrong and (file["size_vox"][()] > file.attrs["shape_vox"]).any():
+        own = {n: file[n] for n in file if isinstance(file.get(n, getlink=True), h5py.HardLink)}
+        count, shape_vox = getattr(own["sample_id"], "shape", None), tuple(file.attrs["shape_vox"])
+        wrong = {field.name: "missing" for field in FIELDS if field.name not in own}
+        wrong |= {n: fault for n in file if (fault := fault_of(own.get(n), count, shape_vox))}
+        if not wrong and (own["size_vox"][()] > shape_vox).any():
             wrong["size_vox"] = "is more than the arrays have"
         for name in () if wrong else NAMES:
-            if not all(map(is_file_name, file[name].asstr()[()])):
+            if not all(map(is_file_name, own[name].asstr()[()])):
                 wrong[name] = "has names that no file can have"
     if wrong:
         file.close()
@@ -295,20 +297,17 @@ def open_shard(path):
             "datasets of equal length, inside the file",
             "copy it from its source again, or recreate it",
         )
-    return file
+    return own
 
 
-def fault_of(file, name: str) -> str | None:
-    """Return what is wrong with a dataset; HDF5 would follow its links to any file."""
-    link, dataset = file.get(name, getlink=True), None
-    if isinstance(link, h5py.HardLink):
-        dataset = file[name]
+def fault_of(dataset, count: tuple, shape_vox: tuple) -> str | None:
+    """Return what is wrong with a dataset; `count` is the shape of the samples' ids."""
     if not isinstance(dataset, h5py.Dataset) or dataset.is_virtual or dataset.external:
         return "lies outside the file"
-    if not dataset.shape or len(dataset) != len(file["sample_id"]):
+    if not dataset.shape or dataset.shape[:1] != count:
         return "has another length"
     is_array = dataset.ndim >= ARRAY_NDIM
-    if is_array and dataset.shape[-3:] != tuple(file.attrs["shape_vox"]):
+    if is_array and dataset.shape[-3:] != shape_vox:
         return "has another size"
     num_values = math.prod(dataset.shape[is_array:])
     return "is too large" if num_values * dataset.dtype.itemsize > MAX_BYTES else None

@@ -15,10 +15,12 @@ import shutil
 import signal
 import tempfile
 from dataclasses import dataclass, replace
+from multiprocessing.reduction import ForkingPickler
 from pathlib import Path
 
 import numpy as np
 import torch
+from torch.multiprocessing.reductions import reduce_tensor
 
 from quorum.core.command import LOG
 from quorum.core.errors import InputError
@@ -134,8 +136,11 @@ def start_worker(_):
     SIGTERM is sent to a job's whole process group, but workers are needed until the checkpoint is
     written; they always end with the main process. Tensors are passed through a socket in the
     temporary folder. If its path is too long, as a cluster's $TMPDIR can be, they would be lost
-    without an error, and the run would hang.
+    without an error, and the run would hang. Small tensors are copied, which is quicker.
     """
+    ForkingPickler.register(torch.Tensor, lambda one: (
+        (torch.from_numpy, (one.numpy(),)) if one.nbytes < 1 << 20 else reduce_tensor(one)
+    ))  # fmt: skip
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     if len(os.fsencode(tempfile.gettempdir())) > MAX_SOCKET_FOLDER_BYTES:
         tempfile.tempdir = "/tmp"

@@ -8,8 +8,7 @@ compares indices with millimetres; we reproduce this quirk, and the report menti
 """
 
 import numpy as np
-from scipy.sparse.csgraph import connected_components
-from scipy.spatial import cKDTree
+import scipy  # loads its parts on first use
 
 from quorum.core.files import sha256_text
 
@@ -28,7 +27,7 @@ def group_series(points: list, tolerance: float) -> tuple:
     """
     distance = distances(points, tolerance)
     while True:
-        labels = connected_components(distance <= tolerance, directed=False)[1]
+        labels = scipy.sparse.csgraph.connected_components(distance <= tolerance, directed=False)[1]
         if np.bincount(labels).max() <= MAX_READERS:
             return labels, True
         if tolerance * SHRINK < MIN_TOLERANCE:
@@ -55,7 +54,8 @@ def distances(points: list, reach: float) -> np.ndarray:
         if not len(candidates):
             continue
         if large not in trees:
-            trees[large] = cKDTree(points[large], balanced_tree=False, compact_nodes=False)
+            options = {"balanced_tree": False, "compact_nodes": False}
+            trees[large] = scipy.spatial.cKDTree(points[large], **options)
         # The limit is exclusive, but a pair exactly at `reach` must be found too.
         bound = np.nextafter(reach, np.inf)
         found[i, j] = trees[large].query(candidates, distance_upper_bound=bound)[0].min()
