@@ -12,8 +12,13 @@ source:
   lungs: [lidc-dicom/*, chest-ct/*.nii.gz, qin-lung-ct/*.tar.xz]
   # From the nine outlines that come with this scan.
   known: {QIN-LSC-0064: [[52.3, -85.8, 277.4, 39]]}
+  # Marked by an earlier detector, and like nodules in three planes. No radiologist has read them.
+  unsure:
+    LCTSC-Test-S1-101: [[-90, -142, -489, 16]]
+    QIN-LSC-0064: [[-99, -96, 221, 6], [71, -209, 247, 6], [-91, -76, 179, 6], [51, -140, 174, 6],
+                   [-35, -164, 319, 6], [109, -116, 170, 6], [-85, -92, 162, 10], [-113, -110, 161, 12]]
   copies: 5
-  varied: 22
+  varied: 26
 
 plan_shards:
   num_shards: 2
@@ -28,7 +33,7 @@ split_patients:
 
 train_model:
   has_validation_fold: false
-  max_steps: 3600
+  max_steps: 4400
 
 experiments: [reader_detection]
 run_folds: [0, 1, 2]

@@ -277,12 +277,29 @@ def test_scans_of_other_collections_bring_their_nodules_in_a_table(tmp_path):
         lidc_scans.listed_nodules(tmp_path / "a.nii.gz", grid)
 
 
+def test_a_mark_counts_less_among_clutter_but_not_among_sure_nodules():
+    def first_of(*others):
+        maps = np.zeros((2, 1, 1, 600), np.float32)
+        maps[0, ..., ::6][..., : len(others) + 1] = 0.5
+        maps[1, ..., ::6][..., : len(others) + 1] = [0.7, *others]
+        return find_peaks(maps, np.ones(maps.shape[1:], bool))[1][0, 1]
+
+    assert first_of(*[0.2] * 40) < 0.3
+    assert first_of(*[0.01] * 40) > 0.8
+    assert first_of(*[0.99] * 50, *[0.2] * 40) == first_of(*[0.2] * 40)
+    assert first_of(*[0.99] * 99) == pytest.approx(0.7)
+
+
 def test_real_nodules_are_pasted_into_real_lungs(real_data):
     source = {"kind": "pasted_nodules", "root": str(real_data), "volumes": "lidc-vois/volumes.csv"}
     source = {**pasted_nodules.KEYS, **source, "lungs": "lidc-dicom/*"}
     original, row, *_ = pasted_nodules.list_samples(source).to_dict("records")
-    sample = pasted_nodules.read_sample(source, row)
-    untouched = pasted_nodules.read_sample(source, original).image
+    sample, spot = pasted_nodules.read_sample(source, row), (-70, 20, -150)
+    unsure = {"unsure": {row["patient_id"]: [[*spot, 6]]}}
+    scan = pasted_nodules.read_sample(source | unsure, original)
+    untouched, at = scan.image, tuple(scan.geometry.lps_to_index(spot).round().astype(int))
+    assert (sample.coverage[at], scan.coverage[at]) == (True, False), "it isn't learned"
+    assert len(scan.labels["nodules"]) == 1, "a mark there is false"
     assert pasted_nodules.measure(source, row) == (sample.shape_vox, sample.spacing_mm)
     assert 3e6 < sample.readers.sum() * 8 < 6e6  # mm3
     is_pasted = np.isnan(sample.labels["marked_by"])

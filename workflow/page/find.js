@@ -2,7 +2,7 @@
 import { widen } from "./shapes.js";
 import { product, toPoint } from "./volume.js";
 
-const PEAK_VOX = 5, OUTSIDE_VOX = 2, MAX_MARKS = 100, MAX_LOGIT = 10;
+const PEAK_VOX = 5, OUTSIDE_VOX = 2, MAX_MARKS = 100, MAX_LOGIT = 10, NUM_CLUTTER = 40, USUAL_CLUTTER = -3.5;
 const sigmoid = (logit) => 1 / (1 + Math.exp(-logit));
 
 /** Return every combination of flips along the named axes, none first. */
@@ -76,7 +76,9 @@ function findPeaks(stages, shape, { part, inside }) {
   }
   peaks.sort((a, b) => heat[b.at] - heat[a.at] || a.at - b.at).splice(2 * MAX_MARKS);
   const isSame = (a, b) => a.place.every((v, k) => Math.abs(v - b.place[k]) <= PEAK_VOX >> 1);
-  return peaks.filter((peak, k) => !peaks.slice(0, k).some((other) => isSame(peak, other))).slice(0, MAX_MARKS).map(({ at, place }) => {
+  const kept = peaks.filter((peak, k) => !peaks.slice(0, k).some((other) => isSame(peak, other))).slice(0, MAX_MARKS);
+  const levels = stages.map((stage) => clutterOf(kept.map(({ at }) => stage[at])));
+  return kept.map(({ at, place }) => {
     // Its place is the centre of gravity of the peak and its neighbours.
     const shift = [0, 0, 0];
     let total = 0;
@@ -88,9 +90,15 @@ function findPeaks(stages, shape, { part, inside }) {
       step.forEach((by, a) => { shift[a] += by * value; });
     }
     // Later stages were averaged as logits.
-    const heights = stages.map((stage, k) => (k ? sigmoid(stage[at]) : stage[at]));
+    const heights = stages.map((stage, k) => (k ? sigmoid(stage[at] + USUAL_CLUTTER - levels[k]) : stage[at]));
     return { place: place.map((v, a) => v + shift[a] / total), heights };
   });
+}
+
+/** Return the mean of the highest logits below 0: how much else in this scan looks a little like a nodule. */
+function clutterOf(logits) {
+  const clutter = logits.filter((logit) => logit < 0).sort((a, b) => b - a);
+  return Array.from({ length: NUM_CLUTTER }, (_, k) => clutter[k] ?? USUAL_CLUTTER).reduce((a, b) => a + b) / NUM_CLUTTER;
 }
 
 /** Return the highest value in a cube of 5 voxels around each. */

@@ -142,7 +142,7 @@ def listed_nodules(path: Path, grid: Geometry) -> dict:
 
 def as_nodules(balls, grid: Geometry) -> dict:
     """Return the fields DETECTION of rows of x, y, z (LPS) and diameter, in mm."""
-    own = np.array(balls, float)
+    own = np.array(balls, float).reshape(len(balls), 4)
     center = np.reshape([grid.lps_to_index(place) + 0.5 for place in own[:, :3]], (-1, 3))
     half = own[:, 3:] / SPACING_MM / 2
     unknown = np.full(len(own), np.nan)

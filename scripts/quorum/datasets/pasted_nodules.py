@@ -7,6 +7,7 @@ lungs nor nodules.
 `varied` copies are only for training. Their lungs are turned, stretched, made denser and given
 thicker slices. They hold more nodules, among them what the cut-outs lack: masses, also at the wall,
 and large ground glass. `known` has the nodules of scans without any: x, y, z and diameter in mm.
+`unsure` has spots that may be nodules. They aren't taught as background; a mark there is false.
 
 To see what generated nodules are worth, `generated` names a folder of paint_nodules. There are then
 copies of three kinds: with `all` nodules, except those that the painter learned from; with these
@@ -34,21 +35,21 @@ from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
 NAMES = "scan", "patient"
-KEYS = {"lungs": "*", "copies": 20, "num_nodules": 20, "varied": 0, "known": {}, "generated": None,
-        "seed": 0}  # fmt: skip
+KEYS = {"lungs": "*", "copies": 20, "num_nodules": 20, "varied": 0, "known": {}, "unsure": {},
+        "generated": None, "seed": 0}  # fmt: skip
 ALL, FEW, GENERATED = "all", "few", "generated"
 KINDS = ((ALL, ""), (FEW, "few"), (GENERATED, "generated"))  # of copies, with their part of the id
 # ASSUME: a nodule fades out from 1 to 3 mm around its outlines (choice).
 RIM_MM, PAD_MM = (1.0, 3.0), 6.0
 # ASSUME: a nodule replaces some of the air in each voxel by soft tissue, of 40 HU (choice).
 TISSUE_HU = 40.0
-# ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 60 mm, 6 % ground glass of 7
+# ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 60 mm, 12 % ground glass of 6
 # to 32 mm; 30 % touch the wall, which hides up to half of them (choice).
-MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.06, (7.0, 32.0)
+MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.12, (6.0, 32.0)
 WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
-# ASSUME: they have five times the nodules; lungs are turned by about 8 degrees along each axis,
-# stretched by up to 20 %, and every third has slices of up to 6 mm (choice).
-DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, 0.14, 0.2, 1 / 3, 1.1
+# ASSUME: they have five times the nodules; lungs are turned by about 30 degrees around z and 11
+# around y and x, stretched by up to 20 %, and every third has slices of up to 6 mm (choice).
+DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, (0.5, 0.2, 0.2), 0.2, 1 / 3, 1.1
 # ASSUME: lungs lose up to 15 % of their air, and twice that in places. To widen vessels, each
 # voxel's share of air (1 at -860 HU) is raised to a power above 1 (choice).
 HAZE, WIDER, LUNG_HU = (-0.06, 0.15), (0.8, 1.4), -860.0
@@ -91,11 +92,14 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
     image, lungs, coverage, grid, own, repairs = lidc_scans.scan_of(row["path"])
     if known := source["known"].get(row["patient_id"]):
         own = lidc_scans.as_nodules(known, grid)
+    spots = lidc_scans.as_nodules(source["unsure"].get(row["patient_id"], []), grid)["nodules"]
+    is_sure = ~near_boxes(spots, coverage.shape, MARGIN_VOX)
     if row["is_copy"]:
         rng, air = generator(source["seed"], row["sample_id"]), lungs_with_air(row["path"])
         image = image.astype(np.float32)
         if row["is_varied"]:
-            image, (lungs, air, coverage), own = turned(image, (lungs, air, coverage), own, rng)
+            masks = lungs, air, coverage, is_sure
+            image, (lungs, air, coverage, is_sure), own = turned(image, masks, own, rng)
             image = vary_density(image, rng)
         is_free = coverage & ~near_boxes(own["nodules"], coverage.shape, MARGIN_VOX)
         if not row["is_varied"]:  # its own nodules are scored once, in the scan as it is
@@ -104,7 +108,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
         own = {name: np.concatenate([new[name], own[name]]) for name in own}
         if row["is_varied"] and rng.random() < THICK_SHARE:
             image = ndimage.gaussian_filter1d(image, rng.uniform(0.4, THICK_VOX), axis=0)
-    only_trained = row["is_varied"] or row["nodules_from"] != ALL
+    only_trained, coverage = row["is_varied"] or row["nodules_from"] != ALL, coverage & is_sure
     return Sample(
         row["sample_id"], row["patient_id"], np.rint(image).astype(np.int16)[None],
         lungs[None].astype(np.uint8), 1, coverage, grid, "pasted" if row["is_copy"] else "scan",
@@ -236,7 +240,7 @@ def soft_nodule(path: Path, texture: float, is_varied: bool, rng) -> tuple:
     mask, scale, lot = apart_mm == 0, 1.0, rng.random() if is_varied else 1
     if lot < MASS_SHARE + FAINT_SHARE:
         own_mm = (6 / np.pi * mask.sum() * spacing_mm.prod()) ** (1 / 3)
-        scale = rng.uniform(*(MASSES_MM if lot < MASS_SHARE else FAINT_MM)) / own_mm
+        scale = np.exp(rng.uniform(*np.log(MASSES_MM if lot < MASS_SHARE else FAINT_MM))) / own_mm
         tissue = (tissue / np.clip(np.percentile(tissue[mask], 70), 0.05, 1)).clip(0, 1)
         part = tight_box(apart_mm * scale <= PAD_MM, margin=1)
         tissue, apart_mm, mask = tissue[part], apart_mm[part], mask[part]

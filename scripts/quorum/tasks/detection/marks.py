@@ -16,6 +16,7 @@ SIGMA_SHARE, SIGMAS_VOX = 0.5, (1.0, 5.0)
 # ASSUME: of two peaks less than 5 voxels (1 cm) apart, the higher one counts.
 PEAK_VOX = 5
 NO_PEAK = -5.0  # ASSUME: the logit of a place that a later stage hasn't looked at (choice)
+NUM_CLUTTER, USUAL_CLUTTER = 40, -3.5  # ASSUME: marks, and their mean logit in six real lungs
 # ASSUME: nodules at the wall can be centred up to 2 voxels (4 mm) outside the lungs' mask.
 OUTSIDE_VOX = 2
 # ASSUME: radii from 2 to 12 mm; the second Gaussian is 1.6 times as wide (Marr and Hildreth 1980,
@@ -96,7 +97,19 @@ def find_peaks(maps: np.ndarray, inside: np.ndarray) -> tuple:
     steps = np.indices((3, 3, 3)).reshape(3, -1).T - 1
     around = np.pad(heat, 1)[tuple((places[:, None] + steps + 1).transpose(2, 0, 1))]
     shift = (around @ steps) / np.maximum(around.sum(1, keepdims=True), 1e-12)
-    return places + shift, maps[:, *places.T].T.astype(float)
+    first, *later = maps[:, *places.T].astype(float)
+    return places + shift, np.stack([first, *map(above_clutter, later)], 1)
+
+
+def above_clutter(heights: np.ndarray) -> np.ndarray:
+    """Return the probabilities of a scan's marks, relative to the highest of those below 0.5.
+
+    A faint spot means more in a clear lung than among scars or noise, as in radar (Rohling 1983,
+    doi 10.1109/TAES.1983.309350). Sure nodules aren't clutter, however many there are.
+    """
+    clutter = np.sort(stage_logits(heights[heights < 0.5]))[::-1]
+    level = np.append(clutter, [USUAL_CLUTTER] * NUM_CLUTTER)[:NUM_CLUTTER].mean()
+    return expit(logit(heights) + USUAL_CLUTTER - level)
 
 
 def join_stages(heights: np.ndarray, weights: list | None) -> np.ndarray:
