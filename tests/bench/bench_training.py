@@ -9,7 +9,7 @@ compared is run alternately, the median of each is used, and the load is printed
 1. Samples per second from our batches, relative to MONAI's CacheDataset with the same crop, shift,
    flips, intensity and noise in MONAI's transforms, on the same cubes; elastic deformation apart.
 2. Steps on whole lungs of 2 mm whose crops a worker process reads from the shards, relative to
-   steps from memory. Required: at most 1.15.
+   steps from memory, as the median ratio of pairs. Required: at most 1.15.
 3. In bf16 and fp32, complete steps (with clipping, averaged weights and so on): with batches cut
    from samples in memory, relative to steps with one random tensor; the step's operations per
    second, relative to those of a product of two large matrices of that type, measured here; the

@@ -137,7 +137,8 @@ def slurm_run(cluster, tmp_path_factory) -> Path:
     """A copy of the project in which the tiny configuration has run on the cluster; read-only."""
     folder = fresh_project(tmp_path_factory.mktemp("slurm_run") / "project")
     started = time.monotonic()
-    result = submit(folder)
+    # As in the local run: the weights' last digits depend on the number of threads.
+    result = submit(folder, "--set-threads", "train_model=1")
     assert result.returncode == 0, result.stdout[-6000:] + failed_logs(folder)
     (folder / "output.txt").write_text(result.stdout)
     (folder / "wall_s.txt").write_text(f"{time.monotonic() - started:.1f}\n")

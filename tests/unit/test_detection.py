@@ -284,9 +284,9 @@ def test_a_mark_counts_less_among_clutter_but_not_among_sure_nodules():
         maps[1, ..., ::6][..., : len(others) + 1] = [0.7, *others]
         return find_peaks(maps, np.ones(maps.shape[1:], bool))[1][0, 1]
 
-    assert first_of(*[0.2] * 40) < 0.3
+    assert 0.3 < first_of(*[0.49] * 40) < first_of(*[0.1] * 40) < 0.4
     assert first_of(*[0.01] * 40) > 0.8
-    assert first_of(*[0.99] * 50, *[0.2] * 40) == first_of(*[0.2] * 40)
+    assert first_of(*[0.99] * 50, *[0.1] * 40) == first_of(*[0.1] * 40)
     assert first_of(*[0.99] * 99) == pytest.approx(0.7)
 
 

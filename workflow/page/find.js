@@ -2,7 +2,7 @@
 import { widen } from "./shapes.js";
 import { product, toPoint } from "./volume.js";
 
-const PEAK_VOX = 5, OUTSIDE_VOX = 2, MAX_MARKS = 100, MAX_LOGIT = 10, NUM_CLUTTER = 40, USUAL_CLUTTER = -3.5;
+const PEAK_VOX = 5, OUTSIDE_VOX = 2, MAX_MARKS = 100, MAX_LOGIT = 10, NUM_CLUTTER = 40, USUAL_CLUTTER = -3.5, MOST_CLUTTER = -2;
 const sigmoid = (logit) => 1 / (1 + Math.exp(-logit));
 
 /** Return every combination of flips along the named axes, none first. */
@@ -90,7 +90,7 @@ function findPeaks(stages, shape, { part, inside }) {
       step.forEach((by, a) => { shift[a] += by * value; });
     }
     // Later stages were averaged as logits.
-    const heights = stages.map((stage, k) => (k ? sigmoid(stage[at] + USUAL_CLUTTER - levels[k]) : stage[at]));
+    const heights = stages.map((stage, k) => (k ? sigmoid(stage[at] + USUAL_CLUTTER - Math.min(levels[k], MOST_CLUTTER)) : stage[at]));
     return { place: place.map((v, a) => v + shift[a] / total), heights };
   });
 }

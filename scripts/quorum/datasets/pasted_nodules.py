@@ -6,7 +6,7 @@ lungs nor nodules.
 
 `varied` copies are only for training. Their lungs are turned, stretched, made denser and given
 thicker slices. They hold more nodules, among them what the cut-outs lack: masses, also at the wall,
-and large ground glass. `known` has the nodules of scans without any: x, y, z and diameter in mm.
+and large ground glass. `known` has the nodules of scans without any: x, y, z (LPS), diameter in mm.
 `unsure` has spots that may be nodules. They aren't taught as background; a mark there is false.
 
 To see what generated nodules are worth, `generated` names a folder of paint_nodules. There are then
@@ -44,7 +44,7 @@ RIM_MM, PAD_MM = (1.0, 3.0), 6.0
 # ASSUME: a nodule replaces some of the air in each voxel by soft tissue, of 40 HU (choice).
 TISSUE_HU = 40.0
 # ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 60 mm, 12 % ground glass of 6
-# to 32 mm; 30 % touch the wall, which hides up to half of them (choice).
+# to 32 mm; 30 % touch the wall, which hides up to half of them (choice; log-uniform sizes).
 MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.12, (6.0, 32.0)
 WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
 # ASSUME: they have five times the nodules; lungs are turned by about 30 degrees around z and 11

@@ -17,6 +17,7 @@ SIGMA_SHARE, SIGMAS_VOX = 0.5, (1.0, 5.0)
 PEAK_VOX = 5
 NO_PEAK = -5.0  # ASSUME: the logit of a place that a later stage hasn't looked at (choice)
 NUM_CLUTTER, USUAL_CLUTTER = 40, -3.5  # ASSUME: marks, and their mean logit in six real lungs
+MOST_CLUTTER = -2.0  # ASSUME: none of these had more; beyond it, the spots may all be nodules
 # ASSUME: nodules at the wall can be centred up to 2 voxels (4 mm) outside the lungs' mask.
 OUTSIDE_VOX = 2
 # ASSUME: radii from 2 to 12 mm; the second Gaussian is 1.6 times as wide (Marr and Hildreth 1980,
@@ -109,7 +110,7 @@ def above_clutter(heights: np.ndarray) -> np.ndarray:
     """
     clutter = np.sort(stage_logits(heights[heights < 0.5]))[::-1]
     level = np.append(clutter, [USUAL_CLUTTER] * NUM_CLUTTER)[:NUM_CLUTTER].mean()
-    return expit(logit(heights) + USUAL_CLUTTER - level)
+    return expit(logit(heights) + USUAL_CLUTTER - min(level, MOST_CLUTTER))
 
 
 def join_stages(heights: np.ndarray, weights: list | None) -> np.ndarray:
