@@ -55,16 +55,18 @@ def imported_files(path: Path) -> tuple:
     found = []
     for module in parsed(path)[1]:
         parts = module.split(".")
+        if parts[0] not in top_names():
+            continue
         for length in range(1, len(parts) + 1):
             stem = "/".join(parts[:length])
             found += [f"{stem}.py", f"{stem}/__init__.py"]
-    return tuple(own_files()[name] for name in dict.fromkeys(found) if name in own_files())
+    return tuple(file for name in dict.fromkeys(found) if (file := SCRIPTS / name).is_file())
 
 
 @functools.cache
-def own_files() -> dict:
-    """Return this project's Python files, by their path in scripts."""
-    return {str(path).removeprefix(f"{SCRIPTS}/"): path for path in SCRIPTS.rglob("*.py")}
+def top_names() -> set:
+    """Return the names of this project's scripts and packages."""
+    return {path.stem for path in SCRIPTS.iterdir()}
 
 
 @functools.cache
@@ -105,8 +107,7 @@ def known() -> tuple:
         kept = json.loads(KEPT.read_bytes())
     except (OSError, ValueError):
         kept = {}
-    if len(kept) > MOST_KEPT:
-        kept = {}
+    kept = kept if len(kept) <= MOST_KEPT else {}
     atexit.register(keep, kept, len(kept))
     return hashlib.sha256(Path(__file__).read_bytes()).digest(), kept
 
