@@ -70,7 +70,7 @@ def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
         assert (names[0] == names[1]) == (number != lost)
 
 
-@given(st.text("aZ09-_. é肺", min_size=1), st.integers(1, 99))
+@given(st.text(min_size=1), st.integers(1, 99))
 def test_a_shard_is_in_range_and_depends_on_the_patient_alone(name, num_shards):
     rows = [{"patient_id": name}, {"patient_id": "another"}]
     number = shard_of(name, num_shards)

@@ -138,7 +138,7 @@ def one_nodule(readers, sample_id="a"):
     return SimpleNamespace(readers=lambda _: readers[None], **named)
 
 
-@given(st.integers(0, 10**6), st.text("aZ09-_. é肺", min_size=1, max_size=9), st.integers(1, 15))
+@given(st.integers(0, 10**6), st.text(min_size=1, max_size=9), st.integers(1, 15))
 def test_a_click_is_at_its_distance_and_the_nodules_own(seed, sample_id, bits):
     readers = np.zeros((21, 41, 41), np.uint8)
     readers[8:13, 18:23, 18:23] = bits

@@ -137,11 +137,11 @@ def test_an_experiment_with_an_unknown_key_is_refused(config, tmp_path, monkeypa
 
 
 YAML = st.recursive(
-    st.one_of(st.none(), st.integers(), st.text("ab1 é", max_size=3)),
-    lambda inner: st.dictionaries(st.text("ab1 é", max_size=2), inner, max_size=3),
+    st.one_of(st.none(), st.integers(), st.text(max_size=3)),
+    lambda inner: st.dictionaries(st.text(max_size=2), inner, max_size=3),
     max_leaves=8,
 )
-BLOCK = st.dictionaries(st.text("ab1 é", max_size=2), YAML, max_size=3)
+BLOCK = st.dictionaries(st.text(max_size=2), YAML, max_size=3)
 
 
 @given(BLOCK, BLOCK)
