@@ -317,6 +317,24 @@ def test_real_nodules_are_pasted_into_real_lungs(real_data):
     assert not sample.coverage[tuple(own)]
 
 
+def test_an_unsure_spot_turns_with_its_lungs(real_data):
+    source = {**pasted_nodules.KEYS, "root": str(real_data), "volumes": "lidc-vois/volumes.csv"}
+    source |= {"lungs": "lidc-dicom/*1", "copies": 0, "varied": 1, "num_nodules": 0}
+    row = pasted_nodules.list_samples(source).to_dict("records")[-1]
+    unsure = {"unsure": {row["patient_id"]: [[*OWN_NODULE_LPS_MM, 6]]}}
+    plain, masked = (pasted_nodules.read_sample(one, row) for one in (source, source | unsure))
+    center = masked.labels["nodules"].reshape(2, 3).mean(0)
+    assert np.argwhere(plain.coverage & ~masked.coverage).mean(0) == pytest.approx(center, abs=2)
+
+
+@pytest.mark.parametrize("key", ["known", "unsure"])
+def test_spots_of_a_mistyped_patient_are_refused(tmp_path, key):
+    (tmp_path / "patient1").mkdir()
+    source = {**pasted_nodules.KEYS, "root": str(tmp_path), key: {"patinet1": [[0, 0, 0, 6]]}}
+    with pytest.raises(InputError, match="'patinet1' is unknown; expected 'patient1'"):
+        pasted_nodules.list_samples(source)
+
+
 def test_generated_nodules_are_pasted_beside_the_few_that_their_painter_knew(real_data, tmp_path):
     known = min((real_data / "lidc-vois/images").glob("LIDC-IDRI-0013*"))
     for part in ("images", "masks"):

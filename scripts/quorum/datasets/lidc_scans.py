@@ -69,7 +69,6 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
     """
     if not source["root"]:
         return collection.list_index(tables["index"])
-    scans, *_ = annotations()
     patterns = [source["lungs"]] if isinstance(source["lungs"], str) else source["lungs"]
     paths = sorted({path for one in patterns for path in Path(source["root"]).glob(one)})
     paths = [str(path) for path in paths if path.is_dir() or path.name.endswith(SUFFIXES)]
@@ -80,7 +79,7 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
             "correct source.root or source.lungs",
         )
     names = [name_of(path) for path in paths]
-    patients = [scans["patient_id"].get(name, name) for name in names]
+    patients = [annotations()[0]["patient_id"].get(name, name) for name in names]
     subsets = pd.Series(paths).str.extract(r"[\\/]subset(\d)[\\/][^\\/]*$")[0]
     table = pd.DataFrame({"sample_id": names, "patient_id": patients, "path": paths})
     table["published_part"] = "fold" + subsets if subsets.nunique() == NUM_SUBSETS else None
@@ -144,8 +143,7 @@ def as_nodules(balls, grid: Geometry) -> dict:
     """Return the fields DETECTION of rows of x, y, z (LPS) and diameter, in mm."""
     own = np.array(balls, float).reshape(len(balls), 4)
     center = np.reshape([grid.lps_to_index(place) + 0.5 for place in own[:, :3]], (-1, 3))
-    half = own[:, 3:] / SPACING_MM / 2
-    unknown = np.full(len(own), np.nan)
+    half, unknown = own[:, 3:] / SPACING_MM / 2, np.full(len(own), np.nan)
     nodules = np.hstack([center - half, center + half])
     return {"nodules": nodules, "marked_by": unknown, "texture": unknown}
 

@@ -7,7 +7,7 @@ lungs nor nodules.
 `varied` copies are only for training. Their lungs are turned, stretched, made denser and given
 thicker slices. They hold more nodules, among them what the cut-outs lack: masses, also at the wall,
 and large ground glass. `known` has the nodules of scans without any: x, y, z (LPS), diameter in mm.
-`unsure` has spots that may be nodules. They aren't taught as background; a mark there is false.
+`unsure` has spots that may be nodules. Training ignores them; scores count marks there as false.
 
 To see what generated nodules are worth, `generated` names a folder of paint_nodules. There are then
 copies of three kinds: with `all` nodules, except those that the painter learned from; with these
@@ -23,6 +23,7 @@ from scipy import ndimage
 from scipy.spatial.transform import Rotation
 
 from quorum.core.errors import InputError
+from quorum.core.schema import check_name
 from quorum.core.tables import column_names, read_foreign_csv, read_table
 from quorum.datasets import MARGIN_VOX, lidc_scans
 from quorum.datasets.lidc_scans import SPACING_MM
@@ -71,6 +72,8 @@ def fields(source: dict) -> list:
 def list_samples(source: dict, tables=None) -> pd.DataFrame:
     """Return one row per series, and per copy of it."""
     scans = lidc_scans.list_samples(source, tables).assign(nodules_from=ALL, is_varied=False)
+    for name in source["known"] | source["unsure"]:
+        check_name(name, list(scans["patient_id"]), "patient", "edit source.known or source.unsure")
     scans["number"] = range(len(scans))
     copies = [
         scans.assign(sample_id=scans["sample_id"] + f"_{name}{copy:03d}", nodules_from=kind)
@@ -81,8 +84,7 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
         scans.assign(sample_id=scans["sample_id"] + f"_varied{copy:03d}", is_varied=True)
         for copy in range(source["varied"])
     ]
-    copies = pd.concat(copies).assign(is_copy=True)
-    table = pd.concat([scans.assign(is_copy=False), copies])
+    table = pd.concat([scans.assign(is_copy=False), pd.concat(copies).assign(is_copy=True)])
     # One scan after the other: each is read once.
     return table.sort_values("number", kind="stable", ignore_index=True)
 
