@@ -17,6 +17,7 @@ from browsers import chromium_page, firefox_page, read, wait_until_read
 from dicom_factory import write_series
 from image_folders import write
 from needs import require
+from scipy.special import logit
 from workflow_copy import FEW_STEPS, call, change, copy_project, failed_logs
 
 from quorum.core.errors import InputError
@@ -140,6 +141,8 @@ def assert_same(found: list, path):
         center = [float(value) for value in other["center_lps_mm"].split()]
         assert np.linalg.norm(np.subtract(one["center_lps_mm"], center)) < 1
         assert one["probability"] == pytest.approx(other["probability"], abs=0.02)
+        # Near 1, a probability hides even a large error.
+        assert logit(one["probability"]) == pytest.approx(logit(other["probability"]), abs=0.1)
         assert (one["side"], one["is_outlined"]) == (other["side"], other["is_outlined"])
         if one["is_outlined"]:
             for name in ("volume_mm3", "tight_volume_mm3", "diameter_mm"):
