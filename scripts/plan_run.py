@@ -9,9 +9,10 @@ Method
     Without a list, the data set lists its samples now; for downloads, the number in
     config/datasets.yaml counts, and for LIDC-IDRI's nodules that of the whole cohort. The size of a
     sample follows from the headers of some images. A job takes its rule's measured seconds per item
-    times its items; a sample counts by its size, a training step by its multiplications. Peak disk
-    space is the images that can be there at once, all samples and all predictions. With N nodes and
-    one job per node, the jobs of a rule run N at a time, and rules one after the other.
+    times its items; a sample counts by its size, a training step by its multiplications, a download
+    by its bytes at --line-mbit. Peak disk space is the images that can be there at once, all
+    samples and all predictions. With N nodes and one job per node, the jobs of a rule run N at a
+    time, and rules one after the other; all nodes share one line.
 """
 
 import contextlib
@@ -32,6 +33,7 @@ from quorum.core.config import (
     collection_of,
     experiment_names,
     experiment_settings,
+    seeds_of,
     shards_at_once,
     source_settings,
 )
@@ -58,6 +60,7 @@ WHOLE_SHARE = 0.2
 PREDICTION_MB = 0.3  # per cube and click in predict_samples' file
 PHANTOM_MB = 30.0  # per simulated series, measured: 28.0 MB for 53 slices
 NUM_MEASURED = 20  # images
+DOWNLOAD = "download_images"
 
 
 def count_jobs(flags: list) -> Counter:
@@ -114,7 +117,8 @@ def work_of_step(settings: dict) -> float:
 
 def job_seconds(rule: str, costs: pd.DataFrame, items: dict) -> float:
     """Return the CPU seconds of one job of a rule, at the highest cost measured; 0 without any."""
-    rows = costs[costs["rule"] == rule]
+    # Scoring another task than segmentation is mostly predicting.
+    rows = costs[costs["rule"] == rule.replace("score_experiment", "predict_samples")]
     if rule == "train_model":  # steps of the default configuration
         rows = rows[(rows["item"] == "step") & (rows["data_kind"] == "phantom")]
     # Snakemake looks at a job's CPU time every 30 s, and misses the rest.
@@ -126,7 +130,7 @@ def estimate(config: dict, counts: Counter) -> tuple:
     """Return the number of items per job of each rule that has items, and the peak disk space."""
     source = source_settings(config)
     source, entry = {**DATA_SETS.keys(source["kind"]), **source}, {}
-    if source["rule"] == "download_images":
+    if source["rule"] == DOWNLOAD:
         entry = load_yaml(ROOT / "config" / "datasets.yaml")[collection_of(source) or "lidc_idri"]
     rows, num_shards = list_rows(config, source, entry), config["plan_shards"]["num_shards"]
     read, stored = sample_sizes(config, source, rows)
@@ -134,16 +138,20 @@ def estimate(config: dict, counts: Counter) -> tuple:
     made, cubes = (len(rows) * max(size, LEAST_SIZE) for size in (read * share, stored))
     fold = cubes / config["split_patients"]["num_folds"]
     series = len({name for row in rows for name in row.get("images") or ()}) / num_shards
-    settings = [experiment_settings(config, name) for name in experiment_names(config)]
+    names = experiment_names(config)
+    settings = [experiment_settings(config, name) for name in names]
     steps = [one["max_steps"] * work_of_step(one) for one in settings if one["method"] == "network"]
     measured = work_of_step(load_yaml(ROOT / "config" / "config.yaml")["train_model"])
     items = {"simulate_images": series, "check_images": series, "make_samples": made / num_shards}
     items |= {"predict_samples": fold * share, "score_predictions": fold}
     items["train_model"] = sum(steps) / measured / max(1, len(settings))
+    runs = len(config["run_folds"]) * max((len(seeds_of(config, n)) for n in names), default=0)
+    items["score_experiment"] = runs * len(rows) * stored / config["split_patients"]["num_folds"]
 
     series_mb = PHANTOM_MB if source["rule"] == "simulate_images" else 0
     if entry:
         series_mb = 1e3 * entry["size_gb"] / entry["num_series"]
+        items[DOWNLOAD] = series * series_mb
     predictions = (counts["predict_samples"] + counts["train_nnunet"]) * fold * PREDICTION_MB
     predictions *= len(config["predict_samples"]["click_offsets_mm"])
     images_mb = series * shards_at_once(config) * series_mb
@@ -154,25 +162,32 @@ def print_plan(counts: Counter, seconds: dict, peak_gb: float):
     """Print the plan."""
     for rule, num in counts.items():
         print(f"{rule:<22}{num:>5} jobs{seconds[rule]:>10.0f} s per job")
-    on_gpu = sum(counts[r] * seconds.get(r, 0) for r in ("train_model", "predict_samples")) / 3600
-    total = sum(counts[rule] * seconds[rule] for rule in counts) / 3600
-    print(f"CPU hours        {total - on_gpu:.2f}, and {on_gpu:.1f} of training and prediction")
+    hours = {rule: counts[rule] * seconds[rule] / 3600 for rule in counts}
+    waiting = hours.pop(DOWNLOAD, 0)
+    on_gpu = hours.pop("train_model", 0) + hours.pop("predict_samples", 0)
+    on_cpu = sum(hours.values())
+    print(f"CPU hours        {on_cpu:.2f}, and {on_gpu:.1f} of training and prediction")
     print(f"GPU hours        at most {on_gpu / 2:.1f} (as on two CPU cores; measure your own run)")
     print(f"peak disk        {peak_gb:.1f} GB")
     for nodes in (1, 10, 100):
-        hours = sum(ceil(num / nodes) * seconds[rule] for rule, num in counts.items()) / 3600
-        print(f"with {nodes:>3} nodes   {hours:.1f} h (one job per node, no queueing)")
+        turns = [ceil(counts[rule] / nodes) * seconds[rule] for rule in counts if rule != DOWNLOAD]
+        total = waiting + sum(turns) / 3600
+        print(f"with {nodes:>3} nodes   {total:.1f} h (one job per node, no queueing)")
 
 
 def main(argv=None):
     """Estimate the costs of a run and print them."""
-    flags = f"data? costs={COSTS}"
-    args, flags = make_parser(__doc__, flags).parse_known_args(argv)
+    args, flags = make_parser(__doc__, f"data? costs={COSTS} line-mbit=100").parse_known_args(argv)
     flags = with_data(flags, args.data)
     costs, counts = read_table(args.costs, "costs"), count_jobs(flags)
     items, peak_gb = estimate(read_config(flags), counts)
-    print_plan(counts, {rule: job_seconds(rule, costs, items) for rule in counts}, peak_gb)
-    if unmeasured := sorted(set(counts) - set(costs["rule"])):
+    seconds = {rule: job_seconds(rule, costs, items) for rule in counts}
+    seconds[DOWNLOAD] = 8 * items.get(DOWNLOAD, 0) / max(args.line_mbit, 1)
+    print_plan(counts, seconds, peak_gb)
+    if counts[DOWNLOAD]:
+        size_gb = counts[DOWNLOAD] * items[DOWNLOAD] / 1e3
+        print(f"download         {size_gb:.1f} GB, at {args.line_mbit:g} Mbit/s (--line-mbit)")
+    if unmeasured := sorted(rule for rule in counts if not seconds[rule]):
         print(f"not measured     {', '.join(unmeasured)}: counted as 0 s")
 
 

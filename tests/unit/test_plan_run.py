@@ -1,5 +1,6 @@
 """Estimates for a run: jobs from a dry run's table, hours and gigabytes of any source."""
 
+import re
 import subprocess
 from collections import Counter
 
@@ -162,6 +163,19 @@ def test_the_printed_plan(capsys):
     assert "peak disk 8.0 GB" in lines
     assert "with 1 nodes 3.1 h (one job per node, no queueing)" in lines
     assert "with 10 nodes 0.6 h (one job per node, no queueing)" in lines
+
+
+def test_whole_scans_are_downloaded_over_one_line_and_scored(capsys, monkeypatch, dry_run):
+    """128.4 GB take 28.5 hours at 10 Mbit/s, on any number of nodes."""
+    monkeypatch.chdir(ROOT)
+    dry_run("Job stats:\ndownload_images 32\nscore_experiment 1\n")
+    plan_run.main(["--line-mbit", "10", "--configfile", "config/lidc_scans.yaml"])
+    printed = " ".join(capsys.readouterr().out.split())
+    scoring, total = re.search(r"CPU hours ([\d.]+).*with 100 nodes ([\d.]+) h", printed).groups()
+    assert 0.5 < float(scoring) < 10, "seconds for each of 1018 scans"
+    assert float(total) - float(scoring) == pytest.approx(28.5, abs=0.1)
+    assert "download 128.4 GB" in printed
+    assert "not measured" not in printed
 
 
 def test_rules_without_a_measurement_are_named(tmp_path, capsys, monkeypatch, dry_run):

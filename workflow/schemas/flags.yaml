@@ -48,6 +48,7 @@ flips: {choices: ["True", "False"], help: whether to average over flipped images
 fold: {type: integer, help: "the run's fold, which is held out"}
 generations: {type: integer, help: generations of evolution}
 iterations-per-epoch: {type: integer, help: batches per epoch}
+line-mbit: {type: number, help: "speed of downloads [Mbit/s]"}
 loading: {choices: [auto, memory, workers], help: "keep samples in memory, or read them with workers; auto: in memory if they fit"}
 max-findings: {type: integer, help: how many findings to describe}
 max-spacing-deviation: {type: number, help: "how far steps between slices may differ, as a share"}
