@@ -50,7 +50,7 @@ def test_columns_become_channels_as_the_training_samples_have_them(generated):
     expected = [[1, 0, 0, 1, 0], [1, 1, 0, 0, 1], [1, 1, 0, 0, 0]]  # unknown: one age, one sex
     assert samples.clinical[:3].tolist() == expected
     assert samples.clinical[-1].tolist() == [1, 1, -40, 0, 0]
-    with pytest.raises(InputError, match="no column 'agee' with a single value; expected 'age'"):
+    with pytest.raises(InputError, match="single values 'agee' is unknown; expected 'age'"):
         describe_columns(samples, ["agee"], [1])
 
 

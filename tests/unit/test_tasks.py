@@ -173,7 +173,7 @@ def test_a_task_may_set_its_gradients_itself(store):
 def test_an_unknown_task_or_key_is_told_with_the_nearest():
     for task, words in (
         ({"name": "segmentatoin"}, "the task 'segmentatoin' is unknown; expected 'segmentation'"),
-        ({"name": "classification", "labels": "a"}, "no key 'labels'; expected 'label'"),
+        ({"name": "classification", "labels": "a"}, "key 'labels' is unknown; expected 'label'"),
     ):
         with pytest.raises(InputError, match=words):
             make_plan("tiny", {**tiny_settings(), "task": task}, "majority")

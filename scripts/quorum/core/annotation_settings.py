@@ -10,14 +10,12 @@ VARIABLE = "$QUORUM_REAL_DATA"
 
 def annotation_settings(config: dict) -> dict:
     """Return source, method, xml and diagnosis, the last two as expanded paths or None."""
-    block = config["read_annotations"]
+    block, diagnosis = config["read_annotations"], config["label_malignancy"]["diagnosis"]
     settings = {
         "source": block["source"],
         "method": config["group_annotations"]["method"],
         "xml": expanded_path(block["xml"], "read_annotations.xml"),
-        "diagnosis": expanded_path(
-            config["label_malignancy"]["diagnosis"], "label_malignancy.diagnosis"
-        ),
+        "diagnosis": expanded_path(diagnosis, "label_malignancy.diagnosis"),
     }
     if settings["source"] == "xml" and not settings["xml"]:
         raise InputError(

@@ -9,14 +9,15 @@ beside Python's own compiled files, by the file's content.
 
 import ast
 import atexit
+import contextlib
 import functools
 import hashlib
 import json
-import os
 import sys
 from pathlib import Path
 
 from quorum.core.errors import InputError
+from quorum.core.files import write_whole
 
 SCRIPTS = Path(__file__).resolve().parents[2]
 KEPT = Path(__file__).parent / "__pycache__" / f"code_digest.{sys.implementation.cache_tag}.json"
@@ -114,12 +115,6 @@ def known() -> tuple:
 
 def keep(kept: dict, num_before: int):
     """Keep what this process parsed, if the folder can be written to, like Python itself."""
-    if len(kept) == num_before:
-        return
-    part = KEPT.with_name(f"{KEPT.name}.{os.getpid()}")
-    try:
-        KEPT.parent.mkdir(exist_ok=True)
-        part.write_text(json.dumps(kept))
-        part.replace(KEPT)
-    except OSError:
-        part.unlink(missing_ok=True)
+    if len(kept) > num_before:
+        with contextlib.suppress(OSError, InputError), write_whole(KEPT, is_shared=True) as part:
+            part.write_text(json.dumps(kept))

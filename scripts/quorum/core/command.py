@@ -1,6 +1,7 @@
 """What all scripts share: command-line help, errors, logging, progress, provenance."""
 
 import argparse
+import contextlib
 import functools
 import gc
 import importlib.metadata
@@ -216,18 +217,13 @@ def provenance(script: str, args: argparse.Namespace) -> dict:
     }
 
 
+@functools.cache
 def installed_versions() -> dict:
-    """Return the versions of Quorum and of the packages that affect its results."""
+    """Return the versions of Quorum and of the packages that affect its results, or None."""
     from quorum import __version__
 
-    versions = {package: version_of(package) for package in PACKAGES}
-    return {"quorum": __version__, "python": sys.version.split()[0], **versions}
-
-
-@functools.cache
-def version_of(package: str) -> str | None:
-    """Return a package's version, or None if it isn't installed."""
-    try:
-        return importlib.metadata.version(package)
-    except importlib.metadata.PackageNotFoundError:
-        return None
+    versions = {"quorum": __version__, "python": sys.version.split()[0], **dict.fromkeys(PACKAGES)}
+    for package in PACKAGES:
+        with contextlib.suppress(importlib.metadata.PackageNotFoundError):
+            versions[package] = importlib.metadata.version(package)
+    return versions

@@ -12,7 +12,7 @@ from quorum.core.annotation_settings import expanded_path
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.plugs import DATA_SETS, NETWORKS, TASKS, loaded_by_name
-from quorum.core.schema import SCHEMAS, check_against, load_yaml, merge, nearest_phrase, read_typed
+from quorum.core.schema import SCHEMAS, check_against, check_name, load_yaml, merge, read_typed
 from quorum.core.sweeps import OWN_KEYS, sweep_points
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -50,8 +50,7 @@ def validate_config(config: dict):
 def check_together(config: dict):
     """Check what a schema can't: values that depend on each other."""
     num_folds = config["split_patients"]["num_folds"]
-    folds = [fold for fold in config["run_folds"] if fold >= num_folds]
-    if folds:
+    if folds := [fold for fold in config["run_folds"] if fold >= num_folds]:
         raise InputError(
             f"run_folds is {folds}",
             f"folds from 0 to {num_folds - 1}",
@@ -111,12 +110,8 @@ def read_experiment(name: str) -> dict:
     """Return the content of `config/experiments/<name>.yaml`; for a sweep's point, the sweep's."""
     stem = name.partition("~")[0]
     known = sorted(path.stem for path in EXPERIMENTS.glob("*.yaml"))
-    if stem not in known:
-        raise InputError(
-            f"the experiment {name!r} is not in config/experiments",
-            nearest_phrase(stem, known),
-            f"correct the name, or create config/experiments/{stem}.yaml",
-        )
+    fix = f"correct the name, or create config/experiments/{stem}.yaml"
+    check_name(stem, known, "experiment", fix)
     return load_yaml(EXPERIMENTS / f"{stem}.yaml") or {}
 
 
@@ -145,12 +140,9 @@ def experiment_diff(name: str) -> dict:
     content, stem = read_experiment(name), name.partition("~")[0]
     points = sweep_points(stem, content)
     # Without a point, a sweep's name stands for the settings that all its points share.
-    if name not in points and name != stem:
-        raise InputError(
-            f"the experiment {name!r} is not in the sweep of config/experiments/{stem}.yaml",
-            nearest_phrase(name, sorted(points)),
-            "correct the name, or use the sweep's name for all its points",
-        )
+    if name != stem:
+        fix = f"name a point of the sweep in config/experiments/{stem}.yaml, or {stem} for all"
+        check_name(name, sorted(points), "experiment", fix)
     return merge({k: v for k, v in content.items() if k not in OWN_KEYS}, points.get(name, {}))
 
 

@@ -11,8 +11,7 @@ import importlib
 from dataclasses import dataclass
 from pathlib import Path
 
-from quorum.core.errors import InputError
-from quorum.core.schema import check_name, nearest_phrase
+from quorum.core.schema import check_name
 
 LIBRARY = Path(__file__).resolve().parents[1]
 parse = functools.cache(ast.parse)
@@ -70,13 +69,9 @@ class Plugs:
         """Return a plugin's block with defaults; `common` keys are valid for all of its kind."""
         name = block[self.key.rpartition(".")[2]]
         keys = self.keys(name)
+        fix = f"correct its spelling, or remove it from the {self.noun} {name}"
         for key in block:
-            if key not in (*common, *keys):
-                raise InputError(
-                    f"the {self.noun} {name} has no key {key!r}",
-                    nearest_phrase(key, sorted([*common, *keys])),
-                    "correct its spelling or remove it",
-                )
+            check_name(key, sorted([*common, *keys]), "key", fix)
         return {**keys, **block}
 
 

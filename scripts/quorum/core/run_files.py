@@ -4,15 +4,14 @@ import importlib.util
 import json
 from pathlib import Path
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 
 ENSEMBLE = -1  # fold of an ensemble
 
 
 def require_packages(*names: str, env="export"):
     """Raise an InputError if an optional package of an environment is not installed."""
-    missing = [name for name in names if importlib.util.find_spec(name) is None]
-    if missing:
+    if missing := [name for name in names if importlib.util.find_spec(name) is None]:
         raise InputError(
             f"the package {missing[0]} is not installed",
             f"the packages of envs/requirements-{env}.txt",
@@ -50,15 +49,11 @@ def run_file(results, rule: str, experiment: str, *, name: str) -> Path:
 
 def read_record(path) -> dict:
     """Return a run's record.json."""
-    try:
+    expected = "the record.json that train_model writes next to model.pt"
+    errors = (OSError, ValueError, KeyError, TypeError)
+    with reading(f"the record {path}", expected, "train the run again", errors):
         record = json.loads(Path(path).read_text(encoding="utf-8"))
         return record | {"plan": record["plan"]}
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InputError(
-            f"the record {path} can't be read ({type(error).__name__}: {error})",
-            "the record.json that train_model writes next to model.pt",
-            "train the run again",
-        ) from error
 
 
 def some_shards(results, rule: str, suffix: str) -> list:

@@ -79,31 +79,23 @@ def check_table(frame: pd.DataFrame, table: str, origin: str) -> pd.DataFrame:
     expected = columns_of(schema, frame.columns)
     names = [column["name"] for column in expected]
     unknown, missing = sorted(set(frame.columns) - set(names)), sorted(set(names) - set(frame))
+    fix = f"recreate it with the rule {schema['made_by']}"
     if unknown or missing:
-        raise InputError(
-            f"the table {origin} has unknown columns {unknown} and lacks {missing}",
-            f"the columns of workflow/schemas/tables/{table}.yaml",
-            f"recreate it with the rule {schema['made_by']}",
-        )
+        what = f"the table {origin} has unknown columns {unknown} and lacks {missing}"
+        raise InputError(what, f"the columns of workflow/schemas/tables/{table}.yaml", fix)
     columns = {}
     for column in expected:
         name, dtype = column["name"], column["dtype"]
-        values = frame[name]
+        values, place = frame[name], f"column {name} of the table {origin}"
         if dtype in SCALARS and values.dtype != SCALARS[dtype]:
             try:
                 values = values.astype(SCALARS[dtype])
             except (TypeError, ValueError) as error:
-                raise InputError(
-                    f"column {name} of the table {origin} has a value that is no {dtype} ({error})",
-                    f"{dtype} everywhere",
-                    f"recreate it with the rule {schema['made_by']}",
-                ) from error
+                what = f"{place} has a value that is no {dtype} ({error})"
+                raise InputError(what, f"{dtype} everywhere", fix) from error
         if not column.get("nullable", False) and values.array.isna().any():
-            raise InputError(
-                f"column {name} of the table {origin} lacks {int(values.isna().sum())} values",
-                "a value in every row",
-                f"recreate it with the rule {schema['made_by']}",
-            )
+            what = f"{place} lacks {int(values.isna().sum())} values"
+            raise InputError(what, "a value in every row", fix)
         columns[name] = values
     return pd.DataFrame(columns, index=frame.index)
 
@@ -119,16 +111,16 @@ def write_table(frame: pd.DataFrame | list, path, table: str, made_by: dict):
         names = [column["name"] for column in columns_of(load_schema(table), frame.columns)]
         frame = frame.reindex(columns=names)
     frame = check_table(frame, table, path.name)
-    schema = {"columns": columns_of(load_schema(table), frame.columns)}
+    columns = columns_of(load_schema(table), frame.columns)
     if path.suffix == ".parquet":
-        write_parquet(frame, path, schema, made_by)
+        write_parquet(frame, path, columns, made_by)
         return
-    for column in schema["columns"]:
+    for column in columns:
         if column["dtype"] in LISTS:
             frame[column["name"]] = [join_values(value) for value in frame[column["name"]]]
         if column["dtype"] in TEXTS:
             frame[column["name"]] = quote_formulas(frame[column["name"]])
-    metadata = {"url": path.name, "table": table, "columns": schema["columns"], "made_by": made_by}
+    metadata = {"url": path.name, "table": table, "columns": columns, "made_by": made_by}
     text = json.dumps(metadata, indent=1, sort_keys=True) + "\n"
     write_text(path.with_name(f"{path.name}-metadata.json"), text)
     with write_whole(path) as temporary:
@@ -148,17 +140,17 @@ def csv_text(frame: pd.DataFrame) -> str:
     return cells.to_csv(index=False, lineterminator="\n")
 
 
-def write_parquet(frame, path, schema, made_by):
+def write_parquet(frame, path, columns, made_by):
     """Write a checked table as Parquet, with schema and provenance in the file's metadata."""
     import pyarrow as pa
     import pyarrow.parquet as pq
 
     arrow = pa.Table.from_pandas(frame, preserve_index=False)
-    notes = {"quorum": json.dumps({"columns": schema["columns"], "made_by": made_by})}
+    notes = {"quorum": json.dumps({"columns": columns, "made_by": made_by})}
     arrow = arrow.replace_schema_metadata({**(arrow.schema.metadata or {}), **notes})
     with write_whole(path) as temporary:
         # Rows with lists are stored in small groups, so that readers can load only those needed.
-        has_lists = any(column["dtype"] in LISTS for column in schema["columns"])
+        has_lists = any(column["dtype"] in LISTS for column in columns)
         size = LIST_ROWS_AT_ONCE if has_lists else None
         pq.write_table(arrow, temporary, compression="zstd", row_group_size=size)
 
@@ -195,14 +187,12 @@ def read_table(path, table: str) -> pd.DataFrame:
 def read_foreign_csv(path, columns) -> pd.DataFrame:
     """Return a foreign CSV that has these columns, as text; missing values are nan."""
     expected = f"a CSV with the columns {', '.join(columns)}"
-    fix = "correct its path, or download or export that file again"
-    with reading(f"the table {path}", expected, fix):
+    again = "download or export that file again"
+    with reading(f"the table {path}", expected, f"correct its path, or {again}"):
         table = pd.read_csv(path, dtype=str, **ONLY_EMPTY)
     if lacking := [name for name in columns if name not in table]:
         what = f"the table {path} lacks the columns {', '.join(lacking)}"
-        raise InputError(
-            what, expected, "download or export that file again, or rename its columns"
-        )
+        raise InputError(what, expected, f"{again}, or rename its columns")
     return table
 
 

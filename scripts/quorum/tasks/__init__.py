@@ -14,7 +14,7 @@ What the report says first of its results is a file in `headlines`.
 
 import yaml
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 from quorum.core.plugs import NETWORKS, TASKS, loaded_by_name
 from quorum.core.schema import SCHEMAS, check_against, load_yaml
 from quorum.networks import check_crop, complete_network
@@ -58,11 +58,9 @@ def make_plan(name: str, settings: dict, consensus) -> dict:
 
 def read_plan(path) -> dict:
     """Return the plan in a YAML file of plan_experiment; InputError if it isn't one."""
-    try:
+    expected = "a YAML file with name, settings and consensus"
+    errors = (LookupError, OSError, TypeError, UnicodeDecodeError, yaml.YAMLError)
+    with reading(f"the plan {path}", expected, "make it with the rule plan_experiment", errors):
         plan = load_yaml(path)
         content = [plan[key] for key in ("name", "settings", "consensus")]
-    except (LookupError, OSError, TypeError, UnicodeDecodeError, yaml.YAMLError) as error:
-        raise InputError(f"{path} can't be read as a plan ({str(error).splitlines()[0]})",
-                         "a YAML file with name, settings and consensus",
-                         "make it with the rule plan_experiment") from error  # fmt: skip
     return {**make_plan(*content), "diff": plan.get("diff", {})}

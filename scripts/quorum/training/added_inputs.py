@@ -16,7 +16,7 @@ import pandas as pd
 import torch
 
 from quorum.core.errors import InputError
-from quorum.core.schema import nearest_phrase
+from quorum.core.schema import check_name
 from quorum.core.tables import read_table
 
 # ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the
@@ -28,8 +28,7 @@ HALF_WIDTH_MM = 200.0
 def sample_positions(centers_lps_mm, series_uids, *, slices, spacing_mm: float) -> np.ndarray:
     """Return each sample's position (z, y, x) and its change per voxel: float32 (n, 2, 3)."""
     ends = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
-    lacking = sorted({uid for uid in series_uids if uid not in ends.index})
-    if lacking:
+    if lacking := sorted(set(series_uids) - set(ends.index)):
         raise InputError(
             f"the series {lacking[0]} ({len(lacking)} in all) has no slices in the table",
             "slices.parquet of the same cohort",
@@ -87,18 +86,11 @@ def with_columns(image, store, draw, crop_vox):
 
 def describe_columns(samples, names: list, indices: list) -> dict:
     """Return how columns are converted to channels, by name, based on the training samples."""
-    found = {}
+    found, single = {}, sorted(key for key, one in samples.columns.items() if one.ndim == 1)
     for name in names:
-        values = samples.columns.get(name)
-        if values is None or values.ndim > 1:
-            single = sorted(key for key, column in samples.columns.items() if column.ndim == 1)
-            raise InputError(
-                f"the samples have no column {name!r} with a single value",
-                nearest_phrase(name, single),
-                "correct train_model.clinical",
-            )
-        chosen = values[indices]
-        if values.dtype.kind in "biuf":
+        check_name(name, single, "column of single values", "correct train_model.clinical")
+        chosen = samples.columns[name][indices]
+        if chosen.dtype.kind in "biuf":
             spread = np.nan_to_num(np.nanstd(chosen.astype(float))) or 1.0
             mean = np.nan_to_num(np.nanmean(chosen.astype(float)))
             found[name] = {"mean": float(mean), "spread": float(spread)}
