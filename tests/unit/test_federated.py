@@ -10,6 +10,7 @@ from model_factory import SITE, tiny_settings
 from terminations import sigterm_kept
 from train_model import main
 
+from quorum.core.errors import InputError
 from quorum.core.model_files import read_model
 from quorum.core.tables import read_table
 from quorum.report.inputs import Inputs
@@ -72,6 +73,14 @@ def test_a_killed_run_resumes_after_its_last_round(two_sites, tmp_path, monkeypa
     assert two_sites("killed") == 0
     whole, resumed = (read_model(tmp_path / name / "model.pt") for name in ("whole", "killed"))
     assert all(torch.equal(one, resumed["weights"][n]) for n, one in whole["weights"].items())
+
+
+def test_an_exploding_loss_at_a_site_is_one_sentence(cohort, tmp_path):
+    block = {"rounds": 2, "proximal": 0.0, "in_turn": False}
+    changes = {"optimizer": {"learning_rate": 1e30}, "max_gradient_norm": None}
+    plan = cohort.plan("explodes", has_validation_fold=False, federated=block, **changes)
+    with sigterm_kept(), pytest.raises(InputError, match=r"became .* at step"):
+        main(cohort.train_flags(plan, tmp_path / "run"))
 
 
 def test_the_mean_is_weighted_by_the_number_of_samples():

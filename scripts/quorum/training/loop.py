@@ -173,12 +173,12 @@ class Run:
         """Raise an InputError about a number that isn't finite or has become too large."""
         step, parts = self.doing
         names = {store.sample_id[k] for store, draw in parts for k in draw.sample.tolist()}
-        newest = next(iter(list_checkpoints(self.folder)), "none yet")
+        saved = list_checkpoints(self.folder) if self.folder else []  # a site's run has no folder
         raise InputError(
             f"{what} became {value} at step {step + 1} on the samples {', '.join(sorted(names))}",
             "a finite number, and a loss that does not explode, at every step",
             "lower optimizer.learning_rate or check these samples (last good checkpoint: "
-            f"{newest})",
+            f"{saved[0] if saved else 'none yet'})",
         )
 
     @property
