@@ -95,7 +95,7 @@ def welcome(listener: socket.socket, context: ssl.SSLContext, names: dict, sites
             # A certificate that was signed with a site's own is no site.
             name = names[connection.getpeercert(binary_form=True)]
         except (OSError, KeyError) as error:
-            LOG.info("refused a stranger from %s (%s)", host, error or type(error).__name__)
+            LOG.info("refused a stranger from %s (%s)", host, str(error) or type(error).__name__)
             connection.close()
             continue
         LOG.info("%s has joined from %s", name, host)
@@ -124,7 +124,7 @@ def lead(sites: Sites, counts: dict) -> dict:
     for name in counts:
         sites.each([name], lambda link, name=name: link.send({"site": name, "counts": counts}))
     block, rounds = settings["federated"], []
-    for _ in progress(range(block["rounds"]), "rounds", block["rounds"]):
+    for _ in progress(range(block["rounds"]), "rounds"):
         started = time.monotonic()
         common = next_weights(sites.train, common, counts, in_turn=block["in_turn"])
         rounds.append({"duration_s": round(time.monotonic() - started, 3)})

@@ -24,7 +24,6 @@ from quorum.training.checkpoints import (
     open_folder,
     refuse_other_run,
     remove_folder,
-    run_key,
     save_checkpoint,
 )
 
@@ -67,8 +66,8 @@ def test_a_torn_checkpoint_falls_back_to_the_one_before(tmp_path, damage, caplog
 
 def test_another_plan_has_another_folder_and_is_refused_when_named(tmp_path):
     other = {**PARTS, "plan": {"name": "other"}}
-    assert run_key(PARTS) != run_key(other)
     folder = open_folder(tmp_path, PARTS)
+    assert folder != open_folder(tmp_path, other)
     save_checkpoint(folder, 1, {"step": 1})
     assert load_newest(open_folder(tmp_path, other)) is None
     refuse_other_run(folder, PARTS)

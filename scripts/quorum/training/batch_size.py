@@ -64,23 +64,20 @@ def find_batch_size(run, *, limit_mb=None) -> int:
 
 def measure_compiling(run) -> dict:
     """Return whether a compiled step is faster for a run, and the measured seconds of both."""
-    steps_left = run.settings["max_steps"] - run.state.step
-    if (
-        run.speed.device != "cuda"
-        or steps_left < MIN_STEPS_TO_COMPILE
-        or run.settings["is_deterministic"]
-    ):
-        return {"is_faster": False, "plain_step_s": None, "compiled_step_s": None}
-    plain = step_seconds(run, is_compiled=False)
+    found = {"is_faster": False, "plain_step_s": None, "compiled_step_s": None}
+    is_short = run.settings["max_steps"] - run.state.step < MIN_STEPS_TO_COMPILE
+    if run.speed.device != "cuda" or is_short or run.settings["is_deterministic"]:
+        return found
+    found["plain_step_s"] = plain = step_seconds(run, is_compiled=False)
     try:
-        compiled = step_seconds(run, is_compiled=True)
+        found["compiled_step_s"] = compiled = step_seconds(run, is_compiled=True)
     except (RuntimeError, ImportError, OSError) as error:
         # No compiler, or the network can't be compiled: continue without, and log it.
         LOG.info("not compiled: %s", repr(error).splitlines()[0])
-        return {"is_faster": False, "plain_step_s": plain, "compiled_step_s": None}
-    is_faster = compiled <= FASTER * plain
-    LOG.info("a step takes %.4f s, compiled %.4f s: %s", plain, compiled, is_faster)
-    return {"is_faster": is_faster, "plain_step_s": plain, "compiled_step_s": compiled}
+        return found
+    found["is_faster"] = compiled <= FASTER * plain
+    LOG.info("a step takes %.4f s, compiled %.4f s: %s", plain, compiled, found["is_faster"])
+    return found
 
 
 def step_seconds(run, *, is_compiled: bool) -> float:

@@ -9,10 +9,9 @@ from dataclasses import dataclass, field
 import numpy as np
 import torch
 
-from quorum.core.errors import InputError
 from quorum.samples.consensus import numbers_of
 from quorum.training.augmentation import draw_displacement
-from quorum.training.store import Store, StreamedStore, make_loader
+from quorum.training.store import Store, StreamedStore, read_each
 
 # Names of independent random streams: additional draws in one don't change the others.
 ORDER, CROPS, NOISE, DROPOUT, ELASTIC, MARKS = range(6)
@@ -35,12 +34,9 @@ class Steps:
         return self.task.settings["max_steps"] - self.first
 
     def __getitem__(self, row: int):
-        """Return a step's number and batches, or an InputError, which workers would change."""
+        """Return a step's number and batches."""
         step, count = self.first + row, self.task.settings["accumulate_batches"]
-        try:
-            return step, [self.batch(step * count + part) for part in range(count)]
-        except InputError as error:
-            return error
+        return step, [self.batch(step * count + part) for part in range(count)]
 
     def batch(self, number: int):
         """Return batch `number`: a store with its samples, and the draw."""
@@ -53,10 +49,7 @@ class Steps:
         if isinstance(self.store, StreamedStore):
             num_workers = max(1, workers)
             options = {"prefetch_factor": READ_AHEAD, "pin_memory": torch.cuda.is_available()}
-        for step in make_loader(self, num_workers, **options):
-            if isinstance(step, InputError):
-                raise step
-            yield step
+        return read_each(self.__getitem__, range(len(self)), num_workers, **options)
 
 
 @dataclass

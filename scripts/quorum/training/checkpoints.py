@@ -9,6 +9,7 @@ previous one is used. Runs with other settings, data or code have another key an
 folder.
 """
 
+import contextlib
 import copy
 import hashlib
 import io
@@ -22,7 +23,7 @@ from pathlib import Path
 import torch
 
 from quorum.core.command import LOG
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_whole
 
 # ASSUME: losing 10 s of training is no loss (choice); small data sets have hundreds of epochs.
@@ -94,21 +95,15 @@ NAME = re.compile(r"step(\d{8})-([0-9a-f]{16})\.pt")
 NUM_KEPT = 2
 
 
-def run_key(parts: dict) -> str:
-    """Return the key of a run: a digest of its plan, data, code, fold and seed."""
-    return sha256_text(json.dumps(parts, sort_keys=True))[:16]
-
-
 def open_folder(folder, parts: dict) -> Path:
-    """Return this run's folder of checkpoints, creating it if needed."""
-    own = Path(folder, run_key(parts))
-    own.mkdir(parents=True, exist_ok=True)
+    """Return a run's folder, named by a digest of its plan, data, code, fold and seed."""
+    own = Path(folder, sha256_text(json.dumps(parts, sort_keys=True))[:16])
     with write_whole(own / "key.json", is_shared=True) as temporary:
         temporary.write_text(json.dumps(parts, indent=1, sort_keys=True) + "\n")
     return own
 
 
-def save_checkpoint(folder, step: int, state: dict) -> Path:
+def save_checkpoint(folder, step: int, state: dict):
     """Write the state, of types that `torch.load(weights_only=True)` reads; keep the newest two."""
     stream = io.BytesIO()
     torch.save(state, stream)
@@ -119,15 +114,14 @@ def save_checkpoint(folder, step: int, state: dict) -> Path:
     others = [path for path in list_checkpoints(folder) if path.name != name]
     # The validation may follow a checkpoint of the same step, which this one then replaces.
     older = [path for path in others if int(NAME.fullmatch(path.name)[1]) != step]
-    for path in [*(set(others) - set(older)), *older[NUM_KEPT - 1 :]]:
+    for path in set(others) - set(older[: NUM_KEPT - 1]):
         path.unlink(missing_ok=True)
-    return Path(folder, name)
 
 
 def list_checkpoints(folder) -> list:
     """Return the paths of all checkpoints, newest first."""
     paths = [path for path in Path(folder).glob("step*.pt") if NAME.fullmatch(path.name)]
-    return sorted(paths, key=lambda path: (int(NAME.fullmatch(path.name)[1]), path.name))[::-1]
+    return sorted(paths, reverse=True)
 
 
 def load_newest(folder):
@@ -155,14 +149,9 @@ def find_state(folder, parts: dict, *, resumed=None) -> tuple:
 
 def refuse_other_run(resumed, parts: dict):
     """Raise an InputError unless a folder has checkpoints of exactly the run with these `parts`."""
-    path = Path(resumed, "key.json")
-    try:
-        other = json.loads(path.read_text())
-    except (OSError, json.JSONDecodeError) as error:
-        raise InputError(f"{resumed} has no checkpoints ({error})", "a folder with key.json",
-                         "correct --resume") from error  # fmt: skip
-    differing = differences(other, json.loads(json.dumps(parts)))
-    if differing:
+    with reading(f"the checkpoints in {resumed}", "a folder with key.json", "correct --resume"):
+        other = json.loads(Path(resumed, "key.json").read_text())
+    if differing := differences(other, json.loads(json.dumps(parts))):
         raise InputError(
             f"the checkpoints in {resumed} belong to another run: {'; '.join(differing)}",
             "checkpoints of the same plan, data, code, fold, seed and number of processes",
@@ -182,6 +171,5 @@ def differences(theirs, ours, place: str = "") -> list:
 def remove_folder(own):
     """Remove a run's checkpoints after it succeeded, and their parent folder if empty."""
     shutil.rmtree(own, ignore_errors=True)
-    parent = Path(own).parent
-    if parent.is_dir() and not any(parent.iterdir()):
-        parent.rmdir()
+    with contextlib.suppress(OSError):
+        Path(own).parent.rmdir()

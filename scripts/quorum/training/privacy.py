@@ -2,6 +2,7 @@
 
 A batch has one sample per patient. Each gradient is shortened, and noise is added to their sum. The
 noise and who is in a batch are secret, so two runs differ.
+Source: Abadi 2016, Deep learning with differential privacy (arXiv 1607.00133).
 """
 
 import secrets
@@ -13,8 +14,6 @@ from opacus.optimizers import DPOptimizer
 from quorum.core.command import LOG
 from quorum.core.errors import InputError
 from quorum.training.loop import Run
-
-SOURCE = "Abadi 2016, Deep learning with differential privacy (arXiv 1607.00133)"
 
 MIN_BATCH = 16
 

@@ -3,15 +3,16 @@
 import ctypes
 import json
 import platform
-import resource
+import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
+from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
 
 import torch
 
-from quorum.core.files import write_whole
+from quorum.core.files import write_text
 
 # ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
 GIT_S = 60.0
@@ -22,29 +23,24 @@ MILLIJOULE = 1e-3
 
 def hardware() -> dict:
     """Return this process's hardware, processor time and peak memory, with its children's."""
-    processor = platform.processor() or platform.machine()
-    for line in Path("/proc/cpuinfo").read_text().splitlines() if sys.platform == "linux" else []:
-        if line.startswith("model name"):
-            processor = line.split(":", 1)[1].strip()
-            break
+    cpus = Path("/proc/cpuinfo").read_text() if sys.platform == "linux" else ""
+    named = re.search(r"^model name\s*: *(.*\S)", cpus, re.M)
     has_gpu = torch.cuda.is_available()
-    usages = [resource.getrusage(w) for w in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
-    children_kib = usages[1].ru_maxrss
+    own, children = getrusage(RUSAGE_SELF), getrusage(RUSAGE_CHILDREN)
     return {
-        "cpu_s": round(sum(usage.ru_utime + usage.ru_stime for usage in usages), 1),
-        "processor": processor,
+        "cpu_s": round(sum(usage.ru_utime + usage.ru_stime for usage in (own, children)), 1),
+        "processor": named[1] if named else platform.processor() or platform.machine(),
         "gpu": torch.cuda.get_device_name(0) if has_gpu else None,
         "gpu_peak_memory_mb": torch.cuda.max_memory_allocated() // 10**6 if has_gpu else None,
         "threads": torch.get_num_threads(),
-        "peak_memory_mb": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024 // 10**6,
-        "peak_memory_children_mb": children_kib * 1024 // 10**6,
+        "peak_memory_mb": own.ru_maxrss * 1024 // 10**6,
+        "peak_memory_children_mb": children.ru_maxrss * 1024 // 10**6,
     }
 
 
 def git_state(folder) -> dict | None:
     """Return a folder's commit, and whether files differ from it; None without git."""
-    words = ["git", "-C", str(folder), "status", "--porcelain=v2", "--branch"]
-    words.append("--untracked-files=no")
+    words = ["git", "-C", folder, "status", "--porcelain=v2", "--branch", "--untracked-files=no"]
     try:
         text = subprocess.check_output(words, stderr=subprocess.DEVNULL, text=True, timeout=GIT_S)
     except (OSError, subprocess.SubprocessError):
@@ -73,8 +69,7 @@ def write_record(path, plan: dict, *, notes: dict, made_by: dict):
         "not_deterministic": not_deterministic(plan["settings"]),
         "made_by": made_by,
     }
-    with write_whole(path) as temporary:
-        temporary.write_text(json.dumps(record, indent=1, sort_keys=True) + "\n")
+    write_text(path, json.dumps(record, indent=1, sort_keys=True) + "\n")
 
 
 class Board:

@@ -122,12 +122,24 @@ class StreamedStore:
         return Store([self.sample_id[row] for row in rows], arrays, columns, self.shape_vox)
 
 
-def make_loader(items, num_workers: int, **options):
-    """Return a DataLoader of single items, read by worker processes if there are any."""
+def read_each(read, items, num_workers: int, **options):
+    """Yield what `read` returns for each item; worker processes read ahead, if there are any."""
     # Without worker processes, the timeout must be 0.
     wait_s = processes.SAMPLES_S if num_workers else 0.0
     options |= {"num_workers": num_workers, "timeout": wait_s, "worker_init_fn": start_worker}
-    return torch.utils.data.DataLoader(items, batch_size=None, **options)
+    options["collate_fn"] = functools.partial(read_or_error, read)
+    for found in torch.utils.data.DataLoader(items, batch_size=None, **options):
+        if isinstance(found, InputError):
+            raise found
+        yield found
+
+
+def read_or_error(read, item):
+    """Return what is read, or the InputError: raised in a worker, it would be changed."""
+    try:
+        return read(item)
+    except InputError as error:
+        return error
 
 
 def start_worker(_):
@@ -155,11 +167,8 @@ def load_store(samples, indices, *, arrays=ARRAYS, columns=(), device="cpu", wor
     found = dict.fromkeys(arrays)
     num_workers = workers if len(indices) >= MIN_SAMPLES_FOR_WORKERS else 0
     read = functools.partial(read_arrays, samples, arrays)
-    loader = make_loader(list(indices), num_workers, collate_fn=read)
     with lost_processes_told():
-        for row, one in enumerate(loader):
-            if isinstance(one, InputError):
-                raise one
+        for row, one in enumerate(read_each(read, list(indices), num_workers)):
             for name, array in one.items():
                 if row == 0:
                     found[name] = torch.empty((len(indices), *array.shape), dtype=array.dtype)
@@ -167,12 +176,9 @@ def load_store(samples, indices, *, arrays=ARRAYS, columns=(), device="cpu", wor
     return Store(names, found, read_columns(samples, indices, columns)).to(device)
 
 
-def read_arrays(samples, names, index: int):
-    """Return a sample's arrays by name; an InputError is returned, as workers would change it."""
-    try:
-        return {name: torch.from_numpy(samples.array(name, index)) for name in names}
-    except InputError as error:
-        return error
+def read_arrays(samples, names, index: int) -> dict:
+    """Return a sample's arrays by name."""
+    return {name: torch.from_numpy(samples.array(name, index)) for name in names}
 
 
 def read_columns(samples, indices, names) -> dict:

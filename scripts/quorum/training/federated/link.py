@@ -66,7 +66,7 @@ class Link:
             yield
         except (OSError, ValueError, TypeError, LookupError, AttributeError) as error:
             raise InputError(
-                f"the connection ended ({error or type(error).__name__})",
+                f"the connection ended ({str(error) or type(error).__name__})",
                 "one until the last round, between a server and sites that know each other",
                 "see the messages on the other side, then start again",
             ) from error

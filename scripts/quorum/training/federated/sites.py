@@ -6,6 +6,8 @@
 The mean of parallel steps goes less far than the same steps one after the other; the learning rate
 makes up for some of this, as with large batches (Goyal 2017, arXiv 1706.02677). With `in_turn`,
 each site goes on from the weights of the one before instead (Chang 2018, 10.1093/jamia/ocy017).
+Source: McMahan 2017, Communication-efficient learning of deep networks (arXiv 1602.05629);
+Li 2020, Federated optimization in heterogeneous networks, FedProx (arXiv 1812.06127).
 """
 
 import copy
@@ -20,9 +22,6 @@ from quorum.training.checkpoints import find_state, save_checkpoint
 from quorum.training.fit import EXIT_TEMPORARY, answer_of, key_of, open_stores, set_determinism
 from quorum.training.loop import Run, ToldToEnd
 from quorum.training.processes import launch
-
-SOURCE = """McMahan 2017, Communication-efficient learning of deep networks (arXiv 1602.05629);
-Li 2020, Federated optimization in heterogeneous networks, FedProx (arXiv 1812.06127)"""
 
 
 def next_weights(train, common, counts: dict, *, in_turn: bool):
@@ -150,8 +149,7 @@ def train_rounds(settings: dict, runs: dict, counts: dict, *, folder, state: dic
     block, total = settings["federated"], sum(counts.values())
     common = next(iter(runs.values())).weights()
     common = common if state["common"] is None else state["common"].numpy()
-    remaining = range(state["step"], block["rounds"])
-    for number in progress(remaining, "rounds", len(remaining)):
+    for number in progress(range(state["step"], block["rounds"]), "rounds"):
         started = time.monotonic()
 
         def train(names, weights, number=number):
