@@ -38,7 +38,6 @@ def main(argv=None):
 
 def page(name: str) -> str:
     """Return a page as Markdown: its template, filled in with the facts."""
-    facts = {"config": config, "tables": tables, "evaluation": evaluation}[name]()
     templates = jinja2.Environment(
         loader=jinja2.FileSystemLoader(SCHEMAS / "pages"),
         undefined=jinja2.StrictUndefined,
@@ -46,11 +45,12 @@ def page(name: str) -> str:
         autoescape=False,  # Markdown, not HTML
     )
     templates.filters |= {"cell": cell, "json": json.dumps, "sentence": sentence}
-    return templates.get_template(f"{name}.md.j2").render(facts).rstrip() + "\n"
+    return templates.get_template(f"{name}.md.j2").render(facts()).rstrip() + "\n"
 
 
-def config() -> dict:
-    """Return the facts of the page of all settings."""
+def facts() -> dict:
+    """Return what the pages show: settings, plugins, tables and measures."""
+    before, _, after = (SCHEMAS / "evaluation.md").read_text(encoding="utf-8").split(MEASURES_MARK)
     keys = load_yaml(SCHEMAS / "config.schema.yaml")["properties"]
     blocks = {name: block for name, block in keys.items() if "properties" in block}
     return {
@@ -64,20 +64,12 @@ def config() -> dict:
         "kinds": KINDS,
         "losses": LOSSES,
         "list_keys": list_keys,
+        "schemas": map(load_schema, sorted(path.stem for path in TABLES.glob("*.yaml"))),
+        "measures": MEASURES.values(),
+        "empty": {None: "", FARTHEST: "the image's diagonal"},
+        "before": before + MEASURES_MARK,
+        "after": MEASURES_MARK + after,
     }
-
-
-def tables() -> dict:
-    """Return the facts of the page of all tables."""
-    names = sorted(path.stem for path in TABLES.glob("*.yaml"))
-    return {"schemas": list(map(load_schema, names))}
-
-
-def evaluation() -> dict:
-    """Return the facts of the page about the evaluation: its text, and the current measures."""
-    before, _, after = (SCHEMAS / "evaluation.md").read_text(encoding="utf-8").split(MEASURES_MARK)
-    about = {"empty": {None: "", FARTHEST: "the image's diagonal"}, "measures": MEASURES.values()}
-    return {"before": before + MEASURES_MARK, "after": MEASURES_MARK + after, **about}
 
 
 def list_keys(block: dict, defaults, prefix: str = "") -> list:

@@ -16,7 +16,7 @@ import torch
 from quorum.cohort.split import run_samples, with_values
 from quorum.core.bootstrap import ends_of, pairs_won, weights_of
 from quorum.core.command import log_counts, make_parser, progress, run_command
-from quorum.core.model_files import read_model, refuse_other_kind
+from quorum.core.model_files import read_models
 from quorum.prediction.predict import load_network
 from quorum.samples.shards import open_shards
 from quorum.tasks import make_task, read_plan
@@ -61,13 +61,10 @@ def main(argv=None):
     args = make_parser(__doc__, flags, reads=reads, writes="membership").parse_args(argv)
     torch.set_num_threads(args.threads)
     samples, splits = open_shards(args.shards), args.read()
-    task, rows = read_plan(args.plan)["settings"]["task"]["name"], []
-    chance = {"resamples": args.resamples, "seed": args.seed}
+    plan, chance = read_plan(args.plan), {"resamples": args.resamples, "seed": args.seed}
+    models = read_models(args.models, plan, samples.data_kind, plan["settings"]["task"]["name"])
     with torch.inference_mode():
-        for path in progress(args.models, "models", len(args.models)):
-            model = read_model(path, task)
-            refuse_other_kind(model, samples.data_kind)
-            rows.append(attack(model, samples, splits, **chance))
+        rows = [attack(model, samples, splits, **chance) for model in progress(models, "models")]
     args.write(__file__, membership=rows)
     log_counts("models", came_in=len(args.models), went_out=len(rows))
 

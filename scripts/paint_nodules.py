@@ -40,7 +40,7 @@ def painted(model: dict, samples, *, seed: int):
     predict, device = load_network(model, cubes=samples)
     store = load_store(samples, chosen, device=device, arrays=task.ARRAYS, columns=task.COLUMNS)
     described = words_of(store.columns)
-    generator, first = torch.Generator().manual_seed(seed), 0
+    generator = torch.Generator().manual_seed(seed)
     while True:
         for part, image, *_ in middle_crops(store, model["settings"]):
             words = words_of(part.columns)
@@ -48,10 +48,7 @@ def painted(model: dict, samples, *, seed: int):
             words[:, 1:] = described[others, 1:]
             made = task.paint(predict, image, words, generator).cpu()
             inside = (made > OPAQUE) & (balls(words, image.shape[2:]) > 0)
-            rows = range(first, first + len(part))
-            found = rows, part.sample_id, words.numpy(), made[:, 0], inside[:, 0]
-            yield from zip(*found, strict=True)
-            first += len(part)
+            yield from zip(part.sample_id, words.numpy(), made[:, 0], inside[:, 0], strict=True)
 
 
 def largest_part(mask) -> np.ndarray:
@@ -86,7 +83,7 @@ def main(argv=None):
     rows = []
     with write_whole_folder(args.out_volumes) as folder, torch.inference_mode():
         made = painted(model, samples, seed=args.seed)
-        for number, name, words, image, inside in itertools.islice(made, args.count):
+        for number, (name, words, image, inside) in enumerate(itertools.islice(made, args.count)):
             mask = largest_part(inside.numpy())
             diameter_mm = 2 * (3 * mask.sum() * samples.spacing_mm**3 / (4 * np.pi)) ** (1 / 3)
             file = None

@@ -37,27 +37,6 @@ SCORED = 2  # distinguishes the draw of validation nodules from the search's own
 DATA = {"scan": "real scans", "cut_out": "real nodules", "phantom": "phantom nodules"}
 
 
-def parse_args(argv):
-    """Return the parsed flags."""
-    files = {"reads": "plan splits shards+", "writes": "tried=tried_skips"}
-    flags = "fold num-folds steps population generations num-scored seed threads=1"
-    return make_parser(__doc__, flags, outputs="architecture", **files).parse_args(argv)
-
-
-def tried_rows(tried: list, data_kind: str) -> list:
-    """Return one row per architecture tried: (generation, Dice, skips)."""
-    return [
-        {
-            "generation": generation,
-            "validation_dice": dice,
-            "num_skips": sum(len(s) for kind in skips.values() for t in kind for s in t),
-            **{name: str(value) for name, value in skips.items()},
-            "data_kind": data_kind,
-        }
-        for generation, dice, skips in tried
-    ]
-
-
 def drawn(nodules: list, count: int, *, seed: int) -> list:
     """Return at most `count` of the nodules, drawn without replacement."""
     chance = np.random.default_rng([seed, SCORED])
@@ -66,7 +45,9 @@ def drawn(nodules: list, count: int, *, seed: int) -> list:
 
 def main(argv=None):
     """Run the search and write the architecture."""
-    args = parse_args(argv)
+    files = {"reads": "plan splits shards+", "writes": "tried=tried_skips"}
+    flags = "fold num-folds steps population generations num-scored seed threads=1"
+    args = make_parser(__doc__, flags, outputs="architecture", **files).parse_args(argv)
     torch.set_num_threads(args.threads)
     plan = read_plan(args.plan)
     settings = plan["settings"]
@@ -84,17 +65,15 @@ def main(argv=None):
     scored = drawn(samples_of(cubes, splits, parts["validate"]), args.num_scored, seed=args.seed)
     validation = load_store(cubes, scored, arrays=arrays)
     evolution = {"population": args.population, "generations": args.generations}
-    chosen, tried = search(
+    chosen, dice, rows = search(
         plan, (train, validation), steps=args.steps, seed=args.seed, evolution=evolution
     )
     network = {"name": "bixnas", "channels": settings["network"]["channels"], **chosen}
-    dice = next(dice for _, dice, skips in tried if skips == chosen)
     sizes = {"train": len(train), "validation": len(validation), "batch": settings["batch_size"]}
     head = HEAD.format(data=DATA[cubes.data_kind], dice=dice, **sizes, **vars(args))
     text = yaml.safe_dump({"network": network}, sort_keys=False, default_flow_style=None)
     write_text(args.out_architecture, head + text)
-    rows = tried_rows(tried, cubes.data_kind)
-    args.write(__file__, tried=rows)
+    args.write(__file__, tried=[row | {"data_kind": cubes.data_kind} for row in rows])
     LOG.info("chosen: %s", chosen)
     log_counts("architectures", came_in=len(rows), went_out=len(rows))
 

@@ -29,7 +29,7 @@ import time
 import numpy as np
 
 from quorum.baselines.nnunet_data import check_environment, run_job, write_dataset
-from quorum.baselines.nnunet_inputs import INPUTS, open_inputs, to_grid
+from quorum.baselines.nnunet_inputs import NativeInputs, SampleInputs, to_grid
 from quorum.cohort.split import run_parts, samples_of
 from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
 from quorum.core.files import write_text, write_whole
@@ -75,7 +75,7 @@ def parse_args(argv):
     flags = "python folder root= consensus experiment fold num-folds crop-vox? click-offsets-mm+"
     flags += " flips seed epochs iterations-per-epoch batch-size=2 threads=1"
     parser = make_parser(__doc__, flags, reads=reads, outputs="predictions record")
-    parser.add_argument("--inputs", choices=INPUTS, default=INPUTS[0], help="images to train on")
+    parser.add_argument("--inputs", choices=("cubes", "native"), default="cubes", help="see Method")
     return parser.parse_args(argv)
 
 
@@ -122,17 +122,18 @@ def main(argv=None):
     args, started_s = parse_args(argv), time.monotonic()
     check_environment(args.python)
     samples, splits = open_shards(args.shards), args.read("splits")
-    tables = {"nodules": args.nodules, "slices": args.slices, "contours": args.contours}
-    inputs = open_inputs(args.inputs, samples, args.consensus, root=args.root, **tables)
+    inputs = SampleInputs(samples, args.consensus)
+    if args.inputs == "native":
+        files = {name: getattr(args, name) for name in ("nodules", "slices", "contours", "root")}
+        inputs = NativeInputs(samples, args.consensus, **files)
     indices, split = {}, {}
     for name, parts in run_parts(args.fold, args.num_folds).items():
         chosen = [k for k in samples_of(samples, splits, parts) if samples.num_readers[k]]
         indices[name], split[name] = chosen, [str(samples.sample_id[k]) for k in chosen]
         LOG.info("%s: %d samples (%s)", name, len(chosen), ", ".join(parts))
     job = {"epochs": args.epochs, "iterations_per_epoch": args.iterations_per_epoch}
-    job |= {"batch_size": args.batch_size, "memory_gb": None}
-    if samples.is_whole and args.epochs:
-        job["memory_gb"] = SMALL_GB
+    is_small = samples.is_whole and args.epochs
+    job |= {"batch_size": args.batch_size, "memory_gb": SMALL_GB if is_small else None}
     job["split"] = {"train": split["train"], "val": split["validate"]}
     key = {**job, "consensus": args.consensus, "inputs": args.inputs}
     key["made_by"] = provenance(__file__, args)["input_sha256"]

@@ -19,9 +19,9 @@ def sigterm_kept():
 @contextlib.contextmanager
 def told_to_end(number: int):
     """Send SIGTERM during the n-th validation in the block, counted from 1."""
-    from quorum.tasks.segmentation import task  # imports torch, which most tests don't need
+    from quorum.tasks.segmentation import calibrate  # imports torch, which most tests don't need
 
-    calls, score = [], task.mean_dice
+    calls, score = [], calibrate.mean_dice
 
     def told(*args):
         calls.append(args)
@@ -30,5 +30,5 @@ def told_to_end(number: int):
         return score(*args)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(task, "mean_dice", told)
+        patch.setattr(calibrate, "mean_dice", told)
         yield

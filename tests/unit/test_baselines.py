@@ -1,5 +1,7 @@
 """Baselines: known answers on balls, boxes and thresholds."""
 
+from types import SimpleNamespace
+
 import numpy as np
 import pytest
 from hypothesis import given
@@ -10,7 +12,7 @@ from quorum.baselines.rules import (
     THRESHOLDS_HU,
     Case,
     apply_baseline,
-    ball_mask,
+    ball_at,
     box_radius,
     click_component,
     ellipsoid_dice,
@@ -21,6 +23,11 @@ from quorum.samples.consensus import dice
 
 SHAPE = (20, 40, 40)
 CENTER = np.array([9.5, 19.5, 19.5])
+
+
+def ball_mask(shape, center, radius_vox):
+    """Return a ball as the baselines draw it."""
+    return ball_at(SimpleNamespace(image=np.empty(shape), spacing_mm=1.0), center, 2 * radius_vox)
 
 
 def make_case(radius=6.0, click=CENTER, box=((0, 0, 0), SHAPE), image=None):

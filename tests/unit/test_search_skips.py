@@ -60,8 +60,8 @@ def test_the_first_phase_keeps_the_two_best_of_each_node():
 
 def test_of_equal_architectures_the_one_of_fewest_skips_is_chosen():
     small, large, poor = {1}, {1, 2}, set()
-    assert pick([(0.8, large), (0.7995, small), (0.7, poor)]) == small
-    assert pick([(0.8, large), (0.79, small)]) == large
+    assert pick([(0.8, large), (0.7995, small), (0.7, poor)]) == (0.7995, small)
+    assert pick([(0.8, large), (0.79, small)]) == (0.8, large)
 
 
 def test_evolution_finds_what_is_rewarded_and_keeps_to_the_candidates():

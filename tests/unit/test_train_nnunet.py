@@ -19,7 +19,7 @@ from sample_steps import words, write_plan
 from train_nnunet import main
 
 from quorum.baselines.nnunet_data import joint_labels, write_dataset
-from quorum.baselines.nnunet_inputs import Picture, SampleInputs, open_inputs, to_grid
+from quorum.baselines.nnunet_inputs import NativeInputs, Picture, SampleInputs, to_grid
 from quorum.core.config import check_native
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
@@ -224,7 +224,7 @@ def inputs_of(flags, consensus="majority"):
     tables = {name: flags[f"--{name}"] for name in names}
     tables["slices"] = [tables["slices"]]
     cubes = open_shards([flags["--shards"]])
-    return open_inputs("native", cubes, consensus, root=str(flags["--root"]), **tables)
+    return NativeInputs(cubes, consensus, root=str(flags["--root"]), **tables)
 
 
 @pytest.mark.parametrize("direction", [(1, 1), (-1, 1), (-1, -1)])

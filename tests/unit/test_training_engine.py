@@ -354,8 +354,8 @@ def test_a_job_s_memory_counts_what_it_holds_already(cohort, monkeypatch):
     [
         pytest.param("quorum.tasks.segmentation.task.cut_batch", id="in a step"),
         pytest.param("quorum.training.loop.Run.move_average", id="beside the weights"),
-        pytest.param("quorum.tasks.segmentation.task.mean_dice", id="in a validation"),
-        pytest.param("quorum.tasks.segmentation.task.choose_answer", id="at the end"),
+        pytest.param("quorum.tasks.segmentation.calibrate.mean_dice", id="in a validation"),
+        pytest.param("quorum.tasks.segmentation.calibrate.choose_answer", id="at the end"),
     ],
 )
 def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch, where):

@@ -53,7 +53,7 @@ def code_map(masks) -> np.ndarray:
 def write_dataset(folder: Path, inputs, indices):
     """Write the samples' images and consensus masks as nnU-Net raw data below `folder`.
 
-    `inputs` are from `quorum.baselines.nnunet_inputs.open_inputs`. Voxels without data are ignored.
+    `inputs` are from `quorum.baselines.nnunet_inputs`. Voxels without data are ignored.
     """
     images, labels = (folder / "raw" / DATASET_NAME / name for name in ("imagesTr", "labelsTr"))
     for place in (images, labels):
@@ -77,18 +77,16 @@ def write_dataset(folder: Path, inputs, indices):
 
 def check_environment(python):
     """Raise an InputError unless this Python exists and has nnunetv2."""
-    fix = "run: make env-nnunet"
+    expected, fix = "an environment with nnunetv2", "run: make env-nnunet"
     if not Path(python).is_file():
-        raise InputError(
-            f"nnU-Net's Python {python} doesn't exist", "an environment with nnunetv2", fix
-        )
+        raise InputError(f"nnU-Net's Python {python} doesn't exist", expected, fix)
     look = "import importlib.util, sys; sys.exit(importlib.util.find_spec('nnunetv2') is None)"
     try:
         code = subprocess.run([python, "-c", look], timeout=LOOK_S).returncode
     except (OSError, subprocess.TimeoutExpired) as error:
         code = error
     if code:
-        raise InputError(f"the Python {python} has no nnU-Net", "nnunetv2 installed for it", fix)
+        raise InputError(f"the Python {python} has no nnU-Net", expected, fix)
 
 
 def die_with_parent():

@@ -19,8 +19,6 @@ from quorum.samples.consensus import consensus_mask, staple_probability
 from quorum.samples.reader_masks import draw_readers, padded_to, paste, readers_on_lattice
 from quorum.samples.series_masks import grid_of
 
-INPUTS = ("cubes", "native")
-
 
 @dataclass(frozen=True, eq=False)
 class Picture:
@@ -89,12 +87,18 @@ class NativeInputs(SampleInputs):
     """
 
     def __init__(self, cubes, consensus, *, nodules, slices, contours, root: str = ""):
+        given = {"--nodules": nodules, "--slices": slices, "--contours": contours}
+        if lacking := [flag for flag, paths in given.items() if not paths]:
+            raise InputError(
+                f"native inputs were requested without {' and '.join(lacking)}",
+                "the tables of images and outlines",
+                "pass them, or use --inputs cubes",
+            )
         super().__init__(cubes, consensus)
         self.root = root
         table = read_table(nodules, "nodules")
         self.nodules = {row["sample_id"]: row for row in table.to_dict("records")}
-        lacking = sorted(set(map(str, cubes.sample_id)) - set(self.nodules))
-        if lacking:
+        if lacking := sorted(set(map(str, cubes.sample_id)) - set(self.nodules)):
             raise InputError(
                 f"{nodules} lacks the nodule {lacking[0]} ({len(lacking)} in all) of the shards",
                 "the nodules that the cubes were made from",
@@ -169,20 +173,3 @@ def native_lattice(series: Geometry, cube: Geometry) -> Geometry:
         firsts.append(anchor + start * own.spacing_mm)
         axes.append(Axis.regular(stop - start, own.spacing_mm))
     return Geometry(tuple(axes), canonical.to_lps_mm(firsts), canonical.direction)
-
-
-def open_inputs(kind: str, cubes, consensus, *, root: str = "", **tables):
-    """Return the images for nnU-Net, by one of INPUTS.
-
-    Native inputs need all tables, and the folder `root` that the slices' paths are relative to.
-    """
-    if kind == "cubes":
-        return SampleInputs(cubes, consensus)
-    lacking = [f"--{name}" for name, paths in tables.items() if not paths]
-    if lacking:
-        raise InputError(
-            f"native inputs were requested without {' and '.join(lacking)}",
-            "the tables of images and outlines",
-            "pass them, or use --inputs cubes",
-        )
-    return NativeInputs(cubes, consensus, root=root, **tables)

@@ -78,11 +78,6 @@ def apply_baseline(method: str, numbers: dict, case: Case) -> np.ndarray:
     return MASKS[method](case, numbers) & case.coverage
 
 
-def ball_mask(shape, center, radius_vox) -> np.ndarray:
-    """Return a ball: bool (z, y, x)."""
-    return distance_squared(shape, center, np.ones(3)) <= radius_vox**2
-
-
 def distance_squared(shape, center, half_axes) -> np.ndarray:
     """Return the squared distance from `center` in units of `half_axes`: float (z, y, x)."""
     axes = np.ogrid[tuple(slice(side) for side in shape)]
@@ -192,7 +187,8 @@ def ellipsoid_mask(case: Case, numbers: dict) -> np.ndarray:
 
 def ball_at(case: Case, center, diameter_mm: float) -> np.ndarray:
     """Return a ball in the image of a case: bool (z, y, x)."""
-    return ball_mask(case.image.shape, center, diameter_mm / 2 / case.spacing_mm)
+    radius_vox = diameter_mm / 2 / case.spacing_mm
+    return distance_squared(case.image.shape, center, np.ones(3)) <= radius_vox**2
 
 
 FITS = {

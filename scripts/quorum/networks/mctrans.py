@@ -11,13 +11,7 @@ import itertools
 import torch
 from torch import nn
 
-from quorum.networks.blocks.attention import (
-    position_code,
-    to_tokens,
-    to_volume,
-    transformer,
-    transformer_of_queries,
-)
+from quorum.networks.blocks import attention
 from quorum.networks.blocks.convolution import Layers, Levels
 
 SOURCE = "Ji 2021, Multi-compound transformer (arXiv 2106.14385)"
@@ -31,17 +25,19 @@ class Network(nn.Module):
     def __init__(self, network: dict, num_inputs: int, num_outputs: int):
         super().__init__()
         layers, channels = Layers(network["dimensions"]), network["channels"]
-        width, options = network["width"], {key: network[key] for key in ("depth", "num_heads")}
+        width, depth, num_heads = network["width"], network["depth"], network["num_heads"]
         self.down = Levels(
             nn.Sequential(layers.conv_block(a, b, stride=1 + (k > 0)), layers.conv_block(b, b))
             for k, (a, b) in enumerate(itertools.pairwise([num_inputs, *channels]))
         )
         self.enter = nn.ModuleList(layers.Conv(c, width, 1) for c in channels[-2:])
         self.scales = nn.Parameter(torch.zeros(2, 1, width))
-        self.attend = transformer(width, **options)
+        self.attend = attention.transformer(width, depth=depth, num_heads=num_heads)
         self.classes = nn.Parameter(torch.randn(1, num_outputs + 1, width) * 0.02)
-        self.read = transformer_of_queries(width, **options)
-        self.cross = nn.MultiheadAttention(width, network["num_heads"], batch_first=True)
+        # The classes attend to each other, then to the features.
+        layer = nn.TransformerDecoderLayer(width, num_heads, 4 * width, **attention.OPTIONS)
+        self.read = nn.TransformerDecoder(layer, depth)
+        self.cross = nn.MultiheadAttention(width, num_heads, batch_first=True)
         self.norm = nn.LayerNorm(width)
         self.leave = nn.ModuleList(layers.Conv(width, c, 1) for c in channels[-2:])
         self.up = layers.decoder(channels, layers.double_conv)
@@ -50,8 +46,8 @@ class Network(nn.Module):
     def mix(self, levels):
         """Return the two deepest levels after attention, with residual connections."""
         tokens = [
-            to_tokens(enter(level))
-            + position_code(level.shape[2:], scale.shape[-1], level.device)
+            attention.to_tokens(enter(level))
+            + attention.position_code(level.shape[2:], scale.shape[-1], level.device)
             + scale
             for enter, level, scale in zip(self.enter, levels, self.scales, strict=True)
         ]
@@ -60,7 +56,7 @@ class Network(nn.Module):
         mixed = self.norm(mixed + self.cross(mixed, classes, classes, need_weights=False)[0])
         parts = mixed.split([part.shape[1] for part in tokens], dim=1)
         return [
-            level + leave(to_volume(part, level.shape[2:]))
+            level + leave(attention.to_volume(part, level.shape[2:]))
             for level, leave, part in zip(levels, self.leave, parts, strict=True)
         ]
 

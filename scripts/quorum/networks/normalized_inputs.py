@@ -5,7 +5,7 @@ import itertools
 import torch
 from torch import nn
 
-from quorum.networks.blocks.convolution import Layers, resize_like, stages
+from quorum.networks.blocks.convolution import Layers, Levels, resize_like, stages
 
 SOURCE = "Drozdzal 2018, Learning normalized inputs (arXiv 1702.05174)"
 KEYS = {"normaliser_channels": [8, 16], "channels": [16, 32, 64]}
@@ -34,18 +34,15 @@ class FCResNet(nn.Module):
         super().__init__()
         pairs = list(itertools.pairwise(channels))
         self.enter = layers.conv_block(num_inputs, channels[0])
-        self.down = nn.ModuleList(layers.residual_block(a, b, stride=2) for a, b in pairs)
+        self.down = Levels(stages(layers.residual_block, channels, stride=2))
         self.narrow = nn.ModuleList(layers.Conv(b, a, 1) for a, b in reversed(pairs))
         self.up = nn.ModuleList(layers.residual_block(a, a) for a, _ in reversed(pairs))
         self.score = layers.Conv(channels[0], num_outputs, 1)
 
     def forward(self, image):
-        features, skips = self.enter(image), []
-        for stage in self.down:
-            skips.append(features)
-            features = stage(features)
-        for narrow, stage in zip(self.narrow, self.up, strict=True):
-            skip = skips.pop()
+        finest = self.enter(image)
+        *skips, features = finest, *self.down(finest)
+        for narrow, stage, skip in zip(self.narrow, self.up, reversed(skips), strict=True):
             features = stage(resize_like(narrow(features), skip.shape[2:]) + skip)
         return self.score(features)
 

@@ -38,22 +38,18 @@ class Task(generation.Task):
         """Update the critic, then the painter, each with all batches."""
         batches, totals = list(batches), {"loss": 0.0, "loss_critic": 0.0}
         for image, ball, words, _ in batches:
-            made = self.painted(run, image, words).detach()
+            made = self.paint(run.predict, image, words, None).detach()
             real, fake = (self.judged(run, one, ball, words) for one in (image, made))
             totals["loss_critic"] += run.backward((softplus(-real) + softplus(fake)).mean())
         run.update(run.optimizers[1])
         for image, ball, words, _ in batches:
-            made = self.painted(run, image, words)
+            made = self.paint(run.predict, image, words, None)
             gap = ((made - image).abs() * ball).sum() / ball.sum()
             fake = softplus(-self.judged(run, made, ball, words)).mean()
             weight = self.settings["task"]["pixel_weight"]
             totals["loss"] += run.backward(fake + weight * gap)
         run.update(run.optimizers[0])
         return {name: value / len(batches) for name, value in totals.items()}
-
-    def painted(self, run, image, words):
-        """Return the images with newly painted nodules."""
-        return self.paint(run.predict, image, words, None)
 
     def judged(self, run, image, ball, words):
         """Return the critic's logits: above 0 for real nodules."""

@@ -14,7 +14,7 @@ from quorum.datasets.lidc.ratings import RATINGS
 from quorum.networks.painter import NUM_IMAGES
 from quorum.tasks.rating.measures import correlation
 from quorum.training import task
-from quorum.training.crops import cut_batch, middle_crops, training_crop
+from quorum.training.crops import BATCH, cut_batch, middle_crops, training_crop
 
 SOURCE = "Liu 2023, Flow straight and fast: rectified flow (arXiv 2209.03003)"
 MAKES = ("nodules",)
@@ -89,18 +89,17 @@ class Task(task.Task):
         """Return the mean squared error of nodules painted again from their descriptions."""
         errors = [
             ((made - image).square() * ball).sum() / ball.sum()
-            for image, ball, made in self.repaint(predict, store, words_of(store.columns))
+            for _, image, ball, made in self.repaint(predict, store, words_of(store.columns))
         ]
         return {"loss": float(torch.stack(errors).mean())}
 
     def repaint(self, predict, store, described):
-        """Yield, in batches: images, balls, and the same images with new nodules as described."""
-        generator, first = torch.Generator().manual_seed(self.plan.get("seed", 0)), 0
-        for _, image, *_ in middle_crops(store, self.settings):
-            words = described[first : first + len(image)]
-            first += len(image)
-            made = self.paint(predict, image, words, generator)
-            yield image.cpu(), balls(words, image.shape[2:]), made.cpu()
+        """Yield, in batches: rows, images, balls, and the images with new nodules as described."""
+        generator = torch.Generator().manual_seed(self.plan.get("seed", 0))
+        for number, (_, image, *_) in enumerate(middle_crops(store, self.settings)):
+            rows = slice(number * BATCH, (number + 1) * BATCH)
+            made = self.paint(predict, image, described[rows], generator)
+            yield rows, image.cpu(), balls(described[rows], image.shape[2:]), made.cpu()
 
     def calibrate(self, predict, stores: tuple) -> tuple:
         """Return the middle of each training nodule's image, to find copies of them later."""
@@ -114,16 +113,12 @@ class Task(task.Task):
         That has the same diameter and what was said of another nodule. Else, the words that go
         with size and surroundings would be read back even if they were ignored.
         """
-        rows, known, first, words = [], model["known"], 0, words_of(store.columns)
+        rows, known, words = [], model["known"], words_of(store.columns)
         generator, asked = torch.Generator().manual_seed(model["seed"]), words.clone()
         asked[:, 1:] = words[torch.randperm(len(words), generator=generator), 1:]
-        for image, ball, made in self.repaint(predict, store, asked):
-            part = slice(first, first + len(image))
-            names, first = store.sample_id[part], part.stop
-            for subject, shown, said in (
-                (REAL, image, words[part]),
-                (GENERATED, made, asked[part]),
-            ):
+        for part, image, ball, made in self.repaint(predict, store, asked):
+            names = store.sample_id[part]
+            for subject, shown, said in ((REAL, image, words), (GENERATED, made, asked)):
                 outline = (shown > OPAQUE) & (ball > 0)
                 found = np.full((len(image), len(WORDS)), np.nan)
                 found[:, 0] = 2 * (3 * outline.sum((1, 2, 3, 4)) / 4 / np.pi) ** (1 / 3)
@@ -134,7 +129,7 @@ class Task(task.Task):
                 rows.append(pd.DataFrame({
                     "sample_id": names, "subject": subject, "likeness": likeness.numpy(),
                     "nearest_id": [known["sample_id"][k] for k in nearest.tolist()],
-                    "said": said.double().numpy().round(4).tolist(),
+                    "said": said[part].double().numpy().round(4).tolist(),
                     "found": found.round(4).tolist(),
                     "num_rows": slices.shape[1], "num_columns": slices.shape[2],
                     "pixels": ((slices.flatten(1) + 1) / 2).double().numpy().round(3).tolist(),

@@ -11,7 +11,7 @@ import pandas as pd
 from quorum.tasks import features
 from quorum.tasks.rating.measures import like_volume
 from quorum.tasks.rating.rows import SUSPICION
-from quorum.tasks.segmentation.targets import make_target
+from quorum.tasks.segmentation.targets import majority_outline
 
 SOURCE = features.SOURCE
 KEYS = {"num_labels": [0.1, 0.25, 0.5, None], "min_readers": 4}
@@ -27,15 +27,9 @@ class Task(features.Task):
         """Return all samples: each has ratings."""
         return indices
 
-    def num_outputs(self) -> int:
-        """Return the number of the probe's outputs."""
-        return 1
-
     def outlines(self, part, masks) -> tuple:
         """Return the majority's outlines: (batch, 1, z, y, x)."""
-        readers, present = masks["readers"][:, 0], part.columns["reader_bits"]
-        present = present.to(readers.device)
-        return (make_target("majority", readers, None, present, None)[0].float(),)
+        return (majority_outline(part, masks),)
 
     def labels(self, store) -> np.ndarray:
         """Return the readers' mean suspicion, and the logarithm of the volume: (n, 2)."""

@@ -40,9 +40,3 @@ def transformer(width: int, *, depth: int, num_heads: int) -> nn.TransformerEnco
     """Return pre-normalised layers of self-attention over tokens (batch, tokens, width)."""
     layer = nn.TransformerEncoderLayer(width, num_heads, 4 * width, **OPTIONS)
     return nn.TransformerEncoder(layer, depth, enable_nested_tensor=False)
-
-
-def transformer_of_queries(width: int, *, depth: int, num_heads: int) -> nn.TransformerDecoder:
-    """Return layers in which queries (batch, n, width) attend to each other, then to tokens."""
-    layer = nn.TransformerDecoderLayer(width, num_heads, 4 * width, **OPTIONS)
-    return nn.TransformerDecoder(layer, depth)

@@ -12,10 +12,10 @@ import pandas as pd
 from quorum.core.bootstrap import each_once, ends_of, pairs_won, weights_of
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import MIDDLE
+from quorum.tasks.classification.measures import NUM_BINS, bins_of
 
 # ASSUME: volumes are similar if the larger one is at most a quarter larger (choice).
 LIKE_VOLUME = 1.25
-NUM_BINS = 5
 DIAGNOSIS_RESAMPLES = 2000
 SUSPICION = "malignancy"
 # What each reader said and drew, by the column that lists it.
@@ -43,10 +43,8 @@ def summarize(scores: pd.DataFrame, *, min_readers: int, resamples: int, seed: i
             # Runs are averaged, not combined into an ensemble.
             values = np.mean([found[key][0] for found in runs], axis=0)
             counts = {"num_nodules": len(chosen), "num_patients": chosen["patient_id"].nunique()}
-            names = dict(zip(("measure", "subject"), key, strict=True))
-            rows.append(
-                {"outline": outline, "rating": rating, **names, **ends_of(values), **counts}
-            )
+            names = {"outline": outline, "rating": rating, "measure": key[0], "subject": key[1]}
+            rows.append({**names, **ends_of(values), **counts})
     return {
         "rating_summary": pd.DataFrame(rows).assign(**shared),
         "rating_calibration": calibrate(scores).assign(**shared),
@@ -144,8 +142,7 @@ def calibrate(scores: pd.DataFrame) -> pd.DataFrame:
     scores = scores[scores["rating"] == SUSPICION]
     real = scores["reader_values"].map(lambda values: np.mean(np.array(values) > MIDDLE))
     part = scores[["outline", "share_suspecting"]].assign(share_readers=real)
-    bins = np.minimum((part["share_suspecting"] * NUM_BINS).astype(int), NUM_BINS - 1)
-    groups = part.groupby(["outline", bins.rename("bin")])
+    groups = part.assign(bin=bins_of(part["share_suspecting"])).groupby(["outline", "bin"])
     found = groups.mean().assign(num_scores=groups.size()).reset_index()
     return found.assign(bin_low=found["bin"] / NUM_BINS, bin_high=(found["bin"] + 1) / NUM_BINS)
 

@@ -12,6 +12,7 @@ from quorum.tasks.rating.steps import STEPS, moments, shares_over
 
 COLUMNS = ("ratings", "diameter_mm", "volume_native_mm3", "consensus_native_mm3")
 SUSPICION = RATINGS.index("malignancy")
+SUSPECTING = STEPS.index((SUSPICION, MIDDLE))  # the output with the share of readers who suspect
 CHARACTERISTICS = [row for row in range(len(RATINGS)) if row != SUSPICION]
 # ASSUME: three examples say more than one and still fit in a sentence (choice).
 NUM_SIMILAR = 3
@@ -61,7 +62,7 @@ def rows_of(columns: dict, shares, *, seen: dict, weights: list) -> pd.DataFrame
     shared["volume_mm3"] = np.nanmean(columns["volume_native_mm3"], 1)
     own = {
         "from_characteristics": concepts(found, seen["volume_mm3"]) @ weights,
-        "share_suspecting": shares[:, STEPS.index((SUSPICION, MIDDLE))],
+        "share_suspecting": shares[:, SUSPECTING],
     }
     is_rated = np.isfinite(columns["ratings"][:, SUSPICION])
     sizes = {"reader_diameters_mm": "drawn_mm", "reader_volumes_mm3": "volume_native_mm3"}

@@ -4,19 +4,11 @@ import numpy as np
 import pandas as pd
 import torch
 
-from quorum.datasets.lidc.ratings import MIDDLE
+from quorum.tasks.rating import rows
 from quorum.tasks.rating.measures import summarize
-from quorum.tasks.rating.rows import (
-    COLUMNS,
-    SUSPICION,
-    drawn_diameters,
-    fit_concepts,
-    remember,
-    rows_of,
-)
 from quorum.tasks.rating.steps import STEPS, moments, shares_over, step_entropy
 from quorum.tasks.segmentation.calibrate import flip_sets
-from quorum.tasks.segmentation.targets import make_target
+from quorum.tasks.segmentation.targets import majority_outline, make_target
 from quorum.training import task
 from quorum.training.crops import cut_batch, middle_crops, training_crop
 
@@ -33,7 +25,7 @@ class Task(task.Task):
     only use the coverage get no outline.
     """
 
-    COLUMNS = COLUMNS
+    COLUMNS = rows.COLUMNS
 
     def num_inputs(self) -> int:
         """Return the number of image channels plus one for the outline."""
@@ -65,31 +57,31 @@ class Task(task.Task):
         """Return the loss, and the correlation of suspicion with the readers' mean."""
         shares = self.answer(predict, store, flips=flip_sets(()))
         target = shares_over(store.columns["ratings"])
-        pair = [moments(one)[0][:, SUSPICION] for one in (shares, target)]
+        pair = [moments(one)[0][:, rows.SUSPICION] for one in (shares, target)]
         loss = step_entropy(torch.logit(shares, 1e-6), target)
         return {"loss": float(loss), "correlation": float(np.corrcoef(pair)[0, 1])}
 
     def calibrate(self, predict, stores: tuple) -> tuple:
         """Return a linear model of suspicion from the other ratings and size, and known nodules."""
         columns = as_arrays(stores[0].columns)
-        known = remember(columns, stores[0].sample_id)
-        return {"concept_weights": fit_concepts(columns), "known": known}, {}
+        known = rows.remember(columns, stores[0].sample_id)
+        return {"concept_weights": rows.fit_concepts(columns), "known": known}, {}
 
     def score(self, predict, store, model: dict) -> pd.DataFrame:
         """Return one row per nodule, outline and rating."""
         columns = as_arrays(store.columns) | {"sample_id": store.sample_id}
         readers = store.arrays["readers"][:, 0].cpu().numpy()
-        columns["drawn_mm"] = drawn_diameters(readers, model["spacing_mm"])
+        columns["drawn_mm"] = rows.drawn_diameters(readers, model["spacing_mm"])
         sources = {"readers": columns["consensus_native_mm3"]}
         if "outline" in store.arrays:
             num_vox = store.arrays["outline"].flatten(1).sum(1, dtype=torch.float64)
             sources["model"] = num_vox.cpu().numpy() * model["spacing_mm"] ** 3
-        flips, rows = flip_sets(self.settings["flip_axes"]), []
+        flips, parts = flip_sets(self.settings["flip_axes"]), []
         for source, volume_mm3 in sources.items():
             shares = self.answer(predict, store, flips=flips, source=source).numpy()
             seen = {"outline": source, "volume_mm3": volume_mm3}
-            rows.append(rows_of(columns, shares, seen=seen, weights=model["concept_weights"]))
-        return pd.concat(rows, ignore_index=True)
+            parts.append(rows.rows_of(columns, shares, seen=seen, weights=model["concept_weights"]))
+        return pd.concat(parts, ignore_index=True)
 
     def answer(self, predict, store, *, flips, source="readers"):
         """Return the predicted fraction of readers over each step: (n, steps)."""
@@ -97,12 +89,7 @@ class Task(task.Task):
         for flip in flips.tolist():
             parts = []
             for part, inputs, masks, _ in middle_crops(store, self.settings, flip=flip):
-                present = part.columns["reader_bits"].to(inputs.device)
-                outline = (
-                    masks["outline"]
-                    if source == "model"
-                    else make_target("majority", masks["readers"][:, 0], None, present, None)[0]
-                )
+                outline = masks["outline"] if source == "model" else majority_outline(part, masks)
                 parts.append(torch.sigmoid(predict(self.seen(inputs, outline))).cpu())
             found.append(torch.cat(parts))
         return torch.stack(found).mean(0)
@@ -110,15 +97,13 @@ class Task(task.Task):
     def explained(self, scores: pd.DataFrame) -> dict:
         """Return the nodules that most readers are expected to suspect of malignancy."""
         is_suspected = (scores["share_suspecting"] > 0.5) & (scores["outline"] == "readers")
-        return dict.fromkeys(scores["sample_id"][is_suspected], STEPS.index((SUSPICION, MIDDLE)))
+        return dict.fromkeys(scores["sample_id"][is_suspected], rows.SUSPECTING)
 
     def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
         """Return the scores, comparisons with size and radiologists, and calibration."""
         min_readers = self.settings["task"]["min_readers"]
-        return {
-            "rating_scores": scores,
-            **summarize(scores, min_readers=min_readers, resamples=resamples, seed=seed),
-        }
+        tables = summarize(scores, min_readers=min_readers, resamples=resamples, seed=seed)
+        return {"rating_scores": scores, **tables}
 
 
 def as_arrays(columns: dict) -> dict:

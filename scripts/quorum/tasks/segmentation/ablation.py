@@ -9,15 +9,7 @@ import numpy as np
 import pandas as pd
 import torch
 
-from quorum.tasks.segmentation.calibrate import (
-    answered_crops,
-    crf_shares,
-    cross_entropy,
-    finish_masks,
-    flipped_shares,
-    masks_dice,
-    probability,
-)
+from quorum.tasks.segmentation import calibrate
 from quorum.tasks.segmentation.postprocessing import NONE, STEPS
 from quorum.tasks.segmentation.targets import HALF
 
@@ -34,10 +26,10 @@ def measure_gains(predict, store, *, plan: dict, answer: dict, flips) -> pd.Data
     cross-entropy with the consensus, without flips. `answer` has the choices in use.
     """
     settings = plan["settings"]
-    crops = list(answered_crops(predict, store, plan, against=settings["chosen_against"]))
-    plain = [probability(batch.logits, answer["temperature"]) for batch in crops]
+    crops = list(calibrate.answered_crops(predict, store, plan, against=settings["chosen_against"]))
+    plain = [calibrate.probability(batch.logits, answer["temperature"]) for batch in crops]
     options = {"flips": flips, "temperature": answer["temperature"]}
-    shares = {False: plain, True: flipped_shares(plain, predict, store, plan, **options)}
+    shares = {False: plain, True: calibrate.flipped_shares(plain, predict, store, plan, **options)}
     chosen = answer["postprocess"].split("+")
     used = {"flips": answer["is_flipped"]} if len(flips) > 1 else {}
     used |= {"threshold": True, **{s: s in chosen for s in STEPS if s in settings["postprocess"]}}
@@ -57,11 +49,8 @@ def answer_dice(shares: dict, crops: list, used: dict, threshold: float) -> np.n
     choice = "+".join(step for step in STEPS if used.get(step)) or NONE
     least, found = threshold if used["threshold"] else HALF, []
     for share, batch in zip(shares[used.get("flips", False)], crops, strict=True):
-        point = (np.array(share.shape[1:]) - 1) / 2
-        if used.get("crf"):
-            share = crf_shares(share, batch)
-        masks = finish_masks(share, batch.covered, least, choice=choice, point=point)
-        found.append(masks_dice(masks, batch))
+        share = calibrate.crf_shares(share, batch) if used.get("crf") else share
+        found.append(calibrate.finished_dice(share, batch, least, choice))
     return torch.cat(found).numpy()
 
 
@@ -75,7 +64,7 @@ def difference(with_step, without_step) -> dict:
 
 
 def clinical_gains(measures: pd.DataFrame, num_samples: int) -> pd.DataFrame:
-    """Return one row per clinical input, from `quorum.training.clinical.without_each`."""
+    """Return one row per clinical input, from `quorum.training.added_inputs.without_each`."""
     found = measures.set_index("left_out")["value"]
     rows = pd.DataFrame({"step": found.index, "without_step": found.to_numpy()})
     rows = rows.assign(with_step=found["nothing"], is_chosen=True, num_nodules=num_samples,
@@ -86,7 +75,7 @@ def clinical_gains(measures: pd.DataFrame, num_samples: int) -> pd.DataFrame:
 
 def temperature_row(crops: list, temperature: float) -> dict:
     """Return the temperature's row: its reduction of the cross-entropy."""
-    one, other = cross_entropy(crops, temperature), cross_entropy(crops, 1.0)
+    one, other = calibrate.cross_entropy(crops, temperature), calibrate.cross_entropy(crops, 1.0)
     row = {"step": "temperature", "is_chosen": temperature != 1.0, "measure": "cross_entropy"}
     row |= {"compared_with": "consensus", "with_step": one, "without_step": other}
     return row | {"gain": other - one, "num_nodules": sum(len(batch.inside) for batch in crops)}

@@ -127,7 +127,7 @@ def masks_dice(masks, crops: Crops):
     return torch.where(crops.sizes > 0, dice, torch.nan).nanmean(1)
 
 
-def choose_answer(predict, store, plan: dict, thresholds, *, flips) -> dict:
+def choose_answer(predict, store, plan: dict, thresholds=THRESHOLDS, *, flips) -> dict:
     """Return temperature, flips, post-processing and threshold, chosen on the validation fold.
 
     The temperature minimises the cross-entropy with the consensus. The others maximise the mean
@@ -184,14 +184,9 @@ def best_answer(shares: list, batches: list, names: list, thresholds) -> dict:
     """Return the best post-processing and its threshold, and the Dice of each choice."""
     dice = {(name, threshold): [] for name in names for threshold in thresholds}
     for share, crops in zip(shares, batches, strict=True):
-        point, agreed = (np.array(share.shape[1:]) - 1) / 2, None
-        if any("crf" in name.split("+") for name in names):
-            agreed = crf_shares(share, crops)
-        for name in names:
-            ready = agreed if "crf" in name.split("+") else share
-            for threshold in thresholds:
-                masks = finish_masks(ready, crops.covered, threshold, choice=name, point=point)
-                dice[name, threshold].append(masks_dice(masks, crops))
+        agreed = crf_shares(share, crops) if any("crf" in name for name in names) else None
+        for (name, threshold), values in dice.items():
+            values.append(finished_dice(agreed if "crf" in name else share, crops, threshold, name))
     dice = {key: torch.cat(values) for key, values in dice.items()}
     means = {key: float(values.nanmean()) for key, values in dice.items()}
     best = {name: max(((name, t) for t in thresholds), key=means.get) for name in names}
@@ -212,11 +207,12 @@ def crf_shares(share, crops: Crops):
     return torch.from_numpy(np.stack([crf_probability(*pair) for pair in pairs]))
 
 
-def finish_masks(shares, covered, threshold: float, *, choice: str, point):
-    """Return a batch's masks after post-processing: bool (batch, z, y, x)."""
-    pairs = zip(shares.numpy(), covered.numpy(), strict=True)
+def finished_dice(shares, crops: Crops, threshold: float, choice: str):
+    """Return the same as `masks_dice` after post-processing, for a click at the crops' centre."""
+    point = (np.array(shares.shape[1:]) - 1) / 2
+    pairs = zip(shares.numpy(), crops.covered.numpy(), strict=True)
     masks = [finish_mask(reached(share, threshold) & seen, choice, point) for share, seen in pairs]
-    return torch.from_numpy(np.stack(masks))
+    return masks_dice(torch.from_numpy(np.stack(masks)), crops)
 
 
 def is_as_good(dice, highest) -> bool:

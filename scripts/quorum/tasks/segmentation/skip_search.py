@@ -68,11 +68,11 @@ def crossed(first, second, kept: list, chance) -> frozenset:
     return frozenset(s for s, parent in zip(kept, parents, strict=True) if s in sets[parent])
 
 
-def pick(rows: list) -> frozenset:
-    """Return the architecture with the fewest skips among the best of (Dice, skips) pairs."""
+def pick(rows: list) -> tuple:
+    """Return the pair (Dice, skips) with the fewest skips among the best ones."""
     best = max(dice for dice, _ in rows)
-    good = [(len(skips), -dice, k) for k, (dice, skips) in enumerate(rows)]
-    return rows[min(one for one in good if -one[1] >= best - TOLERANCE)[2]][1]
+    good = [row for row in rows if row[0] >= best - TOLERANCE]
+    return min(good, key=lambda row: (len(row[1]), -row[0]))
 
 
 def evolve(score, kept: list, *, population: int, generations: int, chance):
@@ -131,7 +131,7 @@ class Task(task.Task):
 
 
 def search(plan: dict, stores, *, steps: int, seed: int, evolution: dict):
-    """Return the chosen skips in the network's format, and a row for each architecture tried."""
+    """Return the chosen skips in the network's format, their Dice, and a row for each tried."""
     own = Task(plan, seed=seed)
     run = Run(own, seed, stores=stores, fabric=launch())
     batches = Steps(own, stores[0], seed)
@@ -145,7 +145,9 @@ def search(plan: dict, stores, *, steps: int, seed: int, evolution: dict):
         own.open(run.network, skips)
         return mean_dice(predict, stores[1], own.plan, HALF)
 
-    rows = list(evolve(score, own.kept, **evolution, chance=own.chance))
-    chosen = pick([(dice, skips) for _, dice, skips in rows])
-    found = [(number, dice, nested_skips(skips, own.skips)) for number, dice, skips in rows]
-    return nested_skips(chosen, own.skips), found
+    tried, rows = list(evolve(score, own.kept, **evolution, chance=own.chance)), []
+    for generation, dice, skips in tried:
+        row = {"generation": generation, "validation_dice": dice, "num_skips": len(skips)}
+        rows.append(row | {kind: str(one) for kind, one in nested_skips(skips, own.skips).items()})
+    dice, chosen = pick([(dice, skips) for _, dice, skips in tried])
+    return nested_skips(chosen, own.skips), dice, rows

@@ -37,6 +37,13 @@ def make_target(name: str, readers, staple, present, drawn):
     return counts.div_(total)[:, None], ones
 
 
+def majority_outline(store, masks: dict):
+    """Return the majority's outline in crops of all samples of a store: (batch, 1, z, y, x)."""
+    readers = masks["readers"][:, 0]
+    present = store.columns["reader_bits"].to(readers.device)
+    return make_target("majority", readers, None, present, None)[0]
+
+
 def reader_bits(readers, which):
     """Return the mask of reader `which` (batch,) for each sample: uint8 (batch, z, y, x)."""
     return torch.bitwise_right_shift(readers, which[:, None, None, None].to(torch.uint8)) & 1

@@ -6,14 +6,7 @@ import torch
 
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import RATINGS, TEXTURES
-from quorum.tasks.segmentation import whole
-from quorum.tasks.segmentation.calibrate import (
-    THRESHOLDS,
-    choose_answer,
-    flip_sets,
-    mean_dice,
-    pick_answer,
-)
+from quorum.tasks.segmentation import calibrate, whole
 from quorum.tasks.segmentation.losses import supervised_loss
 from quorum.tasks.segmentation.targets import HALF, make_target, num_heads
 from quorum.training import task
@@ -102,19 +95,18 @@ class Task(task.Task):
 
     def validate(self, predict, store) -> dict:
         """Return the mean Dice at probability 0.5."""
-        if self.structures:
-            return {"dice": whole.mean_dice(predict, store, self.plan, HALF)}
+        mean_dice = whole.mean_dice if self.structures else calibrate.mean_dice
         return {"dice": mean_dice(predict, store, self.plan, HALF)}
 
     def calibrate(self, predict, stores: tuple) -> tuple:
         """Return temperature, flips, post-processing and threshold; of whole images, thresholds."""
         if self.structures:
-            found = whole.choose_thresholds(predict, stores[1], self.plan, THRESHOLDS)
+            found = whole.choose_thresholds(predict, stores[1], self.plan, calibrate.THRESHOLDS)
             return found, {"answer": found}
-        flips = flip_sets(self.settings["flip_axes"])
-        found = choose_answer(predict, stores[1], self.plan, THRESHOLDS, flips=flips)
+        flips = calibrate.flip_sets(self.settings["flip_axes"])
+        found = calibrate.choose_answer(predict, stores[1], self.plan, flips=flips)
         entropy = found.pop("cross_entropy_by_temperature")
-        chosen = pick_answer(found, has_flips=True)
+        chosen = calibrate.pick_answer(found, has_flips=True)
         answer = {**chosen, "temperature": found["temperature"], "answers": found["answers"]}
         notes = {"answer": answer, "cross_entropy_by_temperature": entropy}
         return {**found, **chosen}, notes
