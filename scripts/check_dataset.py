@@ -15,7 +15,7 @@ from quorum.core.errors import InputError
 from quorum.images.dicom_files import read_whole
 from quorum.images.image_files import SUFFIXES, read_image
 from quorum.images.limits import BadFile
-from quorum.sources.register import dataset_entry, read_register
+from quorum.sources.register import dataset_entry
 
 REGISTER = Path(__file__).resolve().parents[1] / "config" / "datasets.yaml"
 MOST_TOLD = 10
@@ -55,7 +55,7 @@ def main(argv=None):
     parser = make_parser(__doc__, "dataset threads=2", **files)
     parser.add_argument("--root", type=Path, required=True, help="your folder")
     args = parser.parse_args(argv)
-    entry = dataset_entry(read_register(args.datasets or REGISTER), args.dataset)
+    entry = dataset_entry(args.datasets or REGISTER, args.dataset)
     if "holds" not in entry:
         raise InputError(
             f"{args.dataset} is downloaded and checked by the pipeline",

@@ -27,7 +27,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.run_files import require_packages
 from quorum.images.dicom_files import read_whole
-from quorum.images.limits import UNREADABLE, BadFile, check_bounds
+from quorum.images.limits import UNREADABLE, BadFile, check_bounds, unreadable
 
 # Without these, patients or series would be mixed up.
 NEEDED = ("PatientID", "SeriesInstanceUID", "SOPClassUID", "SOPInstanceUID")
@@ -37,7 +37,7 @@ OFTEN_WITH_TEXT = tuple(f"1.2.840.10008.5.1.4.1.1.{kind}." for kind in ("3.1", "
 
 def read_image(path):
     """Return a file's dataset and its pixels; raise BadFile if it should stay."""
-    try:
+    with unreadable():
         dataset = read_whole(path)
         if "PixelData" not in dataset:
             raise BadFile("no image", str(dataset.get("Modality", "")))
@@ -50,8 +50,6 @@ def read_image(path):
             raise BadFile("possibly text in the image", "its header doesn't rule that out")
         check_bounds(dataset)
         return dataset, dataset.pixel_array
-    except UNREADABLE as error:
-        raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
 
 
 def cleaned(clean, dataset, patient: str) -> list:

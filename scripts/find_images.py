@@ -92,7 +92,7 @@ def volume_row(root: Path, name: str, entry: dict, series: pd.Series, origin: st
             "row0, col0 and slice0 for a cut-out, none of them for a full volume",
             "complete that row",
         )
-    size = dict(zip(SIZES, local_files.volume_size(root / name), strict=True))
+    size = local_files.volume_size(root / name)
     size = {key: size[key] if pd.isna(entry[key]) else entry[key] for key in SIZES}
     if missing:
         place = dict.fromkeys(place, 0)

@@ -7,7 +7,7 @@ Source
 """
 
 from quorum.core.command import LOG, log_counts, make_parser, run_command
-from quorum.sources.register import collection_series, dataset_entry, index_path, read_register
+from quorum.sources.register import collection_series, dataset_entry, index_path
 
 
 def main(argv=None):
@@ -15,7 +15,7 @@ def main(argv=None):
     writes = "series=dataset_series"
     args = make_parser(__doc__, "dataset", reads="datasets index?", writes=writes).parse_args(argv)
     args.index = args.index or str(index_path())
-    entry = dataset_entry(read_register(args.datasets), args.dataset)
+    entry = dataset_entry(args.datasets, args.dataset)
     wanted = entry["collection"], entry["modality"], entry.get("described", "")
     series = collection_series(args.index, *wanted)
     series["dataset"] = args.dataset

@@ -560,7 +560,7 @@ def test_a_cut_out_that_lies_where_it_says_is_accepted(tmp_path, direction, suff
     row = slices.iloc[0]
     assert np.allclose(row.orientation, [direction[0], 0, 0, 0, direction[1], 0])
     assert np.allclose(row.slice_direction, [0, 0, direction[2]])
-    hu, is_padding = read_volume_hu(row, box_zyx=(1, 2, 3, 4, 5, 9), root=tmp_path / "images")
+    hu, is_padding = read_volume_hu(row, [(1, 4), (2, 5), (3, 9)], tmp_path / "images")
     expected = (np.arange(6 * 7 * 9).reshape(6, 7, 9) - 500)[1:4, 2:5, 3:9]
     assert np.array_equal(hu, expected)
     assert not is_padding.any()

@@ -6,7 +6,9 @@ import describe_splits
 import pandas as pd
 import pyarrow as pa
 import pyarrow.parquet as pq
+import pydicom
 import pytest
+from dicom_factory import write_series
 from image_tables import arguments, fill_rows
 
 from quorum.core.errors import InputError
@@ -144,6 +146,14 @@ def test_a_truncated_nodule_is_in_no_mean():
             {**own, "sample_id": "b", "dice": 0.1, "is_truncated": True}]  # fmt: skip
     assert model_dice(pd.DataFrame(rows))["dice"].tolist() == [0.8]
     assert model_dice(pd.DataFrame(rows[1:])).empty
+
+
+def test_the_header_of_an_old_export_without_preamble_is_kept(tmp_path):
+    path = write_series(tmp_path, [0.0], PatientSex="F")[0]
+    bare = pydicom.Dataset(pydicom.dcmread(path))
+    pydicom.dcmwrite(path, bare, implicit_vr=True, little_endian=True)
+    assert b"DICM" not in path.read_bytes()[:132]
+    assert header_facts(header_json(path))["sex"] == "female"
 
 
 def test_a_real_header_states_sex_and_age(real_data):

@@ -17,7 +17,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.dicom_files import read_headers, read_identity
 from quorum.images.limits import BadFile
-from quorum.sources.local_files import read_index, walk_files
+from quorum.sources.local_files import read_index, walk
 
 # Headers are damaged on purpose: a warning for each would hide the actual failure.
 pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")
@@ -295,7 +295,7 @@ def test_walking_lists_every_file_once(tmp_path):
         path = tmp_path / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("x")
-    assert walk_files(tmp_path) == (["a", "b/2", "b/c/1"], [])
+    assert sorted(walk(tmp_path)) == ["a", "b/2", "b/c/1"]
 
 
 @pytest.mark.slow

@@ -8,7 +8,8 @@ import SimpleITK as sitk
 from PIL import Image
 
 from quorum.core.errors import InputError
-from quorum.images.image_files import read_image
+from quorum.images.image_files import read_header, read_image
+from quorum.sources.any_series import open_series
 
 RANDOM = np.random.default_rng(0)
 COLOUR = RANDOM.integers(0, 256, (6, 9, 3), np.uint8)  # y, x, channel
@@ -40,6 +41,19 @@ def test_photographs_are_one_slice(tmp_path, mode, name, expected):
     array, geometry = read_image(tmp_path / name)
     assert np.array_equal(array, np.moveaxis(expected, -1, 0)[:, None])
     assert (geometry.shape, geometry.spacing_mm) == ((1, 6, 9), (1, 1, 1))
+
+
+@pytest.mark.parametrize("name", ["a.png", "a.gif", "a.tif"])
+def test_a_header_tells_the_size_of_the_image(tmp_path, name):
+    first, second = Image.fromarray(COLOUR), Image.fromarray(255 - COLOUR)
+    first.save(tmp_path / name, save_all=True, append_images=[second])
+    num_channels, geometry = read_header(tmp_path / name)
+    assert (num_channels, *geometry.shape) == read_image(tmp_path / name)[0].shape
+
+
+def test_a_volume_of_one_slice_is_no_scan(tmp_path):
+    with pytest.raises(InputError, match="a single slice"):
+        open_series(write(tmp_path / "a.nrrd", VOLUME[:1]))
 
 
 def test_sixteen_grey_bits_and_pages_are_kept(tmp_path):

@@ -54,7 +54,7 @@ def test_another_collection_is_one_entry(tmp_path):
 
 def test_unknown_names_are_told():
     with pytest.raises(InputError, match="'rider_lung_ct', the closest valid name"):
-        dataset_entry(read_register(REGISTER), "rider_lung")
+        dataset_entry(REGISTER, "rider_lung")
     with pytest.raises(InputError, match=r"the collection 'lidc_idry'.*'lidc_idri'"):
         collection_series(index_path(), "lidc_idry", "CT")
 

@@ -229,7 +229,7 @@ def bad_words(name: str, folder, cubes, index):
         ("no folder", "neither a folder, a volume nor an archive"),
         ("no slice", "contains no CT slice"),
         ("two series", "contains 2 series"),
-        ("unknown series", "does not contain the series 9.9"),
+        ("unknown series", "the series '9.9' is unknown"),
         ("not axial", "can't be used"),
         ("cut short", "can't be read"),
         ("overlap", "overlap"),

@@ -112,6 +112,8 @@ def check_name(name: str, valid, noun: str, fix: str):
 def nearest_phrase(name: str, valid: list) -> str:
     """Return a phrase with the valid name closest to `name`, or with all valid names."""
     near = difflib.get_close_matches(str(name), valid, n=1, cutoff=0.5)
+    if not near and len(valid) > 100:  # too many to list, such as patients
+        return f"a name such as {valid[0]!r}"
     return f"{near[0]!r}, the closest valid name" if near else f"one of {', '.join(valid)}"
 
 

@@ -4,6 +4,7 @@ Nothing here decodes pixels. Every length in a header is compared with the file'
 memory is allocated for it.
 """
 
+import contextlib
 import functools
 import math
 from dataclasses import dataclass
@@ -19,6 +20,7 @@ from quorum.images.limits import (
     check_bounds,
     check_inflated_size,
     check_pixel_bytes,
+    unreadable,
 )
 
 MAX_FILE_BYTES = 4 << 30  # an enhanced series of 2,000 slices in one file takes 1 GB
@@ -53,7 +55,6 @@ class SliceHeader:
     series_uid: str
     sop_instance_uid: str
     modality: str
-    patient_id: str
     is_phantom: bool
     is_localizer: bool  # an overview to plan the scan with
     instance_number: int | None
@@ -76,93 +77,72 @@ class SliceHeader:
 
 def read_identity(path) -> Dataset:
     """Return the few elements of a DICOM file that identify it (IDENTITY); raises BadFile."""
-    with open_checked(path) as stream:
-        header = parse_header(stream, path, IDENTITY)
-    try:
+    with open_header(path, IDENTITY) as (_, header):
         for keyword in IDENTITY:
             header.get(keyword)
-    except UNREADABLE as error:
-        raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
     return header
 
 
 def read_headers(path, name: str) -> list:
     """Return the SliceHeader of each slice in a file; one, except for enhanced multi-frame CT."""
-    with open_checked(path) as stream:
-        header = parse_header(stream, path, GEOMETRY)
-        try:
-            check_bounds(header)
-            check_pixel_bytes(stream, header)
-            if "PerFrameFunctionalGroupsSequence" in header:
-                count = len(header.PerFrameFunctionalGroupsSequence)
-                if count != int(header.get("NumberOfFrames") or 1):
-                    raise ValueError(f"{count} frames described, {header.NumberOfFrames} claimed")
-                return [slice_header(header, name, frame) for frame in range(count)]
-            if int(header.get("NumberOfFrames") or 1) > 1:
-                raise BadFile("film", f"{header.NumberOfFrames} pictures without positions")
-            return [slice_header(header, name, None)]
-        except UNREADABLE as error:
-            raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
+    with open_header(path, GEOMETRY) as (stream, header):
+        check_bounds(header)
+        check_pixel_bytes(stream, header)
+        if "PerFrameFunctionalGroupsSequence" in header:
+            count = len(header.PerFrameFunctionalGroupsSequence)
+            if count != int(header.get("NumberOfFrames") or 1):
+                raise ValueError(f"{count} frames described, {header.NumberOfFrames} claimed")
+            return [slice_header(header, name, frame) for frame in range(count)]
+        if int(header.get("NumberOfFrames") or 1) > 1:
+            raise BadFile("film", f"{header.NumberOfFrames} pictures without positions")
+        return [slice_header(header, name, None)]
 
 
-def open_checked(path):
-    """Open a file for reading if it starts like DICOM (PS3.10), or like a bare data set."""
-    try:
-        size = Path(path).stat().st_size
-        stream = open(path, "rb")  # noqa: SIM115 - the caller's `with` closes it
-    except OSError as error:
-        raise BadFile("unreadable", str(error.strerror or error)) from error
-    if stream.read(132)[128:] != b"DICM" and not is_bare(stream):
-        stream.close()
-        raise BadFile("not DICOM", "no DICM after the first 128 bytes")
-    if size > MAX_FILE_BYTES:
-        stream.close()
-        raise BadFile("size beyond bounds", f"{size} bytes, more than {MAX_FILE_BYTES}")
-    stream.seek(0)
-    return stream
+def read_whole(path) -> Dataset:
+    """Return all of a file that passes the checks of `open_header`."""
+    with open_header(path, ["Modality"]) as (stream, _):
+        return read_elements(stream)
 
 
-def is_bare(stream) -> bool:
+@contextlib.contextmanager
+def open_header(path, keywords):
+    """Yield a file's stream, left at the pixels, and the requested elements before them.
+
+    The file must start like DICOM (PS3.10), or like a bare data set. Errors of pydicom are a
+    BadFile, also within the block, because it parses an element when it is used.
+    """
+    with unreadable(), open(path, "rb") as stream:
+        start, size = stream.read(132), Path(path).stat().st_size
+        has_preamble = start[128:] == b"DICM"
+        if not has_preamble and not is_bare(start):
+            raise BadFile("not DICOM", "no DICM after the first 128 bytes")
+        if size > MAX_FILE_BYTES:
+            raise BadFile("size beyond bounds", f"{size} bytes, more than {MAX_FILE_BYTES}")
+        if has_preamble:
+            syntax = pydicom.filereader.read_file_meta_info(path).get("TransferSyntaxUID")
+            if not syntax:
+                raise BadFile("unreadable", "the header has no transfer syntax")
+            if syntax == uid.DeflatedExplicitVRLittleEndian:
+                check_inflated_size(path)
+        tags = [pydicom.datadict.keyword_dict[name] for name in keywords]  # quicker than by name
+        only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
+        yield stream, read_elements(stream, **only)
+
+
+def is_bare(start: bytes) -> bool:
     """Return whether a file starts with its first element, as old exports do.
 
     That is a short one of group 0002 or 0008: its length, or its type and then its length.
     """
-    stream.seek(0)
-    start = stream.read(8)
-    stream.seek(0)
     has_type = start[4:6].isalpha() and start[4:6].isupper()
     length = int.from_bytes(start[6:8] if has_type else start[4:8], "little")
     is_first = start[:2] in (b"\x02\x00", b"\x08\x00") and start[3:4] == b"\x00"
     return is_first and 0 < length <= MAX_FIRST_BYTES
 
 
-def parse_header(stream, path, keywords) -> Dataset:
-    """Return the requested elements before the pixels; the stream is left at the pixels."""
-    tags = [pydicom.datadict.keyword_dict[name] for name in keywords]  # quicker than by name
-    only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
-    try:
-        if is_bare(stream):
-            return read_bare(stream, **only)
-        syntax = pydicom.filereader.read_file_meta_info(path).get("TransferSyntaxUID")
-        if not syntax:
-            raise BadFile("unreadable", "the header has no transfer syntax")
-        if syntax == uid.DeflatedExplicitVRLittleEndian:
-            check_inflated_size(path)
-        return pydicom.dcmread(stream, **only)
-    except UNREADABLE as error:
-        raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
-
-
-def read_whole(path) -> Dataset:
-    """Return all of a file that passes the checks of `parse_header`."""
-    with open_checked(path) as stream:
-        parse_header(stream, path, ["Modality"])
-        stream.seek(0)
-        return read_bare(stream) if is_bare(stream) else pydicom.dcmread(stream)
-
-
-def read_bare(stream, **only) -> Dataset:
-    """Return a data set without preamble and file header; its pixels are uncompressed."""
+def read_elements(stream, **only) -> Dataset:
+    """Return a file's data set; without preamble and file header, its pixels are uncompressed."""
+    stream.seek(0)
     data = pydicom.dcmread(stream, force=True, **only)
     if "TransferSyntaxUID" not in data.file_meta:
         is_implicit, _ = data.original_encoding
@@ -186,7 +166,6 @@ def slice_header(header: Dataset, name: str, frame: int | None) -> SliceHeader:
         series_uid=str(header.get("SeriesInstanceUID", "")),
         sop_instance_uid=str(header.get("SOPInstanceUID", "")),
         modality=str(header.get("Modality", "")),
-        patient_id=str(header.get("PatientID", "")),
         is_phantom=is_phantom(header),
         is_localizer="LOCALIZER" in (header.get("ImageType") or ()),
         instance_number=number(header.get("InstanceNumber"), int) if frame is None else frame + 1,

@@ -9,6 +9,7 @@ import pyarrow.parquet as pq
 import pydicom
 from pydicom.dataelem import RawDataElement, convert_raw_data_element
 
+from quorum.images.dicom_files import read_elements
 from quorum.images.dicom_pixels import local_path
 
 MAX_VALUE_BYTES = 1 << 16  # longer values are bulk data: overlays, private blobs
@@ -32,7 +33,8 @@ def header_json(path) -> str:
     Invalid and long values are left out. TransferSyntaxUID isn't part of a data set, but is added
     because it is needed to read the header back.
     """
-    data = pydicom.dcmread(path, stop_before_pixels=True, defer_size=MAX_VALUE_BYTES)
+    with open(path, "rb") as stream:
+        data = read_elements(stream, stop_before_pixels=True, defer_size=MAX_VALUE_BYTES)
     for element in list(data.keys()):
         length = getattr(data.get_item(element), "length", 0) or 0
         if length > MAX_VALUE_BYTES and length != 0xFFFFFFFF:

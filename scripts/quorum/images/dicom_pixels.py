@@ -11,10 +11,14 @@ import scipy  # loads its parts on first use
 from pydicom.pixels import get_decoder, iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian as DEFLATED
 
-from quorum.core.errors import InputError
-from quorum.images.dicom_files import open_checked, parse_header, read_headers, read_whole
+from quorum.core.errors import InputError, reading
+from quorum.images.dicom_files import (
+    open_header,
+    read_headers,
+    read_whole,
+)
 from quorum.images.geometry import Geometry
-from quorum.images.limits import UNREADABLE, BadFile, check_bounds
+from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, unreadable
 
 SIZE = ("Rows", "Columns", "NumberOfFrames", "BitsAllocated", "BitsStored", "PixelRepresentation")
 # ASSUME: below -1500 HU, nothing was measured: air is -1000, noise reaches at most -1300, and
@@ -73,12 +77,13 @@ def read_straight_hu(slices: pd.DataFrame, raster, box, root=""):
 
 def read_stored(path: Path, entries: list):
     """Yield each entry of one file, with its stored values (y, x) and where these are padding."""
-    try:
-        with open_checked(path) as stream:
-            header = parse_header(stream, path, SIZE)
-            check_bounds(header)
-            if (header.Rows, header.Columns) != (entries[0].num_rows, entries[0].num_columns):
-                raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
+    with (
+        reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
+        open_header(path, SIZE) as (_, header),
+    ):
+        check_bounds(header)
+        if (header.Rows, header.Columns) != (entries[0].num_rows, entries[0].num_columns):
+            raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
         # Only a file with a preamble and without deflation can be read frame by frame.
         is_plain = header.preamble and header.file_meta.TransferSyntaxUID != DEFLATED
         frames = None if pd.isna(entries[0].frame_index) else [int(e.frame_index) for e in entries]
@@ -87,13 +92,6 @@ def read_stored(path: Path, entries: list):
             if stored.shape != (header.Rows, header.Columns):
                 raise ValueError(f"its pixels have the shape {stored.shape}")
             yield entry, drop_unused_bits(stored, header), find_padding(stored, entry)
-    except (BadFile, *UNREADABLE) as error:
-        detail = str(error) if isinstance(error, BadFile) else f"{type(error).__name__}: {error}"
-        raise InputError(
-            f"the pixels of {path} can't be read ({detail[:300]})",
-            "a complete DICOM file",
-            "download or export that file again",
-        ) from error
 
 
 def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
@@ -102,14 +100,12 @@ def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
     More is brighter, also in a file where it is darker (MONOCHROME1). Padding is nan. Raises
     BadFile.
     """
-    header = picture_header(path)
-    try:
+    header, geometry = read_picture_header(path)
+    with unreadable():
         data = read_whole(path)
         stored = pixel_array(data, raw=header.samples_per_pixel == 1)
-    except UNREADABLE as error:
-        raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
     if stored.ndim == 3:
-        return np.moveaxis(stored, -1, 0)[:, None], picture_geometry(header)
+        return np.moveaxis(stored, -1, 0)[:, None], geometry
     is_padding, values = find_padding(stored, header), drop_unused_bits(stored, data)
     if (header.slope, header.intercept) != (1, 0):
         values = (values * header.slope + header.intercept).astype(np.float32)
@@ -117,27 +113,16 @@ def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
         values = values.max(where=~is_padding, initial=values.min()) - values
     if is_padding.any():
         values = np.where(is_padding, np.nan, values).astype(np.float32)
-    return values[None, None], picture_geometry(header)
+    return values[None, None], geometry
 
 
-def read_picture_header(path: Path) -> tuple[int, Geometry]:
-    """Return the number of channels and the geometry for `read_picture`; raises BadFile."""
-    header = picture_header(path)
-    return header.samples_per_pixel, picture_geometry(header)
-
-
-def picture_header(path: Path):
-    """Return the SliceHeader of a file's only picture."""
-    headers = read_headers(path, path.name)
-    if len(headers) > 1:
-        raise BadFile("several pictures", f"{len(headers)} frames, one expected")
-    return headers[0]
-
-
-def picture_geometry(header) -> Geometry:
-    """Return a picture's geometry; without a pixel size, its spacing is 1."""
+def read_picture_header(path: Path) -> tuple:
+    """Return SliceHeader and geometry of a file's only picture; its spacing is 1 by default."""
+    header, *others = read_headers(path, path.name)
+    if others:
+        raise BadFile("several pictures", f"{len(others) + 1} frames, one expected")
     spacing = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
-    return Geometry.regular((1, header.num_rows, header.num_columns), (1.0, *spacing))
+    return header, Geometry.regular((1, header.num_rows, header.num_columns), (1.0, *spacing))
 
 
 def find_padding(stored: np.ndarray, entry) -> np.ndarray:

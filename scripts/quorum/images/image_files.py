@@ -5,21 +5,23 @@ Photographs (.png, .jpg, .tif, .gif) are read by Pillow, which detects truncated
 any name by `dicom_pixels`. For DICOM series, see `scans`.
 """
 
+import contextlib
 from pathlib import Path
 
 import numpy as np
 import SimpleITK as sitk
-from PIL import Image, ImageMode
+from PIL import Image
 
 from quorum.core.errors import reading
 from quorum.images.dicom_pixels import read_picture, read_picture_header
 from quorum.images.geometry import Geometry
-from quorum.images.limits import UNREADABLE, BadFile
+from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
 from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
 from quorum.images.volume_files import check_size, describe, open_volume, read_voxels
 
 PHOTOGRAPH_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".gif")
 SUFFIXES = (*PHOTOGRAPH_SUFFIXES, *VOLUME_SUFFIXES)
+EXPECTED = f"a complete image file ({', '.join(SUFFIXES)}, or DICOM)"
 # Pillow modes that can be used directly; others are converted as listed.
 PLAIN_MODES = {"L", "RGB", "I", "F", "I;16", "I;16L", "I;16B", "I;16N"}
 OTHER_MODES = {"1": "L", "LA": "L", "P": "RGB", "PA": "RGB", "RGBA": "RGB", "CMYK": "RGB"}
@@ -32,51 +34,38 @@ def read_image(path) -> tuple[np.ndarray, Geometry]:
     become slices, and the fourth axis of a NIfTI file becomes channels. Photographs have a spacing
     of 1. The geometry is as stored, in LPS. An unusable or too large file raises an InputError.
     """
-    return read_by_kind(path, read_photograph, read_voxels, read_picture)
+    path = Path(path)
+    with reading(f"the image {path}", EXPECTED, FETCH_AGAIN, BadFile):
+        if path.name.lower().endswith(VOLUME_SUFFIXES):
+            return read_voxels(path)
+        if not path.name.lower().endswith(PHOTOGRAPH_SUFFIXES):
+            return read_picture(path)
+        with open_photograph(path) as (image, geometry):
+            pages = [read_page(image, number) for number in range(geometry.shape[0])]
+            return np.stack(pages, axis=1), geometry
 
 
 def read_header(path) -> tuple[int, Geometry]:
     """Return a file's number of channels and its geometry, without reading its values."""
-    return read_by_kind(
-        path, read_photograph_header, lambda one: describe(open_volume(one)), read_picture_header
-    )
-
-
-def read_by_kind(path, photograph, volume, picture):
-    """Return the result of one of three functions, chosen by the file's extension."""
     path = Path(path)
-    name = path.name.lower()
-    expected = f"a complete image file ({', '.join(SUFFIXES)}, or DICOM)"
-    with reading(f"the image {path}", expected, "download or export that file again", BadFile):
-        if name.endswith(PHOTOGRAPH_SUFFIXES):
-            return photograph(path)
-        if name.endswith(VOLUME_SUFFIXES):
-            return volume(path)
-        return picture(path)
+    with reading(f"the image {path}", EXPECTED, FETCH_AGAIN, BadFile):
+        if path.name.lower().endswith(VOLUME_SUFFIXES):
+            return describe(open_volume(path))
+        if not path.name.lower().endswith(PHOTOGRAPH_SUFFIXES):
+            header, geometry = read_picture_header(path)
+            return header.samples_per_pixel, geometry
+        with open_photograph(path) as (image, geometry):
+            return Image.getmodebands(OTHER_MODES.get(image.mode, image.mode)), geometry
 
 
-def read_photograph_header(path: Path) -> tuple[int, Geometry]:
-    """Do the same as `read_header` for a .png, .jpg or .tif file; raises BadFile."""
-    try:
-        with Image.open(path, formats=("PNG", "JPEG", "TIFF")) as image:
-            shape = getattr(image, "n_frames", 1), image.height, image.width
-            mode = ImageMode.getmode(OTHER_MODES.get(image.mode, image.mode))
-    except (*UNREADABLE, Image.DecompressionBombError) as error:
-        raise BadFile("unreadable", str(error)) from error
-    return len(mode.bands), Geometry.regular(shape, (1, 1, 1))
-
-
-def read_photograph(path: Path) -> tuple[np.ndarray, Geometry]:
-    """Do the same as `read_image` for a .png, .jpg, .tif or .gif file; raises BadFile."""
-    try:
-        with Image.open(path, formats=("PNG", "JPEG", "TIFF", "GIF")) as image:
-            num_pages = image.n_frames if image.format == "TIFF" else 1
-            check_size((num_pages, image.height, image.width, len(image.getbands())))
-            pages = [read_page(image, number) for number in range(num_pages)]
-            array = np.stack(pages, axis=1)
-    except (*UNREADABLE, Image.DecompressionBombError) as error:
-        raise BadFile("unreadable", str(error)) from error
-    return array, Geometry.regular(array.shape[1:], (1, 1, 1))
+@contextlib.contextmanager
+def open_photograph(path: Path):
+    """Yield an open .png, .jpg, .tif or .gif file and its geometry; raises BadFile."""
+    formats = ("PNG", "JPEG", "TIFF", "GIF")
+    with unreadable(Image.DecompressionBombError), Image.open(path, formats=formats) as image:
+        shape = image.n_frames if image.format == "TIFF" else 1, image.height, image.width
+        check_size((*shape, len(image.getbands())))
+        yield image, Geometry.regular(shape, (1, 1, 1))
 
 
 def read_page(image: Image.Image, number: int) -> np.ndarray:

@@ -1,5 +1,6 @@
 """Limits on untrusted files: check names, UIDs and lengths before using them."""
 
+import contextlib
 import math
 import re
 import struct
@@ -20,6 +21,7 @@ MAX_FRAGMENTS = 100_000
 # PS3.5, section 9.1: components of digits without leading zeros, joined by dots, 64 characters.
 UID_FORM = re.compile(r"(0|[1-9]\d*)(\.(0|[1-9]\d*))+")
 MAX_UID_LENGTH = 64
+FETCH_AGAIN = "download or export that file again"  # what fixes a bad file
 FILE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,199}")
 # What pydicom raises on invalid files. Each was seen on a corrupt file
 # (tests/faults/test_bad_images.py).
@@ -35,6 +37,16 @@ class BadFile(Exception):
     def __init__(self, reason: str, detail: str):
         self.reason, self.detail = reason, " ".join(detail.split())[:300]
         super().__init__(f"{reason}: {self.detail}")
+
+
+@contextlib.contextmanager
+def unreadable(*more: type):
+    """Turn what libraries raise on an invalid file, and `more` errors, into a BadFile."""
+    try:
+        yield
+    except (*UNREADABLE, *more) as error:
+        detail = getattr(error, "strerror", None) or f"{type(error).__name__}: {error}"
+        raise BadFile("unreadable", detail) from error
 
 
 def is_uid(text) -> bool:

@@ -43,17 +43,13 @@ def outlines_by_annotation(contours, annotation_ids=None) -> dict:
     With `annotation_ids`, only these; pieces joined by `+` are one list under that name. The order
     matters where two outlines in one slice touch.
     """
-    if annotation_ids is not None:
-        annotation_ids = set(annotation_ids)
-        pieces = {piece for name in annotation_ids for piece in pieces_of(name)}
-        contours = contours[contours["annotation_id"].isin(pieces)]
+    names = sorted(set(contours["annotation_id"] if annotation_ids is None else annotation_ids))
+    pieces = {piece for name in names for piece in pieces_of(name)}
     outlines = {}
-    for row in contours.itertuples():
+    for row in contours[contours["annotation_id"].isin(pieces)].itertuples():
         points = np.asarray(row.rows), np.asarray(row.columns)
         outline = Outline(float(row.z_mm), bool(row.is_inclusion), *points)
         outlines.setdefault(row.annotation_id, []).append(outline)
-    if annotation_ids is None:
-        return outlines
     lacking = sorted(pieces - set(outlines))
     if lacking:
         raise InputError(
@@ -61,7 +57,6 @@ def outlines_by_annotation(contours, annotation_ids=None) -> dict:
             "outlines for every annotation that a nodule lists",
             "recreate both tables with the rules read_annotations and group_annotations",
         )
-    names = sorted(annotation_ids)
     return {name: [one for piece in pieces_of(name) for one in outlines[piece]] for name in names}
 
 

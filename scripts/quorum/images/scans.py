@@ -103,9 +103,7 @@ class Scan:
         if self.is_top_down:
             count = len(self.raster.geometry.axes[0])
             z0, z1 = count - z1, count - z0
-        hu, padding = read_volume_hu(
-            self.first, box_zyx=(z0, rows[0], columns[0], z1, rows[1], columns[1]), root=self.root
-        )
+        hu, padding = read_volume_hu(self.first, [(z0, z1), rows, columns], self.root)
         flips = (self.is_top_down, False, False)
         return flip_array(hu, flips), flip_array(padding, flips)
 
@@ -192,28 +190,33 @@ def read_grid(scan: Scan, grid: Geometry) -> tuple:
 
 def scans_of(rows, root: str) -> list:
     """Return the scans in a series' rows of series_slices: DICOM slices, and each volume file."""
-    scans = []
     slices = rows[rows["kind"] == "dicom"].sort_values("slice_index", kind="stable")
-    if len(slices):
-        scans.append(dicom_scan(slices, root))
     volumes = rows[rows["kind"] == "volume"].sort_values("path", kind="stable")
-    scans += [volume_scan(volumes.iloc[k : k + 1], root) for k in range(len(volumes))]
-    return scans
+    parts = [slices, *(volumes.iloc[k : k + 1] for k in range(len(volumes)))]
+    return [scan_of(part, root) for part in parts if len(part)]
 
 
-def dicom_scan(slices, root: str) -> Scan:
-    """Return the scan of a series' DICOM slices, in ascending z."""
-    first = slices.iloc[0]
-    positions = np.array(slices["position_lps_mm"].tolist(), float)
-    normal = np.asarray(first["slice_direction"], float)
-    centers = (positions - positions[0]) @ normal
-    lower, upper = (slices[f"slice_{end}_mm"].to_numpy(float) for end in ("lower", "upper"))
-    axis_z = Axis(centers, centers - lower, centers + upper, float(first["slice_spacing_mm"]))
-    geometry = plane_geometry(first, axis_z, positions[0], normal)
+def scan_of(rows, root: str) -> Scan:
+    """Return the scan of a series' DICOM slices, in ascending z, or of one volume file."""
+    first = rows.iloc[0]
+    positions = np.array(rows["position_lps_mm"].tolist(), float)
+    normal, is_top_down = np.asarray(first["slice_direction"], float), False
+    if first["kind"] == "dicom":
+        centers = (positions - positions[0]) @ normal
+        lower, upper = (rows[f"slice_{end}_mm"].to_numpy(float) for end in ("lower", "upper"))
+        axis_z = Axis(centers, centers - lower, centers + upper, float(first["slice_spacing_mm"]))
+    else:
+        axis_z = Axis.regular(int(first["num_slices"]), float(first["slice_spacing_mm"]))
+        is_top_down = bool(normal[2] < 0)
+    axis_y = Axis.regular(int(first["num_rows"]), float(first["row_spacing_mm"]))
+    axis_x = Axis.regular(int(first["num_columns"]), float(first["column_spacing_mm"]))
+    direction = np.column_stack([*np.reshape(first["orientation"], (2, 3)), normal])
+    geometry = Geometry((axis_z, axis_y, axis_x), positions[0], direction)
+    geometry = geometry.flipped((is_top_down, False, False))
     raster = Raster(geometry, int(first["row0"]), int(first["column0"]))
     if isinstance(first["shift_px"], list | np.ndarray):
-        raster = straight_raster(geometry, positions, np.array(slices["shift_px"].tolist()))
-    return Scan(raster, slices, False, root)
+        raster = straight_raster(geometry, positions, np.array(rows["shift_px"].tolist()))
+    return Scan(raster, rows, is_top_down, root)
 
 
 def straight_raster(geometry: Geometry, positions, shifts_px) -> Raster:
@@ -226,27 +229,6 @@ def straight_raster(geometry: Geometry, positions, shifts_px) -> Raster:
     lean = (positions[-1] - positions[0]) / height - geometry.vector(0)
     whole = Geometry((axis_z, *axes), geometry.origin_lps_mm, geometry.direction)
     return Raster(whole, int(first[0]), int(first[1]), tuple(lean))
-
-
-def volume_scan(rows, root: str) -> Scan:
-    """Return the scan of one volume file."""
-    first = rows.iloc[0]
-    normal = np.asarray(first["slice_direction"], float)
-    axis_z = Axis.regular(int(first["num_slices"]), float(first["slice_spacing_mm"]))
-    geometry = plane_geometry(first, axis_z, np.asarray(first["position_lps_mm"], float), normal)
-    is_top_down = bool(normal[2] < 0)
-    geometry = geometry.flipped((is_top_down, False, False))
-    raster = Raster(geometry, int(first["row0"]), int(first["column0"]))
-    return Scan(raster, rows, is_top_down, root)
-
-
-def plane_geometry(first, axis_z: Axis, origin, normal) -> Geometry:
-    """Return the geometry of slices along `normal` with the first row's pixels."""
-    orientation = np.asarray(first["orientation"], float)
-    axis_y = Axis.regular(int(first["num_rows"]), float(first["row_spacing_mm"]))
-    axis_x = Axis.regular(int(first["num_columns"]), float(first["column_spacing_mm"]))
-    direction = np.column_stack([orientation[:3], orientation[3:], normal])
-    return Geometry((axis_z, axis_y, axis_x), origin, direction)
 
 
 def choose_scan(scans: list, nodule) -> Scan:

@@ -8,7 +8,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile
 from quorum.images.series_faults import uncovered_by_volume, volume_z, why_volume_misplaced
 from quorum.images.series_geometry import off_axis_deg
-from quorum.images.volume_files import check_whole, read_volume_header
+from quorum.images.volume_files import read_volume_header, read_voxels
 
 # Columns of series_slices copied from the table files.
 OF_FILE = ("images_uid", "series_uid", "path", "row0", "column0", "is_cut_out", "data_kind")
@@ -23,7 +23,7 @@ def check_volumes(files: pd.DataFrame, nodules: pd.DataFrame, root, series, seri
             geometry = read_volume_header(path)
             fault = why_volume_misplaced(entry, geometry, series, series_z_mm)
             if fault is None:
-                check_whole(path, geometry)
+                read_voxels(path)  # only this shows that it is complete
                 sound.append((entry, geometry))
         except BadFile as error:
             fault = str(error)

@@ -11,10 +11,10 @@ from pathlib import Path
 import numpy as np
 import SimpleITK as sitk
 
-from quorum.core.errors import InputError
+from quorum.core.errors import reading
 from quorum.images.dicom_pixels import PADDING_BELOW_HU, local_path
 from quorum.images.geometry import Geometry
-from quorum.images.limits import UNREADABLE, BadFile
+from quorum.images.limits import FETCH_AGAIN, UNREADABLE, BadFile, unreadable
 
 NIFTI = (".nii.gz", ".nii")
 SUFFIXES = (".mhd", ".mha", *NIFTI, ".nrrd")
@@ -86,13 +86,6 @@ def read_volume_header(path) -> Geometry:
     return geometry
 
 
-def check_whole(path, geometry: Geometry):
-    """Raise BadFile if a volume is truncated; this reads the whole file once."""
-    found = read_voxels(Path(path))[0].shape[1:]
-    if found != geometry.shape:
-        raise BadFile("truncated", f"{found} of {geometry.shape} voxels")
-
-
 def read_voxels(path: Path, box=None) -> tuple[np.ndarray, Geometry]:
     """Return a volume's voxels (channel, z, y, x), or a box of them, and its whole geometry."""
     reader = open_volume(path)
@@ -140,13 +133,10 @@ def read_nifti(path: Path, num_values: int, box) -> np.ndarray:
 
 def check_data_file(path: Path):
     """Raise BadFile if a text header refers to a file outside its own folder."""
-    if path.name.lower().endswith((".nii.gz", ".nii")):
+    if path.name.lower().endswith(NIFTI):
         return
-    try:
-        with open(path, "rb") as stream:
-            head = stream.read(HEADER_BYTES).decode("latin-1").replace("\r", "")
-    except OSError as error:
-        raise BadFile("unreadable", str(error.strerror or error)) from error
+    with unreadable(), open(path, "rb") as stream:
+        head = stream.read(HEADER_BYTES).decode("latin-1").replace("\r", "")
     names = DATA_FILE.findall(head)
     if not names and not (head.startswith("NRRD") and "\n\n" in head):
         raise BadFile("unreadable", f"no complete header in its first {HEADER_BYTES} bytes")
@@ -159,28 +149,18 @@ def check_data_file(path: Path):
             raise BadFile("unreadable", f"its header names {name[:80]!r}, not a file next to it")
 
 
-def read_volume_hu(entry, *, box_zyx, root=""):
+def read_volume_hu(entry, box, root):
     """Return a box of one volume file, float32 (z, y, x) [HU], and where it is padding, bool.
 
     `entry` is the volume's row of the table series_slices, with a path relative to `root`.
-    `box_zyx` is z0, y0, x0, z1, y1, x1 in the file's own voxels, half open. Padding is nan, and
+    `box` is (start, stop) of z, y and x in the file's own voxels. Padding is nan, and
     what lies below PADDING_BELOW_HU, outside the scanner's circle.
     """
     path = local_path(root, entry.path)
-    low, high = box_zyx[:3], box_zyx[3:]
-    shape = (entry.num_slices, entry.num_rows, entry.num_columns)
-    if not all(0 <= a < b <= n for a, b, n in zip(low, high, shape, strict=True)):
-        raise ValueError(f"the box {tuple(box_zyx)} exceeds {path} with {shape} voxels")
-    try:
-        if read_volume_header(path).shape != shape:
+    with reading(f"the voxels of {path}", "a complete volume file", FETCH_AGAIN, BadFile):
+        if read_volume_header(path).shape != (entry.num_slices, entry.num_rows, entry.num_columns):
             raise BadFile("changed", "it now has another size")
-        hu = read_voxels(path, list(zip(low, high, strict=True)))[0][0].astype(np.float32)
-    except BadFile as error:
-        raise InputError(
-            f"the voxels of {path} can't be read ({itk_message(error)})",
-            "a complete volume file",
-            "download or export that file again",
-        ) from error
+        hu = read_voxels(path, box)[0][0].astype(np.float32)
     is_padding = ~(hu >= PADDING_BELOW_HU)  # nan is neither
     return np.nan_to_num(hu, copy=False), is_padding
 

@@ -9,9 +9,13 @@ import scipy  # loads its parts on first use
 from pydicom.pixels import iter_pixels
 
 from quorum.core.errors import Dropped
-from quorum.images.dicom_files import group_value, open_checked, parse_header, read_whole
+from quorum.images.dicom_files import (
+    group_value,
+    open_header,
+    read_whole,
+)
 from quorum.images.geometry import Axis, Geometry
-from quorum.images.limits import UNREADABLE, BadFile, check_bounds
+from quorum.images.limits import BadFile, check_bounds
 from quorum.images.scans import Scan
 
 # ASSUME: a mask belongs to a slice that lies within a tenth of the spacing (as in series_geometry).
@@ -101,16 +105,12 @@ def read_planes(path: Path, geometry: Geometry, names: set):
 
     The slice is None if the series has none there. Raises BadFile.
     """
-    with open_checked(path) as stream:
-        header = parse_header(stream, path, SIZE)
-    draw = contour_planes
-    if header.get("Modality") == "SEG":
-        check_bounds(header)
-        draw = segment_planes
-    try:
+    with open_header(path, SIZE) as (_, header):
+        draw = contour_planes
+        if header.get("Modality") == "SEG":
+            check_bounds(header)
+            draw = segment_planes
         yield from draw(read_whole(path), geometry, names)
-    except UNREADABLE as error:
-        raise BadFile("unreadable", f"{type(error).__name__}: {error}") from error
 
 
 def segment_planes(data, geometry: Geometry, names: set):

@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pandas as pd
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
+from quorum.core.schema import check_name
 from quorum.core.tables import column_names
-from quorum.images.limits import BadFile
+from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.scans import Scan, scans_of
 from quorum.images.series_checks import NO_NODULES, check_dicom
 from quorum.images.volume_checks import volume_row
@@ -51,16 +52,10 @@ def open_series(path, series_uid: str = "") -> tuple[Scan, dict]:
 
 def open_volume(path: Path) -> tuple[Scan, dict]:
     """Return a volume as a scan, and what is known about it; see `open_series`."""
-    try:
+    with reading(path, "a complete volume in HU", FETCH_AGAIN, BadFile):
         header = read_volume_header(path)
         if min(header.shape) < 2:
-            raise BadFile("a single slice is no volume")
-    except BadFile as error:
-        raise InputError(
-            f"{path} can't be used ({error})",
-            "a complete volume in HU",
-            "download or export that file again",
-        ) from error
+            raise BadFile("no volume", "it is a single slice")
     entry = SimpleNamespace(
         images_uid=path.name, series_uid=path.name, path=path.name, slice0=0, row0=0,
         column0=0, is_cut_out=False, data_kind="scan",
@@ -79,12 +74,9 @@ def choose_series(files: pd.DataFrame, series_uid: str, path: Path) -> pd.DataFr
             "correct --image",
         )
     found = sorted(files.series_uid.unique())
-    if series_uid and series_uid not in found:
-        raise InputError(
-            f"{path} does not contain the series {series_uid}", f"one of {', '.join(found)}",
-            "correct --series-uid",
-        )  # fmt: skip
-    if not series_uid and len(found) > 1:
+    if series_uid:
+        check_name(series_uid, found, "series", f"correct --series-uid to one in {path}")
+    elif len(found) > 1:
         raise InputError(
             f"{path} contains {len(found)} series", f"one, or the UID of one: {', '.join(found)}",
             "add --series-uid",

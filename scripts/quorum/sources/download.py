@@ -65,14 +65,8 @@ class Download:
             stored = list_files(self.client, self.args.endpoint, row)
         check_listing(stored, num_instances=row.num_instances, num_bytes=row.num_bytes)
         jobs = [self.files.submit(self.complete_file, folder, item) for item in stored]
-        records, reason = [], None
-        for job in jobs:
-            try:
-                records.append(job.result())
-            except TransferError as error:
-                reason = reason or error
-        if reason:
-            raise reason
+        wait(jobs)  # also if one fails, so that the next attempt doesn't overlap with this one
+        records = [job.result() for job in jobs]
         if doubled := doubled_instance(records):
             for item in stored:
                 (folder / item.name).unlink()

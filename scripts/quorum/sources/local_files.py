@@ -8,7 +8,6 @@ tree, idc-index's, or a flat folder. Volumes can't: their series comes from the 
 import json
 import os
 import re
-import stat
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
@@ -32,7 +31,7 @@ from quorum.images.volume_files import SUFFIXES, read_volume_header
 VOXEL_SUFFIXES = (".raw", ".zraw")  # the voxels of a .mhd file, which names them
 LUNA16_FOLDER = re.compile(r"subset\d+")
 PLACES = {"row0": "row0", "col0": "column0", "slice0": "slice0"}
-SIZES = ("num_rows", "num_columns", "num_slices")
+SIZES = ("num_slices", "num_rows", "num_columns")
 # What a DICOM file says of itself, by columns of the table `files`.
 SAID = {"modality": "Modality", "patient_id": "PatientID", "study_uid": "StudyInstanceUID"}
 SAID |= {"study_date": "StudyDate", "description": "SeriesDescription"}
@@ -49,14 +48,15 @@ class Unused(NamedTuple):
 
 def index_folder(root: Path, known: set | None = None, threads: int = 2) -> tuple:
     """Return the usable rows and the Unused of all files below a root, or of `known` series."""
-    names, unused = walk_files(root)
+    walked = list(walk(root))
+    names = sorted(name for name in walked if isinstance(name, str))
     volumes = {name.removesuffix(".mhd") for name in names if name.endswith(".mhd")}
     voxels = {name for name in names if name.endswith(VOXEL_SUFFIXES)}
     names = [n for n in names if n not in voxels or n.rpartition(".")[0] not in volumes]
     with ThreadPoolExecutor(threads) as pool:
         identified = pool.map(lambda name: identify_file(root, name, known), names)
         found = list(progress(identified, "files read", len(names)))
-    unused += [row for row in found if isinstance(row, Unused)]
+    unused = [row for row in walked + found if isinstance(row, Unused)]
     rows, rest = choose_files([row for row in found if not isinstance(row, Unused)])
     return rows, unused + rest
 
@@ -65,13 +65,6 @@ def read_index(root: Path) -> tuple:
     """Return the table `files` of a folder's DICOM images and masks, and the Unused."""
     rows, unused = index_folder(Path(root))
     return pd.DataFrame(rows, columns=column_names("files")), unused
-
-
-def walk_files(root: Path):
-    """Return the plain files below a folder, sorted, relative to it, and the Unused of the rest."""
-    found = list(walk(root))
-    return (sorted(name for name in found if isinstance(name, str)),
-            [one for one in found if isinstance(one, Unused)])  # fmt: skip
 
 
 def walk(root: Path):
@@ -97,17 +90,12 @@ def walk(root: Path):
             name = str(path.relative_to(root))
             if entry.is_dir():
                 (linked if entry.is_symlink() else folders).append(path)
+            elif os.path.isfile(path):
+                yield name
+            elif os.path.exists(path):
+                yield Unused(name, "no plain file", "a pipe, socket or device")
             else:
-                yield Unused(name, *reason) if (reason := why_not_plain(path)) else name
-
-
-def why_not_plain(path: Path):
-    """Return (reason, detail) if a path isn't a plain file, otherwise None."""
-    try:
-        is_plain = stat.S_ISREG(path.stat().st_mode)
-    except OSError as error:  # such as a link to nothing
-        return "unreadable", str(error)
-    return None if is_plain else ("no plain file", "a pipe, socket or device")
+                yield Unused(name, "unreadable", "a link to nothing, or no permission")
 
 
 def identify_file(root: Path, name: str, known: set | None):
@@ -144,14 +132,12 @@ def identify_volume(root: Path, name: str, known: set):
     stem = next(Path(name).name.removesuffix(end) for end in SUFFIXES if name.endswith(end))
     if stem not in known:
         return Unused(name, "other series", "not named after an annotated series")
-    size = dict(zip(SIZES, volume_size(root / name), strict=True))
-    return file_row(root, name, stem, row0=0, column0=0, slice0=0, **size)
+    return file_row(root, name, stem, row0=0, column0=0, slice0=0, **volume_size(root / name))
 
 
-def volume_size(path: Path) -> tuple:
-    """Return rows, columns and slices of a volume file; raises BadFile."""
-    slices, rows, columns = read_volume_header(path).shape
-    return rows, columns, slices
+def volume_size(path: Path) -> dict:
+    """Return a volume's size by the columns SIZES; raises BadFile."""
+    return dict(zip(SIZES, read_volume_header(path).shape, strict=True))
 
 
 def file_row(root: Path, name: str, series_uid: str, **values) -> dict:

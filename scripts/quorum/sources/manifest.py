@@ -4,14 +4,11 @@ import dataclasses
 import hashlib
 from pathlib import Path
 
-import pydicom
+from quorum.core.files import sha256_file
+from quorum.images.dicom_files import open_header
+from quorum.images.limits import BadFile
+from quorum.sources.transfers import StoredFile, TransferError
 
-from quorum.images.limits import UNREADABLE
-from quorum.sources.transfers import BLOCK_BYTES, StoredFile, TransferError
-
-# Maximum size read of one file: a CT slice of 512 x 512 takes 0.5 MB, an enhanced series in one
-# file takes less than this.
-MAX_FILE_BYTES = 4 << 30
 KEYWORDS = ["SOPInstanceUID", "SeriesInstanceUID", "ImagePositionPatient"]
 
 
@@ -29,32 +26,22 @@ class FileRecord:
 def inspect_file(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:
     """Return the record of a downloaded file, or raise a TransferError if it isn't as stated."""
     num_bytes = path.stat().st_size
-    if num_bytes != stored.num_bytes or not 0 < num_bytes <= MAX_FILE_BYTES:
+    if num_bytes != stored.num_bytes:
         raise TransferError(f"{path.name} has {num_bytes} bytes instead of {stored.num_bytes}")
-    sha256, md5 = hashlib.sha256(), hashlib.md5(usedforsecurity=False)
     with open(path, "rb") as stream:
-        while block := stream.read(BLOCK_BYTES):
-            sha256.update(block)
-            md5.update(block)
-        if stored.md5 and md5.hexdigest() != stored.md5:
-            raise TransferError(f"{path.name} has a different MD5 than the source states")
-        stream.seek(0)
-        uid, sop, z_mm = read_uids(stream, path.name)
+        md5 = hashlib.file_digest(stream, lambda: hashlib.md5(usedforsecurity=False))
+    if stored.md5 and md5.hexdigest() != stored.md5:
+        raise TransferError(f"{path.name} has a different MD5 than the source states")
+    try:
+        with open_header(path, KEYWORDS) as (_, header):
+            uid, sop = str(header.SeriesInstanceUID), str(header.SOPInstanceUID)
+            position = header.get("ImagePositionPatient")
+            z_mm = float(position[2]) if position else None
+    except BadFile as error:
+        raise TransferError(f"{path.name} is not a readable DICOM file ({error})") from error
     if uid != series_uid:
         raise TransferError(f"{path.name} belongs to another series ({uid[:64]})")
-    return FileRecord(path.name, sop, z_mm, num_bytes, sha256.hexdigest())
-
-
-def read_uids(stream, name: str) -> tuple:
-    """Return SeriesInstanceUID, SOPInstanceUID and z (None without a position) of a DICOM file."""
-    try:
-        header = pydicom.dcmread(stream, stop_before_pixels=True, specific_tags=KEYWORDS)
-        position = header.get("ImagePositionPatient")
-        z_mm = float(position[2]) if position else None
-        return str(header.SeriesInstanceUID), str(header.SOPInstanceUID), z_mm
-    except UNREADABLE as error:
-        reason = (str(error).splitlines() or [type(error).__name__])[0][:150]
-        raise TransferError(f"{name} is not a readable DICOM file ({reason})") from error
+    return FileRecord(path.name, sop, z_mm, num_bytes, sha256_file(path))
 
 
 def inspect_or_remove(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:

@@ -17,7 +17,7 @@ import zlib
 from pathlib import Path
 
 from quorum.images.limits import checked_file_name
-from quorum.sources.transfers import BLOCK_BYTES, Client, StoredFile, TransferError
+from quorum.sources.transfers import Client, StoredFile, TransferError
 
 PUBLIC_ENDPOINT = "https://services.cancerimagingarchive.net/nbia-api/services/v4"
 HASHES = "md5hashes.csv"
@@ -58,26 +58,19 @@ def unpack(archive: Path, folder: Path, *, max_bytes: int) -> list[StoredFile]:
     """Check every member of a zip, then write its DICOM files; return the archive's MD5 list."""
     with zipfile.ZipFile(archive) as content:
         members = content.infolist()
-        check_members(members, max_bytes)
+        if len(members) > MAX_MEMBERS or sum(member.file_size for member in members) > max_bytes:
+            raise TransferError(f"the archive unpacks to more than {max_bytes} bytes")
+        for member in members:
+            checked_file_name(member.filename, "the archive")
         hashes, stored = read_hashes(content), []
         for member in members:
             if member.filename.lower().endswith(".dcm"):
                 if member.filename not in hashes:
                     raise TransferError(f"the archive states no MD5 for {member.filename}")
-                with content.open(member) as source, open(folder / member.filename, "wb") as target:
-                    while block := source.read(BLOCK_BYTES):
-                        target.write(block)
+                content.extract(member, folder)
                 md5 = hashes[member.filename]
                 stored.append(StoredFile(member.filename, member.file_size, md5))
     return sorted(stored, key=lambda item: item.name)
-
-
-def check_members(members: list, max_bytes: int):
-    """Refuse an archive with paths that leave the folder, too many members or too many bytes."""
-    if len(members) > MAX_MEMBERS or sum(member.file_size for member in members) > max_bytes:
-        raise TransferError(f"the archive unpacks to more than {max_bytes} bytes")
-    for member in members:
-        checked_file_name(member.filename, "the archive")
 
 
 def read_hashes(content: zipfile.ZipFile) -> dict:

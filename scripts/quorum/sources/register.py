@@ -8,7 +8,7 @@ import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from quorum.core.errors import InputError, reading
-from quorum.core.schema import SCHEMAS, check_against, load_yaml, nearest_phrase
+from quorum.core.schema import SCHEMAS, check_against, check_name, load_yaml, nearest_phrase
 
 BYTES_PER_MB = 1_000_000  # idc_index.sql divides by 1000000
 COLUMNS = {
@@ -36,14 +36,10 @@ def read_register(path) -> dict:
     return register
 
 
-def dataset_entry(register: dict, name: str) -> dict:
-    """Return one entry, or raise an InputError that suggests the closest name."""
-    if name not in register:
-        raise InputError(
-            f"the dataset {name!r} is not in config/datasets.yaml",
-            nearest_phrase(name, sorted(register)),
-            "correct the name, or add an entry",
-        )
+def dataset_entry(path, name: str) -> dict:
+    """Return one entry of a register, or raise an InputError that suggests the closest name."""
+    register = read_register(path)
+    check_name(name, sorted(register), "dataset", "correct it, or add it to config/datasets.yaml")
     return register[name]
 
 
@@ -60,22 +56,12 @@ def index_path() -> Path:
     return path
 
 
-def check_columns(path, wanted: list):
-    """Raise an InputError if an index isn't Parquet or lacks a column."""
-    fix = "install the package idc-index-data again, or correct source.index"
-    with reading(f"the index {path}", "idc-index-data's idc_index.parquet", fix):
-        present = pq.read_schema(path).names
-    if lacking := sorted(set(wanted) - set(present)):
-        raise InputError(
-            f"the index {path} lacks the columns {', '.join(lacking)}",
-            "the version of idc-index-data pinned in envs/constraints.txt",
-            "install that version, or correct source.index",
-        )
-
-
 def collection_series(index: Path, collection: str, modality, described="") -> pd.DataFrame:
     """Return a collection's series whose description matches a regular expression, in order."""
-    check_columns(index, [*COLUMNS, "collection_id"])
+    fix = "install idc-index-data as pinned in envs/constraints.txt, or correct source.index"
+    with reading(f"the index {index}", "idc-index-data's idc_index.parquet", fix):
+        if lacking := sorted({*COLUMNS, "collection_id"} - set(pq.read_schema(index).names)):
+            raise ValueError(f"it lacks the columns {', '.join(lacking)}")
     modalities = [modality] if isinstance(modality, str) else modality
     wanted = [("collection_id", "=", collection), ("Modality", "in", modalities)]
     series = pq.read_table(index, columns=list(COLUMNS), filters=wanted).to_pandas()
@@ -83,10 +69,9 @@ def collection_series(index: Path, collection: str, modality, described="") -> p
     if series.empty:
         known = pc.unique(pq.read_table(index, columns=["collection_id"])["collection_id"])
         names = sorted(name for name in known.to_pylist() if name)
-        near = nearest_phrase(collection, names)
         raise InputError(
             f"the index has no {' or '.join(modalities)} series of the collection {collection!r}",
-            near if len(near) < 100 else "a collection_id of that index",
+            nearest_phrase(collection, names),
             "correct collection, modality or described in config/datasets.yaml",
         )
     series = series.rename(columns=COLUMNS)

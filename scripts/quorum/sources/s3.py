@@ -25,11 +25,8 @@ def list_files(client: Client, endpoint: str, row) -> list[StoredFile]:
             tree = ElementTree.fromstring(text)
             if not tree.tag.endswith("ListBucketResult"):
                 raise ValueError("a page")
-            objects = [
-                [item.findtext(f"{{*}}{key}", "") for key in ("Key", "Size", "ETag")]
-                for item in tree.findall("{*}Contents")
-            ]
-            found += [stored_file(place, *values, row.series_uid) for values in objects]
+            objects = tree.findall("{*}Contents")
+            found += [stored_file(place, one, row.series_uid) for one in objects]
         except (ElementTree.ParseError, ValueError) as error:
             raise TransferError(f"no listing of {row.url}: invalid answer from {place}") from error
         token = tree.findtext("{*}NextContinuationToken")
@@ -37,8 +34,9 @@ def list_files(client: Client, endpoint: str, row) -> list[StoredFile]:
     return sorted(found, key=lambda item: item.name)
 
 
-def stored_file(place: str, key: str, size: str, etag: str, uid: str) -> StoredFile:
-    """Return an object from a listing as a StoredFile."""
+def stored_file(place: str, item, uid: str) -> StoredFile:
+    """Return an object, an element of a listing, as a StoredFile."""
+    key, size, etag = (item.findtext(f"{{*}}{name}", "") for name in ("Key", "Size", "ETag"))
     name = checked_file_name(key.rpartition("/")[2], f"the bucket's listing of {uid}")
     md5 = etag.strip('"').lower()
     return StoredFile(name, int(size), md5 if MD5.fullmatch(md5) else "", f"{place}/{quote(key)}")
