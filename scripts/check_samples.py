@@ -49,17 +49,11 @@ def alignment_checks(cubes) -> list:
     """Check that masks lie on edges in the image; a set too small to tell passes."""
     # From large sets, some evenly spaced nodules are enough, and take less memory.
     chosen = np.unique(np.linspace(0, len(cubes) - 1, MAX_ALIGNED).astype(int))
-    if not len(cubes):
-        return []
-    findings = judge_alignment(
+    return judge_alignment(
         [cubes.image(index)[0] for index in chosen],
         [cubes.consensus(index, "majority")[0] for index in chosen],
         [cubes.coverage(index) for index in chosen],
     )
-    return [
-        checks.Check(f"alignment, {check}", "all", is_passed is not False, value, limit, detail)
-        for check, is_passed, value, limit, detail in findings
-    ]
 
 
 def shard_checks(path) -> tuple:

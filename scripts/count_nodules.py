@@ -76,7 +76,7 @@ def group_pylidc(args, slices, series) -> tuple:
     return groups, rows
 
 
-def group_readers(args, tables: dict, slices, series) -> tuple:
+def group_readers(args, tables: dict, session_of: dict, slices, series) -> tuple:
     """Return the nodules by reader, those without merged pieces, and the rows that count them."""
     annotations = tables["annotations"]
     overrides = read_overrides(args.overrides, annotations["annotation_id"])
@@ -84,7 +84,7 @@ def group_readers(args, tables: dict, slices, series) -> tuple:
     joined, *grouped, decisions = group_by_reader(*inputs, overrides=overrides)
     nodules = describe_nodules(joined, *grouped)
     apart = group_by_reader(*inputs, overrides=overrides, joins=False)
-    nodules["num_shared"] = shared_readers(nodules, decisions, sessions_of(annotations))
+    nodules["num_shared"] = shared_readers(nodules, decisions, session_of)
     sizes = nodules["num_annotations"]
     rows = count_steps("readers", {
         "annotations, one per reader and nodule": len(joined),
@@ -96,17 +96,12 @@ def group_readers(args, tables: dict, slices, series) -> tuple:
     return nodules, describe_nodules(*apart[:3]), rows
 
 
-def sessions_of(annotations) -> dict:
-    """Return each annotation's reading session."""
-    return dict(zip(annotations["annotation_id"], annotations["session"], strict=True))
-
-
 def count_xml(args, groups, slices, series) -> tuple:
     """Return what the XML adds: rows, sizes by definition (all; in thin series), and the fours."""
     tables = dict(zip(OF_XML, args.read(*OF_XML), strict=True))
-    nodules, apart, rows = group_readers(args, tables, slices, series)
-    matches, session_of = tables["matches"], sessions_of(tables["annotations"])
-    matches = matches.dropna(subset=["pylidc_id", "xml_id"])
+    session_of = tables["annotations"].set_index("annotation_id")["session"].to_dict()
+    nodules, apart, rows = group_readers(args, tables, session_of, slices, series)
+    matches = tables["matches"].dropna(subset=["pylidc_id", "xml_id"])
     xml_of = dict(zip(matches["pylidc_id"], matches["xml_id"], strict=True))
     readers = groups["annotation_ids"].map(lambda ids: len({session_of[xml_of[k]] for k in ids}))
     readers.index = groups["series_uid"]

@@ -90,7 +90,6 @@ def log_nodules(annotations, nodules, decisions):
     twice = int((decisions["decision"] == "outlined_twice").sum())
     dropped = {"outlined twice by one reader": twice, "merged with another piece": joined}
     grouped = int(nodules["num_annotations"].sum())
-    dropped = {reason: count for reason, count in dropped.items() if count}
     log_counts("annotations grouped", came_in=len(annotations), dropped=dropped, went_out=grouped)
     for size, count in nodules["num_annotations"].value_counts().sort_index().items():
         LOG.info("nodules: %d with %d annotations", count, size)

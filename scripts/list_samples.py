@@ -75,24 +75,24 @@ def sort_out(rows: list, source: dict, *, is_measured: bool, threads: int) -> tu
             found = list(progress(sizes, "headers", len(rows)))
     else:
         found = [Dropped(*row["dropped"]) if row.get("dropped") else None for row in rows]
-    pairs = list(zip(rows, found, strict=True))
-    kept = [(row, size) for row, size in pairs if not isinstance(size, Dropped)]
-    dropped = [
-        dropped_row(row, reason, source.get("root"))
-        for row, reason in pairs
-        if isinstance(reason, Dropped)
-    ]
-    return [row for row, _ in kept], [size for _, size in kept], dropped
+    kept, sizes, dropped = [], [], []
+    for row, size in zip(rows, found, strict=True):
+        if isinstance(size, Dropped):
+            dropped.append(dropped_row(row, size, source.get("root")))
+        else:
+            kept.append(row)
+            sizes.append(size)
+    return kept, sizes, dropped
 
 
 def describe(source: dict, spacing_mm, why: str) -> dict:
     """Return what the samples of a data set have in common."""
     module = DATA_SETS.load(source["kind"])
-    lists = {
-        name: getattr(module, name)(source) if hasattr(module, name) else []
-        for name in ("structures", "fields")
-    }
-    return {"source": source, "spacing_mm": list(spacing_mm), "why": why, **lists}
+    about = {"source": source, "spacing_mm": list(spacing_mm), "why": why}
+    for name in ("structures", "fields"):
+        fixed = getattr(module, name.upper(), [])
+        about[name] = getattr(module, name)(source) if hasattr(module, name) else fixed
+    return about
 
 
 def secret_key() -> bytes:

@@ -14,14 +14,24 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.cohort.sharding import shard_name, shard_of
 from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
 from quorum.core.errors import InputError
+from quorum.core.files import sha256_text
 from quorum.core.tables import column_names, read_columns
 from quorum.samples.listing import read_rows, write_rows
 from quorum.sources.disk_space import CUBE_MB
 
 BYTES_PER_MB = 1_000_000
+
+
+def shard_of(patient_id: str, num_shards: int) -> int:
+    """Return a patient's shard, from 0; changing the cohort never moves a patient."""
+    return int(sha256_text(patient_id), 16) % num_shards
+
+
+def shard_name(number: int) -> str:
+    """Return a shard's name, for example `shard03`."""
+    return f"shard{number:02d}"
 
 
 def divide(rows: list, num_shards: int) -> dict:

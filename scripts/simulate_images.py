@@ -18,20 +18,18 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-import pydicom
 
 from quorum.core.command import log_counts, make_parser, progress, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.tables import column_names
-from quorum.datasets.lidc.cubes import outlines_of
 from quorum.datasets.phantom.chest import Raster
-from quorum.datasets.phantom.dicom import phantom_uid, series_header, write_slice
+from quorum.datasets.phantom.dicom import series_header, write_slices
 from quorum.datasets.phantom.latent import FILE_NAME, write_latent
 from quorum.datasets.phantom.patient import (
     generator,
     make_patient,
-    render_chunks,
+    render_planes,
     slab_of,
     window_of,
 )
@@ -45,17 +43,17 @@ TURNED = tuple(
 )
 
 
-def simulate(folder: Path, nodules, outlines: dict, source: dict, options: dict) -> list:
+def simulate(folder: Path, nodules, source: dict, *, noise_hu, seed: int, width_mm) -> list:
     """Write one phantom series, simulated after `source`, and return the rows of its files."""
-    seed, z_all, pixel_mm = options["seed"], source["z_mm"], float(source["pixel_spacing_mm"])
+    z_all, pixel_mm = source["z_mm"], float(source["pixel_spacing_mm"])
     raster = Raster(
         slab_of(nodules, z_all),
         pixel_mm,
         float(source["slice_thickness_mm"]),
         -1 if source["patient_id"] in TURNED else 1,
-        window=window_of(nodules, pixel_mm, options["width_mm"]),
+        window=window_of(nodules, pixel_mm, width_mm),
     )
-    patient = make_patient(nodules, outlines, raster, (z_all[0], z_all[-1]), seed)
+    patient = make_patient(nodules, raster, (z_all[0], z_all[-1]), seed)
     raster = patient.raster
     header = series_header(source, raster, seed)
     uid = str(header.SeriesInstanceUID)
@@ -64,25 +62,8 @@ def simulate(folder: Path, nodules, outlines: dict, source: dict, options: dict)
     place.mkdir()
     write_latent(place / FILE_NAME, patient.latents, z_mm=raster.z_mm, seed=seed, **uids)
     rng = generator(seed, source["series_uid"], "noise")
-    chunks = render_chunks(patient, options["noise_hu"], rng)
-    return [{**uids, **row} for row in write_slices(place, header, raster, chunks)]
-
-
-def write_slices(place: Path, header, raster: Raster, chunks):
-    """Write each slice as <number>.dcm, from the lowest up, and yield its row of the index."""
-    for start, image in chunks:
-        for number, plane in enumerate(image, start):
-            path = place / f"{number + 1:04d}.dcm"
-            where = (number + 1, raster.z_mm[number])
-            sop_uid = phantom_uid("slice", header.SeriesInstanceUID, number + 1)
-            write_slice(path, header, sop_uid, plane, raster=raster, place=where)
-            if not number:  # pydicom writes elements that it has read without encoding them again
-                header = pydicom.dcmread(path)
-            yield {
-                "path": f"{place.name}/{path.name}",
-                "sop_instance_uid": sop_uid,
-                "num_bytes": path.stat().st_size,
-            }
+    planes = render_planes(patient, noise_hu, rng)
+    return [{**uids, **row} for row in write_slices(place, header, raster, planes)]
 
 
 def source_of(series: pd.DataFrame, slices: pd.DataFrame, uid: str) -> dict:
@@ -98,21 +79,11 @@ def source_of(series: pd.DataFrame, slices: pd.DataFrame, uid: str) -> dict:
     return {**row.iloc[0].to_dict(), "z_mm": z_mm}
 
 
-def outlines_by_id(plan: list) -> dict:
-    """Return the outlines of each annotation of the planned nodules."""
-    return {
-        name: own
-        for row in plan
-        for name, own in zip(row["annotation_ids"], outlines_of(row), strict=True)
-    }
-
-
 def main(argv=None):
     """Simulate the series of one shard."""
     files = {"reads": "plan=listed_samples series slices", "writes": "files", "outputs": "folder"}
     args = make_parser(__doc__, "noise-hu seed width-mm?", **files).parse_args(argv)
     plan, (series, slices) = read_rows(args.plan), args.read("series", "slices")
-    outlines = outlines_by_id(plan)
     options = {"noise_hu": args.noise_hu, "seed": args.seed, "width_mm": args.width_mm}
     plan = pd.DataFrame(plan, columns=None if plan else ["series_uid"])
     groups = list(plan.groupby("series_uid", sort=True))
@@ -120,7 +91,7 @@ def main(argv=None):
     with write_whole_folder(args.out_folder) as folder:
         for uid, nodules in progress(groups, "series simulated"):
             source = source_of(series, slices, uid)
-            rows += simulate(folder, nodules, outlines, source, options)
+            rows += simulate(folder, nodules, source, **options)
     files = pd.DataFrame(rows, columns=column_names("files"))
     files["path"] = [str(args.out_folder / path) for path in files["path"]]
     args.write(__file__, files=files.assign(kind="dicom", is_cut_out=False, data_kind="phantom"))

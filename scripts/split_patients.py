@@ -19,10 +19,10 @@ import re
 import numpy as np
 import pandas as pd
 
-from quorum.cohort.criteria import seeded_key
+from quorum.cohort.criteria import draw_order
 from quorum.core.command import LOG, log_counts, make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.schema import nearest_phrase
+from quorum.core.schema import check_name
 from quorum.samples.listing import read_rows
 
 TEST = "test"
@@ -66,12 +66,7 @@ def published_parts(samples: pd.DataFrame, num_folds: int) -> dict:
 def patient_sites(rows: list, column: str) -> pd.Series:
     """Return each patient's site, from what the list knows about the samples."""
     about = pd.DataFrame([row.get("about") or {} for row in rows])
-    if column not in about:
-        raise InputError(
-            f"nothing called {column!r} is known about the samples",
-            nearest_phrase(column, sorted(about)),
-            "correct split_patients.site",
-        )
+    check_name(column, sorted(about), "column of the samples", "correct split_patients.site")
     site = about[column]
     if pd.api.types.is_numeric_dtype(site):
         middle, low, high = site.median(), "up_to", "above"
@@ -104,9 +99,7 @@ def assign_parts(counts: pd.DataFrame, shares: dict, seed: int) -> dict:
     expected = np.outer(list(shares.values()), counts.sum().to_numpy(float))
     held = np.zeros_like(expected)
     num_held = np.zeros(len(names), int)
-    order = sorted(
-        counts.index, key=lambda name: (-counts["samples"][name], seeded_key(name, seed))
-    )
+    order = sorted(draw_order(counts.index, seed), key=lambda name: -counts["samples"][name])
     added = dict(zip(counts.index, counts.to_numpy(float), strict=True))
     parts = {}
     for place, patient in enumerate(order):

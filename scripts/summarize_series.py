@@ -5,8 +5,6 @@ Method
     series without a selected nodule weren't checked: they are listed as `not selected`.
 """
 
-from collections import Counter
-
 import pandas as pd
 
 from quorum.core.command import LOG, log_counts, make_parser, run_command
@@ -43,9 +41,9 @@ def main(argv=None):
             "each series in one shard",
             "recreate the shards: remove plan_shards and check_images from the results",
         )
-    for decision, count in sorted(Counter(found["decision"]).items()):
+    for decision, count in found.groupby("decision").size().items():
         LOG.info("%s: %d series", decision, count)
-    log_counts("series", came_in=len(found), dropped={}, went_out=len(found))
+    log_counts("series", came_in=len(found), went_out=len(found))
     args.write(__file__, series=found.sort_values(["patient_id", "series_uid"]))
 
 

@@ -13,8 +13,8 @@ import list_samples
 import make_samples
 import plan_shards
 import split_patients
+from plan_shards import shard_name
 
-from quorum.cohort.sharding import shard_name
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.lidc.nodules import nodule_strata
 from quorum.images.outlines import outlines_by_annotation

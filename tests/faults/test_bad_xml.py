@@ -111,13 +111,13 @@ def test_a_folder_with_a_link_out_of_it(tmp_path):
 def test_a_cut_off_archive(tmp_path):
     whole = xml_factory.write_tar(tmp_path / "a.tar.gz", {"1.xml": GOOD * 50}).read_bytes()
     (tmp_path / "b.tar.gz").write_bytes(whole[: len(whole) // 2])
-    refused(tmp_path, tmp_path / "b.tar.gz", "can't be read as a folder, zip or tar")
+    refused(tmp_path, tmp_path / "b.tar.gz", "expected a folder, zip or tar")
 
 
 def test_no_archive_at_all(tmp_path):
     (tmp_path / "a.bin").write_bytes(b"hello")
-    refused(tmp_path, tmp_path / "a.bin", "can't be read as a folder, zip or tar")
-    refused(tmp_path, tmp_path / "nothing.zip", "can't be read as a folder, zip or tar")
+    refused(tmp_path, tmp_path / "a.bin", "expected a folder, zip or tar")
+    refused(tmp_path, tmp_path / "nothing.zip", "expected a folder, zip or tar")
 
 
 def test_two_readings_of_one_series(tmp_path):

@@ -10,8 +10,8 @@ from annotation_factory import real_tables
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from image_tables import fill_rows
+from plan_shards import shard_of
 
-from quorum.cohort.sharding import shard_of
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.sources.disk_space import check_disk, disk_plan, folder_size, refuse_overflow

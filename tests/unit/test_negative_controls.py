@@ -78,8 +78,8 @@ def sets(cubes):
 def failed(sets, masks) -> set:
     """Return the names of the checks that fail for these masks."""
     findings = judge_alignment(sets["images"], masks, sets["coverages"])
-    assert all(finding.is_passed is not None for finding in findings)
-    return {finding.check for finding in findings if not finding.is_passed}
+    assert all(np.isfinite(finding.value) for finding in findings)
+    return {one.check.removeprefix("alignment, ") for one in findings if not one.is_passed}
 
 
 def dice(one, other) -> float:
@@ -153,8 +153,8 @@ def test_readers_left_and_right_of_the_patient_are_told_apart(cubes, sets):
 
 def test_too_few_nodules_are_not_judged(sets):
     few = MIN_NODULES - 1
-    findings = judge_alignment(sets["images"][:few], sets["consensus"][:few])
-    assert {finding.is_passed for finding in findings} == {None}
+    findings = judge_alignment(sets["images"][:few], sets["consensus"][:few], [None] * few)
+    assert all(finding.is_passed and np.isnan(finding.value) for finding in findings)
 
 
 def test_contrast_of_a_known_box():

@@ -5,10 +5,9 @@ import pytest
 from annotation_factory import make_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
-from plan_shards import divide
+from plan_shards import divide, shard_name, shard_of
 from sample_steps import words, write_plan
 
-from quorum.cohort.sharding import shard_name, shard_of
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.samples.listing import read_rows

@@ -174,7 +174,7 @@ def test_bad_input_is_one_sentence(tmp_path):
     empty = write(tmp_path / "e.nii.gz", np.zeros(SHAPE))
     (tmp_path / "t.nii.gz").write_text("no image")
     for masks, words in (
-        ([mask, other], "a different grid"), ([empty], "masks are empty"),
+        ([mask, other], "all on the same grid"), ([empty], "masks are empty"),
         ([str(tmp_path / "t.nii.gz")], "can't be read"), ([mask] * 9, "9 masks"),
     ):  # fmt: skip
         with pytest.raises(InputError, match=words):

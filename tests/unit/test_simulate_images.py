@@ -18,6 +18,7 @@ from scipy import ndimage
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.datasets.lidc.cubes import outlines_of
 from quorum.datasets.phantom.chest import (
     AXIAL_PIXELS,
     Chest,
@@ -154,7 +155,6 @@ def test_same_seed_same_pixels_whatever_else_is_in_the_shard(files, inputs, tmp_
     alone = write_inputs(tmp_path, made_up_scans())
     plan = pd.DataFrame(read_rows(alone["plan"]))
     one = plan[plan["patient_id"] == THICK]
-    outlines = simulate_images.outlines_by_id(read_rows(alone["plan"]))
     source = simulate_images.source_of(
         read_table(alone["series"], "series"),
         read_table(alone["slices"], "slices"),
@@ -166,7 +166,7 @@ def test_same_seed_same_pixels_whatever_else_is_in_the_shard(files, inputs, tmp_
         folder = tmp_path / f"{seed}_{width_mm}"
         folder.mkdir()
         options = {"noise_hu": 25.0, "seed": seed, "width_mm": width_mm}
-        rows = simulate_images.simulate(folder, one, outlines, source, options)
+        rows = simulate_images.simulate(folder, one, source, **options)
         again = pydicom.dcmread(folder / rows[5]["path"]).pixel_array
         # The nodule's centre is at (250, 390), and 80 mm are 98 pixels.
         cube = (slice(None), slice(None)) if width_mm is None else np.s_[200:300, 340:440]
@@ -176,7 +176,7 @@ def test_same_seed_same_pixels_whatever_else_is_in_the_shard(files, inputs, tmp_
 
 
 def test_latent_surface_is_on_the_readers_and_on_the_series_raster(files, inputs):
-    outlines = simulate_images.outlines_by_id(read_rows(inputs["plan"]))
+    outlines = {row["sample_id"]: outlines_of(row) for row in read_rows(inputs["plan"])}
     for patient_id in (TURNED, THICK, UNEVEN):
         own, slices, nodule = of_patient(files, inputs, patient_id)
         path = Path(own["path"].iloc[0]).with_name("latent.h5")
@@ -184,7 +184,7 @@ def test_latent_surface_is_on_the_readers_and_on_the_series_raster(files, inputs
         np.testing.assert_array_equal(
             z_mm, [float(dataset.ImagePositionPatient[2]) for dataset in slices]
         )
-        readers = [outlines[key] for key in nodule["annotation_ids"]]
+        readers = outlines[nodule["sample_id"]]
         box = outline_box([outline for reader in readers for outline in reader], z_mm)
         votes = np.mean([annotation_mask(reader, z_mm, box) for reader in readers], axis=0)
         placed = np.zeros((len(z_mm), AXIAL_PIXELS, AXIAL_PIXELS), bool)

@@ -80,8 +80,8 @@ def test_a_run_can_learn_from_some_samples_only(cohort, tmp_path, caplog):
     for part in ("train", "validate"):
         assert f"{part}: {2 * len(names)} samples" in caplog.text
     for wanted, words in (
-        ({"scanner": "a"}, "no column 'scanner'"),
-        ({"patient_id": "a"}, "no sample"),
+        ({"scanner": "a"}, "column of single values 'scanner' is unknown"),
+        ({"patient_id": "a"}, "patient_id 'a' is unknown"),
     ):
         plan = cohort.plan("none", training_samples=wanted)
         with pytest.raises(InputError, match=words):

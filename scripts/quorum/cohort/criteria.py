@@ -5,9 +5,8 @@ import operator
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
-from quorum.core.schema import nearest_phrase
+from quorum.core.schema import check_name
 from quorum.core.tables import column_names
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.pylidc_grouping import MAX_READERS
@@ -57,7 +56,9 @@ def select_cohort(nodules, settings: dict, series, slices, files=None, splits=No
             values = known.loc[cohort.nodules.index, column]
             cohort.keep(criterion.format(bounds[name]), is_within(values, bounds[name]))
     if settings["patients"]:
-        refuse_unknown(settings["patients"], sorted(set(series["patient_id"])))
+        patients = sorted(set(series["patient_id"]))
+        for patient in settings["patients"]:
+            check_name(patient, patients, "patient", "correct select_nodules.patients")
         is_listed = cohort.nodules["patient_id"].isin(settings["patients"])
         cohort.keep("a patient of the list", is_listed)
     if splits is not None:
@@ -74,18 +75,6 @@ def select_cohort(nodules, settings: dict, series, slices, files=None, splits=No
         is_drawn = cohort.nodules["patient_id"].isin(order[:count])
         cohort.keep(f"{count} patients drawn at random", is_drawn, note)
     return cohort
-
-
-def refuse_unknown(patients: list, known: list):
-    """Raise an InputError for the first patient that isn't in series.csv."""
-    for patient in patients:
-        if patient not in known:
-            phrase = nearest_phrase(patient, known)
-            raise InputError(
-                f"select_nodules.patients contains {patient!r}, which is not in series.csv",
-                phrase if phrase.startswith("'") else f"an id such as {known[0]!r}",
-                "correct the patient id in the config",
-            )
 
 
 def inside_volumes(nodules, files, slices) -> pd.Series:
@@ -113,9 +102,4 @@ def draw_order(patients, seed: int) -> list:
 
     A larger draw includes the smaller one, and a patient's position never depends on the others.
     """
-    return sorted(set(patients), key=lambda name: seeded_key(name, seed))
-
-
-def seeded_key(name: str, seed: int) -> str:
-    """Return a sort key that puts names in a random order fixed by the seed."""
-    return sha256_text(f"{seed}:{name}")
+    return sorted(set(patients), key=lambda name: sha256_text(f"{seed}:{name}"))

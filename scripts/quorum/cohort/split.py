@@ -4,9 +4,8 @@ import numpy as np
 
 from quorum.core.command import LOG
 from quorum.core.errors import InputError
-from quorum.core.schema import nearest_phrase
+from quorum.core.schema import check_name
 
-MOST_NAMED = 10  # values in an error
 # ASSUME: without a validation fold, 100 training samples are enough to choose a threshold (choice).
 MOST_VALIDATED = 100
 
@@ -99,22 +98,14 @@ def run_samples(samples, splits, settings: dict, *, fold: int, num_folds: int, s
 
 def with_values(samples, chosen: list, wanted: dict) -> list:
     """Return the chosen samples whose columns have the wanted values, one or several for each."""
+    known = [key for key, column in samples.columns.items() if column.ndim == 1]
     for name, values in wanted.items():
-        if name not in samples.columns or samples.columns[name].ndim > 1:
-            known = [key for key, column in samples.columns.items() if column.ndim == 1]
-            raise InputError(
-                f"the samples have no column {name!r} with one value each",
-                nearest_phrase(name, known),
-                "correct train_model.training_samples",
-            )
+        check_name(name, known, "column of single values", "correct train_model.training_samples")
         column = samples.columns[name].astype(str)
         kept = {str(value) for value in (values if isinstance(values, list) else [values])}
-        if lost := kept - set(column):
-            raise InputError(
-                f"no sample has the {name} {min(lost)!r}",
-                f"some of {', '.join(sorted(set(column))[:MOST_NAMED])}",
-                "correct train_model.training_samples",
-            )
+        found = np.unique(column).tolist()
+        for value in sorted(kept):
+            check_name(value, found, name, "correct train_model.training_samples")
         chosen = [k for k in chosen if column[k] in kept]
     if not chosen:
         raise InputError(

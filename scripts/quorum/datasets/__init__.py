@@ -14,8 +14,8 @@ Each file in this folder is a data set; its name is `source.kind` in the configu
 and optionally
 
     TABLES                      the tables that `list_samples` reads, below the results folder
-    structures(source) -> list  the names of what readers outlined
-    fields(source) -> list      the Field of each value in its samples' `labels`
+    STRUCTURES                  the names of what readers outlined; or structures(source) -> list
+    FIELDS                      the Field of each value in its samples' `labels`; or fields(source)
     measure(source, row)        an image's size and spacing along z, y, x, from its header
     NAMES                       the report's words for a sample and its owner: image, patient
 

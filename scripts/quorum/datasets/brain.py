@@ -29,17 +29,13 @@ PATIENT = re.compile(r"(UPENN-GBM|BraTS-[a-z]+|BraTS\d+)[_-]\d+", re.I)
 STRUCTURAL = "CaPTk"  # in the descriptions of those series; others show diffusion or perfusion
 # Necrosis is 1, oedema 2, enhancing tumour 4, or 3 since BraTS 2023.
 REGIONS = {"whole tumour": (1, 2, 3, 4), "tumour core": (1, 3, 4), "enhancing tumour": (3, 4)}
+STRUCTURES = list(REGIONS)  # the largest first
 # The same regions in DICOM SEG, whose segments have names.
 SEGMENTS = dict(
     zip(REGIONS, ("necro|edema|enhanc", "necro|enhanc", "(?<!non.)enhanc"), strict=True)
 )
 
 measure, read_sample = folder.measure, folder.read_sample
-
-
-def structures(source: dict) -> list:
-    """Return the names of the regions, the largest first."""
-    return list(REGIONS)
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

@@ -15,14 +15,10 @@ FINDINGS = (
     "atelectasis", "cardiomegaly", "consolidation", "edema", "effusion", "emphysema", "fibrosis",
     "hernia", "infiltration", "mass", "nodule", "pleural_thickening", "pneumonia", "pneumothorax",
 )  # fmt: skip
+FIELDS = [Field("class", TEXT, meaning="findings, separated by |")]
+FIELDS += [Field(name, meaning="1 if reported, else 0") for name in FINDINGS]
 # A file's name begins with its patient.
 PATIENT_DIGITS = 8
-
-
-def fields(source: dict) -> list:
-    """Return the fields of an image: one column per finding, and all findings as text."""
-    findings = [Field(name, meaning="1 if reported, else 0") for name in FINDINGS]
-    return [Field("class", TEXT, meaning="findings, separated by |"), *findings]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

@@ -18,11 +18,7 @@ IS_TINY = True  # a second thread has nothing to do
 KEYS = {"num_samples": None}
 FILES = {"train": "train-{}-idx{}-ubyte*", "test": "t10k-{}-idx{}-ubyte*"}
 HIGHEST = 16  # scikit-learn's brightest pixel
-
-
-def fields(source: dict) -> list:
-    """Return the only field besides the image: which digit it is."""
-    return [Field("class", TEXT, meaning="the digit, 0 to 9")]
+FIELDS = [Field("class", TEXT, meaning="the digit, 0 to 9")]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

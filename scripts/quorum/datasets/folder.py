@@ -29,6 +29,7 @@ from quorum.datasets.layouts import (
 )
 from quorum.images.dicom_pixels import PADDING_BELOW_HU
 from quorum.images.image_files import as_itk, read_header, read_image
+from quorum.images.scans import Images
 from quorum.images.whole_series import draw_masks, even_geometry, read_series, to_axial
 from quorum.samples.from_files import MAX_LABELS, in_units, read_channels, read_readers, usable
 from quorum.samples.sample import BOXES, TEXT, Field, Sample
@@ -186,13 +187,13 @@ def fields(source: dict) -> list:
     return unit + [Field(name, **kinds.get(type(v), {})) for name, v in case.labels.items()]
 
 
-def measure(source: dict, row: dict, images=None) -> tuple:
+def measure(source: dict, row: dict) -> tuple:
     """Return an image's size and spacing along z, y, x, from the headers."""
     case = Case(**row["case"])
     if case.dropped:
         raise Dropped(*case.dropped)
     if case.is_series:
-        geometry = even_geometry(series_of(source, case, images))
+        geometry = even_geometry(series_of(source, case, None))
     else:
         geometry = usable(read_header, case.images[0])[1]
     (geometry,) = to_axial(geometry)
@@ -229,9 +230,11 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
 def series_of(source: dict, case: Case, images, channel: int = 0):
     """Return the Scan of one of a case's series; those that weren't checked before are now."""
     uid = case.images[channel]
-    if images and uid in images:
-        return images.scan(uid)
-    return dicom.open_series(source["root"], uid, case.files[channel], case.data_kind)
+    if not (images and uid in images):
+        same = {"images_uid": uid, "series_uid": uid, "kind": "dicom", "data_kind": case.data_kind}
+        files = pd.DataFrame({"path": case.files[channel], **same})
+        images = Images(files=files, root=source["root"])
+    return images.scan(uid)
 
 
 def read_case(source: dict, case: Case, images) -> tuple:

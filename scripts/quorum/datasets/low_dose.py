@@ -14,7 +14,8 @@ from quorum.samples.sample import GRID, Field, Sample
 SOURCE = "simulated by Quorum's phantom scanner, no patients; or LIDC-IDRI, CC BY 3.0"
 NAMES = "scan", "patient"
 KEYS = {"num_scans": 30, "num_nodules": 6, "lungs": "*", "dose": 0.02, "kernel": "sharp", "seed": 0}
-LOW = Field("low_dose", "int16", GRID, "HU", "the same at a low dose")
+STRUCTURES = phantom_lungs.STRUCTURES
+FIELDS = [*phantom_lungs.FIELDS, Field("low_dose", "int16", GRID, "HU", "the same at a low dose")]
 
 
 def scans_of(source: dict):
@@ -37,16 +38,6 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
 def measure(source: dict, row: dict) -> tuple:
     """Return a scan's size and spacing along z, y, x."""
     return scans_of(source).measure(source, row)
-
-
-def structures(source: dict) -> list:
-    """Return the name of the only outlined structure."""
-    return phantom_lungs.structures(source)
-
-
-def fields(source: dict) -> list:
-    """Return the fields of a scan: its nodules, and the image at low dose."""
-    return [*phantom_lungs.fields(source), LOW]
 
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:

@@ -12,18 +12,10 @@ NAMES = "scan", "patient"
 KEYS = {}
 COLLECTION = "nsclc_radiomics"
 TUMOUR = "GTV-1"  # the largest tumour; lungs, heart and spinal cord are outlined too
+STRUCTURES = [TUMOUR]
+FIELDS = [CT]
 
 measure, read_sample = folder.measure, folder.read_sample
-
-
-def fields(source: dict) -> list:
-    """Return that the images are in HU."""
-    return [CT]
-
-
-def structures(source: dict) -> list:
-    """Return the name of what is outlined."""
-    return [TUMOUR]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

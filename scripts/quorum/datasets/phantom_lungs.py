@@ -25,6 +25,8 @@ from quorum.samples.sample import Sample
 SOURCE = "simulated by Quorum's phantom scanner, no patients"
 NAMES = "scan", "phantom"
 KEYS = {"num_scans": 100, "num_nodules": 3, "seed": 0}
+FIELDS = DETECTION
+STRUCTURES = ["lungs"]  # as `find_lungs` finds them
 # ASSUME: 2 mm show a nodule of 4 mm as two voxels, and a scan fits into 3 million (LUNA16's
 # detectors use 1 mm and a GPU).
 SPACING_MM = 2.0
@@ -42,16 +44,6 @@ TEXTURES = (5, 5, 5, 5, 5, 5, 5, 5, 3, 1)
 NUM_READERS, MARKED_AT_1_MM, MARKED_PER_FOLD = 4, -3.64, 2.5
 NUM_WAVES, WAVINESS = 4, 0.08
 FINE = 4  # points per voxel and axis
-
-
-def fields(source: dict) -> list:
-    """Return the fields of a scan: its nodules."""
-    return list(DETECTION)
-
-
-def structures(source: dict) -> list:
-    """Return the name of the only outlined structure, which `find_lungs` finds."""
-    return ["lungs"]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

@@ -22,16 +22,12 @@ DIAGNOSES = {
     "nv": "naevus",
     "vasc": "vascular lesion",
 }
-
-
-def fields(source: dict) -> list:
-    """Return the fields of a lesion besides its photograph."""
-    return [
-        Field("class", TEXT, meaning="diagnosis"),
-        Field("age", unit="year", meaning="in steps of 5; nan where unknown"),
-        Field("sex", TEXT, meaning="female, male or unknown"),
-        Field("place", TEXT, meaning="on the body"),
-    ]
+FIELDS = [
+    Field("class", TEXT, meaning="diagnosis"),
+    Field("age", unit="year", meaning="in steps of 5; nan where unknown"),
+    Field("sex", TEXT, meaning="female, male or unknown"),
+    Field("place", TEXT, meaning="on the body"),
+]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

@@ -16,14 +16,10 @@ SOURCE = (
 )
 KEYS = {"hides_marks": True}
 CLASSES = ("normal", "benign", "malignant")
+FIELDS = [Field("class", TEXT, meaning=", ".join(CLASSES))]
 # ASSUME: only overlaid marks change by this many grey levels from one pixel to the next; gaps in
 # letters and callipers are smaller than twice MARK_PX.
 HARD_EDGE, MARK_PX = 120, 5
-
-
-def fields(source: dict) -> list:
-    """Return the fields of an image."""
-    return [Field("class", TEXT, meaning=", ".join(CLASSES))]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

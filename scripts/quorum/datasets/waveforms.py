@@ -30,11 +30,7 @@ MAX_BYTES = 2 << 30
 PYWAVELETS = "PyWavelets"
 # ASSUME: as in the MIT-BIH database, because PyWavelets doesn't state it.
 PYWAVELETS_HZ = 360
-
-
-def fields(source: dict) -> list:
-    """Return the only field besides the image: the lead."""
-    return [Field("class", TEXT, meaning="the lead, as the file names it; empty if unknown")]
+FIELDS = [Field("class", TEXT, meaning="the lead, as the file names it; empty if unknown")]
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

@@ -7,12 +7,11 @@ shifted along an axis, not mirrored, and not swapped with another nodule's.
 Only images and masks are used, so phantom and real cubes are treated the same.
 """
 
-from typing import NamedTuple
-
 import numpy as np
 import scipy  # loads its parts on first use
 
 from quorum.images.geometry import tight_box
+from quorum.samples.checks import Check
 from quorum.samples.reader_masks import paste
 
 AXES = ("z", "y", "x")
@@ -29,16 +28,6 @@ MAX_OFFSET_VOX, MAX_OFFSET_SE = 0.3, 2.5
 # (if stored mirrored, they would gain contrast; if already swapped, they would lose nothing)
 MIN_LOSS_SE = {"flip_z": 0.0, "flip_y": 0.0, "flip_x": 0.0, "exchange": 3.0}
 NUM_EXCHANGES = 5
-
-
-class Finding(NamedTuple):
-    """The result of one check on a set of nodules."""
-
-    check: str  # for example `shift_z`, `flip_x`, `exchange`
-    is_passed: bool | None  # None if the set is too small to tell
-    value: float
-    limit: float
-    detail: str
 
 
 def alignment_score(image, mask, coverage=None) -> float:
@@ -68,7 +57,7 @@ def shifted(mask: np.ndarray, axis: int, vox: int) -> np.ndarray:
     return paste(mask, start, mask.shape)
 
 
-def nodule_scores(image, mask, coverage=None) -> dict:
+def nodule_scores(image, mask, coverage) -> dict:
     """Return a nodule's contrast with its mask in place, shifted and mirrored.
 
     By name: `own`; `z-2` .. `x+2`; `flip_z`, `flip_y`, `flip_x`: mirrored at the cube's centre.
@@ -94,32 +83,24 @@ def peak_offset(values) -> float:
     return float(SHIFTS_VOX[best] + (0.5 * (left - right) / bend if bend else 0.0))
 
 
-def judge_alignment(images: list, masks: list, coverages: list | None = None) -> list:
-    """Return the Findings on a set of nodules: their images [HU], masks and coverages (z, y, x).
+def judge_alignment(images: list, masks: list, coverages: list) -> list:
+    """Return the Checks on a set of nodules: their images [HU], masks and coverages (z, y, x).
 
     `shift_z`, `shift_y`, `shift_x`: the set's masks are within 0.3 voxels of the edges (or 2.5
     standard errors, which is then `limit`); `flip_z`, `flip_y`, `flip_x`: mirrored masks fit worse;
-    `exchange`: other nodules' masks fit worse.
+    `exchange`: the masks of the next 5 nodules fit worse. A set that is too small to tell passes.
     """
-    scores, coverages = [], coverages or [None] * len(images)
-    nodules = zip(images, masks, coverages, exchanged_masks(masks), strict=True)
-    for image, mask, coverage, others in nodules:
+    scores, steps = [], range(1, min(NUM_EXCHANGES + 1, len(masks)))
+    for index, (image, mask, coverage) in enumerate(zip(images, masks, coverages, strict=True)):
+        others = [masks[(index + step) % len(masks)] for step in steps]
         found = [alignment_score(image, other, coverage) for other in others]
         mean = float(np.nanmean(found)) if np.isfinite(found).any() else np.nan
         scores.append({**nodule_scores(image, mask, coverage), "exchange": mean})
-    findings = [judge_shift(name, scores) for name in AXES]
-    findings += [judge_loss(f"flip_{name}", scores) for name in AXES]
-    return [*findings, judge_loss("exchange", scores)]
+    shifts = [judge_shift(name, scores) for name in AXES]
+    return shifts + [judge_loss(name, scores) for name in MIN_LOSS_SE]
 
 
-def exchanged_masks(masks: list) -> list:
-    """Return for each nodule the masks of up to 5 others, those that follow in the set."""
-    count = len(masks)
-    steps = range(1, min(NUM_EXCHANGES, count - 1) + 1)
-    return [[masks[(index + step) % count] for step in steps] for index in range(count)]
-
-
-def judge_shift(axis: str, scores: list) -> Finding:
+def judge_shift(axis: str, scores: list) -> Check:
     """Return whether the masks fit best at their stored position along an axis."""
     names = [f"{axis}{vox:+d}" if vox else "own" for vox in SHIFTS_VOX]
     table = np.array([[score[name] for name in names] for score in scores]).reshape(-1, len(names))
@@ -131,7 +112,7 @@ def judge_shift(axis: str, scores: list) -> Finding:
     offset, error = peak_offset(table.mean(axis=0)), offset_error(table)
     limit = max(MAX_OFFSET_VOX, MAX_OFFSET_SE * error)
     detail = f"the masks of {len(table)} nodules fit best {offset:+.2f} voxels away in {axis}"
-    return Finding(f"shift_{axis}", bool(abs(offset) <= limit), offset, limit, detail)
+    return Check(f"alignment, shift_{axis}", "all", abs(offset) <= limit, offset, limit, detail)
 
 
 def offset_error(table: np.ndarray) -> float:
@@ -144,20 +125,20 @@ def offset_error(table: np.ndarray) -> float:
     return float(np.sqrt((count - 1) / count * ((places - places.mean()) ** 2).sum()))
 
 
-def judge_loss(check: str, scores: list) -> Finding:
+def judge_loss(check: str, scores: list) -> Check:
     """Return whether mirrored or swapped masks fit worse than the stored ones."""
     pairs = np.array([[score["own"], score[check]] for score in scores]).reshape(-1, 2)
-    pairs = pairs[np.isfinite(pairs).all(axis=1)]
+    pairs, limit = pairs[np.isfinite(pairs).all(axis=1)], MIN_LOSS_SE[check]
     if len(pairs) < MIN_NODULES:
-        return too_few(check, len(pairs), MIN_LOSS_SE[check])
+        return too_few(check, len(pairs), limit)
     loss = pairs[:, 0] - pairs[:, 1]
     error = max(float(loss.std(ddof=1)) / np.sqrt(len(loss)), 1e-6)
     value = float(loss.mean() / error)
     detail = f"contrast drops by {loss.mean():.0f} HU on average over {len(loss)} nodules"
-    return Finding(check, bool(value >= MIN_LOSS_SE[check]), value, MIN_LOSS_SE[check], detail)
+    return Check(f"alignment, {check}", "all", value >= limit, value, limit, detail)
 
 
-def too_few(check: str, count: int, limit: float) -> Finding:
-    """Return the finding for a set that is too small to tell."""
+def too_few(check: str, count: int, limit: float) -> Check:
+    """Return the check, without a value, of a set that is too small to tell."""
     detail = f"{count} nodules; at least {MIN_NODULES} are needed"
-    return Finding(check, None, float("nan"), limit, detail)
+    return Check(f"alignment, {check}", "all", True, float("nan"), limit, detail)

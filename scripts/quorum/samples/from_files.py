@@ -89,7 +89,7 @@ def read_channels(paths) -> tuple:
     channels = [image]
     for path in paths[1:]:
         channel, own = usable(read_image, path)
-        refuse_other_grid(path, own, paths[0], geometry)
+        refuse_other_grid(path, own, f"its image {paths[0]}", geometry)
         channels.append(channel)
     return np.concatenate(channels), geometry
 
@@ -97,7 +97,7 @@ def read_channels(paths) -> tuple:
 def read_mask(path, case, geometry: Geometry) -> np.ndarray:
     """Return a mask's labels (z, y, x): named whole numbers on the image's grid."""
     mask, own = usable(read_image, path)
-    refuse_other_grid(path, own, case.images[0], geometry)
+    refuse_other_grid(path, own, f"its image {case.images[0]}", geometry)
     mask = np.nan_to_num(mask)
     if mask.dtype.kind == "f" and np.allclose(mask, np.rint(mask), atol=ROUNDING):
         mask = np.rint(mask)
@@ -112,16 +112,16 @@ def read_mask(path, case, geometry: Geometry) -> np.ndarray:
     return mask[0]
 
 
-def refuse_other_grid(path, own: Geometry, image, geometry: Geometry):
-    """Raise Dropped if a file's size or position differs from its image's."""
+def refuse_other_grid(path, own: Geometry, other, geometry: Geometry):
+    """Raise Dropped if a file's size or position differs from that of the `other` one."""
     if own.shape != geometry.shape:
         sizes = [" x ".join(map(str, one.shape[::-1])) for one in (own, geometry)]
-        detail = f"{path} has {sizes[0]} voxels, but its image {image} {sizes[1]}"
+        detail = f"{path} has {sizes[0]} voxels, but {other} {sizes[1]}"
         raise Dropped("other size", detail)
     ends = (0, 0, 0), np.subtract(geometry.shape, 1)
     apart = [geometry.lps_to_index(own.index_to_lps(end)) - end for end in ends]
     if np.abs(apart).max() > SAME_GRID_VOX:
-        detail = f"{path} is {np.abs(apart).max():.1f} voxels away from its image {image}"
+        detail = f"{path} is {np.abs(apart).max():.1f} voxels away from {other}"
         raise Dropped("other position", detail)
 
 

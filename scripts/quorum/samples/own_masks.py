@@ -8,13 +8,12 @@ from scipy import ndimage
 from quorum.core.errors import Dropped, InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import read_image
-from quorum.samples.from_files import outlined
+from quorum.samples.from_files import outlined, refuse_other_grid
 from quorum.samples.reader_masks import NativeMasks, paste, readers_on_lattice
 from quorum.samples.shards import MAX_READERS
 
 # ASSUME: voxels that touch at a corner belong to one lesion, because readers draw slice by slice.
 TOUCHING = np.ones((3, 3, 3), bool)
-SAME_GRID_MM = 1e-2
 
 
 @dataclass(frozen=True)
@@ -47,18 +46,14 @@ def read_readers(paths) -> tuple:
         raise InputError(f"{len(paths)} masks", f"at most {MAX_READERS}", "leave some out")
     for k, path in enumerate(paths):
         mask, own = read_mask(path)
-        corners = own.index_to_lps((0, 0, 0)), own.index_to_lps(own.shape)
         if k == 0:
-            bits, geometry, known = np.zeros(mask.shape, np.uint8), own, corners
-        if own.shape != geometry.shape or np.abs(np.subtract(corners, known)).max() > SAME_GRID_MM:
-            raise InputError(
-                f"{path} has a different grid than {paths[0]}", "the same grid for all masks",
-                "resample the masks to the series' grid",
-            )  # fmt: skip
+            bits, geometry = np.zeros(mask.shape, np.uint8), own
         try:
+            refuse_other_grid(path, own, paths[0], geometry)
             bits |= outlined(np.nan_to_num(mask), path).astype(np.uint8) << np.uint8(k)
         except Dropped as dropped:
-            raise InputError(dropped.detail, "an outline", "export that mask again") from dropped
+            expected = "outlines, all on the same grid"
+            raise InputError(dropped.detail, expected, "export that mask again") from dropped
     if not bits.any():
         raise InputError(
             f"the {len(paths)} masks are empty", "at least one lesion", "pass masks with lesions"

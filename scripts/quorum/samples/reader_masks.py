@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped
 from quorum.images.geometry import Axis, Geometry, flip_array, tight_box
 from quorum.images.outlines import MAX_Z_DEVIATION_MM, annotation_mask, outline_box
 from quorum.images.resampling import resample_mask, voxel_volumes_mm3
@@ -13,10 +13,6 @@ from quorum.images.scans import Raster
 from quorum.samples.consensus import MAJORITY_LEVEL, level_mask
 
 HALF = 0.5  # of a pixel
-
-
-class OutlineOffSlice(InputError):
-    """An outline lies between two slices of its series, so it can't be drawn without moving it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -64,7 +60,8 @@ def outlined_slices(raster: Raster, z_mm: np.ndarray, margin_mm: float) -> Axis:
     """Return the slices from below the lowest outline to above the highest one.
 
     Where images lack slices (beyond a cut-out, or in a hole), slices are added for outlines and at
-    both ends, so that every outline has a slice and the border is empty.
+    both ends, so that every outline has a slice and the border is empty. An outline between two
+    slices can't be drawn without moving it, and raises Dropped.
     """
     axis = raster.geometry.axes[0]
     places = raster.place_of_z(z_mm)
@@ -73,11 +70,8 @@ def outlined_slices(raster: Raster, z_mm: np.ndarray, margin_mm: float) -> Axis:
     is_between = is_missing & axis.holds(places)
     if is_between.any():
         worst = int(np.flatnonzero(is_between)[0])
-        raise OutlineOffSlice(
-            f"an outline at z = {z_mm[worst]} mm lies {deviation[worst]:.2f} mm from a slice",
-            f"a slice within {MAX_Z_DEVIATION_MM} mm of it",
-            "check that the images are the series that was outlined",
-        )
+        detail = f"z = {z_mm[worst]} mm lies {deviation[worst]:.2f} mm from a slice"
+        raise Dropped("outline between slices", f"{detail}; check that this series was outlined")
     reach = max(margin_mm, axis.spacing_mm) + 1e-6
     low, high = places.min() - reach, places.max() + reach
     centers = np.concatenate([axis.part(*axis.reach(low, high)).centers_mm, places[is_missing]])

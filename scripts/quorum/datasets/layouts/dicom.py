@@ -14,13 +14,12 @@ from quorum.core.errors import InputError
 from quorum.datasets.layouts import Case, folders_in, patient_of
 from quorum.images.dicom_files import MASKS, STACKS, read_identity
 from quorum.images.limits import BadFile
-from quorum.images.scans import Images, Scan
+from quorum.samples.shards import MAX_READERS
 from quorum.sources.local_files import read_index, walk
 
 WORDS = "DICOM files: series (CT, MR, PT) with DICOM SEG or RTSTRUCT, or a folder per class"
 # ASSUME: a structure counts if at least half of the annotated series have it (choice).
 COMMON_SHARE = 0.5
-MAX_READERS = 8  # one bit each
 EXPECTED = ("other modality", "same instance twice")  # unused files that aren't missed
 NUM_TRIED, NUM_OF_SERIES = 20, 3  # files that show what a folder holds, or one of its folders
 
@@ -54,12 +53,6 @@ def recognises(root: Path) -> bool:
 def index_of(root: str) -> tuple:
     """Return the table `files` of a folder, and its unused files."""
     return read_index(Path(root))
-
-
-def open_series(root: str, uid: str, paths: list, data_kind: str) -> Scan:
-    """Return a series from its files; it is checked first. Raises Dropped if it can't be used."""
-    same = {"images_uid": uid, "series_uid": uid, "kind": "dicom", "data_kind": data_kind}
-    return Images(files=pd.DataFrame({"path": paths, **same}), root=root).scan(uid)
 
 
 def list_cases(root: Path, source: dict) -> list:

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 from quorum.datasets.layouts import Case, core_of, folders_in, image_stem, patient_of, read_json
 from quorum.images.image_files import read_header
 
@@ -101,19 +101,15 @@ def name_structures(labels, path: Path) -> tuple:
 
     Version 1 has {"1": "liver"}, version 2 {"liver": 1}, and for a region {"liver": [1, 2]}.
     """
-    try:
+    expected = '{"background": 0, "liver": 1} or, of version 1, {"0": "background", "1": "liver"}'
+    errors = AttributeError, TypeError, ValueError
+    with reading(f"the labels of {path}", expected, "correct them", errors):
         if all(str(key).isdigit() for key in labels):
             labels = {str(name): int(value) for value, name in labels.items()}
         values = {
             name: tuple(map(int, one if isinstance(one, list | tuple) else [one]))
             for name, one in labels.items()
         }
-    except (AttributeError, TypeError, ValueError) as error:
-        raise InputError(
-            f"the labels of {path} can't be understood ({error})",
-            '{"background": 0, "liver": 1} or, of version 1, {"0": "background", "1": "liver"}',
-            "correct them",
-        ) from error
     ignored = values.pop("ignore", (None,))[0]
     structures = {name: own for name, own in values.items() if own != (0,)}
     if not structures:

@@ -121,14 +121,9 @@ def find_file(root: Path, text: str) -> str:
 def boxes_of(row: dict) -> list:
     """Return a cell's boxes, `x0 y0 x1 y1` or `x0 y0 z0 x1 y1 z1`, separated by ;: n times 6."""
     texts = [text.split() for text in row["boxes"].split(";") if text.strip()]
-    try:
+    expected = "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;"
+    with reading(f"the boxes {row['boxes']!r} of {row['image']}", expected, "correct them"):
         boxes = [[float(value) for value in text] for text in texts]
         boxes = [box if len(box) == 6 else [*box[:2], 0, *box[2:], 1] for box in boxes]
         # In array order, half-open: z0 y0 x0 z1 y1 x1.
         return np.array(boxes, float).reshape(-1, 2, 3)[:, :, ::-1].reshape(-1, 6).tolist()
-    except ValueError as error:
-        raise InputError(
-            f"the boxes {row['boxes']!r} of {row['image']} are invalid",
-            "x0 y0 x1 y1, or x0 y0 z0 x1 y1 z1, in pixels; several separated by ;",
-            "correct them",
-        ) from error

@@ -9,12 +9,11 @@ import pandas as pd
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.cubes import FIELDS, LATENT, make_cube, outlines_of
-from quorum.datasets.lidc.ratings import RATINGS
+from quorum.datasets.lidc.ratings import MIDDLE, RATINGS
 from quorum.images.outlines import outlines_by_annotation
 from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
 from quorum.images.scans import choose_scan
 from quorum.samples.consensus import STAPLE_RULE, TIE_RULE
-from quorum.samples.reader_masks import OutlineOffSlice
 from quorum.samples.sample import Sample
 from quorum.samples.shards import MAX_READERS
 
@@ -40,7 +39,6 @@ COHORT = {
     "labels": "label_malignancy/label_counts.csv",
     "diagnoses": "label_malignancy/diagnoses.csv",
 }
-INDETERMINATE = 3  # the middle of the five-point malignancy scale
 
 
 def list_samples(source: dict, tables: dict) -> pd.DataFrame:
@@ -64,7 +62,7 @@ def nodule_strata(nodules: pd.DataFrame) -> list:
     """Return each nodule's third of the diameters, and whether suspicion is low or high."""
     diameter = nodules["diameter_mm"].to_numpy(float)
     size = np.searchsorted(np.quantile(diameter, [1 / 3, 2 / 3]), diameter, side="left")
-    doubt = np.sign(nodules["malignancy_median"].to_numpy(float) - INDETERMINATE)
+    doubt = np.sign(nodules["malignancy_median"].to_numpy(float) - MIDDLE)
     return [
         f"diameter{third + 1}" + ("" if np.isnan(one) else f"|malignancy{int(one) + 2}")
         for third, one in zip(size, doubt, strict=True)
@@ -104,7 +102,4 @@ def read_sample(source: dict, row: dict, images) -> Sample:
     scan = choose_scan(images.scans(row["series_uid"], row["sample_id"]), row)
     settings = {"shape": tuple(grid["shape_vox"]), "spacing_mm": grid["spacing_mm"][0]}
     settings["padding_vox"] = grid["staple_padding_vox"]
-    try:
-        return make_cube(row, outlines_of(row), scan, **settings)
-    except OutlineOffSlice as error:
-        raise Dropped("outline between slices", str(error)) from error
+    return make_cube(row, outlines_of(row), scan, **settings)

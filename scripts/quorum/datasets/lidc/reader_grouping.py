@@ -200,7 +200,12 @@ class Cluster:
             is_apart = any(self.override_of(a, b) == "apart" for a in ours for b in theirs)
             if len(set(sessions)) < len(sessions) or is_apart:
                 if is_forced:
-                    self.refuse_override(first + second)
+                    raise InputError(
+                        f"the override of {' '.join(self.names[k] for k in first + second)} would "
+                        "give a nodule two annotations of a reader or contradicts another override",
+                        "`together` with all pieces of a reader, or `apart`",
+                        "correct config/overrides.csv",
+                    )
                 followed = [best[unit] for unit in (first, second) if unit in best]
                 is_open = 0 < iou >= OPEN_SHARE * min(followed, default=0.0) and not is_apart
                 self.decide("refused_link", first + second, iou, gap_mm, is_open)
@@ -213,12 +218,3 @@ class Cluster:
             # Links are sorted by IoU, so the first is the best.
             best = {first: iou, second: iou} | best
         return list({id(group): group for group in group_of.values()}.values()), refused
-
-    def refuse_override(self, places: tuple):
-        """Raise an InputError: an override requires two annotations by the same reader."""
-        raise InputError(
-            f"the override of {' '.join(self.names[place] for place in places)} would give "
-            "one reader two annotations of a nodule, or contradicts another override",
-            "`together` with all pieces of a reader, or `apart`",
-            "correct config/overrides.csv",
-        )

@@ -3,21 +3,19 @@
 Archives are untrusted: names may lead out of them, sizes may be wrong, and they may contain links.
 """
 
-import lzma
 import os
 import stat
 import tarfile
 import zipfile
-import zlib
 from pathlib import Path, PurePosixPath
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
+from quorum.sources.archives import DAMAGED
 
 # The largest of LIDC-IDRI's 1,319 XML files has 2.2 MB, all together 165 MB.
 MAX_FILE_BYTES = 16 << 20
 MAX_TOTAL_BYTES = 1 << 30
 MAX_FILES = 20_000
-DAMAGED = (ValueError, zipfile.BadZipFile, tarfile.TarError, lzma.LZMAError, zlib.error)
 
 
 def read_members(path) -> dict:
@@ -27,7 +25,9 @@ def read_members(path) -> dict:
     in the archive.
     """
     path = Path(path)
-    try:
+    expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
+    fix = "correct read_annotations.xml, or download the file again if it is truncated"
+    with reading(path, expected, fix, (ValueError, *DAMAGED)):
         if path.is_dir():
             streams = folder_members(path)
         elif zipfile.is_zipfile(path):
@@ -40,12 +40,6 @@ def read_members(path) -> dict:
         top = os.path.commonpath([os.path.dirname(name) for name in members] or [""])
         names = {str(PurePosixPath(name).relative_to(top)): name for name in members}
         return {name: members[names[name]] for name in sorted(names)}
-    except (OSError, EOFError, RuntimeError, *DAMAGED) as error:
-        raise InputError(
-            f"{path} can't be read as a folder, zip or tar of XML files ({error})",
-            "the collection's LIDC-XML-only.zip, a tar, or a folder of its files",
-            "correct read_annotations.xml, or download the file again if it is truncated",
-        ) from error
 
 
 def limited(path, streams):
@@ -53,10 +47,11 @@ def limited(path, streams):
     total = 0
     for number, (name, stream) in enumerate(streams, 1):
         parts = PurePosixPath(name.replace("\\", "/"))
-        if parts.is_absolute() or ".." in parts.parts or ":" in (parts.parts or ("",))[0]:
-            raise refusal(path, name, "whose path leads out of the archive")
-        if stream is None:
-            raise refusal(path, name, "a link or device instead of a file")
+        is_outside = parts.is_absolute() or ".." in parts.parts or ":" in (parts.parts or ("",))[0]
+        if is_outside or stream is None:
+            what = "whose path leads out of the archive" if is_outside else "a link or device"
+            expected = "plain files below the archive's own folder"
+            raise InputError(f"{path} contains {name!r}, {what}", expected, "download it again")
         with stream:
             data = stream.read(MAX_FILE_BYTES + 1)
         total += len(data)
@@ -68,12 +63,6 @@ def limited(path, streams):
                 "remove files that aren't LIDC XML; such sizes suggest an archive bomb",
             )
         yield str(parts), data
-
-
-def refusal(path, name: str, what: str) -> InputError:
-    """Return the error for a member that no publisher of this collection would make."""
-    expected = "plain files below the archive's own folder"
-    return InputError(f"{path} contains {name!r}, {what}", expected, "download it again")
 
 
 def zip_members(path):

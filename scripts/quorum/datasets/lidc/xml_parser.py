@@ -1,8 +1,8 @@
 """Parse one XML file of LIDC-IDRI into plain tuples: message, sessions, nodules, points.
 
 The file is untrusted: document types, and thus all entities, are refused before the tree is built,
-and size and depth are limited. (defusedxml does the same with Python callbacks, which takes twice
-as long for the collection's 5.4 million elements.)
+and depth is limited, as size is by `xml_files`. (defusedxml does the same with Python callbacks,
+which takes twice as long for the collection's 5.4 million elements.)
 Source: the LIDC XML schema, http://www.nih.gov; Armato et al. 2011, doi 10.1118/1.3528204.
 """
 
@@ -13,7 +13,6 @@ from xml.parsers import expat
 
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import RATINGS
-from quorum.datasets.lidc.xml_files import MAX_FILE_BYTES
 from quorum.images.outlines import Outline
 
 NAMESPACE = "{http://www.nih.gov}"
@@ -84,13 +83,11 @@ def parse_message(name: str, data: bytes) -> Message:
 
 
 def safe_tree(name: str, data: bytes):
-    """Return the root element; refuse document types, and invalid, large and deep files."""
+    """Return the root element; refuse document types, and invalid and deep files."""
 
     def forbid(*_):
         raise hostile(name, "declares a document type, which could define entities")
 
-    if len(data) > MAX_FILE_BYTES:
-        raise hostile(name, f"has {len(data) >> 20} MB, more than {MAX_FILE_BYTES >> 20} MB")
     guard = expat.ParserCreate()
     guard.StartDoctypeDeclHandler = guard.EntityDeclHandler = forbid
     try:
@@ -114,7 +111,7 @@ def hostile(name: str, what: str) -> InputError:
     """Return the error for a file that no annotation tool wrote."""
     return InputError(
         f"{name} {what}",
-        "a plain LIDC XML file without document type, of at most 16 MB and 16 levels",
+        "a plain LIDC XML file without document type, of at most 16 levels",
         "don't trust this file; download it from the collection again",
     )
 

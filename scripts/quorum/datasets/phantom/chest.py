@@ -129,11 +129,6 @@ def oval_distance(x, y, half_width, half_depth):
     return (ratio - 1) * half_depth
 
 
-def skin_distance(chest: Chest, x, y, z):
-    """Return the signed distance to the skin: negative in the body [mm]."""
-    return oval_distance(x, y, chest.half_width_mm, chest.half_depth_mm) + 0 * z
-
-
 def cage_distance(chest: Chest, x, y, z):
     """Return the signed distance to the inner side of the ribs [mm]."""
     height = (z - chest.bottom_mm) / max(chest.top_mm - chest.bottom_mm, 1.0)
@@ -256,7 +251,7 @@ def coarse_surfaces(chest: Chest, raster: Raster) -> dict:
     z = raster.z_mm.astype(np.float32)[:, None, None]
     quarter = np.float32(raster.thickness_mm / 4)
     low, high = (lung_with_sites(chest, x, y, z + step) for step in (-quarter, quarter))
-    skin = skin_distance(chest, x, y, z)
+    skin = oval_distance(x, y, chest.half_width_mm, chest.half_depth_mm) + 0 * z
     width = np.float32(raster.pixel_mm)
     return {
         "skin": skin / width,

@@ -1,8 +1,10 @@
 """DICOM CT files of a phantom series: valid, and clearly marked as a phantom."""
 
 import hashlib
+from pathlib import Path
 
 import numpy as np
+import pydicom
 from pydicom.dataset import Dataset, FileMetaDataset
 from pydicom.uid import CTImageStorage, ExplicitVRLittleEndian
 
@@ -83,16 +85,21 @@ def add_pixel_format(header: Dataset, raster: Raster):
     header.RescaleType = "HU"
 
 
-def write_slice(path, header: Dataset, uid: str, image_hu: np.ndarray, *, raster: Raster, place):
-    """Write a slice, int16 [HU]; `place` is its instance number, from 1, and its z [mm]."""
-    number, z_mm = place
-    header.SOPInstanceUID = uid
-    header.InstanceNumber = number
-    header.ImagePositionPatient = [decimal(raster.x_of(0)), decimal(raster.y_of(0)), decimal(z_mm)]
-    header.SliceLocation = decimal(z_mm)
-    pixels = (image_hu - np.int16(INTERCEPT_HU)).astype("<i2").tobytes()
-    header.add_new("PixelData", "OW", pixels)
-    header.save_as(path, enforce_file_format=True)
+def write_slices(folder: Path, header: Dataset, raster: Raster, planes_hu):
+    """Write int16 slices as <number>.dcm, from the lowest up; yield rows of the table files."""
+    corner = decimal(raster.x_of(0)), decimal(raster.y_of(0))
+    for number, (z_mm, plane) in enumerate(zip(raster.z_mm, planes_hu, strict=True), 1):
+        path = folder / f"{number:04d}.dcm"
+        header.SOPInstanceUID = uid = phantom_uid("slice", header.SeriesInstanceUID, number)
+        header.InstanceNumber = number
+        header.ImagePositionPatient = [*corner, decimal(z_mm)]
+        header.SliceLocation = decimal(z_mm)
+        header.add_new("PixelData", "OW", (plane - np.int16(INTERCEPT_HU)).astype("<i2").tobytes())
+        header.save_as(path, enforce_file_format=True)
+        if number == 1:  # pydicom writes elements that it has read without encoding them again
+            header = pydicom.dcmread(path)
+        name = f"{folder.name}/{path.name}"
+        yield {"path": name, "sop_instance_uid": uid, "num_bytes": path.stat().st_size}
 
 
 def decimal(value) -> str:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.datasets.lidc.cubes import outlines_of
 from quorum.datasets.phantom import scanner
 from quorum.datasets.phantom.chest import AXIAL_PIXELS, COARSE, Chest, Raster, fit_chest, make_chest
 from quorum.datasets.phantom.nodules import draw_latent, make_body, place_site
@@ -53,10 +54,11 @@ class Patient(NamedTuple):
     bodies: list
 
 
-def make_patient(nodules, outlines: dict, raster: Raster, z_range_mm: tuple, seed: int) -> Patient:
+def make_patient(nodules, raster: Raster, z_range_mm: tuple, seed: int) -> Patient:
     """Return one phantom patient, with a chest built around the readers' nodules of one series.
 
-    `raster` is the slab's, centred in the image; `z_range_mm` is that of the full series.
+    `nodules` are rows of the list of samples. `raster` is the slab's, centred in the image;
+    `z_range_mm` is that of the full series.
     """
     uid = nodules["series_uid"].iloc[0]
     chest = make_chest(AXIAL_PIXELS * raster.pixel_mm, z_range_mm, generator(seed, uid, "chest"))
@@ -68,7 +70,7 @@ def make_patient(nodules, outlines: dict, raster: Raster, z_range_mm: tuple, see
     latents, bodies = {}, []
     for row in nodules.sort_values("sample_id").itertuples():
         rng = generator(seed, row.sample_id)
-        latent = draw_latent([outlines[key] for key in row.annotation_ids], raster, rng)
+        latent = draw_latent(outlines_of(row._asdict()), raster, rng)
         site = place_site(latent, raster, chest, rng)
         chest = replace(chest, sites=(*chest.sites, site))
         usual = {"texture": 5.0, "calcification": 6.0}  # solid tissue, no calcification
@@ -84,8 +86,8 @@ def make_patient(nodules, outlines: dict, raster: Raster, z_range_mm: tuple, see
     return Patient(raster, chest, tubes, latents, bodies)
 
 
-def render_chunks(patient: Patient, noise_hu: float, rng):
-    """Yield (first slice, int16 HU (slices, rows, columns)) for a few slices at a time.
+def render_planes(patient: Patient, noise_hu: float, rng):
+    """Yield each slice, int16 (rows, columns) [HU]; a few are rendered at a time.
 
     Outside the raster's window is air.
     """
@@ -102,4 +104,4 @@ def render_chunks(patient: Patient, noise_hu: float, rng):
         previous = noise[-1]
         image = np.full((count, AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
         image[:, *raster.window] = scanner.to_pixels(seen + noise)
-        yield start, image
+        yield from image

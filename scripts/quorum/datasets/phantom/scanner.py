@@ -7,6 +7,7 @@ from scipy import fft, ndimage
 
 from quorum.datasets.phantom.chest import AXIAL_PIXELS, COARSE, Chest, Raster, coarse_surfaces
 from quorum.datasets.phantom.vessels import draw_tubes
+from quorum.samples.reader_masks import paste
 
 AIR_HU, FAT_HU, LEAN_HU, BONE_HU, VESSEL_HU = -1000.0, -100.0, 45.0, 330.0, 50.0
 # ASSUME: lung is -880 HU at the front and 40 HU denser at the back, with a fine texture of 12 HU
@@ -77,15 +78,10 @@ def add_bodies(plane: np.ndarray, index: int, bodies: list, corner):
     """Insert the nodules into one slice that begins at the row and column `corner`."""
     for body in bodies:
         part = index - body.start_zyx[0]
-        if not 0 <= part < len(body.share):
-            continue
-        share, hu = body.share[part], body.hu[part]
-        row, column = np.subtract(body.start_zyx[1:], corner)
-        first_row, first_column = max(row, 0), max(column, 0)
-        view = plane[first_row : row + share.shape[0], first_column : column + share.shape[1]]
-        cut = (slice(first_row - row, None), slice(first_column - column, None))
-        share = share[cut][: view.shape[0], : view.shape[1]]
-        view += share * (hu[cut][: view.shape[0], : view.shape[1]] - view)
+        if 0 <= part < len(body.share):
+            start = np.subtract(body.start_zyx[1:], corner)
+            share, hu = (paste(own[part], start, plane.shape) for own in (body.share, body.hu))
+            plane += share * (hu - plane)
 
 
 def lung_texture(num_slices: int, rng, num_nodes: int = NUM_NODES) -> np.ndarray:
