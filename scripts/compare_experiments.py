@@ -24,11 +24,11 @@ from quorum.evaluation.comparison import (
     NO_CLAIM,
     average_seeds,
     is_headline,
+    mean_of,
     nodule_values,
     penalized_nodules,
     read_runs,
     refuse_other_cohort,
-    run_means,
     split_measure,
     whole,
     with_consensus,
@@ -82,12 +82,10 @@ def summary_rows(experiment: str, scores, values: dict, subsets: dict, **chance)
 
 def summarise_offsets(scores: pd.DataFrame, **chance) -> pd.DataFrame:
     """Return Dice against the consensus per experiment and click offset, without truncated ones."""
-    rows, model = [], whole(with_consensus(scores))
-    for names, part in model.groupby(["experiment", "offset_mm", "data_kind"], sort=False):
-        nodules = average_seeds(run_means(part, "dice"))
-        found = bootstrap_mean(nodules["value"], nodules["patient_id"], **chance)
-        shared = dict(zip(("experiment", "offset_mm", "data_kind"), names, strict=True))
-        rows.append({**shared, **found, "dice": found["value"]})
+    rows, key = [], ["experiment", "offset_mm", "data_kind"]
+    for _, part in whole(with_consensus(scores)).groupby(key, sort=False):
+        found = mean_of(part, "dice", **chance)
+        rows.append({**part[key].iloc[0], **found, "dice": found["value"]})
     return pd.DataFrame(rows, columns=column_names("offsets"))
 
 

@@ -17,14 +17,7 @@ import pandas as pd
 
 from quorum.core.command import log_counts, make_parser, run_command
 from quorum.evaluation.comparison import read_runs, refuse_other_cohort
-from quorum.evaluation.published import (
-    GED,
-    TASKS,
-    energy_protocol,
-    our_columns,
-    paper_columns,
-    spell_differences,
-)
+from quorum.evaluation.published import compare_row
 from quorum.evaluation.published_rows import read_published
 
 CONSENSUS = {
@@ -60,20 +53,14 @@ def main(argv=None):
     scores = read_runs(args.scores, "scores")
     nodules = read_runs(args.distributions, "distributions")
     refuse_other_cohort(scores, nodules)
-    protocol, rows = our_protocol(scores, splits, args.consensus), []
-    chance = {"consensus": args.consensus, "resamples": args.resamples, "seed": args.seed}
+    protocol = our_protocol(scores, splits, args.consensus)
+    options = {"consensus": args.consensus, "resamples": args.resamples, "seed": args.seed}
     counted = published.pop("counts", [])  # beside our own counts: count_nodules
-    for topic, papers in published.items():
-        for row in papers:
-            paper, ours = paper_columns(topic, row), {"no_value_reason": TASKS.get(topic)}
-            if row.get("nearest"):
-                ours = our_columns(row, scores, nodules, **chance)
-            own = protocol
-            if paper["metric"] == GED and ours.get("our_experiment"):
-                drawn = nodules[nodules["experiment"] == ours["our_experiment"]]
-                own = energy_protocol(drawn, protocol)
-            differences = spell_differences(paper, ours, own)
-            rows.append({**paper, **ours, "differences": differences})
+    rows = [
+        compare_row(topic, row, scores, nodules, protocol, **options)
+        for topic, papers in published.items()
+        for row in papers
+    ]
     args.write(__file__, papers=rows)
     came_in = sum(map(len, published.values())) + len(counted)
     dropped = {"counts, compared by count_nodules": len(counted)}

@@ -51,22 +51,16 @@ def compare_nodule(task: tuple) -> list:
     sample_id, outlines, slice_z_mm, spacing_mm = task
     masks, z_mm = reader_masks(outlines, slice_z_mm)
     outline, rows = partial(Outline, spacing_mm=spacing_mm, slice_z_mm=z_mm), []
-    readers = [outline(mask) for mask in masks]
-    for a, b in combinations(range(len(masks)), 2):
-        pair = {"sample_id": sample_id, "kind": "pair", "reader_a": a + 1, "reader_b": b + 1}
-        rows.append(pair | compare(readers[a], readers[b]))
-    for a in range(len(masks) if len(masks) > 1 else 0):
-        alone = {"sample_id": sample_id, "kind": "against_others", "reader_a": a + 1}
-        others = outline(majority_of_others(masks, a))
-        rows.append(alone | {"reader_b": None} | compare(readers[a], others))
+    readers, numbers = [outline(mask) for mask in masks], range(len(masks))
+    compared = [("pair", a, b + 1, readers[b]) for a, b in combinations(numbers, 2)]
+    for a in numbers if len(masks) > 1 else ():
+        compared.append(("against_others", a, None, outline(majority_of_others(masks, a))))
+    for kind, a, reader_b, other in compared:
+        pair = Pair(readers[a], other)
+        row = {"sample_id": sample_id, "kind": kind, "reader_a": a + 1, "reader_b": reader_b}
+        row |= {name: MEASURES[name].value(pair) for name in COMPARED}
+        rows.append(row | {"is_empty_mask": pair.num_empty > 0})
     return rows
-
-
-def compare(one: Outline, other: Outline) -> dict:
-    """Return the measures of two outlines, and whether one has no voxel."""
-    pair = Pair(one, other)
-    found = {name: MEASURES[name].value(pair) for name in COMPARED}
-    return found | {"is_empty_mask": pair.num_empty > 0}
 
 
 def make_tasks(nodules, series, slices, contours) -> list:

@@ -11,14 +11,7 @@ Source
 """
 
 from quorum.core.command import LOG, make_parser, run_command
-from quorum.evaluation.table_one import (
-    describe_part,
-    join_facts,
-    model_dice,
-    one_kind,
-    parts_of,
-    performance_rows,
-)
+from quorum.evaluation.table_one import describe_parts, join_facts, one_kind, performance_rows
 from quorum.images.dicom_headers import read_facts
 
 
@@ -30,12 +23,10 @@ def main(argv=None):
     nodules, splits, findings, scores = args.read("nodules", "splits", "findings", "scores")
     data_kind, facts = one_kind(findings, scores), read_facts(args.headers)
     LOG.info("headers for %d of %d series", len(facts), findings["series_uid"].nunique())
-    frame, table = join_facts(nodules, splits, findings, facts), []
-    for part, own in parts_of(frame).items():
-        table += describe_part(part, own, data_kind)
+    frame = join_facts(nodules, splits, findings, facts)
     chance = {"resamples": args.resamples, "seed": args.seed}
-    performance = performance_rows(model_dice(scores), frame, data_kind, **chance)
-    args.write(__file__, table1=table, performance=performance)
+    performance = performance_rows(scores, frame, data_kind, **chance)
+    args.write(__file__, table1=describe_parts(frame, data_kind), performance=performance)
 
 
 if __name__ == "__main__":

@@ -21,8 +21,11 @@ from quorum.core.files import write_text
 from quorum.evaluation.analysis_plan import plan_digest, read_looks, read_plan
 
 
-def refuse_other_looks(looks, digest: str):
-    """Raise an InputError if the test set was used under another plan."""
+def main(argv=None):
+    """Check the plan and store it."""
+    args = make_parser(__doc__, "plan", reads="looks", outputs="plan").parse_args(argv)
+    plan = read_plan(args.plan)
+    digest, looks = plan_digest(plan), read_looks(args.looks)
     others = looks[looks["plan_sha256"] != digest]
     if len(others):
         raise InputError(
@@ -31,14 +34,6 @@ def refuse_other_looks(looks, digest: str):
             "the plan that was stored before the first use",
             "restore config/analysis_plan.yaml, or start a new results folder and report this",
         )
-
-
-def main(argv=None):
-    """Check the plan and store it."""
-    args = make_parser(__doc__, "plan", reads="looks", outputs="plan").parse_args(argv)
-    plan = read_plan(args.plan)
-    digest = plan_digest(plan)
-    refuse_other_looks(read_looks(args.looks), digest)
     now = datetime.datetime.now(datetime.UTC).isoformat(timespec="seconds")
     frozen = {"plan": plan, "plan_sha256": digest, "frozen_utc": now}
     frozen["made_by"] = provenance(__file__, args)

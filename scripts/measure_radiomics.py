@@ -13,11 +13,11 @@ Source
 import logging
 
 import numpy as np
-import pandas as pd
 import SimpleITK as sitk
 
 from quorum.core.command import log_counts, make_parser, progress, run_command
 from quorum.core.run_files import require_packages
+from quorum.images.geometry import tight_box
 from quorum.samples.shards import open_shards
 
 FAMILIES = ["statistics", "glcm", "glrlm", "glszm", "ngtdm"]
@@ -64,10 +64,7 @@ def texture_features(image, mask, spacing_mm: float, **options) -> dict:
 
 def measure_outline(image, mask, spacing_mm: float) -> dict:
     """Return all features of one outline, from a box around it."""
-    where = np.argwhere(mask)
-    box = tuple(
-        slice(max(a - 1, 0), b + 2) for a, b in zip(where.min(0), where.max(0), strict=True)
-    )
+    box = tight_box(mask)
     options = {"image_modality": "ct", "resegmentation_intensity_range": RANGE_HU}
     found = texture_features(image[box], mask[box], spacing_mm, **options)
     return {**shape_features(mask[box], spacing_mm), **found}
@@ -86,9 +83,8 @@ def main(argv=None):
                 found = measure_outline(image, mask, samples.spacing_mm)
                 names = {"sample_id": str(samples.sample_id[k]), "reader": reader + 1}
                 rows += [{**names, "feature": name, "value": v} for name, v in found.items()]
-    table = pd.DataFrame(rows, columns=["sample_id", "reader", "feature", "value"])
-    args.write(__file__, features=table)
-    went_out = len(table[["sample_id", "reader"]].drop_duplicates())
+    args.write(__file__, features=rows)
+    went_out = len({(row["sample_id"], row["reader"]) for row in rows})
     dropped = {f"fewer than {MIN_VOX} voxels": num_all - went_out}
     log_counts("outlines", came_in=num_all, dropped=dropped, went_out=went_out)
 

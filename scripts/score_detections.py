@@ -14,11 +14,13 @@ Source
     Setio 2017, doi 10.1016/j.media.2017.06.015; same counts and digits as its official script.
 """
 
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 
 from quorum.core.command import LOG, make_parser, run_command
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 from quorum.core.tables import read_foreign_csv
 from quorum.tasks.detection.froc import COORDINATES, froc, match_marks
 
@@ -40,13 +42,9 @@ def read_findings(path, value: str) -> pd.DataFrame:
 
 def read_series(path) -> list:
     """Return the series in a list, which must be unique."""
-    try:
-        with open(path, encoding="utf-8-sig") as stream:
-            uids = [line.strip() for line in stream if line.strip()]
-    except (OSError, UnicodeDecodeError) as error:
-        raise InputError(
-            f"{path} can't be read ({error})", "one SeriesInstanceUID per line", "correct --series"
-        ) from error
+    with reading(path, "one SeriesInstanceUID per line", "correct --series"):
+        lines = Path(path).read_text("utf-8-sig").splitlines()
+    uids = [line.strip() for line in lines if line.strip()]
     if not uids or len(set(uids)) < len(uids):
         raise InputError(
             f"{path} lists {len(uids)} series, {len(uids) - len(set(uids))} of them twice",

@@ -25,8 +25,9 @@ from scipy import ndimage
 from quorum.core.command import LOG, log_counts, make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.tables import column_names, read_table
+from quorum.evaluation.comparison import with_consensus
 from quorum.evaluation.lesions import score_lesions
-from quorum.evaluation.scores import MODEL, diagonal_mm, reference_masks, score_structure
+from quorum.evaluation.scores import diagonal_mm, reference_masks, score_structure
 from quorum.samples.own_masks import (
     covered_by,
     find_lesions,
@@ -126,7 +127,7 @@ def main(argv=None):
     args.write(__file__, scores=frame)
     dropped = {"no lesion in the region": num_empty}
     log_counts("regions", came_in=len(regions), dropped=dropped, went_out=len(regions) - num_empty)
-    model = frame[(frame["subject"] == MODEL) & (frame["reference"] == "consensus")]
+    model = with_consensus(frame)
     LOG.info("%d lesions: mean Dice %.3f, hits %d", len(model), model["dice"].astype(float).mean(),
              int(model["is_hit"].sum()))  # fmt: skip
     if args.out_summary:

@@ -130,7 +130,7 @@ def test_no_plan_a_broken_one_and_an_edited_one(tmp_path):
         read_frozen_plan(stored)
     (tmp_path / "looks").mkdir()
     (tmp_path / "looks" / "a.json").write_text("{}")
-    with pytest.raises(InputError, match="not a log entry for the test set"):
+    with pytest.raises(InputError, match=r"a\.json can't be read .* a log entry for the test set"):
         read_looks(tmp_path / "looks")
     with pytest.raises(InputError, match="without logging it"):
         log_look(None, "unet3d", predictions=[stored], plan={})

@@ -19,18 +19,14 @@ from quorum.core.schema import SCHEMAS, check_against, load_yaml
 from quorum.core.tables import column_names
 
 TEST = "test"
+DAMAGED = (OSError, ValueError, KeyError, TypeError)  # what reading a broken JSON file raises
 
 
 def read_plan(path) -> dict:
     """Return the analysis plan after checking it against its schema."""
-    try:
+    wrong = "config/analysis_plan.yaml", "name an existing file", OSError
+    with reading(f"the analysis plan {path}", *wrong):
         plan = load_yaml(path)
-    except OSError as error:
-        raise InputError(
-            f"the analysis plan {path} can't be read ({error.strerror})",
-            "config/analysis_plan.yaml",
-            "name an existing file",
-        ) from error
     check_against(plan, load_yaml(SCHEMAS / "analysis_plan.schema.yaml"), str(path))
     return plan
 
@@ -49,8 +45,7 @@ def read_frozen_plan(path) -> dict:
             expected,
             "run the rule freeze_plan first, and pass its file as --frozen-plan",
         )
-    damaged = (OSError, ValueError, KeyError, TypeError)
-    with reading(f"the frozen plan {path}", expected, "run freeze_plan again", damaged):
+    with reading(f"the frozen plan {path}", expected, "run freeze_plan again", DAMAGED):
         frozen = json.loads(Path(path).read_text(encoding="utf-8"))
         is_whole = frozen["plan_sha256"] == plan_digest(frozen["plan"])
     if not is_whole:
@@ -116,18 +111,12 @@ def read_looks(folder) -> pd.DataFrame:
     exploratory, if it is at the network that the plan names.
     """
     names = [name for name in column_names("looks") if name not in ("look", "is_exploratory")]
-    rows = []
+    rows, fix = [], "restore it: the log is part of the result"
     for path in sorted(Path(folder).glob("*.json")) if folder else []:
-        try:
+        with reading(path, "a log entry for the test set, by score_predictions", fix, DAMAGED):
             look = json.loads(path.read_text(encoding="utf-8"))
             is_named = look.get("network") == look["experiment"]
             rows.append({name: look[name] for name in names} | {"is_exploratory": not is_named})
-        except (OSError, ValueError, KeyError, TypeError) as error:
-            raise InputError(
-                f"{path} is not a log entry for the test set ({error})",
-                "a file written by score_predictions",
-                "restore it: the log is part of the result",
-            ) from error
     frame = pd.DataFrame(rows, columns=column_names("looks"), dtype=object)
     frame = frame.sort_values("time_utc", kind="stable", ignore_index=True)
     seen = frame["experiment"] + " " + frame["predictions_sha256"]

@@ -6,6 +6,7 @@ run, then over structures, seeds and samples; folds contain different samples an
 
 import pandas as pd
 
+from quorum.core.bootstrap import bootstrap_mean
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.evaluation.measures import MEASURES
@@ -104,6 +105,12 @@ def average_seeds(frame: pd.DataFrame, columns=("value",)) -> pd.DataFrame:
     by = ["sample_id", "patient_id", "is_truncated"]
     means = frame.groupby(by, as_index=False, sort=False)[list(columns)].mean()
     return means.set_index("sample_id")
+
+
+def mean_of(rows: pd.DataFrame, measure: str, **chance) -> dict:
+    """Return a measure's mean over samples with its interval: see `bootstrap_mean`."""
+    means = average_seeds(run_means(rows, measure))
+    return bootstrap_mean(means["value"], means["patient_id"], **chance)
 
 
 def beside_readers(rows: pd.DataFrame, measures=("dice",)) -> dict:

@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.bootstrap import bootstrap_mean, weights_of
+from quorum.core.run_files import ENSEMBLE
 from quorum.evaluation.analysis_plan import TEST
 from quorum.evaluation.comparison import NO_CLAIM, average_seeds, beside_readers, central, whole
 
@@ -18,7 +19,6 @@ ENDPOINTS = {
     "readers": ("dice", "readers", "margin_dice"),
     "volume": (VOLUME_SHARE, "others", "margin_volume"),
 }
-ENSEMBLE = -1  # fold and seed of an ensemble
 NAN = float("nan")
 
 

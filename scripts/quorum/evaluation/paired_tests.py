@@ -12,7 +12,7 @@ from quorum.evaluation.comparison import (
     NO_CLAIM,
     average_seeds,
     central,
-    run_means,
+    mean_of,
     whole,
     with_consensus,
     with_others,
@@ -220,8 +220,7 @@ def bland_altman_rows(experiment: str, scores: pd.DataFrame, **chance) -> list:
 
 def agree(part: pd.DataFrame, differences, means, **chance) -> dict:
     """Return bias with its interval, limits of agreement and slope."""
-    nodules = average_seeds(run_means(part.assign(apart=differences), "apart"))
-    found = bootstrap_mean(nodules["value"], nodules["patient_id"], **chance)
+    found = mean_of(part.assign(apart=differences), "apart", **chance)
     is_known, deviation = differences.notna(), differences.std()
     single, size = differences[is_known], means[is_known]
     has_slope = len(single) >= MIN_POINTS and np.ptp(size) > 0

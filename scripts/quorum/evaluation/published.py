@@ -3,15 +3,7 @@
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import bootstrap_mean
-from quorum.evaluation.comparison import (
-    average_seeds,
-    central,
-    run_means,
-    whole,
-    with_consensus,
-    with_others,
-)
+from quorum.evaluation.comparison import central, mean_of, whole, with_consensus, with_others
 
 METRICS = {"Dice": "dice", "IoU": "iou"}
 GED = "GED²"
@@ -22,6 +14,12 @@ TASKS = {
     "were trained, are in score_experiment",
     "detection": "no run of this task: these runs segment nodules but don't detect them",
 }
+# Where our protocol is another for a distance between distributions.
+ENERGY = {
+    "consensus": "none: distance to each reader",
+    "input": "3D cubes around the nodule's centre, given; 1 mm grid, covered region",
+    "estimator": "{} samples per nodule, all ordered pairs (V-statistic), 1 - IoU in 3D",
+}
 DEFINITIONS = {
     "pairs": "reader against reader, in pairs",
     "others": "reader against the majority of the other three",
@@ -30,14 +28,25 @@ DEFINITIONS = {
 }
 
 
-def paper_columns(topic: str, row: dict) -> dict:
-    """Return a published row's own values, in the columns of the table `papers`."""
-    aspects = ("nodules", "readers", "consensus", "split", "input")
-    own = {"metric": "CPM", "value": row["cpm"]} if topic == "detection" else {}
-    return {**row, "topic": topic, **{name: row.get(name) or UNKNOWN for name in aspects}, **own}
+def compare_row(topic: str, row: dict, scores, nodules, protocol: dict, **options) -> dict:
+    """Return a published result as a row of the table `papers`, beside our closest run.
+
+    `protocol` is ours by aspect; the options are those of `our_columns`.
+    """
+    paper = {**row, "topic": topic, **{name: row.get(name) or UNKNOWN for name in protocol}}
+    if topic == "detection":
+        paper |= {"metric": "CPM", "value": row["cpm"]}
+    ours = {"no_value_reason": TASKS.get(topic)}
+    if row.get("nearest"):
+        ours = our_columns(row, scores, nodules, **options)
+    if paper["metric"] == GED and ours.get("our_experiment"):
+        drawn = nodules.loc[nodules["experiment"] == ours["our_experiment"], "num_samples"]
+        counts = " or ".join(map(str, sorted(drawn.unique())))
+        protocol = protocol | {aspect: words.format(counts) for aspect, words in ENERGY.items()}
+    return {**paper, **ours, "differences": spell_differences(paper, ours, protocol)}
 
 
-def readers_agreement(scores: pd.DataFrame, measure: str, consensus: str) -> dict:
+def readers_agreement(scores: pd.DataFrame, measure: str, consensus: str, **chance) -> dict:
     """Return our readers' agreement by each definition: name to mean over nodules.
 
     `scores` are one experiment's, and the measure is dice or iou; `all` needs the majority.
@@ -49,14 +58,11 @@ def readers_agreement(scores: pd.DataFrame, measure: str, consensus: str) -> dic
         "others": with_others(rows),
         "all": rows[(rows["reference"] == "consensus") & (consensus == "majority")],
     }
-    return {
-        name: float(average_seeds(run_means(part, measure))["value"].mean())
-        for name, part in parts.items()
-        if len(part)
-    }
+    found = {name: mean_of(part, measure, **chance) for name, part in parts.items() if len(part)}
+    return {name: one["value"] for name, one in found.items()}
 
 
-def our_columns(row: dict, scores, nodules, *, consensus: str, resamples: int, seed: int) -> dict:
+def our_columns(row: dict, scores, nodules, *, consensus: str, **chance) -> dict:
     """Return the columns about our run for one published row, which names the `nearest` ones.
 
     `scores` and `nodules` are the scores and nodule scores of all experiments.
@@ -71,30 +77,19 @@ def our_columns(row: dict, scores, nodules, *, consensus: str, resamples: int, s
         return {"our_experiment": names[0], "data_kind": data_kind, "no_value_reason": PHANTOM}
     own, own_nodules = (whole(one[one["experiment"] == names[0]]) for one in (scores, nodules))
     if row["metric"] == GED:
-        values, reference = average_seeds(run_means(own_nodules, "ged_squared")), "readers"
-        diversity = average_seeds(run_means(own_nodules, "readers_diversity"))
-        definition, value = "diversity", float(diversity["value"].mean())
+        found, reference = mean_of(own_nodules, "ged_squared", **chance), "readers"
+        diversity = mean_of(own_nodules, "readers_diversity", **chance)
+        definition, value = "diversity", diversity["value"]
     else:
         measure, reference = METRICS[row["metric"]], "consensus"
-        values = average_seeds(run_means(with_consensus(central(own)), measure))
-        definition, value = nearest_definition(row, readers_agreement(own, measure, consensus))
-    found = bootstrap_mean(values["value"], values["patient_id"], resamples=resamples, seed=seed)
+        found = mean_of(with_consensus(central(own)), measure, **chance)
+        ours = readers_agreement(own, measure, consensus, **chance)
+        definition, value = nearest_definition(row, ours)
     return {
         "our_experiment": names[0], "our_reference": reference, "data_kind": data_kind,
         **{f"our_{key}": one for key, one in found.items()},
         "our_reader_definition": definition, "our_reader_value": value,
     }  # fmt: skip
-
-
-def energy_protocol(nodules, protocol: dict) -> dict:
-    """Return our protocol for a distance between distributions, for one experiment's nodules."""
-    counts = " or ".join(map(str, sorted(nodules["num_samples"].unique())))
-    return {
-        **protocol,
-        "consensus": "none: distance to each reader",
-        "input": "3D cubes around the nodule's centre, given; 1 mm grid, covered region",
-        "estimator": f"{counts} samples per nodule, all ordered pairs (V-statistic), 1 - IoU in 3D",
-    }
 
 
 def nearest_definition(row: dict, ours: dict) -> tuple:
@@ -109,7 +104,7 @@ def nearest_definition(row: dict, ours: dict) -> tuple:
 def spell_differences(paper: dict, ours: dict, protocol: dict) -> str:
     """Return the differences between two protocols; unknown details are listed as such.
 
-    `paper` and `ours` come from `paper_columns` and `our_columns`; without an experiment of ours,
+    `paper` is the published row, and `ours` is from `our_columns`; without an experiment of ours,
     none of our details are listed. `protocol` is ours by aspect: nodules, readers and so on.
     """
     if not ours.get("our_experiment"):

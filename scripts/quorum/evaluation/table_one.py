@@ -56,11 +56,11 @@ def join_facts(nodules, splits, findings, facts) -> pd.DataFrame:
     return frame
 
 
-def parts_of(frame) -> dict:
-    """Return the rows of all patients, of all folds together, and of each part."""
+def describe_parts(frame, data_kind: str) -> list:
+    """Return Table 1: the rows of all patients, of all folds together, and of each part."""
     parts = {OVERALL: frame, "folds": frame[frame["part"] != "test"]}
-    parts |= {part: frame[frame["part"] == part] for part in sorted(frame["part"].unique())}
-    return parts
+    parts |= dict(list(frame.groupby("part")))
+    return [row for part, own in parts.items() for row in describe_part(part, own, data_kind)]
 
 
 def count_rows(rows) -> dict:
@@ -107,13 +107,13 @@ def model_dice(scores) -> pd.DataFrame:
     return own.groupby(["experiment", "sample_id"], as_index=False)["dice"].mean()
 
 
-def performance_rows(dice, frame, data_kind: str, **chance) -> list:
+def performance_rows(scores, frame, data_kind: str, **chance) -> list:
     """Return the rows of performance.csv; `chance` are the options of `bootstrap_mean`."""
     groups, rows = {OVERALL: OVERALL, "part": frame["part"]}, []
     for name, (_, is_number) in CHARACTERISTICS.items():
         groups[name] = cut(frame[name], EDGES[name]) if is_number else frame[name]
     levels = pd.DataFrame(groups, frame.index).add_prefix("level ")
-    joined = dice.merge(frame.join(levels), on="sample_id", how="inner")
+    joined = model_dice(scores).merge(frame.join(levels), on="sample_id", how="inner")
     for experiment, own in joined.groupby("experiment", sort=False):
         for name in groups:
             for level, chosen in own.groupby(f"level {name}", observed=True):
