@@ -24,16 +24,7 @@ from quorum.core.files import sha256_file, sha256_text, write_text, write_whole
 from quorum.core.model_files import read_model
 from quorum.core.tables import read_tables
 from quorum.report.cards import environment
-
-LEARNED, GAIN = "learned", "learned - untrained"
-
-
-def best_encoder(learned) -> str | None:
-    """Return the experiment with the highest measure with the fewest labels, if there are any."""
-    if learned.empty:
-        return None
-    fewest = learned[learned["num_labels"] == learned["num_labels"].min()]
-    return fewest.loc[fewest["value"].fillna(0).idxmax(), "experiment"]
+from quorum.tasks.headlines.features import GAIN, LEARNED
 
 
 def describe_worth(summary, name: str) -> dict:
@@ -52,7 +43,10 @@ def main(argv=None):
     paths = [Path(folder, "probe_summary.csv") for folder in args.summaries]
     summary, splits = read_tables(paths, "probe_summary"), args.read()
     models = [read_model(path, task=None) for path in args.models]
-    name = best_encoder(summary[summary["features"] == LEARNED]) or models[0]["experiment"]
+    learned, name = summary[summary["features"] == LEARNED], models[0]["experiment"]
+    if len(learned):
+        fewest = learned[learned["num_labels"] == learned["num_labels"].min()]
+        name = fewest.loc[fewest["value"].fillna(0).idxmax(), "experiment"]
     models = [model for model in models if model["experiment"] == name]
     model = min(models, key=lambda one: (one["fold"], one["seed"]))
     settings = model["settings"]

@@ -49,7 +49,7 @@ def open_store(store: str):
 
 def export_run(client, experiment: str, folder: Path) -> bool:
     """Write one run unless the store has it; return whether it was written."""
-    from mlflow.entities import Metric, Param, RunTag
+    from mlflow.entities import Metric, Param
 
     path = folder / "record.json"
     if not path.is_file():
@@ -61,15 +61,13 @@ def export_run(client, experiment: str, folder: Path) -> bool:
         return False
     name = f"{record['experiment']}/fold{record['fold']}_seed{record['seed']}"
     tags = {TAG: digest, "data_kind": record["data_kind"]}
-    run = client.create_run(experiment, run_name=name).info.run_id
+    run = client.create_run(experiment, tags=tags, run_name=name).info.run_id
     settings = pd.json_normalize(record["plan"]["settings"]).iloc[0]
     params = [Param(key, str(value)[:MAX_LENGTH]) for key, value in settings.items()]
     history = read_table(folder / "history.csv", "history").set_index("step")
     measured = history.filter(regex="^(loss|learning_rate|validation_.*)$").stack().dropna()
     metrics = [Metric(key, float(value), 0, int(step)) for (step, key), value in measured.items()]
-    client.log_batch(run, [], params, [RunTag(key, str(value)) for key, value in tags.items()])
-    for first in range(0, len(metrics), 1000):
-        client.log_batch(run, metrics[first : first + 1000])
+    client.log_batch(run, metrics, params)
     client.log_artifact(run, str(path))
     client.set_terminated(run)
     return True

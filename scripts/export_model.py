@@ -48,26 +48,6 @@ def refuse_other_code(record: dict):
         )
 
 
-def load_network(model: dict):
-    """Return the model's network as stored in the bundle, in evaluation mode."""
-    from quorum.export.bundle_parts import ProbabilityNetwork  # imports MONAI
-
-    settings = model["settings"]
-    heads, temperature = num_heads(settings["target"]), model.get("temperature", 1.0)
-    network = ProbabilityNetwork(settings["network"], heads, temperature)
-    network.network = fitted_network(model)
-    return network.eval()
-
-
-def write_code(network: str, folder: Path):
-    """Copy the parts of this project that the bundle imports, and its network."""
-    wanted = ("quorum/export/bundle_parts.py", f"quorum/networks/{network}.py")
-    for path in sorted(collect_imports([SCRIPTS / name for name in wanted])):
-        target = folder / path.relative_to(SCRIPTS)
-        target.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copyfile(path, target)
-
-
 def bundle_texts(model: dict, record: dict) -> dict:
     """Return the texts of a bundle by path, from the templates in workflow/handover/bundle."""
     templates = environment()
@@ -89,17 +69,23 @@ def bundle_texts(model: dict, record: dict) -> dict:
 
 def write_bundle(model: dict, record: dict, folder: Path, threads: int) -> dict:
     """Write the bundle's files into an empty folder; return the comparison with ONNX."""
-    network = load_network(model)
+    network = fitted_network(model)
     for name in ("configs", "models", "docs"):
         (folder / name).mkdir()
-    torch.save(network.state_dict(), folder / "models" / "model.pt")
+    # Named as in the bundle's ProbabilityNetwork.
+    torch.save(network.state_dict(prefix="network."), folder / "models" / "model.pt")
     crop = model["settings"]["crop_vox"]
-    onnx = export_onnx(network.network, folder / "models" / "model.onnx", (1, *crop), threads)
+    onnx = export_onnx(network, folder / "models" / "model.onnx", (1, *crop), threads)
     comparison = {**onnx, "threads": threads, "crop_vox": list(crop)}
     texts = {"docs/onnx.json": json.dumps(comparison, indent=2) + "\n"}
     for name, text in (texts | bundle_texts(model, record)).items():
         (folder / name).write_text(text, encoding="utf-8")
-    write_code(model["settings"]["network"]["name"], folder / "scripts")
+    # The parts of this project that the bundle imports, and its network.
+    own = SCRIPTS / f"quorum/networks/{model['settings']['network']['name']}.py"
+    for path in collect_imports([SCRIPTS / "quorum/export/bundle_parts.py", own]):
+        target = folder / "scripts" / path.relative_to(SCRIPTS)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(path, target)
     shutil.copyfile(SCRIPTS.parent / "LICENSE", folder / "LICENSE")
     return onnx
 

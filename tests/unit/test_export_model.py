@@ -22,6 +22,7 @@ from quorum.core.errors import InputError
 from quorum.core.plugs import NETWORKS
 from quorum.export.onnx import export_onnx
 from quorum.networks import build_network, count_inputs
+from quorum.prediction.predict import fitted_network
 from quorum.samples.shards import open_shards
 
 # Largest difference of a logit between onnxruntime and PyTorch, from the order of float32 sums.
@@ -110,9 +111,8 @@ def test_a_bundle_runs_by_itself_and_draws_what_the_model_draws(run, bundle, tmp
     settings, middle = model["settings"], np.array([9.5, 19.5, 19.5])
     store = load_store(cubes, [0])
     start = np.round(middle - (np.array(settings["crop_vox"]) - 1) / 2).astype(int)
-    network = export_model.load_network(model)
     share, seen = crop_probability(
-        network.network,
+        fitted_network(model),
         store,
         starts=start[None],
         settings=settings,

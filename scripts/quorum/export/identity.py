@@ -36,7 +36,8 @@ def clean(dataset: Dataset, patient: str) -> list:
     from dicomanonymizer.simpledicomanonymizer import anonymize_dataset, initialize_actions_2024b
 
     before, identity = dict(elements(dataset)), identity_of(dataset)
-    for one in [dataset, *items_of(dataset)]:
+    inside = [item for one in dataset.iterall() if one.VR == "SQ" for item in one.value]
+    for one in [dataset, *inside]:
         anonymize_dataset(one, base_rules_gen=initialize_actions_2024b)
         for tag in [element.tag for element in one if not is_known(element)]:
             del one[tag]
@@ -82,12 +83,6 @@ def keep_pixels_only(dataset: Dataset):
         kept = values << above >> size - used << size - used - above
         content = kept.astype(values.dtype).tobytes()
     dataset.PixelData = content + b"\0" * (len(content) % 2)
-
-
-def items_of(dataset: Dataset) -> list:
-    """Return the data sets inside a data set's sequences, at any depth."""
-    inner = [item for element in dataset if element.VR == "SQ" for item in element.value]
-    return [one for item in inner for one in (item, *items_of(item))]
 
 
 def elements(dataset: Dataset, way=()):

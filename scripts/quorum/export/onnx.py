@@ -5,7 +5,6 @@ import logging
 import timeit
 import warnings
 from io import BytesIO, StringIO
-from pathlib import Path
 
 import numpy as np
 import torch
@@ -66,26 +65,21 @@ def for_page(part: str, model: dict) -> bytes:
 
 def export_onnx(network, path, shape, threads: int) -> dict:
     """Write a network for crops (inputs, z, y, x) as ONNX; return how it compares, or why not."""
+    outputs = Outputs(network).eval()
+    names = {"input_names": ["image"], "output_names": ["logits", "probability"]}
     try:
-        write_onnx(Outputs(network).eval(), path, shape)
+        with quietly():
+            program = torch.onnx.export(outputs, (torch.zeros(1, *shape),), verbose=False, **names)
     except torch.onnx.OnnxExporterError as error:
-        Path(path).unlink(missing_ok=True)
         cause = error
         while cause.__cause__ is not None:
             cause = cause.__cause__
         first = next(filter(None, str(cause).strip().splitlines()), "no message")
         return {"is_exported": False, "reason": f"{type(cause).__name__}: {first}"[:300]}
-    return {"is_exported": True, **compare_onnx(network, path, shape, threads)}
-
-
-def write_onnx(network, path, shape):
-    """Write a network of `Outputs` for images (inputs, z, y, x) as one ONNX file."""
-    names = {"input_names": ["image"], "output_names": ["logits", "probability"]}
-    with quietly():
-        program = torch.onnx.export(network, (torch.zeros(1, *shape),), verbose=False, **names)
     for node in program.model.graph.all_nodes():
         node.metadata_props.clear()  # which line of which file on this machine made it
     program.save(path, external_data=False)
+    return {"is_exported": True, **compare_onnx(outputs, path, shape, threads)}
 
 
 @contextlib.contextmanager
@@ -100,7 +94,7 @@ def quietly():
         logging.disable(level)
 
 
-def compare_onnx(network, path, shape, threads: int) -> dict:
+def compare_onnx(outputs: Outputs, path, shape, threads: int) -> dict:
     """Return the difference between an ONNX file and its network on a random crop, with timings."""
     import onnxruntime
 
@@ -108,7 +102,7 @@ def compare_onnx(network, path, shape, threads: int) -> dict:
     options.intra_op_num_threads, options.log_severity_level = threads, 3
     session = onnxruntime.InferenceSession(path, options, providers=["CPUExecutionProvider"])
     image = torch.randn(1, *shape, generator=torch.Generator().manual_seed(0))
-    outputs, found, seconds = Outputs(network).eval(), [], []
+    found, seconds = [], []
     with torch.inference_mode():
         for run in (lambda: outputs(image), lambda: session.run(None, {"image": image.numpy()})):
             found.append([np.asarray(output) for output in run()])
