@@ -23,12 +23,13 @@ from quorum.core.command import LOG, log_counts, make_parser, progress, provenan
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
 from quorum.core.model_files import read_models
-from quorum.prediction.explain import ClassMap, PooledLogit, evidence_rows, explain_crops
+from quorum.prediction.explain import ClassMap, PooledLogit, check_sanity, evidence_rows
 from quorum.prediction.explanation_files import WORDS, write_explanations
 from quorum.prediction.map_tests import measure_maps
 from quorum.prediction.predict import fitted_network, load_network
-from quorum.prediction.prediction_files import open_predictions
-from quorum.samples.shards import open_shards, readable
+from quorum.prediction.prediction_files import Predictions
+from quorum.samples.reader_masks import paste
+from quorum.samples.shards import open_shards
 from quorum.tasks import make_task, read_plan
 from quorum.training.added_inputs import add_positions
 from quorum.training.batches import plain_draw
@@ -53,24 +54,20 @@ def drawn_answers(path, model: dict, choose) -> tuple:
 
     The masks are a dict from sample_id to z0 y0 x0 of the crop, bool mask in the crop, and None.
     """
-    answers = {}
-    with readable(path), open_predictions(path) as file:
-        run = {key: file.attrs[key] for key in ("experiment", "fold", "seed")}
-        if run != {key: model[key] for key in run}:
-            raise InputError(
-                f"{path} belongs to {run}",
-                f"predictions of {model['experiment']}, fold {model['fold']}, seed {model['seed']}",
-                "pass the model and predictions of the same run",
-            )
-        ids = file["sample_id"].asstr()[()].tolist()
-        column, chosen = int(np.argmin(file["offsets_mm"][()])), choose(ids)
-        for name in chosen:
-            row = ids.index(name)
-            box = file["inside_crop"][row, column].astype(int)
-            window = tuple(slice(a, b) for a, b in zip(box[:3], box[3:], strict=True))
-            mask = file["probability"][row, column][window] >= file.attrs["threshold"]
-            if mask.any():
-                answers[name] = (box[:3], mask, None)
+    found, answers = Predictions(path), {}
+    run = {key: found.run[key] for key in ("experiment", "fold", "seed")}
+    if run != {key: model[key] for key in run}:
+        raise InputError(
+            f"{path} belongs to {run}",
+            f"predictions of {model['experiment']}, fold {model['fold']}, seed {model['seed']}",
+            "pass the model and predictions of the same run",
+        )
+    column, chosen = found.central[0], choose(found.sample_id)
+    for name in chosen:
+        start, stop = found.read("inside_crop", name, column).astype(int).reshape(2, 3)
+        mask = found.masks(name, column)[*map(slice, start, stop)]
+        if mask.any():
+            answers[name] = (start, mask, None)
     return answers, len(chosen) - len(answers)
 
 
@@ -96,34 +93,33 @@ def positive_answers(model: dict, cubes, splits, choose, seed: int) -> tuple:
 def explain_all(model: dict, cubes, answers: dict, args) -> tuple:
     """Return the methods that the head supports, maps on the cubes' grid, and the tables' rows."""
     networks = [fitted_network(model), make_task(model).build(model["seed"] + args.seed + 1).eval()]
-    place = {str(name): index for index, name in enumerate(cubes.sample_id)}
     # Whole crops, as the task cuts them to train.
-    settings, crops = {**model["settings"], "training_crop_vox": None}, []
-    task = make_task({**model, "settings": settings})
-    for name, (start, mask, output) in answers.items():
-        store = load_store(cubes, [place[name]], arrays=task.ARRAYS, columns=task.COLUMNS)
+    task = make_task({**model, "settings": {**model["settings"], "training_crop_vox": None}})
+    methods, found = args.methods, {"map": [], "random": []}
+    tables = {"sanity": [], "tests": [], "evidence": []}
+    for name, (start, mask, output) in progress(answers.items(), "nodules"):
+        index = cubes.index_of[name]
+        store = load_store(cubes, [index], arrays=task.ARRAYS, columns=task.COLUMNS)
         inputs = task.cut(store, plain_draw([0], start))[0]
-        crops.append((name, start, inputs, mask, output))
-    options = {"patch_vox": args.patch_vox, "cube_vox": cubes.shape_vox}
-    methods, found, sanity = explain_crops(
-        networks, progress(crops, "nodules"), methods=args.methods, **options
-    )
+        pair = networks if output is None else [ClassMap(one, output) for one in networks]
+        *maps, rows = check_sanity(pair, inputs, mask, methods=methods, patch_vox=args.patch_vox)
+        methods, who = list(maps[0]), {"sample_id": name}
+        tables["sanity"] += [who | row for row in rows]
+        for stored, own in zip(found.values(), maps, strict=True):
+            stored.append([paste(own[method], start, cubes.shape_vox) for method in methods])
+        if output is None:
+            continue
+        outline = paste(cubes.consensus(index, model["consensus"])[0], -start, mask.shape)
+        rows = measure_maps(PooledLogit(pair[0], mask), inputs, maps[0], outline, seed=args.seed)
+        if task.num_inputs() > task.num_image_channels():  # the outline is there to be seen
+            rows = [row for row in rows if row["test"] in ("deletion", "insertion")]
+        who["patient_id"] = str(cubes.patient_id[index])
+        tables["tests"] += [who | row for row in rows]
+        tables["evidence"] += [who | row for row in evidence_rows(networks[0], inputs, model)]
     for lacking in sorted(set(args.methods) - set(methods)):
         LOG.info("no %s: not supported by the head of %s", WORDS[lacking], model["experiment"])
-    tables = {"sanity": sanity, "tests": [], "evidence": []}
-    if not args.predictions:
-        for (name, start, inputs, mask, output), maps in zip(crops, found["map"], strict=True):
-            window = tuple(slice(a, a + n) for a, n in zip(start, mask.shape, strict=True))
-            outline = cubes.consensus(place[name], model["consensus"])[0][window]
-            seen = dict(zip(methods, (one[window] for one in maps), strict=True))
-            who = {"sample_id": name, "patient_id": str(cubes.patient_id[place[name]])}
-            predict = PooledLogit(ClassMap(networks[0], output), mask)
-            rows = measure_maps(predict, inputs, seen, outline, seed=args.seed)
-            if task.num_inputs() > task.num_image_channels():  # the outline is there to be seen
-                rows = [row for row in rows if row["test"] in ("deletion", "insertion")]
-            tables["tests"] += [who | row for row in rows]
-            rows = evidence_rows(networks[0], inputs, model)
-            tables["evidence"] += [who | row for row in rows]
+    shape = len(answers), len(methods), *cubes.shape_vox
+    found = {key: np.reshape(maps, shape) for key, maps in found.items()}
     return methods, found, tables
 
 

@@ -24,7 +24,6 @@ Source
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 
 from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
 from quorum.core.errors import InputError
@@ -33,6 +32,7 @@ from quorum.core.run_files import ENSEMBLE, require_packages, some_shards
 from quorum.core.tables import read_tables, write_table
 from quorum.export.masks import RunMasks, mask_rows, place_masks
 from quorum.images.image_files import write_volume
+from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import grid_of
 
 WHAT = ("consensus", "prediction")
@@ -40,35 +40,28 @@ WHAT = ("consensus", "prediction")
 MAX_UNEVEN_MM = 0.01
 
 
-def write_nifti(source, sample_id: str, placed, *, grid: str, folder: Path) -> list:
-    """Write one nodule's volumes; return the file names of its two masks."""
+def write_nifti(source, sample_id: str, placed, *, grid: str, folder: Path):
+    """Write one nodule's volumes."""
     masks, start, scan = placed
     if grid == "cube":
         cubes, k = source.cubes, source.row_of[sample_id]
         geometry, volumes = grid_of(cubes, k), list(source.masks(sample_id))
-        extra = {"probability": source.run.probability(sample_id), "image": cubes.image(k)[0]}
+        share = source.run.probability(sample_id, source.run.central[0])
+        extra = {"probability": share, "image": cubes.image(k)[0]}
     else:
         geometry, extra = scan.raster.geometry, {}
-        refuse_uneven(np.diff(geometry.axes[0].centers_mm), sample_id)
-        volumes = np.zeros((len(masks), *geometry.shape), np.uint8)
-        window = (slice(a, a + n) for a, n in zip(start, masks.shape[1:], strict=True))
-        volumes[(slice(None), *window)] = masks
-    mark = "PHANTOM " if source.is_phantom else ""
+        steps_mm = np.diff(geometry.axes[0].centers_mm)
+        if len(steps_mm) and np.ptp(steps_mm) > MAX_UNEVEN_MM:
+            raise InputError(
+                f"the slices of the nodule {sample_id} lie {steps_mm.min():.3f} to "
+                f"{steps_mm.max():.3f} mm apart",
+                "evenly spaced slices, which NIfTI needs",
+                "pass --grid cube or --format dicom",
+            )
+        volumes = [paste(mask.astype(np.uint8), start, geometry.shape) for mask in masks]
     for what, array in {**dict(zip(WHAT, volumes, strict=True)), **extra}.items():
         path = folder / f"{sample_id}.{what}.nii.gz"
-        write_volume(path, array, geometry, f"{mark}{what} {sample_id}")
-    return [f"{folder.name}/{sample_id}.{what}.nii.gz" for what in WHAT]
-
-
-def refuse_uneven(steps_mm, sample_id: str):
-    """Raise an InputError if slices are unevenly spaced."""
-    if len(steps_mm) and np.ptp(steps_mm) > MAX_UNEVEN_MM:
-        raise InputError(
-            f"the slices of the nodule {sample_id} lie {steps_mm.min():.3f} to "
-            f"{steps_mm.max():.3f} mm apart",
-            "evenly spaced slices, which NIfTI needs",
-            "pass --grid cube or --format dicom",
-        )
+        write_volume(path, array, geometry, f"{source.mark}{what} {sample_id}")
 
 
 def export_series(source, names: list, tables, *, grid: str, folder: Path) -> list:
@@ -76,16 +69,21 @@ def export_series(source, names: list, tables, *, grid: str, folder: Path) -> li
     slices, headers = tables  # no headers for NIfTI
     placed = {name: place_masks(source, name, slices) for name in names}
     rows = {name: mask_rows(source, name, placed[name]) for name in names}
-    own = folder / rows[names[0]][0]["patient_id"]
+    own = folder / source.patient_of[names[0]]
     own.mkdir(parents=True, exist_ok=True)
     if headers is None:
-        files = {n: write_nifti(source, n, placed[n], grid=grid, folder=own) for n in names}
+        for name in names:
+            write_nifti(source, name, placed[name], grid=grid, folder=own)
+            for row, what in zip(rows[name], WHAT, strict=True):
+                row["file"] = f"{own.name}/{name}.{what}.nii.gz"
     else:
         from quorum.export.dicom_seg import headers_of, write_dicom
 
-        series = headers_of(headers, source.series_of(names[0]))
-        files = write_dicom(series, source.subjects(), placed, rows, own)
-    return [{**row, "file": f} for n in names for row, f in zip(rows[n], files[n], strict=True)]
+        series = headers_of(headers, source.series_of[names[0]])
+        write_dicom(series, source.subjects, placed, rows, own)
+        for row in (row for name in names for row in rows[name] if row["num_voxels"]):
+            row["file"] = f"{own.name}/{row['sample_id']}.seg.dcm"
+    return [row for name in names for row in rows[name]]
 
 
 def main(argv=None):
@@ -109,16 +107,15 @@ def main(argv=None):
     slices = read_tables(some_shards(args.results, "check_images", ".parquet"), "series_slices")
     by_series = {}
     for name in source.chosen(args.nodules):
-        by_series.setdefault(source.series_of(name), []).append(name)
+        by_series.setdefault(source.series_of[name], []).append(name)
     rows = []
     with write_whole_folder(args.out_folder) as folder:
         for names in progress(by_series.values(), "series"):
             rows += export_series(source, names, (slices, headers), grid=args.grid, folder=folder)
-        frame = pd.DataFrame(rows)
-        write_table(frame, folder / "masks.csv", "exported_masks", provenance(__file__, args))
-    empty = int(frame["file"].isna().sum())
-    dropped = {"empty, so no segment": empty}
-    log_counts("masks", came_in=len(frame), dropped=dropped, went_out=len(frame) - empty)
+        write_table(rows, folder / "masks.csv", "exported_masks", provenance(__file__, args))
+    num_files = sum("file" in row for row in rows)
+    dropped = {"empty, so no segment": len(rows) - num_files}
+    log_counts("masks", came_in=len(rows), dropped=dropped, went_out=num_files)
 
 
 if __name__ == "__main__":

@@ -16,25 +16,22 @@ Source
     1612.01474).
 """
 
-from functools import partial
-
 import numpy as np
 import pandas as pd
 import torch
 
 from quorum.cohort.split import samples_of
-from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
+from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
 from quorum.core.model_files import read_models
 from quorum.core.run_files import ENSEMBLE
 from quorum.evaluation.analysis_plan import TEST, read_frozen_plan
 from quorum.prediction.predict import (
+    click_outliner,
+    image_outliner,
     load_network,
-    make_predictor,
     num_samples,
-    write_clicks,
-    write_images,
     write_samples,
 )
 from quorum.prediction.prediction_files import PredictionsWriter
@@ -46,46 +43,47 @@ from quorum.training.added_inputs import add_positions, without_each
 from quorum.training.store import StreamedStore, load_store
 
 
-def parse_args(argv):
-    """Return the parsed flags."""
-    files = {"reads": "plan models+ splits shards+ slices?+ frozen-plan?", "writes": "gains?"}
-    flags = "click-offsets-mm+ flips seed threads=1"
-    return make_parser(__doc__, flags, outputs="predictions", **files).parse_args(argv)
-
-
-def read_runs(args, plan: dict, data_kind: str) -> list:
-    """Return the models; several of them can only predict the test set."""
+def read_inputs(args) -> tuple:
+    """Return the samples and the models; several of them can only predict the test set."""
     if len(args.models) > 1 and not args.frozen_plan:
         raise InputError(
             f"{len(args.models)} runs would predict a fold that some of them were trained on",
             "one run, which predicts its held-out fold",
             "pass one model, or --frozen-plan to predict the test set",
         )
-    return read_models(args.models, plan, data_kind)
+    plan, samples = read_plan(args.plan), open_shards(args.shards)
+    models = read_models(args.models, plan, samples.data_kind)
+    add_positions(samples, plan["settings"], args.slices)
+    return samples, models
 
 
-def outliner(models: list, args, *, samples, chosen: list) -> tuple:
-    """Return how the models outline the chosen samples.
-
-    These are the threshold and post-processing, the outlines per sample as options of a
-    PredictionsWriter, and a function that adds all of them to one.
-    """
-    first = models[0]
+def write_predictions(args, models: list, samples, chosen: list, attributes: dict, frozen):
+    """Outline the chosen samples, and write their file; `frozen` is the plan, for the test set."""
+    first, sizes = models[0], {"cube_vox": samples.shape_vox}
     if first["structures"]:
-        found = {"threshold": np.mean([model["thresholds"] for model in models], axis=0)}
-        write = partial(write_images, models=models, samples=samples, chosen=chosen)
-        return found, {"structures": first["structures"]}, write
-    predict, found = make_predictor(models, cubes=samples, has_flips=args.flips == "True")
-    nodules = {"cubes": samples, "chosen": chosen, "seed": args.seed}
-    outlines = {"offsets_mm": args.click_offsets_mm}
-    outlines["num_samples"] = 0 if args.frozen_plan else num_samples(first)
-
-    def write(writer):
-        write_clicks(writer, predict, offsets_mm=args.click_offsets_mm, **nodules)
-        if outlines["num_samples"]:
-            write_samples(writer, first, **nodules)
-
-    return found, outlines, write
+        outlines, answer = image_outliner(models, samples=samples)
+        sizes["structures"] = first["structures"]
+    else:
+        clicks = {"offsets_mm": args.click_offsets_mm, "seed": args.seed}
+        has_flips = args.flips == "True"
+        outlines, answer = click_outliner(models, cubes=samples, has_flips=has_flips, **clicks)
+        sizes["offsets_mm"] = args.click_offsets_mm
+        sizes["num_samples"] = 0 if frozen else num_samples(first)
+    LOG.info("%s: %s", attributes["part"], ", ".join(f"{k} {v}" for k, v in answer.items()))
+    names = [str(samples.sample_id[k]) for k in chosen]
+    with (
+        write_whole(args.out_predictions) as temporary,
+        PredictionsWriter(temporary, attributes | answer, sample_id=names, **sizes) as writer,
+    ):
+        if frozen:
+            seeds = sorted({model["seed"] for model in models})
+            writer.attrs.update(num_members=len(models), seeds=np.array(seeds, np.int64))
+            writer.attrs["analysis_plan_sha256"] = frozen["plan_sha256"]
+        for row, index in enumerate(progress(chosen, "samples")):
+            for column, (click, box, share) in enumerate(outlines(index)):
+                writer.put(row, column, click=click, box=box, probability=share)
+        if sizes.get("num_samples"):
+            write_samples(writer, first, cubes=samples, chosen=chosen, seed=args.seed)
 
 
 def scored_gains(model: dict, *, samples, chosen: list, has_flips: bool):
@@ -111,32 +109,19 @@ def scored_gains(model: dict, *, samples, chosen: list, has_flips: bool):
 
 def main(argv=None):
     """Read the models, outline the samples, write the predictions."""
-    args = parse_args(argv)
+    flags = "click-offsets-mm+ flips seed threads=1"
+    files = {"reads": "plan models+ splits shards+ slices?+ frozen-plan?", "writes": "gains?"}
+    args = make_parser(__doc__, flags, outputs="predictions", **files).parse_args(argv)
     torch.set_num_threads(args.threads)
     frozen = read_frozen_plan(args.frozen_plan) if args.frozen_plan else None
-    plan, splits = read_plan(args.plan), args.read("splits")
-    samples = open_shards(args.shards)
-    models = read_runs(args, plan, samples.data_kind)
-    add_positions(samples, plan["settings"], args.slices)
-    first = models[0]
+    samples, models = read_inputs(args)
+    first, splits = models[0], args.read("splits")
     part = TEST if frozen else f"fold{first['fold']}"
     chosen = make_task(first).select(samples, samples_of(samples, splits, [part]), part)
-    answer, outlines, write = outliner(models, args, samples=samples, chosen=chosen)
-    LOG.info("%s: %s", part, ", ".join(f"{key} {value}" for key, value in answer.items()))
-    run = {"experiment": plan["name"], "data_kind": samples.data_kind}
+    run = {"experiment": first["experiment"], "data_kind": samples.data_kind}
     run |= {key: ENSEMBLE if frozen else first[key] for key in ("fold", "seed")}
-    about = {"method": plan["settings"]["method"], "made_by": provenance(__file__, args)}
-    attributes = {**run, **answer, "part": part, **about}
-    outlines["sample_id"] = [str(samples.sample_id[k]) for k in chosen]
-    with (
-        write_whole(args.out_predictions) as temporary,
-        PredictionsWriter(temporary, attributes, cube_vox=samples.shape_vox, **outlines) as writer,
-    ):
-        if frozen:
-            seeds = sorted({model["seed"] for model in models})
-            writer.file.attrs.update(num_members=len(models), seeds=np.array(seeds, np.int64))
-            writer.file.attrs["analysis_plan_sha256"] = frozen["plan_sha256"]
-        write(writer)
+    about = {"method": first["settings"]["method"], "made_by": provenance(__file__, args)}
+    write_predictions(args, models, samples, chosen, {**run, "part": part, **about}, frozen)
     if args.out_gains:
         scored, has_flips = [] if frozen else chosen, args.flips == "True"
         gains = scored_gains(first, samples=samples, chosen=scored, has_flips=has_flips)

@@ -27,7 +27,7 @@ from quorum.core.model_files import read_models
 from quorum.core.tables import write_table
 from quorum.evaluation.analysis_plan import TEST, log_look, read_frozen_plan, read_looks
 from quorum.prediction.judge import judge_of, rater_of
-from quorum.prediction.learned_images import drawn_images, first_layer
+from quorum.prediction.learned_images import learned_tables
 from quorum.prediction.predict import load_network
 from quorum.prediction.prediction_files import read_outlines
 from quorum.samples.shard_writer import WHOLE_VOX
@@ -37,25 +37,25 @@ from quorum.training.added_inputs import add_positions, without_each
 from quorum.training.store import StreamedStore, load_store
 
 
-def score_run(model, samples, splits, *, part, outlines, judges, rater) -> tuple:
-    """Return one run's rows for a part or its held-out fold.
+def score_run(model, samples, splits, args) -> tuple:
+    """Return one run's rows for its held-out fold or, with a frozen plan, the test set.
 
     If clinical data are inputs, also return its measures with each input left out in turn.
     """
-    task, part = make_task(model), part or f"fold{model['fold']}"
+    task, part = make_task(model), TEST if args.frozen_plan else f"fold{model['fold']}"
     chosen = task.select(samples, samples_of(samples, splits, [part]), part)
     predict, device = load_network(model, cubes=samples)
     names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
     # Large images are read one at a time.
     open_store = StreamedStore if math.prod(samples.shape_vox) > WHOLE_VOX else load_store
     store = open_store(samples, chosen, device=device, **names)
-    if outlines:
-        masks = read_outlines(outlines, model["fold"], store.sample_id)
+    if args.outlines:
+        masks = read_outlines(args.outlines, model["fold"], store.sample_id)
         store.arrays["outline"] = torch.from_numpy(masks).to(device)
-    if judges:
-        task.judge = judge_of(task.JUDGE, judges, model, samples)
-    if rater:
-        task.rater = rater_of(rater, samples.data_kind)
+    if args.judges:
+        task.judge = judge_of(task.JUDGE, args.judges, model, samples)
+    if args.rater:
+        task.rater = rater_of(args.rater, samples.data_kind)
     with torch.inference_mode():
         scores, left_out = task.score(predict, store, model), pd.DataFrame()
         if model["settings"]["clinical"]:
@@ -80,22 +80,18 @@ def main(argv=None):
     add_positions(samples, plan["settings"], args.slices)
     task = plan["settings"]["task"]["name"]
     models = read_models(args.models, plan, samples.data_kind, task)
-    options = {"outlines": args.outlines, "judges": args.judges, "rater": args.rater}
-    options["part"] = TEST if args.frozen_plan else None
     if args.frozen_plan:
         frozen = read_frozen_plan(args.frozen_plan)
         log_look(args.looks, plan["name"], predictions=args.models, plan=frozen)
     with write_whole_folder(args.out_tables) as folder:
-        runs = [score_run(m, samples, splits, **options) for m in progress(models, "runs")]
+        runs = [score_run(m, samples, splits, args) for m in progress(models, "runs")]
         scores = pd.concat([found for found, _ in runs], ignore_index=True)
         tables = make_task(plan).summarize(scores, resamples=args.resamples, seed=args.seed)
         if plan["settings"]["clinical"]:
             tables["left_out"] = pd.concat([left_out for _, left_out in runs])
         if args.frozen_plan:
             tables["looks"] = read_looks(args.looks)
-        pictures = {"first_layer": first_layer(models[0]), "drawn_images": drawn_images(models[0])}
-        tables |= {name: table for name, table in pictures.items() if len(table)}
-        for name, table in tables.items():
+        for name, table in (tables | learned_tables(models[0])).items():
             write_table(table, folder / f"{name}.csv", name, provenance(__file__, args))
     num_scored = scores["sample_id"].nunique()
     dropped = {"not scored by the task, or in another part": len(samples) - num_scored}

@@ -16,48 +16,33 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
-from quorum.core.errors import InputError
 from quorum.evaluation.analysis_plan import TEST, check_same_plan, log_look, read_frozen_plan
 from quorum.evaluation.comparison import central, with_consensus
 from quorum.evaluation.distributions import bin_rows, compare_staple, score_distribution
 from quorum.evaluation.scores import (
-    match_samples,
     readers_distance,
     reference_masks,
+    refuse_other_part,
     score_structure,
     training_patients,
 )
-from quorum.prediction.prediction_files import open_predictions, read_masks
+from quorum.prediction.prediction_files import Predictions
 from quorum.samples.consensus import numbers_of
 from quorum.samples.shards import open_shards
 
-RUN = ("experiment", "fold", "seed", "part", "data_kind")
 # What only nodules have; whole images end where their outlines do.
 OWN = {"is_truncated": False, "diameter_mm": None}
 
 
-def read_probability(predictions, row: int, name: str):
-    """Return a sample's probabilities, 0 to 1: float32 (outlines, z, y, x); None if not kept."""
-    if "probability" not in predictions:
-        return None
-    probability = predictions["probability"][row].astype("float32")
-    if not (np.isfinite(probability).all() and 0 <= probability.min() <= probability.max() <= 1):
-        raise InputError(
-            f"the prediction of {name} contains nan or values outside 0 to 1",
-            "a number from 0 to 1 in every voxel",
-            "run predict_samples again",
-        )
-    return probability
-
-
-def score_sample(predictions, row: int, *, samples, index: int, consensus, distance_mm) -> tuple:
+def score_sample(predictions, samples, index: int, *, consensus, distance_mm) -> tuple:
     """Return a sample's rows of scores and of distributions, and the sum of its bins.
 
     `distance_mm` is the mean distance between readers over the run's training patients, or None.
     """
     name, numbers = str(samples.sample_id[index]), numbers_of(samples.reader_bits[index])
-    probability, masks = read_probability(predictions, row, name), read_masks(predictions, row)
-    whose, offsets_mm = predictions["structure"].asstr()[()], predictions["offsets_mm"][()]
+    masks, offsets_mm = predictions.masks(name), predictions.offsets_mm
+    probability = predictions.probability(name) if "probability" in predictions.arrays else None
+    sampled = predictions.read("samples", name) > 0 if "samples" in predictions.arrays else None
     grid = {"coverage": samples.coverage(index) > 0, "spacing_mm": samples.spacing_zyx_mm}
     options = {**grid, "size_vox": samples.size_vox[index], "readers_distance_mm": distance_mm}
     staple, latent = (samples.array(key, index) if key in samples.arrays else None
@@ -67,7 +52,7 @@ def score_sample(predictions, row: int, *, samples, index: int, consensus, dista
     fixed |= {"sample_id": name, "patient_id": str(samples.patient_id[index])}
     rows, distributions, bins = [], [], 0
     for readers, structure in zip(samples.readers(index), samples.structures, strict=True):
-        own = np.flatnonzero(whose == structure)
+        own = np.flatnonzero(predictions.structure == structure)
         first = own[np.argmin(offsets_mm[own])]
         references = reference_masks(readers, len(numbers), numbers=numbers, staple=staple,
                                      latent=latent, consensus=consensus)  # fmt: skip
@@ -75,7 +60,7 @@ def score_sample(predictions, row: int, *, samples, index: int, consensus, dista
             {float(offsets_mm[k]): masks[k] for k in own}, references, **options
         )
         # The masks that a model sampled, or else its only one.
-        drawn = predictions["samples"][row] > 0 if "samples" in predictions else masks[first][None]
+        drawn = masks[first][None] if sampled is None else sampled
         likely = None if probability is None else probability[first]
         measures, own_bins = score_distribution(
             likely, drawn, readers=readers, numbers=numbers, **grid
@@ -94,25 +79,26 @@ def main(argv=None):
     writes = "scores distributions calibration"
     args = make_parser(__doc__, "consensus", reads=reads, writes=writes).parse_args(argv)
     samples, (splits, agreement) = open_shards(args.shards), args.read()
+    predictions = Predictions(args.predictions)
+    run, distance_mm = predictions.run, None
+    if run["part"] == TEST:
+        plan = read_frozen_plan(args.frozen_plan)
+        check_same_plan(predictions.attributes, plan)
+        log_look(args.looks, run["experiment"], predictions=[args.predictions], plan=plan)
+    indices = predictions.indices_in(samples)
+    refuse_other_part(run["part"], samples.patient_id[indices], splits)
+    if agreement is not None:
+        patients = dict(zip(samples.sample_id, samples.patient_id, strict=True))
+        distance_mm = readers_distance(agreement, patients, training_patients(run, splits))
+    options = {"consensus": args.consensus, "distance_mm": distance_mm}
     scores, distributions, bins = [], [], 0
-    with open_predictions(args.predictions) as predictions:
-        run = {name: predictions.attrs[name] for name in RUN}
-        if run["part"] == TEST:
-            plan = read_frozen_plan(args.frozen_plan)
-            check_same_plan(predictions.attrs, plan)
-            log_look(args.looks, run["experiment"], predictions=[args.predictions], plan=plan)
-        indices = match_samples(predictions, samples, splits)
-        options = {"consensus": args.consensus, "distance_mm": None}
-        if agreement is not None:
-            patients = dict(zip(samples.sample_id, samples.patient_id, strict=True))
-            trained = training_patients(run, splits)
-            options["distance_mm"] = readers_distance(agreement, patients, trained)
-        for row, index in enumerate(progress(indices, "samples")):
-            found = score_sample(predictions, row, samples=samples, index=index, **options)
-            scores, distributions = scores + found[0], distributions + found[1]
-            bins = bins + found[2]
-        source = {"sample_source": "samples" if "samples" in predictions else "threshold"}
-    scores = pd.DataFrame(scores).assign(**run, readers_distance_mm=options["distance_mm"])
+    for index in progress(indices, "samples"):
+        found = score_sample(predictions, samples, index, **options)
+        scores += found[0]
+        distributions += found[1]
+        bins += found[2]
+    source = {"sample_source": "samples" if "samples" in predictions.arrays else "threshold"}
+    scores = pd.DataFrame(scores).assign(**run, readers_distance_mm=distance_mm)
     distributions = [{**run, **source, **row} for row in distributions]
     bins = [{**run, **row} for row in bin_rows(bins)]
     args.write(__file__, scores=scores, distributions=distributions, calibration=bins)

@@ -32,6 +32,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.model_files import read_model, refuse_other_kind, refuse_other_plan
 from quorum.core.tables import column_names, write_table
+from quorum.datasets.folder import read_sample
 from quorum.datasets.layouts import dicom, image_stem
 from quorum.datasets.layouts.pairs import CHANNEL
 from quorum.images.dicom_files import STACKS
@@ -39,15 +40,13 @@ from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, SUFFIXES, read_header, write_volume
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Images
-from quorum.images.whole_series import axial_order, read_series, to_axial
-from quorum.prediction.predict import ready_network
-from quorum.samples.from_files import in_units, read_channels
+from quorum.images.whole_series import axial_order, even_geometry, to_axial
+from quorum.prediction.predict import ready_network, whole_probability
 from quorum.samples.grid import shape_on_grid, to_grid
 from quorum.samples.sample import Sample
+from quorum.samples.series_masks import grid_of
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
-from quorum.tasks.segmentation.whole import whole_shares
-from quorum.training.store import load_store
 
 FIRST = "_0000"  # ends the name of nnU-Net's first channel
 
@@ -114,26 +113,22 @@ def list_series(folder: Path) -> dict:
 
 
 def prepare(name: str, place, model: dict, folder: Path) -> tuple:
-    """Return an image as a sample on the network's grid, and its own geometry.
+    """Return an image as a sample on the network's grid, read as for training, and its geometry.
 
     `place` are its files, or the UID of a series in the folder.
     """
-    if isinstance(place, str):
-        images = Images(files=dicom.index_of(str(folder))[0], root=str(folder))
-        values, coverage, geometry = read_series(images.scan(place))
-        image = values[None]
-    else:
-        image, geometry = read_channels(place)
-        coverage = np.isfinite(image).all(axis=0)
-    if len(image) != model["num_channels"]:
+    is_series, is_ct = isinstance(place, str), model["image_unit"] == "HU"
+    images = Images(files=dicom.index_of(str(folder))[0], root=str(folder)) if is_series else None
+    case = {"name": name, "patient": name, "images": [place] if is_series else place}
+    case |= {"structures": dict.fromkeys(model["structures"]), "is_ct": is_ct}
+    sample = read_sample({}, {"case": case | {"is_series": is_series}}, images)
+    if len(sample.image) != model["num_channels"]:
         raise InputError(
-            f"{name} has {len(image)} channels",
+            f"{name} has {len(sample.image)} channels",
             f"{model['num_channels']}, as in the images that the model was trained on",
             "correct --images, or choose another model",
         )
-    image = in_units(image, coverage, model["image_unit"] == "HU")
-    axial, image, coverage = to_axial(geometry, image, coverage)
-    sample = Sample(name, name, image, coverage=coverage, geometry=axial)
+    geometry = even_geometry(images.scan(place)) if is_series else read_header(place[0])[1]
     return to_grid(sample, tuple(model["spacing_mm"])), geometry
 
 
@@ -141,7 +136,6 @@ def segment(sample: Sample, model: dict, networks: list) -> tuple:
     """Return the networks' mean probabilities (structure, z, y, x) and their grid."""
     spacing, structures = model["spacing_mm"], model["structures"]
     crop = model["settings"]["crop_vox"]
-    sample.readers = np.zeros((len(structures), *sample.shape_vox), np.uint8)
     shape = np.maximum(shape_on_grid(sample.shape_vox, spacing, spacing), crop).tolist()
     attributes = {"shape_vox": shape, "spacing_mm": spacing, "structures": structures}
     with tempfile.TemporaryDirectory() as folder:
@@ -150,12 +144,9 @@ def segment(sample: Sample, model: dict, networks: list) -> tuple:
         with ShardWriter(path, attributes | {"made_by": {}}) as writer:
             writer.add(sample)
         samples = open_shards([path])
-        store = load_store(samples, [0], device=networks[0][1])
-        shares = [whole_shares(predict, store, model["settings"]) for predict, _ in networks]
+        shares = whole_probability(networks, model, samples, 0)
         samples.close()
-    direction = samples.direction[0].reshape(3, 3)
-    grid = Geometry.regular(shape, spacing, samples.origin_lps_mm[0], direction)
-    return np.mean(shares, axis=0), grid
+    return shares, grid_of(samples, 0)
 
 
 def mask_of(share, grid: Geometry, geometry: Geometry, thresholds) -> np.ndarray:
@@ -166,14 +157,6 @@ def mask_of(share, grid: Geometry, geometry: Geometry, thresholds) -> np.ndarray
     for value, (one, threshold) in enumerate(zip(share, thresholds, strict=True), 1):
         mask[one >= threshold] = value
     return flip_array(mask, axial.canonical_flips()).transpose(np.argsort(order))
-
-
-def write_mask(folder: Path, name: str, mask, geometry: Geometry, *, is_photograph: bool):
-    """Write a mask in the image's kind of file."""
-    if is_photograph and len(mask) == 1:
-        Image.fromarray(mask[0]).save(folder / f"{name}.png")
-    else:
-        write_volume(folder / f"{name}.nii.gz", mask, geometry, "segmented by Quorum")
 
 
 def main(argv=None):
@@ -196,7 +179,10 @@ def main(argv=None):
                 continue
             mask = mask_of(*segment(sample, models[0], networks), geometry, thresholds)
             is_photograph = str(place[0]).lower().endswith(PHOTOGRAPH_SUFFIXES)
-            write_mask(folder, name, mask, geometry, is_photograph=is_photograph)
+            if is_photograph and len(mask) == 1:
+                Image.fromarray(mask[0]).save(folder / f"{name}.png")
+            else:
+                write_volume(folder / f"{name}.nii.gz", mask, geometry, "segmented by Quorum")
             voxel_ml = None if is_photograph else float(np.prod(geometry.spacing_mm)) / 1000
             for value, structure in enumerate(models[0]["structures"], 1):
                 count = int((mask == value).sum())

@@ -17,9 +17,9 @@ Source
 
 from quorum.core.command import make_parser, run_command
 from quorum.core.files import write_whole
+from quorum.prediction.prediction_files import Predictions
 from quorum.report.facts import read_facts
-from quorum.report.runs import Run
-from quorum.report.summary_page import pick_nodules, write_page
+from quorum.report.summary_page import draw_page, pick_nodules
 from quorum.samples.shards import open_shards
 
 
@@ -29,10 +29,12 @@ def main(argv=None):
     parser = make_parser(__doc__, "tables+ settings", reads=reads, outputs="summary")
     args = parser.parse_args(argv)
     facts = read_facts(args)
-    runs = [Run(path) for path in args.predictions]
+    runs = [Predictions(path) for path in args.predictions]
     examples = pick_nodules(facts, open_shards(args.shards), runs)
+    # Without a date, the same run gives the same bytes.
+    metadata = {"CreationDate": None, "Title": f"Quorum summary, {facts['kind_words']}"}
     with write_whole(args.out_summary) as temporary:
-        write_page(facts, examples, temporary)
+        draw_page(facts, examples).savefig(temporary, format="pdf", metadata=metadata)
 
 
 if __name__ == "__main__":

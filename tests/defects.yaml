@@ -183,15 +183,15 @@
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/prediction/prediction_files.py
-  old: return file["probability"][row] >= np.reshape(
-  new: return file["probability"][row] < np.reshape(
+  old: return self.probability(sample_id, outlines) >= self.thresholds
+  new: return self.probability(sample_id, outlines) < self.thresholds
   tests:
     - tests/unit/test_score_predictions.py::test_the_script_writes_a_row_for_every_nodule_and_pair
 
 - name: Predictions are scored against another nodule when shards come in another order
-  file: scripts/quorum/evaluation/scores.py
-  old: indices = [index_of[name] for name in names]
-  new: indices = list(range(len(names)))
+  file: scripts/quorum/prediction/prediction_files.py
+  old: return [samples.index_of[name] for name in self.sample_id]
+  new: return list(range(len(self.sample_id)))
   tests:
     - tests/unit/test_score_predictions.py::test_the_script_writes_a_row_for_every_nodule_and_pair
 

@@ -240,10 +240,10 @@ def no_cubes(results):
     ("change", "phrase"),
     [
         (no_headers, "there are no headers of the series"),
-        (nan_predictions, "has invalid probabilities for "),
+        (nan_predictions, "fold0_seed0.h5 is not a probability"),
         (
             other_cohort,
-            "predictions of the nodule 00000000-00000000, which the shards don't contain",
+            "contains 1 samples that are in no shard",
         ),
         (no_cubes, "has no shardNN.h5"),
     ],

@@ -250,7 +250,7 @@ def test_predictions_of_another_cohort_kind_or_with_nan(run, tmp_path):
     bad.write_bytes(predictions.read_bytes())
     with h5py.File(bad, "r+") as file:
         file["probability"][1, 0] = np.nan
-    with pytest.raises(InputError, match="contains nan"):
+    with pytest.raises(InputError, match=r"is not a probability \(nan"):
         main(flags_of(run, bad, tmp_path / "scores.csv"))
     with h5py.File(bad, "r+") as file:
         names = list(file["sample_id"].asstr())

@@ -6,7 +6,7 @@ import SimpleITK as sitk
 from dicom_factory import write_series
 from model_factory import tiny_settings
 from PIL import Image
-from segment_images import list_images, main
+from segment_images import list_images, main, prepare
 
 from quorum.core.errors import InputError
 from quorum.core.model_files import write_model
@@ -91,6 +91,16 @@ def test_dicom_series_are_named_after_their_folders_and_a_torn_one_is_counted(
     assert mask.GetDirection()[8] == 1
     found = sitk.GetArrayFromImage(mask) == 1
     assert 2 * found[BOX].sum() / (found.sum() + 6 * 18 * 12) > 0.9
+
+
+def test_padding_outside_the_scanners_circle_is_read_as_for_training(tmp_path):
+    hu = np.full((4, 20, 20), -900, np.int16)
+    hu[:, :5] = -3024
+    sitk.WriteImage(sitk.GetImageFromArray(hu), tmp_path / "a.nii.gz")
+    model = {"structures": ["lesion"], "num_channels": 1, "image_unit": "HU", "spacing_mm": [1] * 3}
+    sample, _ = prepare("a", [tmp_path / "a.nii.gz"], model, tmp_path)
+    assert (sample.coverage == (hu == -900)).all()
+    assert sample.image.min() == -900
 
 
 def test_a_photograph_gets_a_mask_as_png(tmp_path, monkeypatch):

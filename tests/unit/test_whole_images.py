@@ -12,7 +12,7 @@ from train_model import main as train
 from quorum.core.tables import read_table, read_tables
 from quorum.images.geometry import Geometry
 from quorum.prediction import prediction_files
-from quorum.prediction.prediction_files import PredictionsWriter, open_predictions, read_masks
+from quorum.prediction.prediction_files import Predictions, PredictionsWriter, open_predictions
 from quorum.samples.grid import choose_spacing, to_grid
 from quorum.samples.sample import Sample
 from quorum.samples.shards import open_shards
@@ -119,10 +119,10 @@ def test_a_network_segments_whole_images(is_flat, tmp_path):
     plan = images.plan("tiny", network=network, hu_window=[0.0, 255.0], postprocess=[], **crop)
     train(images.train_flags(plan, tmp_path / "run"))
     predict(images.predict_flags(plan, tmp_path / "run"))
-    with open_predictions(tmp_path / "run" / "predictions.h5") as file:
-        assert file["sample_id"].asstr()[:].tolist() == ["case0"]
-        assert file["structure"].asstr()[:].tolist() == ["liver", "tumour"]
-        assert len(file.attrs["threshold"]) == len(read_masks(file, 0)) == 2
+    found = Predictions(tmp_path / "run" / "predictions.h5")
+    assert found.sample_id == ["case0"]
+    assert found.structure.tolist() == ["liver", "tumour"]
+    assert len(found.attributes["threshold"]) == len(found.masks("case0")) == 2
 
 
 def test_each_structure_has_a_threshold_of_its_own(store):

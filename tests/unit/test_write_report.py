@@ -280,7 +280,7 @@ def assert_refused(flags, tmp_path, words):
         (lambda file: file.attrs.update(data_kind="scan"), r"kinds of images: \['phantom', 'scan'"),
         (
             lambda file: file["probability"].__setitem__((2, 0, 0, 0, 0), np.nan),
-            "has invalid probabilities",
+            r"copy\.h5 is not a probability",
         ),
     ],
 )
@@ -299,7 +299,7 @@ def test_a_table_without_its_metadata_is_refused(phantom, tmp_path):
     path = next(p for p in values_of(phantom[1], "--tables") if "summary" in p)
     (tmp_path / "s.csv").write_text(Path(path).read_text())
     flags = replaced(phantom[1], path, tmp_path / "s.csv")
-    assert_refused(flags, tmp_path, "or its metadata is missing")
+    assert_refused(flags, tmp_path, r"the metadata of .*s\.csv can't be read")
 
 
 # Components.

@@ -9,8 +9,8 @@ from shard_factory import make_shard
 
 from quorum.core.command import make_parser
 from quorum.core.errors import InputError
+from quorum.prediction.prediction_files import Predictions
 from quorum.report.facts import read_facts
-from quorum.report.runs import Run
 from quorum.report.summary_page import draw_page, pick_nodules
 from quorum.samples.shards import open_shards
 
@@ -32,7 +32,7 @@ def words_of(folder, data_kind) -> str:
     parser = make_parser("", "datasets settings tables+ records+")
     facts = read_facts(parser.parse_args(flags))
     cubes = open_shards(folder / "shard00.h5")
-    examples = pick_nodules(facts, cubes, [Run(write_predictions(folder, cubes))])
+    examples = pick_nodules(facts, cubes, [Predictions(write_predictions(folder, cubes))])
     texts = draw_page(facts, examples).findobj(matplotlib.text.Text)
     return " ".join(" ".join(text.get_text().split()) for text in texts)
 
@@ -64,7 +64,7 @@ def test_the_words_of_the_page_are_the_runs(tmp_path):
 
 def test_nodules_are_picked_by_rank_alone(tmp_path):
     cubes = open_shards(make_shard(tmp_path / "s.h5", 11, shape=SHAPE))
-    runs = [Run(write_predictions(tmp_path, cubes))]
+    runs = [Predictions(write_predictions(tmp_path, cubes))]
     facts = {"network": {"name": "unet3d"}, "settings": {"consensus": "majority"}}
     picked = pick_nodules(facts, cubes, runs)
     dice = [one["dice"] for one in picked]
@@ -84,7 +84,7 @@ def test_predictions_of_another_cohort_or_none_are_refused(tmp_path):
     other = make_shard(tmp_path / "other.h5", 2, shape=SHAPE, first=40)
     changed = [str(other) if flag == str(tmp_path / "shard00.h5") else flag for flag in flags]
     out = ["--out-summary", str(tmp_path / "new.pdf")]
-    with pytest.raises(InputError, match="or don't match the shards"):
+    with pytest.raises(InputError, match="samples that are in no shard"):
         write_summary.main([*changed, *out])
     folder = tmp_path / "more"
     folder.mkdir()

@@ -110,41 +110,16 @@ def readers_distance(agreement, patient_of: dict, patients: set) -> float | None
     return None if np.isnan(median) else float(median)
 
 
-def match_samples(predictions, samples, splits) -> list:
-    """Return each predicted sample's index in the shards.
-
-    Predictions of another cohort, part, kind of data or grid are refused, as are duplicates.
-    """
-    index_of = {str(name): k for k, name in enumerate(samples.sample_id)}
-    names = list(predictions["sample_id"].asstr())
-    foreign = [name for name in names if name not in index_of]
-    kinds = str(predictions.attrs["data_kind"]), samples.data_kind
-    mend = "recreate them with predict_samples"
-    if foreign or kinds[0] != kinds[1] or len(set(names)) < len(names):
-        raise InputError(
-            f"the predictions contain {len(foreign)} samples that are in no shard and "
-            f"{len(names) - len(set(names))} twice ({kinds[0]} predictions, {kinds[1]} shards)",
-            "predictions of the same cohort and source",
-            mend,
-        )
-    shape = tuple(predictions.attrs["shape_vox"].tolist())
-    if shape != tuple(samples.shape_vox):
-        raise InputError(
-            f"the predictions' samples are {shape}, but the shards' {samples.shape_vox}",
-            "predictions on the shards' own grid",
-            mend,
-        )
-    part = predictions.attrs["part"]
-    indices = [index_of[name] for name in names]
+def refuse_other_part(part: str, patients, splits):
+    """Raise an InputError unless the predicted patients belong to their part of the split."""
     own = set(splits.loc[splits["part"] == part, "patient_id"])
-    if strangers := sorted({str(samples.patient_id[k]) for k in indices} - own):
+    if strangers := sorted(set(patients) - own):
         raise InputError(
             f"the predictions are for {part} but contain the patient {strangers[0]} "
             f"({len(strangers)} in all) from another part of the split",
             "predictions for one part of this split",
-            mend,
+            "recreate them with predict_samples",
         )
-    return indices
 
 
 def training_patients(run: dict, splits) -> set:

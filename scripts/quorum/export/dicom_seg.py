@@ -17,6 +17,7 @@ from quorum import __version__
 from quorum.core.errors import InputError
 from quorum.export.masks import Subject
 from quorum.images.dicom_headers import header_rows
+from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import join_boxes, to_series
 
 # highdicom logs every module that it copies.
@@ -102,41 +103,31 @@ def write_findings(findings: list, scan, folder: Path):
     write_dicom(headers_of(headers, first["series_uid"]), subjects, placed, rows, folder)
 
 
-def write_dicom(series: list, subjects: list, placed: dict, rows: dict, folder: Path) -> dict:
+def write_dicom(series: list, subjects: list, placed: dict, rows: dict, folder: Path):
     """Write one series' nodules as SEG, and one SR of their measurements, to a patient's folder.
 
     `series` is from `headers_of`; by nodule, `placed` is from `place_masks` and `rows` from
-    `mask_rows`. Return the names of each nodule's files, one per subject; None if it has no mask.
+    `mask_rows`. Empty masks get no segment.
     """
-    files, segs, groups = {}, [], []
+    segs, groups = [], []
     for number, (sample_id, (masks, start, scan)) in enumerate(placed.items(), 1):
-        files[sample_id] = [None] * len(masks)
-        if not masks.any():
+        if not (shown := [k for k, mask in enumerate(masks) if mask.any()]):
             continue
-        whole = on_stored_slices(masks, start, scan)
+        whole, marked = on_stored_slices(masks[shown], start, scan), [subjects[k] for k in shown]
         own = series[start[0] : start[0] + masks.shape[1]]
-        shown = [k for k in range(len(masks)) if masks[k].any()]
-        marked = [subjects[k] for k in shown]
-        seg = make_seg(own, whole[shown], marked, sample_id=sample_id, number=number)
-        path = folder / f"{sample_id}.seg.dcm"
-        seg.save_as(path)
+        seg = make_seg(own, whole, marked, sample_id=sample_id, number=number)
+        seg.save_as(folder / f"{sample_id}.seg.dcm")
         segs.append(seg)
-        for k in shown:
-            files[sample_id][k] = f"{folder.name}/{path.name}"
-        measures = [rows[sample_id][k] for k in shown]
-        groups += measure_segments(seg, marked, measures, sample_id)
+        groups += measure_segments(seg, marked, [rows[sample_id][k] for k in shown], sample_id)
     if segs:
         name = next(iter(placed)).split("-")[0]
         make_report(series, segs, groups).save_as(folder / f"{name}.sr.dcm")
-    return files
 
 
 def on_stored_slices(masks, start, scan) -> np.ndarray:
     """Return masks (subject, z, y, x) in a box of a scan's grid on its whole slices, as stored."""
     size = [len(axis) for axis in scan.raster.geometry.axes[1:]]
-    whole = np.zeros((*masks.shape[:2], *size), bool)
-    window = (slice(a, a + n) for a, n in zip(start[1:], masks.shape[2:], strict=True))
-    whole[(..., *window)] = masks
+    whole = paste(masks, (0, 0, *start[1:]), (*masks.shape[:2], *size))
     if not any(scan.raster.lean):
         return whole
     # Slices of a tilted series are shifted back.
@@ -208,13 +199,18 @@ def measure_segments(seg, subjects: list, measures: list, sample_id: str) -> lis
         (codes.SCT.Volume, "volume_mm3", codes.UCUM.CubicMillimeter),
         (LONG_AXIS, "long_axis_mm", codes.UCUM.Millimeter),
     )
+    # highdicom's `from_segmentation` looks for each frame's segment; a single one is stated once.
+    series_uid = seg.ReferencedSeriesSequence[0].SeriesInstanceUID
+    source = highdicom.sr.SourceSeriesForSegmentation(series_uid)
     return [
         highdicom.sr.VolumetricROIMeasurementsAndQualitativeEvaluations(
             tracking_identifier=highdicom.sr.TrackingIdentifier(
                 uid=seg.SegmentSequence[number - 1].TrackingUID,
                 identifier=f"{sample_id} {subject.label}",
             ),
-            referenced_segment=reference(seg, number),
+            referenced_segment=highdicom.sr.ReferencedSegment(
+                seg.SOPClassUID, seg.SOPInstanceUID, number, source_series=source
+            ),
             finding_type=NODULE,
             finding_category=CATEGORY,
             finding_sites=[highdicom.sr.FindingSite(anatomic_location=LUNG)],
@@ -225,18 +221,6 @@ def measure_segments(seg, subjects: list, measures: list, sample_id: str) -> lis
         )
         for number, (subject, values) in enumerate(zip(subjects, measures, strict=True), 1)
     ]
-
-
-def reference(seg, number: int):
-    """Return a reference to a segment and its source series."""
-    # highdicom's `from_segmentation` looks for each frame's segment; a single one is stated once.
-    source = seg.ReferencedSeriesSequence[0].SeriesInstanceUID
-    return highdicom.sr.ReferencedSegment(
-        sop_class_uid=seg.SOPClassUID,
-        sop_instance_uid=seg.SOPInstanceUID,
-        segment_number=number,
-        source_series=highdicom.sr.SourceSeriesForSegmentation(source),
-    )
 
 
 def make_report(headers: list, segs: list, groups: list):

@@ -8,7 +8,7 @@ from scipy.spatial.distance import pdist
 
 from quorum.core.errors import InputError
 from quorum.core.run_files import run_file, run_name, some_shards
-from quorum.report.runs import Run
+from quorum.prediction.prediction_files import Predictions
 from quorum.samples.series_masks import grid_of, join_boxes, scan_around, to_series
 from quorum.samples.shards import open_shards
 
@@ -27,33 +27,18 @@ class RunMasks:
     def __init__(self, results, experiment: str, *, fold: int, seed: int, consensus: str):
         path = run_file(results, "predict_samples", experiment, name=f"{run_name(fold, seed)}.h5")
         self.cubes = open_shards(some_shards(results, "make_samples", ".h5"))
-        self.run, self.consensus = Run(path), consensus
+        self.run, self.consensus = Predictions(path), consensus
         self.nodules = self.run.sample_id
-        self.row_of = {str(name): k for k, name in enumerate(self.cubes.sample_id)}
-        strangers = [name for name in self.nodules if name not in self.row_of]
-        kind = self.run.data_kind
-        if strangers or kind != self.cubes.data_kind:
-            which = f"the nodule {strangers[0]}" if strangers else f"{kind} data"
-            raise InputError(
-                f"{path} has predictions of {which}, which the shards don't contain",
-                f"predictions of the shards' own nodules ({self.cubes.data_kind} data)",
-                "run the rule predict_samples again",
-            )
-
-    @property
-    def is_phantom(self) -> bool:
-        """Whether the images are phantoms."""
-        return self.cubes.data_kind == "phantom"
-
-    def subjects(self) -> list:
-        """Return the two subjects: consensus and model."""
-        mark = "PHANTOM " if self.is_phantom else ""
+        self.row_of = dict(zip(self.nodules, self.run.indices_in(self.cubes), strict=True))
+        self.patient_of = {name: self.cubes.patient_id[k] for name, k in self.row_of.items()}
+        self.series_of = {name: self.cubes.series_uid[k] for name, k in self.row_of.items()}
+        self.mark = "PHANTOM " if self.cubes.data_kind == "phantom" else ""
         run = f"{self.run.experiment} fold {self.run.fold} seed {self.run.seed}"
-        if self.run.num_members:
-            run = f"{self.run.experiment}, {self.run.num_members} runs together"
-        return [
-            Subject(f"{mark}consensus of readers", f"consensus {self.consensus}"),
-            Subject(f"{mark}{run}"[:64], run),
+        if num_members := self.run.attributes.get("num_members"):
+            run = f"{self.run.experiment}, {num_members} runs together"
+        self.subjects = [
+            Subject(f"{self.mark}consensus of readers", f"consensus {consensus}"),
+            Subject(f"{self.mark}{run}"[:64], run),
         ]
 
     def masks(self, sample_id: str) -> list:
@@ -61,17 +46,12 @@ class RunMasks:
         k = self.row_of[sample_id]
         covered = self.cubes.coverage(k) > 0
         consensus = self.cubes.consensus(k, self.consensus)[0]
-        return [consensus & covered, self.run.masks(sample_id)[0] & covered]
-
-    def series_of(self, sample_id: str) -> str:
-        """Return the SeriesInstanceUID of the images used for the nodule's cube."""
-        return str(self.cubes.series_uid[self.row_of[sample_id]])
+        return [consensus & covered, self.run.masks(sample_id, self.run.central[0]) & covered]
 
     def chosen(self, wanted) -> list:
         """Return the nodules to export: all, or those requested by id or patient."""
-        patients = {name: str(self.cubes.patient_id[self.row_of[name]]) for name in self.nodules}
-        found = [n for n in self.nodules if not wanted or n in wanted or patients[n] in wanted]
-        unknown = set(wanted or ()) - set(self.nodules) - set(patients.values())
+        found = [n for n in self.nodules if not wanted or {n, self.patient_of[n]} & set(wanted)]
+        unknown = set(wanted or ()) - set(self.nodules) - set(self.patient_of.values())
         if unknown:
             raise InputError(
                 f"{self.run.path} has no nodule or patient {min(unknown)}",
@@ -84,7 +64,7 @@ class RunMasks:
 def place_masks(source: RunMasks, sample_id: str, slices):
     """Return a nodule's masks in their common box of the series, its start, and the Scan."""
     cube = grid_of(source.cubes, source.row_of[sample_id])
-    scan = scan_around(slices[slices["series_uid"] == source.series_of(sample_id)], cube)
+    scan = scan_around(slices[slices["series_uid"] == source.series_of[sample_id]], cube)
     series = scan.raster.geometry
     found = [to_series(mask, cube, series) for mask in source.masks(sample_id)]
     return *join_boxes(found), scan
@@ -95,14 +75,14 @@ def mask_rows(source, sample_id: str, placed) -> list:
     masks, start, scan = placed
     axes = scan.raster.geometry.axes
     extents = axes[0].extents_mm[start[0] : start[0] + masks.shape[1]]
-    size = extents[:, None, None] * axes[1].spacing_mm * axes[2].spacing_mm
     spacing = (axes[1].spacing_mm, axes[2].spacing_mm)
-    k = source.row_of[sample_id]
+    size = extents[:, None, None] * spacing[0] * spacing[1]
+    triples = zip(source.subjects, masks, source.masks(sample_id), strict=True)
     return [
         {
             "sample_id": sample_id,
-            "patient_id": str(source.cubes.patient_id[k]),
-            "series_uid": source.series_of(sample_id),
+            "patient_id": source.patient_of[sample_id],
+            "series_uid": source.series_of[sample_id],
             "subject": subject.label,
             "num_voxels": int(mask.sum()),
             "volume_mm3": float((mask * size).sum()),
@@ -110,9 +90,7 @@ def mask_rows(source, sample_id: str, placed) -> list:
             "long_axis_mm": long_axis_mm(mask, spacing),
             "data_kind": source.cubes.data_kind,
         }
-        for subject, mask, on_cube in zip(
-            source.subjects(), masks, source.masks(sample_id), strict=True
-        )
+        for subject, mask, on_cube in triples
     ]
 
 

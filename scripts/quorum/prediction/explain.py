@@ -206,41 +206,28 @@ def similarity(first, second) -> float:
     return float(stats.spearmanr(np.ravel(first), np.ravel(second)).statistic)
 
 
-def scaled(values) -> np.ndarray:
-    """Return a map divided by its maximum, if that isn't 0: float32."""
-    values = np.asarray(values, np.float32)
-    return values / values.max() if values.max() > 0 else values
+def check_sanity(networks, inputs, mask, *, methods, patch_vox) -> tuple:
+    """Return a crop's maps by method, those with all layers randomised, and how alike maps stay.
 
-
-def explain_crops(networks, crops, *, methods, patch_vox, cube_vox) -> tuple:
-    """Return the methods that the head supports, some nodules' maps, and a sanity check's rows.
-
-    The networks are the trained one, and a randomly initialised one of the same plan. Each crop has
-    sample_id, first voxel (z, y, x), inputs, mask, and the explained output of a classifier, else
-    None. The maps, `map` and `random`, are float32 (n, methods, z, y, x) on the cubes' grid: scaled
-    to 1, and 0 outside the crop.
+    The networks are the trained one, and a randomly initialised one of the same plan.
     """
-    found, rows, allowed = {"map": [], "random": []}, [], list(methods)
-    for name, start, inputs, mask, output in crops:
-        pair = networks if output is None else [ClassMap(one, output) for one in networks]
-        trained = explain_crop(pair[0], inputs, mask, methods=methods, patch_vox=patch_vox)
-        allowed = list(trained)
-        for share in RANDOMISED_SHARES:
-            some = [method for method in allowed if method != "occlusion" or share == 1]
-            other = randomised(*pair, share)
-            changed = explain_crop(other, inputs, mask, methods=some, patch_vox=patch_vox)
-            for method, values in changed.items():
-                # Outside its box, occlusion has no values.
-                part = occlusion_box(mask, patch_vox) if method == "occlusion" else ...
-                row = {"sample_id": name, "method": method, "randomised_share": share}
-                rows.append(row | {"spearman": similarity(trained[method][part], values[part])})
-        window = tuple(slice(a, a + n) for a, n in zip(start, mask.shape, strict=True))
-        for key, maps in (("map", trained), ("random", changed)):
-            whole = np.zeros((len(allowed), *cube_vox), np.float32)
-            whole[(slice(None), *window)] = [scaled(maps[method]) for method in allowed]
-            found[key].append(whole)
-    empty = np.zeros((0, len(allowed), *cube_vox), np.float32)
-    return allowed, {key: np.stack(maps) if maps else empty for key, maps in found.items()}, rows
+    trained = explain_crop(networks[0], inputs, mask, methods=methods, patch_vox=patch_vox)
+    rows = []
+    for share in RANDOMISED_SHARES:
+        some = [method for method in trained if method != "occlusion" or share == 1]
+        other = randomised(*networks, share)
+        changed = explain_crop(other, inputs, mask, methods=some, patch_vox=patch_vox)
+        for method, values in changed.items():
+            # Outside its box, occlusion has no values.
+            part = occlusion_box(mask, patch_vox) if method == "occlusion" else ...
+            alike = similarity(trained[method][part], values[part])
+            rows.append({"method": method, "randomised_share": share, "spearman": alike})
+    return scaled(trained), scaled(changed), rows
+
+
+def scaled(maps: dict) -> dict:
+    """Return each map divided by its maximum, if that isn't 0."""
+    return {method: values / (values.max() or 1) for method, values in maps.items()}
 
 
 def evidence_rows(network, inputs, model: dict) -> list:

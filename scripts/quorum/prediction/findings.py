@@ -1,6 +1,5 @@
 """Measure what a model outlined in a scan, and rate it: the rows of the table scan_findings."""
 
-from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -15,12 +14,11 @@ from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.scans import read_grid
 from quorum.prediction.predict import ready_network
-from quorum.prediction.regions import point_region, predict_region
+from quorum.prediction.regions import flipped_axes, point_region, predict_region
 from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import to_series
 from quorum.tasks.rating.rows import SUSPICION, similar
 from quorum.tasks.rating.steps import STEPS, moments
-from quorum.tasks.segmentation.calibrate import flip_sets
 from quorum.tasks.segmentation.postprocessing import fill_holes, nearest_component
 from quorum.training.augmentation import normalise
 
@@ -134,8 +132,8 @@ def outline(model: dict, scan, region, **options) -> tuple:
         if not scale or not (findings or found["image"].mean() > SOLID_HU):
             return first
         point = findings[0].row["center_lps_mm"] if findings else own.click_lps_mm
-        own = point_region(scan, point, model=model, name=region.name, scale=scale)
-        own = replace(own, probability=region.probability)
+        same = {"name": region.name, "chance": region.probability}
+        own = point_region(scan, point, model=model, scale=scale, **same)
 
 
 def finding_at(findings: list, point_lps_mm) -> Finding | None:
@@ -225,8 +223,7 @@ def rate_findings(model: dict, scan, findings: list):
     """
     settings, shape = model["settings"], tuple(model["settings"]["crop_vox"])
     network, device = ready_network(model)
-    flips = [[axis + 2 for axis in range(3) if flip[axis]]
-             for flip in flip_sets(settings["flip_axes"]).tolist()]  # fmt: skip
+    flips = flipped_axes(settings["flip_axes"])
     for finding in findings:
         # On the outline's own voxels: between them, its edge would be ragged.
         center = finding.geometry.index_to_lps(np.array(finding.mask.shape) // 2)
@@ -239,16 +236,10 @@ def rate_findings(model: dict, scan, findings: list):
         with torch.inference_mode():
             parts = [torch.sigmoid(network(inputs.flip(axes))) for axes in flips]
         shares = torch.stack(parts).mean(0).cpu().numpy()
-        finding.row.update(ratings_of(shares))
-        means = [finding.row[f"rating_{name}"] for name in RATINGS]
-        finding.row.update(similar(model["known"], means, finding.row["volume_mm3"]))
-
-
-def ratings_of(shares) -> dict:
-    """Return the columns about ratings, from the fractions of readers over each step: (1, n)."""
-    means, spreads = moments(shares)
-    row = {"share_suspecting": float(shares[0, STEPS.index((SUSPICION, MIDDLE))])}
-    for name, mean, spread in zip(RATINGS, means[0], spreads[0], strict=True):
-        row |= {f"rating_{name}": float(mean), f"rating_{name}_spread": float(spread)}
-    row["texture"] = texture_name(row["rating_texture"])
-    return row
+        (means,), (spreads,) = moments(shares)
+        row = finding.row
+        for name, mean, spread in zip(RATINGS, means.tolist(), spreads.tolist(), strict=True):
+            row |= {f"rating_{name}": mean, f"rating_{name}_spread": spread}
+        row["share_suspecting"] = float(shares[0, STEPS.index((SUSPICION, MIDDLE))])
+        row["texture"] = texture_name(row["rating_texture"])
+        row |= similar(model["known"], means.tolist(), row["volume_mm3"])

@@ -14,9 +14,9 @@ from quorum.training.augmentation import normalise
 
 
 def judge_of(task: str, paths, model: dict, samples):
-    """Return the judge that a task asks for: see `reader_of_ratings` and `finder`.
+    """Return the judge that a task asks for, of the same held-out fold as the `model` to be judged.
 
-    It has the same held-out fold as the `model` to be judged.
+    It is a `reader_of_ratings`, or a function from a store of whole scans to a detector's rows.
     """
     judges = [read_model(path, task) for path in paths]
     same = [one for one in judges if one["fold"] == model["fold"]]
@@ -28,14 +28,11 @@ def judge_of(task: str, paths, model: dict, samples):
             "change task.judge, or the settings of one of them",
         )
     refuse_other_kind(same[0], model["data_kind"])
-    return reader_of_ratings(same[0]) if task == "rating" else finder(same[0], samples)
-
-
-def finder(judge: dict, samples):
-    """Return a function from a store of whole scans to the detector's rows for them."""
-    task, (network, _) = make_task(judge), ready_network(judge)
-    task.select(samples, range(len(samples)), "the samples")
-    return lambda store: task.score(network, store, judge)
+    if task == "rating":
+        return reader_of_ratings(same[0])
+    detection, (network, _) = make_task(same[0]), ready_network(same[0])
+    detection.select(samples, range(len(samples)), "the samples")
+    return lambda store: detection.score(network, store, same[0])
 
 
 def rater_of(path, data_kind: str):

@@ -113,11 +113,11 @@ def joint_answer(answers: list) -> dict:
     return {"threshold": threshold, "postprocess": "+".join(steps) or NONE}
 
 
-def make_predictor(models: list, *, cubes, has_flips: bool):
-    """Return the ensemble prediction of an experiment's models, its threshold and post-processing.
+def click_outliner(models: list, *, cubes, has_flips: bool, offsets_mm, seed: int) -> tuple:
+    """Return how an experiment's models outline a nodule, and their threshold and post-processing.
 
-    The first is a function from (nodule, clicks) to boxes (n, 6) and the models' mean probability,
-    after post-processing.
+    The first is a function from a nodule's index to its outlines, one per offset: the click, the
+    box (6,) that the models saw, and their mean probability in it, after post-processing.
     """
     if models[0]["settings"]["method"] == "network":
         answers = [pick_answer(model, has_flips) for model in models]
@@ -128,40 +128,34 @@ def make_predictor(models: list, *, cubes, has_flips: bool):
     else:
         answers, members = models, [baseline_predictor(model, cubes=cubes) for model in models]
     answer = joint_answer(answers)
-    finish = functools.partial(
-        finish_share, choice=answer["postprocess"], threshold=answer["threshold"]
-    )
+    steps = {"choice": answer["postprocess"], "threshold": answer["threshold"]}
 
-    def predict(index, clicks):
-        found = [member(index, clicks) for member in members]
-        boxes, _, images = found[0]
-        share = np.mean([one[1] for one in found], axis=0, dtype=np.float64).astype(np.float32)
-        triples = zip(share, images, clicks - boxes[:, :3], strict=True)
-        return boxes, np.stack([finish(one, image, point=at) for one, image, at in triples])
+    def outlines(index):
+        clicks = click_points(cubes, index, offsets_mm=offsets_mm, seed=seed)
+        boxes, shares, images = zip(*(member(index, clicks) for member in members), strict=True)
+        mean = np.mean(shares, axis=0, dtype=np.float64).astype(np.float32)
+        for click, box, share, image in zip(clicks, boxes[0], mean, images[0], strict=True):
+            yield click, box, finish_share(share, image, point=click - box[:3], **steps)
 
-    return predict, answer
+    return outlines, answer
 
 
-def write_images(writer, models: list, *, samples, chosen: list):
-    """Segment whole images with the models' mean probability, and add them to a writer."""
+def image_outliner(models: list, *, samples) -> tuple:
+    """Return the same for whole images: one outline per structure, without a click."""
     networks = [load_network(model, cubes=samples) for model in models]
-    arrays = make_task(models[0]).ARRAYS
-    for row, k in enumerate(progress(chosen, "images")):
-        one = load_store(samples, [k], arrays=arrays, device=networks[0][1])
-        settings, covered = models[0]["settings"], samples.coverage(k) > 0
-        share = np.mean([whole_shares(predict, one, settings) for predict, _ in networks], axis=0)
-        box = [0, 0, 0, *samples.shape_vox]
-        for column, probability in enumerate(share):
-            writer.put(row, column, click=np.nan, box=box, probability=probability * covered)
+
+    def outlines(index):
+        shares = whole_probability(networks, models[0], samples, index)
+        covered = samples.coverage(index) > 0
+        return ((np.nan, [0, 0, 0, *samples.shape_vox], share * covered) for share in shares)
+
+    return outlines, {"threshold": np.mean([model["thresholds"] for model in models], axis=0)}
 
 
-def write_clicks(writer, predict, *, cubes, chosen: list, offsets_mm, seed: int):
-    """Predict the chosen nodules from their clicks, and add them to a PredictionsWriter."""
-    for row, k in enumerate(progress(chosen, "nodules")):
-        clicks = click_points(cubes, k, offsets_mm=offsets_mm, seed=seed)
-        boxes, share = predict(k, clicks)
-        for column, click in enumerate(clicks):
-            writer.put(row, column, click=click, box=boxes[column], probability=share[column])
+def whole_probability(networks: list, model: dict, samples, index: int) -> np.ndarray:
+    """Return the mean probability of an experiment's networks in an image: (structure, z, y, x)."""
+    one = load_store(samples, [index], device=networks[0][1])
+    return np.mean([whole_shares(predict, one, model["settings"]) for predict, _ in networks], 0)
 
 
 def num_samples(model: dict) -> int:
@@ -179,7 +173,7 @@ def write_samples(writer, model: dict, *, cubes, chosen: list, seed: int):
     device = "cuda" if torch.cuda.is_available() else "cpu"
     settings, network = model["settings"], fitted_network(model).to(device)
     for row, k in enumerate(progress(chosen, "nodules sampled")):
-        box = writer.file["inside_crop"][row, 0]
+        box = writer["inside_crop"][row, 0]
         store = load_store(cubes, [k], device=device)
         draw = plain_draw([0], [box[:3].tolist()])
         inputs = cut_batch(store, draw, tuple(settings["crop_vox"]), settings)[0]

@@ -3,7 +3,7 @@
 A region is a grid with the model's spacing, parallel to the series, with axes towards +z, +y, +x.
 """
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 import torch
@@ -98,8 +98,9 @@ def chosen_regions(scan, points_lps_mm, boxes_lps_mm, is_whole, *, marks, model:
         grid = whole_geometry(scan.raster.geometry, model["spacing_mm"], least)
         regions.append(Region("scan", grid))
     if marks is not None:
-        return regions + mark_regions(scan, marks, model=model)
-    if not regions:
+        for k, (*point, chance) in enumerate(marks.itertuples(index=False), 1):
+            regions.append(point_region(scan, point, model=model, name=f"mark{k}", chance=chance))
+    elif not regions:
         raise InputError(
             "no region was given",
             "a model that detects nodules, or at least one point, one box or the whole scan",
@@ -108,20 +109,10 @@ def chosen_regions(scan, points_lps_mm, boxes_lps_mm, is_whole, *, marks, model:
     return regions
 
 
-def mark_regions(scan, marks, *, model: dict) -> list:
-    """Return the crops around a detector's marks (from `find_nodules`)."""
-    return [
-        replace(
-            point_region(scan, [x, y, z], model=model, name=f"mark{k}"), probability=probability
-        )
-        for k, (x, y, z, probability) in enumerate(marks.itertuples(index=False), 1)
-    ]
-
-
-def point_region(scan, point_lps_mm, *, model: dict, name: str, scale: float = 1) -> Region:
+def point_region(scan, point_lps_mm, *, model: dict, name: str, scale=1, chance=None) -> Region:
     """Return the crop around a point, in voxels `scale` times as long as in training.
 
-    InputError if the point is outside the scan.
+    `chance` is the probability of a detector's mark. InputError if the point is outside the scan.
     """
     point, geometry = np.asarray(point_lps_mm, float), scan.raster.geometry
     refuse_outside(geometry, point)
@@ -130,7 +121,7 @@ def point_region(scan, point_lps_mm, *, model: dict, name: str, scale: float = 1
     shift = (np.array(shape) // 2 - (np.array(shape) - 1) / 2) * spacing
     center = point - geometry.canonical().direction @ shift[::-1]
     grid = cube_geometry(geometry, center, shape=shape, spacing_mm=spacing)
-    return Region(name, grid, np.array(shape) // 2)
+    return Region(name, grid, np.array(shape) // 2, probability=chance)
 
 
 def box_region(scan, low_lps_mm, high_lps_mm, *, model: dict, name: str) -> Region:
@@ -166,13 +157,18 @@ def refuse_outside(geometry: Geometry, point):
         )
 
 
-def region_probability(model: dict, image, *, is_flipped: bool, overlap: float) -> np.ndarray:
+def flipped_axes(names) -> list:
+    """Return the axes of a batch to flip, for each combination of the named ones; none first."""
+    return [[axis + 2 for axis in range(3) if flip[axis]] for flip in flip_sets(names).tolist()]
+
+
+def region_probability(model: dict, inputs, *, is_flipped: bool, overlap: float) -> np.ndarray:
     """Return a network's probability for a region, one crop or sliding windows: float32 (z, y, x).
 
     Parameters
     ----------
-    image : int16 (z, y, x) [HU]
-        At least as large as a crop.
+    inputs : float32 (z, y, x)
+        The normalised image, at least as large as a crop.
     is_flipped : bool
         Average over flips along the axes that were flipped in training.
     overlap : float
@@ -182,8 +178,7 @@ def region_probability(model: dict, image, *, is_flipped: bool, overlap: float) 
 
     settings = model["settings"]
     network, device = ready_network(model)
-    flips = flip_sets(settings["flip_axes"] if is_flipped else []).tolist()
-    axes = [[axis + 2 for axis in range(3) if flip[axis]] for flip in flips]
+    axes = flipped_axes(settings["flip_axes"] if is_flipped else [])
 
     def predict(windows):
         windows = windows.to(device)
@@ -194,7 +189,6 @@ def region_probability(model: dict, image, *, is_flipped: bool, overlap: float) 
     slide = SlidingWindowInferer(
         roi_size=tuple(settings["crop_vox"]), sw_batch_size=BATCH, overlap=overlap, mode="gaussian"
     )
-    inputs = normalise(torch.from_numpy(image).float(), settings["hu_window"])
     with torch.inference_mode():
         return slide(inputs[None, None], predict)[0, 0].numpy()
 
@@ -211,15 +205,13 @@ def predict_region(
     """
     image, coverage = read_grid(scan, region.geometry)
     answer = pick_answer(model, has_flips)
-    share = region_probability(model, image, is_flipped=answer["is_flipped"], overlap=overlap)
+    shown = normalise(torch.from_numpy(image).float(), model["settings"]["hu_window"])
+    share = region_probability(model, shown, is_flipped=answer["is_flipped"], overlap=overlap)
     if lungs:
         share = np.where(lungs.reach_on(region.geometry), share, np.float32(0))
     if region.point_zyx_vox is not None:
-        shown = normalise(torch.from_numpy(image).float(), model["settings"]["hu_window"]).numpy()
-        share = finish_share(
-            share, shown, choice=answer["postprocess"], threshold=answer["threshold"],
-            point=region.point_zyx_vox,
-        )  # fmt: skip
+        steps = {"choice": answer["postprocess"], "threshold": answer["threshold"]}
+        share = finish_share(share, shown.numpy(), point=region.point_zyx_vox, **steps)
     share = np.where(coverage > 0, share, np.float32(0))
     if region.inside is not None:
         kept = np.zeros_like(share)

@@ -66,7 +66,7 @@ def make_pages(facts: dict) -> tuple:
         rows = table[table["checklist"] == name].fillna("").to_dict("records")
         page = templates.get_template("checklist.md.j2")
         pages[f"checklist_{name}"] = page.render(**facts, checklist=checklist, rows=rows)
-    files = {"references.bib": references(facts)}
+    files = {"references.bib": references(facts, used)}
     for name, text in pages.items():
         files[f"{name}.md"], title = text, text.splitlines()[0].removeprefix("# ")
         body = markdown.markdown(text, extensions=["tables"]).replace("<th>", '<th scope="col">')
@@ -75,9 +75,9 @@ def make_pages(facts: dict) -> tuple:
     return files, table
 
 
-def trained_with(experiment: dict | None) -> set:
+def trained_with(experiment: dict) -> set:
     """Return what was used to train a network, as keywords in references.bib."""
-    if not experiment or experiment["method"] != "network":
+    if experiment["method"] != "network":
         return set()
     settings = experiment["settings"]
     losses = {f"{name} loss" for name, weight in settings["losses"].items() if weight}
@@ -107,10 +107,9 @@ def cited_keys(used: set) -> str:
     return "; ".join(key for key, (_, keywords) in read_entries().items() if keywords & used)
 
 
-def references(facts: dict) -> str:
+def references(facts: dict, trained: set) -> str:
     """Return references.bib: general references, and those for this run's methods and networks."""
-    settings, used = facts["settings"], explained_by(facts)
-    used |= {word for experiment in facts["experiments"] for word in trained_with(experiment)}
+    settings, used = facts["settings"], explained_by(facts) | trained
     used |= {"ensemble"} if facts["is_test_open"] else set()
     used |= {"nnunet"} if settings["train_nnunet"]["schedules"] else set()
     used.add(settings["source"]["kind"])

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 from quorum.core.plugs import DATA_SETS
 from quorum.core.tables import read_tables
 from quorum.datasets import NAMES
 from quorum.prediction.explanation_files import Explanations
-from quorum.report.runs import Run
+from quorum.prediction.prediction_files import Predictions
 from quorum.report.svg import MARKS
 from quorum.report.words import WORDS, count_words, plural
 from quorum.samples.shards import PIXEL, SampleSet, open_shards
@@ -187,7 +187,7 @@ def read_inputs(args) -> Inputs:
         tables=tables,
         origins=origins,
         samples=open_shards(args.shards) if args.shards else None,
-        predictions=[Run(path) for path in args.predictions],
+        predictions=[Predictions(path) for path in args.predictions],
         explanations=[Explanations(path) for path in args.explanations],
         datasets=read_register(args.datasets) if args.datasets else {},
         links=find_links(args.handed, args.out_report),
@@ -211,14 +211,10 @@ def tables_by_schema(paths) -> tuple:
         files += [Path(str(one).removesuffix("-metadata.json")) for one in beside] or [path]
     by_schema, origins = {}, []
     for file in dict.fromkeys(files):
-        try:
-            metadata = json.loads(Path(f"{file}-metadata.json").read_text(encoding="utf-8"))
-        except (OSError, json.JSONDecodeError) as error:
-            raise InputError(
-                f"the table {file} or its metadata is missing ({error})",
-                f"a table of the pipeline with {file.name}-metadata.json in the same folder",
-                "run Snakemake, which creates both",
-            ) from error
+        beside = Path(f"{file}-metadata.json")
+        expected = f"a table of the pipeline with {beside.name} in the same folder"
+        with reading(f"the metadata of {file}", expected, "run Snakemake, which creates both"):
+            metadata = json.loads(beside.read_text(encoding="utf-8"))
         by_schema.setdefault(metadata["table"], []).append(file)
         origins.append({"table": metadata["table"], **metadata["made_by"]})
     return {name: read_tables(paths, name) for name, paths in by_schema.items()}, origins
@@ -250,9 +246,8 @@ def check_inputs(inputs: Inputs):
     for name, frame in inputs.tables.items():
         if {"sample_id", "experiment"} <= set(frame):
             named[f"the table {name}"] = frame["sample_id"]
-    known = set(inputs.samples.sample_id)
     for where, names in named.items():
-        if strangers := sorted(set(names) - known):
+        if strangers := sorted(set(names) - inputs.samples.index_of.keys()):
             raise InputError(
                 f"{where} contains {len(strangers)} samples that are not in the shards, such as "
                 f"{strangers[0]}",

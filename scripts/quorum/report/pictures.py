@@ -11,6 +11,7 @@ from PIL import Image
 
 from quorum.report import LOOK
 from quorum.report.svg import MARKS, draw
+from quorum.samples.reader_masks import paste
 
 # ASSUME: pictures of CT are shown from -1000 to 400 HU (the usual lung window, 1400 HU wide)
 WINDOW_HU = (-1000.0, 400.0)
@@ -74,11 +75,7 @@ def panes(volume, view: View) -> list:
 
 def window(plane, low, field: int):
     """Return a square part of a plane (rows, columns, ..), padded with zeros."""
-    sizes = zip(low, plane.shape[:2], strict=True)
-    gaps = [(max(-first, 0), max(first + field - size, 0)) for first, size in sizes]
-    gaps += [(0, 0)] * (plane.ndim - 2)
-    rows, columns = (slice(max(first, 0), max(first, 0) + field) for first in low)
-    return np.pad(plane, gaps)[rows, columns]
+    return paste(plane, (-low[0], -low[1], 0)[: plane.ndim], (field, field, *plane.shape[2:]))
 
 
 def grey_levels(image, is_hu: bool):

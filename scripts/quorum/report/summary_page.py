@@ -4,7 +4,6 @@ import logging
 import textwrap
 
 import matplotlib
-from matplotlib.backends.backend_pdf import FigureCanvasPdf
 from matplotlib.figure import Figure
 
 from quorum import __version__
@@ -25,37 +24,25 @@ logging.getLogger("fontTools").setLevel(logging.WARNING)
 def pick_nodules(facts: dict, cubes, runs) -> list:
     """Return the last network's nodules at three percentiles of its Dice, as slices to draw.
 
-    Each is a dict of sample_id, dice, image (y, x) [HU], consensus and model: bool (y, x). There
-    are none without a network, or without a nodule with a Dice.
+    Each is a dict of sample_id, dice, image (y, x) [HU], consensus and model: bool (y, x), in the
+    slice with the largest consensus area. There are none without a network, or without a consensus.
     """
     if facts["network"] is None:
         return []
-    name, found = facts["network"]["name"], []
-    row_of = {str(nodule): k for k, nodule in enumerate(cubes.sample_id)}
+    name, consensus, found = facts["network"]["name"], facts["settings"]["consensus"], []
     own = next((run for run in runs if run.experiment == name), None)
-    if own is None or not set(own.sample_id) <= set(row_of):
-        raise InputError(
-            f"the predictions of {name} are missing, or don't match the shards",
-            "predictions and shards of the same cohort",
-            "run the rule predict_samples again",
-        )
-    for nodule in own.sample_id:
-        (model,) = own.masks(nodule)
-        one = slice_of(cubes, row_of[nodule], model, facts["settings"]["consensus"])
-        found += [{"sample_id": nodule, **one}] if one else []
+    if own is None:
+        what = f"the predictions of {name} are missing"
+        raise InputError(what, "those of every run", "run the rule predict_samples again")
+    for nodule, k in zip(own.sample_id, own.indices_in(cubes), strict=True):
+        covered, (model,) = cubes.coverage(k) > 0, own.masks(nodule, own.central)
+        reference, model = cubes.consensus(k, consensus)[0] & covered, model & covered
+        if reference.any():
+            z = int(reference.sum(axis=(1, 2)).argmax())
+            shown = {"image": cubes.image(k)[0, z], "consensus": reference[z], "model": model[z]}
+            found.append({"sample_id": nodule, "dice": dice(reference, model), **shown})
     found.sort(key=lambda one: one["dice"])
     return [found[round(share * (len(found) - 1))] for share in SHARES] if found else []
-
-
-def slice_of(cubes, k: int, model, consensus) -> dict | None:
-    """Return a nodule's Dice and the slice with the largest consensus area; None without one."""
-    covered = cubes.coverage(k) > 0
-    reference, model = cubes.consensus(k, consensus)[0] & covered, model & covered
-    if not reference.any():
-        return None
-    z = int(reference.sum(axis=(1, 2)).argmax())
-    masks = {"consensus": reference[z], "model": model[z]}
-    return {"dice": dice(reference, model), "image": cubes.image(k)[0, z], **masks}
 
 
 def draw_mean(axes, row: dict | None, place: float, tone: str, *, is_upright: bool = False):
@@ -106,16 +93,9 @@ def draw_example(axes, example: dict, share: float):
     axes.set_axis_off()
 
 
-def write_page(facts: dict, examples: list, path):
-    """Write the page as PDF, byte for byte the same for the same run."""
-    metadata = {"CreationDate": None, "Title": f"Quorum summary, {facts['kind_words']}"}
-    draw_page(facts, examples).savefig(path, format="pdf", metadata=metadata)
-
-
 def draw_page(facts: dict, examples: list) -> Figure:
     """Return the page, with the examples of `pick_nodules`."""
     figure = Figure(figsize=A4_INCH)
-    FigureCanvasPdf(figure)
     figure.text(0.08, 0.955, "How close does a model come to a radiologist?", fontsize=15)
     if facts["is_phantom"]:
         words = facts["mark"].strip("* ")

@@ -2,12 +2,11 @@
 
 A data file is a script, because a page opened from the disk can only load scripts on demand. It
 calls `quorumCube(id, cube)`. A layer's voxels are little-endian (z, y, x), with bytes shuffled as
-in HDF5, deflated (zlib), in base64. Image and readers are copied from the shard without repacking.
+in HDF5, deflated (zlib), in base64.
 """
 
 import base64
 import json
-import sys
 import zlib
 from pathlib import Path
 
@@ -51,35 +50,32 @@ def viewer_files(inputs, names):
     yield "viewer/niivue.umd.js", Path(inputs.viewer_bundle).read_bytes()
     for name in ("viewer.js", "viewer.css", "LICENSE.niivue.txt"):
         yield f"viewer/{name}", (LOOK / name).read_text(encoding="utf-8")
-    place = {str(name): index for index, name in enumerate(inputs.samples.sample_id)}
     for name in names:
-        cube = cube_data(inputs, place[name])
+        cube = cube_data(inputs, name)
         yield f"viewer/{name}.js", f"quorumCube({json.dumps(name)},{json.dumps(cube)});\n"
 
 
-def cube_data(inputs, index: int) -> dict:
+def cube_data(inputs, name: str) -> dict:
     """Return one sample's volume and layers as the page reads them."""
-    samples, name = inputs.samples, str(inputs.samples.sample_id[index])
-    if samples.arrays["readers"][0] == 1:
-        readers = stored_layer(samples, "readers", index)
-    else:  # several structures
-        readers = packed_layer(np.bitwise_or.reduce(samples.readers(index), axis=0))
+    samples, index = inputs.samples, inputs.samples.index_of[name]
     layers = [
-        {"kind": "image", "label": "image", **stored_layer(samples, "image", index)},
-        {"kind": "readers", "label": "readers", **readers},
-        mask_layer("consensus", "consensus", np.any(inputs.consensus_masks(index), axis=0)),
+        layer("image", "image", samples.image(index)[0]),
+        layer("readers", "readers", np.bitwise_or.reduce(samples.readers(index), axis=0)),
+        layer("consensus", "consensus", np.any(inputs.consensus_masks(index), axis=0)),
     ]
     if "latent" in samples.arrays:
-        latent = samples.array("latent", index)
-        layers.append(mask_layer("latent", "phantom’s true surface", latent))
+        layers.append(layer("latent", "phantom’s true surface", samples.array("latent", index)))
     for experiment, tone in inputs.outline_tones.items():
-        run = inputs.drawn_runs.get((experiment, name))
-        if run is not None:
-            look = {"tone": f"tone{tone}", "is_shown": experiment == inputs.shown_experiment}
-            layers += prediction_layers(run, name, look)
+        if (run := inputs.drawn_runs.get((experiment, name))) is None:
+            continue
+        look = {"tone": f"tone{tone}", "is_shown": experiment == inputs.shown_experiment}
+        layers.append(layer("model", experiment, run.masks(name, run.central).any(0)) | look)
+        # From a network's probability, the page computes its uncertainty.
+        if run.method == "network" and run.shows_probability:
+            (share,) = run.probability(name, run.central)
+            layers.append(layer("probability", f"probability, {experiment}", in_levels(share)))
     for maps in inputs.explanations:
-        for label, values in maps.of_nodule(name):
-            layers.append({"kind": "map", "label": label, **share_layer(values)})
+        layers += [layer("map", label, in_levels(values)) for label, values in maps.of_nodule(name)]
     return {
         "shape": list(samples.shape_vox),
         "spacing_mm": samples.spacing_zyx_mm,
@@ -92,39 +88,14 @@ def cube_data(inputs, index: int) -> dict:
     }
 
 
-def prediction_layers(run, name: str, look: dict) -> list:
-    """Return a run's mask and a network's probability, from which the page computes uncertainty."""
-    answer = mask_layer("model", run.experiment, np.any(run.masks(name), axis=0))
-    layers = [answer | look]
-    if run.method == "network" and run.has_probability:
-        about = {"kind": "probability", "label": f"probability, {run.experiment}"}
-        layers.append(about | share_layer(run.probability(name)))
-    return layers
+def in_levels(values) -> np.ndarray:
+    """Return values from 0 to 1 as integers."""
+    return np.rint(np.clip(values, 0, 1) * LEVELS).astype(np.uint8)
 
 
-def stored_layer(samples, name: str, index: int) -> dict:
-    """Return a dataset of the shard, with its original bytes if they are packed as usual."""
-    packed, array = samples.packed(name, index), samples.array(name, index)[0]
-    if packed is None:
-        return packed_layer(array)
-    return {"dtype": array.dtype.name, "data": base64.b64encode(packed).decode()}
-
-
-def mask_layer(kind: str, label: str, mask) -> dict:
-    """Return a mask as a layer."""
-    return {"kind": kind, "label": label, **packed_layer(np.asarray(mask, np.uint8))}
-
-
-def share_layer(values) -> dict:
-    """Return values from 0 to 1 as an integer layer."""
-    return packed_layer(np.rint(np.clip(values, 0, 1) * LEVELS).astype(np.uint8))
-
-
-def packed_layer(array) -> dict:
-    """Return an integer array's type and bytes: shuffled, deflated, base64."""
-    if sys.byteorder != "little":
-        array = array.byteswap()
-    size = array.dtype.itemsize
-    shuffled = np.ascontiguousarray(array).view(np.uint8).reshape(-1, size).T.tobytes()
-    data = base64.b64encode(zlib.compress(shuffled, 1)).decode()
-    return {"dtype": array.dtype.name, "data": data}
+def layer(kind: str, label: str, array) -> dict:
+    """Return a mask or an integer array as a layer, with its bytes shuffled and deflated."""
+    dtype = np.dtype(np.uint8 if array.dtype == bool else array.dtype).newbyteorder("<")
+    shuffled = np.ascontiguousarray(array, dtype).view(np.uint8).reshape(-1, dtype.itemsize).T
+    data = base64.b64encode(zlib.compress(shuffled.tobytes(), 1)).decode()
+    return {"kind": kind, "label": label, "dtype": dtype.name, "data": data}

@@ -56,6 +56,7 @@ class SampleSet:
     Small columns are loaded at once (`columns`) and are attributes: `samples.sample_id`,
     `samples.num_readers`, and any others in the shards. `arrays` has the shape of each dataset with
     one array per sample. `attributes` are those of the first shard, and image_unit (HU for CT).
+    `index_of` finds a sample by its name.
 
     Each process opens the files itself on first use, so a set can be pickled, forked, and passed to
     workers.
@@ -84,6 +85,7 @@ class SampleSet:
         self.columns = {n: joined([part[-1][n] for part in filled]) for n in filled[0][-1]}
         self.shard_of = np.repeat(np.arange(len(parts)), counts)
         self.row_of = np.concatenate([np.arange(count) for count in counts])
+        self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
         self._centre()
         self.close()
 
@@ -222,18 +224,6 @@ class SampleSet:
         staple = self.array("staple", index) if str(rule) == "staple" else None
         count = max(int(self.num_readers[index]), 1)
         return np.stack([consensus_mask(one, count, staple, rule) for one in self.readers(index)])
-
-    def packed(self, name: str, index: int) -> bytes | None:
-        """Return a sample's array as stored: shuffled, then deflated; None if in several chunks."""
-        path = self.paths[self.shard_of[index]]
-        with readable(path):
-            dataset = self._shard(path)[name]
-            is_smaller = (self.size_vox[index] != self.shape_vox).any()
-            if is_smaller or dataset.chunks != (1, *self.arrays[name]):
-                return None
-            start = (int(self.row_of[index]), *[0] * (dataset.ndim - 1))
-            filters_left_out, content = dataset.id.read_direct_chunk(start)
-            return None if filters_left_out else content
 
     def table(self):
         """Return the scalar columns as a DataFrame, one row per sample, and its shard's path."""

@@ -82,12 +82,11 @@ def prototype_tables(evidence) -> list:
 
 def draw_nodules(inputs) -> list:
     """Return the explained nodules, each with one picture per map."""
-    place = {str(name): index for index, name in enumerate(inputs.samples.sample_id)}
     nodules = []
     for maps in inputs.explanations:
         run = f"{maps.experiment}, fold {maps.fold}, seed {maps.seed}"
         for name in maps.sample_id:
-            index, shown = place[name], []
+            index, shown = inputs.samples.index_of[name], []
             readers, consensus = inputs.samples.readers(index)[0], inputs.consensus_masks(index)[0]
             view = pictures.choose_view(readers > 0, consensus)
             paths = [("consensus", "consensus", pictures.outline_path(consensus, view))]

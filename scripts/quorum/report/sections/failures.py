@@ -98,8 +98,7 @@ def located(inputs) -> tuple:
 
 def draw_place(inputs, row) -> dict:
     """Return a picture of the surroundings of a nodule or mark, and its caption."""
-    samples = inputs.samples
-    (index,) = np.flatnonzero(samples.sample_id == row.sample_id)
+    samples, index = inputs.samples, inputs.samples.index_of[row.sample_id]
     grid = grid_of(samples, index)
     point = grid.lps_to_index((row.center_x_mm, row.center_y_mm, row.center_z_mm))
     place = np.clip(np.rint(point), 0, np.subtract(grid.shape, 1)).astype(int)

@@ -16,36 +16,27 @@ def section(inputs) -> Section:
     """Return one picture of weights per experiment, and one of drawn images where it has any."""
     drawn, found = inputs.tables.get("drawn_images"), []
     for name, part in inputs.ordered("first_layer").groupby("experiment", sort=False):
-        weights, own = [weights_tile(row) for row in part.itertuples()], []
-        if drawn is not None:
-            own = [image_tile(row) for row in drawn[drawn["experiment"] == name].itertuples()]
-        weights = mosaic(weights, f"{inputs.mark}{name}: weights")
-        made = mosaic(own, f"{inputs.mark}{name}: generated") if own else ""
-        found.append({"name": name, "weights": weights, "drawn": made})
+        weights = greys_of(part, "weights", white=1)
+        # From black (negative) to white.
+        greys = [128 + 127 * one / max(np.abs(one).max(), 1e-9) for one in weights]
+        one = {"name": name, "weights": mosaic(greys, f"{inputs.mark}{name}: weights"), "drawn": ""}
+        if drawn is not None and (own := greys_of(drawn[drawn["experiment"] == name])):
+            one["drawn"] = mosaic(own, f"{inputs.mark}{name}: generated")
+        found.append(one)
     return Section("", {"pictures": found})
 
 
-def mosaic(tiles: list, title: str):
-    """Return a picture of tiles side by side."""
-    tiles = tiles + [np.zeros_like(tiles[0])] * (-len(tiles) % PER_ROW)
-    rows = [np.hstack(tiles[k : k + PER_ROW]) for k in range(0, len(tiles), PER_ROW)]
-    return pictures.draw_picture(
-        np.vstack(rows)[..., None], [], pictures.View((), (), 0, ()), title
-    )
+def greys_of(table, column="pixels", white=255) -> list:
+    """Return the images (y, x) of a table's rows, whose values of 1 become `white`."""
+    rows = table[[column, "num_rows", "num_columns"]].itertuples(index=False)
+    return [white * np.reshape(values, size) for values, *size in rows]
 
 
-def weights_tile(row) -> np.ndarray:
-    """Return one unit's weights, from black (negative) to white."""
-    weights = np.reshape(row.weights, (row.num_rows, row.num_columns))
-    return enlarge(128 + 127 * weights / max(np.abs(weights).max(), 1e-9))
-
-
-def image_tile(row) -> np.ndarray:
-    """Return one drawn image."""
-    return enlarge(255 * np.reshape(row.pixels, (row.num_rows, row.num_columns)))
-
-
-def enlarge(grey) -> np.ndarray:
-    """Return an image in a black frame, with pixels large enough to be seen."""
-    times = max(1, SIDE_PX // max(grey.shape))
-    return np.pad(np.kron(grey, np.ones((times, times))).astype(np.uint8), 2)
+def mosaic(greys: list, title: str, times=0, frame_grey=0):
+    """Return a picture of framed images, enlarged so many times or until pixels can be seen."""
+    pixel = np.ones((times or max(1, SIDE_PX // max(greys[0].shape)),) * 2)
+    tiles = [np.pad(np.kron(grey, pixel), 2, constant_values=frame_grey) for grey in greys]
+    tiles += [np.zeros_like(tiles[0])] * (-len(tiles) % PER_ROW)
+    canvas = np.block([tiles[k : k + PER_ROW] for k in range(0, len(tiles), PER_ROW)])
+    whole = pictures.View((), (), 0, ())
+    return pictures.draw_picture(canvas.astype(np.uint8)[..., None], [], whole, title)

@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.report import pictures
-from quorum.report.sections.first_layer import mosaic
+from quorum.report.sections.first_layer import greys_of, mosaic
 from quorum.report.tables import Section, declared, records
 
 TITLE = "Nodules from a description"
@@ -32,15 +32,14 @@ def section(inputs) -> Section:
     for name, part in nodules.groupby("experiment", sort=False):
         by_subject = dict(list(part.groupby("subject")))
         chosen = by_subject[REAL]["sample_id"].iloc[:NUM_SHOWN]
-        for subject in MARKS:
-            rows = by_subject[subject].set_index("sample_id").loc[chosen]
-            tiles = [tile(row) for row in rows.itertuples()]
-            title = f"{inputs.mark}{name}: {MARKS[subject]}"
-            shown.append({"title": title, "picture": mosaic(tiles, title)})
+        rows = {who: by_subject[who].set_index("sample_id").loc[chosen] for who in MARKS}
+        greys = {MARKS[who]: greys_of(own) for who, own in rows.items()}
         if inputs.samples:
-            title = f"{inputs.mark}{name}: the training nodule most like each generated one"
-            tiles = [middle(inputs, row) for row in rows.itertuples()]
-            shown.append({"title": title, "picture": mosaic(tiles, title)})
+            nearest = [middle(inputs, row) for row in rows[GENERATED].itertuples()]
+            greys["the training nodule most like each generated one"] = nearest
+        for words, own in greys.items():
+            title = f"{inputs.mark}{name}: {words}"
+            shown.append({"title": title, "picture": mosaic(own, title, 2, pictures.GAP_GREY)})
     tables = [declared("generated-summary", said), declared("generated-copies", records(copies))]
     if "painted_volumes" in inputs.tables:
         files = inputs.ordered("painted_volumes").groupby("experiment", sort=False)["file"]
@@ -53,18 +52,9 @@ def section(inputs) -> Section:
 
 def middle(inputs, row) -> np.ndarray:
     """Return the middle slice of the training nodule most like a row's, in the same size."""
-    samples = inputs.samples
-    image = samples.image(samples.sample_id.tolist().index(row.nearest_id))[0]
+    image = inputs.samples.image(inputs.samples.index_of[row.nearest_id])[0]
     image = image[len(image) // 2]
     y, x = (image.shape[0] - row.num_rows) // 2, (image.shape[1] - row.num_columns) // 2
     part = image[y : y + row.num_rows, x : x + row.num_columns]
     low, high = inputs.settings["train_model"]["hu_window"]
-    grey = np.clip((part - low) / (high - low), 0, 1)
-    return tile(row._replace(pixels=grey.ravel()))
-
-
-def tile(row) -> np.ndarray:
-    """Return a nodule's middle slice, twice as large."""
-    grey = 255 * np.reshape(row.pixels, (row.num_rows, row.num_columns))
-    larger = np.kron(grey, np.ones((2, 2))).astype(np.uint8)
-    return np.pad(larger, 2, constant_values=pictures.GAP_GREY)
+    return 255 * np.clip((part - low) / (high - low), 0, 1)

@@ -1,6 +1,6 @@
 """How images were resampled to a common grid."""
 
-from quorum.report.tables import Section, declared, records
+from quorum.report.tables import Section, declared
 
 TITLE = "How the images were prepared"
 PLACES = {"data": 15}
@@ -9,8 +9,6 @@ NEEDS = ("grid",)
 
 def section(inputs) -> Section:
     """Return the grid with reasons."""
-    rows = []
-    for row in records(inputs.tables["grid"]):
-        values = ", ".join(f"{value:.4g}" for value in row["values"])
-        rows.append(row | {"values": values})
-    return Section("", {}, [declared("grid", rows)])
+    grid = inputs.tables["grid"]
+    words = [", ".join(f"{value:.4g}" for value in values) for values in grid["values"]]
+    return Section(tables=[declared("grid", grid.assign(values=words))])

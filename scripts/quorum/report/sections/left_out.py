@@ -12,5 +12,4 @@ def section(inputs) -> Section:
     frame = inputs.tables["left_out"]
     by = ["experiment", "measure", "left_out"]
     rows = frame.groupby(by, sort=False)["value"].agg(["mean", "min", "max", "size"]).reset_index()
-    table = declared("left-out", rows)
-    return Section("", {}, [table])
+    return Section(tables=[declared("left-out", rows)])

@@ -9,6 +9,4 @@ NEEDS = ("membership",)
 
 def section(inputs) -> Section:
     """Return how well training samples can be told from others, per run."""
-    rows = inputs.ordered("membership")
-    table = declared("membership", rows)
-    return Section("", {}, [table])
+    return Section(tables=[declared("membership", inputs.ordered("membership"))])

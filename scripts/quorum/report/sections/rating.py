@@ -61,9 +61,8 @@ def name_of(row) -> str:
 def by_rating(summary) -> list:
     """Return one row per experiment, outline and rating, with its measures as columns."""
     rows = []
-    for names, part in summary.groupby(["experiment", "outline", "rating"], sort=False):
-        row = dict(zip(("experiment", "outline", "rating"), names, strict=True))
+    for _, part in summary.groupby(["experiment", "outline", "rating"], sort=False):
         found = {one["measure"]: one for one in records(part)}
-        row |= {key: found["correlation"][key] for key in ("low", "high")}
-        rows.append(row | {measure: one["value"] for measure, one in found.items()})
+        # The interval is that of the correlation.
+        rows.append(found["correlation"] | {name: one["value"] for name, one in found.items()})
     return sorted(rows, key=lambda row: row["rating"] != SUSPICION)

@@ -147,9 +147,13 @@ def draw_sample(inputs, index: int, tones: dict):
         words = "consensus" if len(structures) == 1 else f"structure {number + 1}"
         paths.append((f"consensus shape{number}", words, pictures.outline_path(mask, view)))
     for number, experiment in enumerate(inputs.experiments):
-        run = inputs.drawn_runs.get((experiment, name))
-        if run is not None:
-            parts = (pictures.outline_path(one, view, level) for one, level in run.levels(name))
+        if run := inputs.drawn_runs.get((experiment, name)):
+            # Where a probability crosses the threshold, the line is smoother than around a mask.
+            if run.shows_probability:
+                volumes, level = run.probability(name, run.central), float(run.thresholds[0])
+            else:
+                volumes, level = run.masks(name, run.central), 0.5
+            parts = (pictures.outline_path(one, view, level) for one in volumes)
             look = f"model model{number} tone{tones[experiment]}"
             paths.append((look, experiment, "".join(parts)))
     is_chest = inputs.is_hu and inputs.noun == "nodule"

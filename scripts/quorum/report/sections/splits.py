@@ -1,6 +1,6 @@
 """The split into parts, by patient."""
 
-from quorum.report.tables import Section, declared, records
+from quorum.report.tables import Section, declared
 
 TITLE = "Split by patient"
 PLACES = {"cohort": 20}
@@ -16,6 +16,5 @@ def section(inputs) -> Section:
     )
     tables = [declared("splits", counts)]
     if "table_one" in inputs.tables:
-        rows = records(inputs.tables["table_one"])
-        tables.append(declared("table-1", rows))
+        tables.append(declared("table-1", inputs.tables["table_one"]))
     return Section(f"{len(splits)} patients in {len(counts)} parts", {}, tables)
