@@ -24,6 +24,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.files import write_text, write_whole
 from quorum.core.plugs import DATA_SETS
 from quorum.images.image_files import read_header
+from quorum.samples.from_files import usable
 from quorum.samples.grid import choose_spacing
 from quorum.samples.listing import dropped_row, hide_names, write_rows
 
@@ -60,7 +61,7 @@ def measure(module, source: dict, row: dict):
             return module.measure(source, row)
         if not isinstance(row["path"], str):
             raise Dropped("no image", "its file is missing")
-        geometry = read_header(row["path"])[1]
+        geometry = usable(read_header, row["path"])[1]
         return geometry.shape, geometry.spacing_mm
     except Dropped as dropped:
         return dropped

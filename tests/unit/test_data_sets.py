@@ -46,6 +46,16 @@ def write_x_rays(folder, parts: dict):
     pd.DataFrame(rows).to_csv(folder / "labels.csv", index=False)
 
 
+@pytest.mark.parametrize("spacing_mm", [None, [1, 1, 1]], ids=["header", "pixels"])
+def test_one_damaged_image_of_a_collection_is_dropped_with_its_reason(tmp_path, spacing_mm):
+    write_x_rays(tmp_path / "rays", {f"0000000{k}_000": "train" for k in range(4)})
+    (tmp_path / "rays" / "train" / "00000002_000.png").write_bytes(b"no image")
+    source = {"kind": "chest_xray", "root": str(tmp_path / "rays")}
+    samples, _ = make_data_set(tmp_path, spacing_mm=spacing_mm, **source)
+    assert len(samples) == 3
+    assert pd.read_csv(tmp_path / "dropped.csv")["sample_id"].tolist() == ["00000002_000"]
+
+
 def test_a_published_split_that_leaks_patients_is_refused_with_their_names(tmp_path):
     parts = {f"0000000{k}_000": "test" if k > 6 else "train" for k in range(9)}
     write_x_rays(tmp_path / "sound", parts)

@@ -102,6 +102,7 @@ rule score_experiment:
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
         mem_mb=grows(4000),
         runtime=grows(240),
+        gpu=0,
     params:
         plugs_code,
         looks=whole_path("<results>/freeze_plan/looks"),

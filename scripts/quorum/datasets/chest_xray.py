@@ -7,6 +7,7 @@ import pandas as pd
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_foreign_csv
 from quorum.images.image_files import read_image
+from quorum.samples.from_files import usable
 from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "Wang et al. 2017, ChestX-ray8, CVPR, arXiv 1705.02315; NIH Clinical Center, free to use"
@@ -61,7 +62,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a greyscale image; some files are in colour, with equal channels."""
     if pd.isna(row["path"]):
         raise Dropped("no image", f"{row['sample_id']}.png is missing")
-    image, _ = read_image(row["path"])
+    image, _ = usable(read_image, row["path"])
     ids = row["sample_id"], row["patient_id"]
     reported = row["class"].lower().split("|")
     labels = {name: float(name in reported) for name in FINDINGS}

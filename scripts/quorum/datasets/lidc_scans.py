@@ -40,16 +40,7 @@ SPACING_MM = 2.0  # as in phantom_lungs
 SUFFIXES = (*volume_files.SUFFIXES, *archives.SUFFIXES)
 LISTED = ("file", "x_mm", "y_mm", "z_mm", "diameter_mm")  # in nodules.csv
 NUM_SUBSETS = 10  # of LUNA16
-
-
-def fields(source: dict) -> list:
-    """Return the fields of a scan: its nodules, and how many readers marked each."""
-    return list(DETECTION)
-
-
-def structures(source: dict) -> list:
-    """Return the name of the only outlined structure."""
-    return ["lungs"]
+FIELDS, STRUCTURES = list(DETECTION), ["lungs"]
 
 
 @functools.cache
@@ -102,23 +93,28 @@ def measure(source: dict, row: dict) -> tuple:
 
 def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a scan's lungs with their nodules."""
-    image, lungs, coverage, grid, labels, repairs = scan_of(row["path"])
+    image, lungs, coverage, grid, labels, repairs = scan_of(row["path"], images)
     ids, readers = (row["sample_id"], row["patient_id"]), lungs[None].astype(np.uint8)
     return Sample(*ids, image[None], readers, 1, coverage, grid, labels=labels, repairs=repairs)
 
 
 @functools.lru_cache(maxsize=2)  # a series takes seconds to read
-def scan_of(path: str) -> tuple:
+def scan_of(path: str, images=None) -> tuple:
     """Return image, lungs, coverage, grid, labels and repairs; doubtful nodules aren't covered.
 
-    An unusable series, or one without lungs, is dropped; the others are still used.
+    An unusable series, or one without lungs, is dropped; the others are still used. `images` has
+    the series that check_images has seen.
     """
+    named = name_of(path)
     try:
-        scan, about = open_series(path)
+        if images and named in images:
+            scan = images.scan(named).in_memory()
+            about = {"series_uid": named, "reason": scan.repairs}
+        else:
+            scan, about = open_series(path)
         image, lungs, coverage, grid = read_lungs(scan, SPACING_MM)
     except InputError as error:
         raise Dropped("no usable scan", str(error)) from error
-    named = name_of(path)
     known = named if named in annotations()[0].index else about["series_uid"]
     is_lidc = known in annotations()[0].index
     labels = find_marked(scan, known, grid) if is_lidc else listed_nodules(Path(path), grid)

@@ -55,18 +55,12 @@ DENSER, TURN_RAD, STRETCH, THICK_SHARE, THICK_VOX = 5, (0.5, 0.2, 0.2), 0.2, 1 /
 # voxel's share of air (1 at -860 HU) is raised to a power above 1 (choice).
 HAZE, WIDER, LUNG_HU = (-0.06, 0.15), (0.8, 1.4), -860.0
 NUM_TRIES = 200
-
-
-structures, measure = lidc_scans.structures, lidc_scans.measure
-
-
-def fields(source: dict) -> list:
-    """Return the fields of a scan, and which nodules were pasted into it."""
-    return [
-        *lidc_scans.fields(source),
-        Field("nodules_from", TEXT, (), "", "nodules that were pasted: all, few or generated"),
-        Field("only_trained", "uint8", (), "", "1: never scored"),
-    ]
+FIELDS = [
+    *lidc_scans.FIELDS,
+    Field("nodules_from", TEXT, (), "", "nodules that were pasted: all, few or generated"),
+    Field("only_trained", "uint8", (), "", "1: never scored"),
+]
+STRUCTURES, measure = lidc_scans.STRUCTURES, lidc_scans.measure
 
 
 def list_samples(source: dict, tables=None) -> pd.DataFrame:

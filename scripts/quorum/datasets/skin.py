@@ -7,6 +7,7 @@ import pandas as pd
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_foreign_csv
 from quorum.images.image_files import read_image
+from quorum.samples.from_files import usable
 from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "Tschandl et al. 2018, Scientific Data 5, 180161, doi 10.1038/sdata.2018.161; CC BY-NC 4.0"
@@ -61,10 +62,10 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a photograph (3 channels), its outline if it has one, and its labels."""
     if pd.isna(row["path"]):
         raise Dropped("no photograph", f"{row['sample_id']}.jpg is missing")
-    image, _ = read_image(row["path"])
+    image, _ = usable(read_image, row["path"])
     readers, num_readers = None, 0
     if not pd.isna(row["mask"]):
-        mask, _ = read_image(row["mask"])
+        mask, _ = usable(read_image, row["mask"])
         readers, num_readers = (mask[:1] > 0).astype("uint8"), 1
     labels = {name: row[name] for name in ("class", "age", "sex", "place")}
     ids = row["sample_id"], row["patient_id"]

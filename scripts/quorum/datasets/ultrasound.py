@@ -7,8 +7,9 @@ import numpy as np
 import pandas as pd
 from scipy import ndimage
 
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped, InputError
 from quorum.images.image_files import read_image
+from quorum.samples.from_files import usable
 from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = (
@@ -43,16 +44,13 @@ def list_samples(source: dict, tables=None) -> pd.DataFrame:
 def read_sample(source: dict, row: dict, images=None) -> Sample:
     """Return a greyscale image with all its tumours as one outline."""
     path = Path(row["path"])
-    image = read_image(path)[0][:1]
+    image = usable(read_image, path)[0][:1]
     readers = np.zeros(image.shape, np.uint8)
     masks = sorted(path.parent.glob(f"{path.stem}_mask*.png"))
     for name in masks:
-        mask = read_image(name)[0][:1]
+        mask = usable(read_image, name)[0][:1]
         if mask.shape != image.shape:
-            raise InputError(
-                f"the mask {name} is {mask.shape[2:]} pixels", f"{image.shape[2:]}, as its image",
-                "download that file again",
-            )  # fmt: skip
+            raise Dropped("other size", f"{name} is {mask.shape[2:]} pixels, unlike its image")
         readers |= mask > 0
     image = hide_marks(image) if source["hides_marks"] else image
     ids = row["sample_id"], row["patient_id"]

@@ -36,6 +36,9 @@ container-image: my-registry/quorum:latest
 #   predict_samples:
 #     nvidia_gpu: nvidia-tesla-t4
 #     gpu: 1
+#   score_experiment:
+#     nvidia_gpu: nvidia-tesla-t4
+#     gpu: 1
 #   train_nnunet:
 #     nvidia_gpu: nvidia-tesla-t4
 #     gpu: 1

@@ -33,6 +33,9 @@ set-resources:
   predict_samples:
     gpu_manufacturer: nvidia
     # gpu: 1
+  score_experiment:
+    gpu_manufacturer: nvidia
+    # gpu: 1
   # nnU-Net, if enabled: hours on one GPU.
   train_nnunet:
     gpu_manufacturer: nvidia

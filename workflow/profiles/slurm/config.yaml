@@ -32,6 +32,10 @@ set-resources:
   predict_samples:
     slurm_partition: gpu
     gpu: 1
+  # The same for other tasks than segmentation: a detector needs hours of CPU for 1,000 scans.
+  score_experiment:
+    slurm_partition: gpu
+    gpu: 1
   # nnU-Net, if enabled: hours on one GPU.
   train_nnunet:
     slurm_partition: gpu
