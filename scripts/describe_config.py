@@ -10,14 +10,13 @@ the first comment in its file.
 
 import json
 
-import jinja2
-
 from quorum.core.command import make_parser, run_command
 from quorum.core.config import EXPERIMENTS, ROOT, SCHEMAS, load_yaml
 from quorum.core.files import write_text
 from quorum.core.plugs import DATA_SETS, LOSSES, NETWORKS, TASKS
 from quorum.core.tables import TABLES, load_schema
 from quorum.evaluation.measures import FARTHEST, MEASURES
+from quorum.report.svg import open_templates
 
 KINDS = (
     ("Data sets", "Additional keys of `source`", DATA_SETS),
@@ -38,13 +37,8 @@ def main(argv=None):
 
 def page(name: str) -> str:
     """Return a page as Markdown: its template, filled in with the facts."""
-    templates = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(SCHEMAS / "pages"),
-        undefined=jinja2.StrictUndefined,
-        trim_blocks=True,
-        autoescape=False,  # Markdown, not HTML
-    )
-    templates.filters |= {"cell": cell, "json": json.dumps, "sentence": sentence}
+    filters = {"cell": cell, "json": json.dumps, "sentence": sentence}
+    templates = open_templates(SCHEMAS / "pages", is_html=False, **filters)
     return templates.get_template(f"{name}.md.j2").render(facts()).rstrip() + "\n"
 
 

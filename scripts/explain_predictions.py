@@ -22,31 +22,15 @@ from quorum.cohort.split import samples_of
 from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
-from quorum.core.model_files import read_models
 from quorum.prediction.explain import ClassMap, PooledLogit, check_sanity, evidence_rows
 from quorum.prediction.explanation_files import WORDS, write_explanations
 from quorum.prediction.map_tests import measure_maps
-from quorum.prediction.predict import fitted_network, load_network
+from quorum.prediction.predict import fitted_network, load_network, open_runs
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.reader_masks import paste
-from quorum.samples.shards import open_shards
-from quorum.tasks import make_task, read_plan
-from quorum.training.added_inputs import add_positions
+from quorum.tasks import make_task
 from quorum.training.batches import plain_draw
 from quorum.training.store import load_store
-
-
-def read_run(args) -> tuple:
-    """Return the model and the cubes, after checking that they match."""
-    plan, cubes = read_plan(args.plan), open_shards(args.shards)
-    task = plan["settings"]["task"]["name"]
-    (model,) = read_models([args.model], plan, cubes.data_kind, task)
-    add_positions(cubes, plan["settings"], args.slices)
-    if model["settings"]["method"] != "network":
-        raise InputError(
-            f"{model['experiment']} is not a network", "a network", "explain another experiment"
-        )
-    return model, cubes
 
 
 def drawn_answers(path, model: dict, choose) -> tuple:
@@ -132,7 +116,11 @@ def main(argv=None):
     parser.add_argument("--methods", required=True, nargs="+", choices=list(WORDS))
     args = parser.parse_args(argv)
     torch.set_num_threads(args.threads)
-    model, cubes = read_run(args)
+    _, cubes, (model,) = open_runs(args, [args.model])
+    if model["settings"]["method"] != "network":
+        raise InputError(
+            f"{model['experiment']} is not a network", "a network", "explain another experiment"
+        )
 
     def choose(ids):
         order = np.random.default_rng(args.seed).permutation(len(ids))

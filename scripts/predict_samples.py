@@ -24,7 +24,6 @@ from quorum.cohort.split import samples_of
 from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
-from quorum.core.model_files import read_models
 from quorum.core.run_files import ENSEMBLE
 from quorum.evaluation.analysis_plan import TEST, read_frozen_plan
 from quorum.prediction.predict import (
@@ -32,29 +31,15 @@ from quorum.prediction.predict import (
     image_outliner,
     load_network,
     num_samples,
+    open_runs,
     write_samples,
 )
 from quorum.prediction.prediction_files import PredictionsWriter
-from quorum.samples.shards import open_shards
-from quorum.tasks import make_task, read_plan
+from quorum.tasks import make_task
 from quorum.tasks.segmentation.ablation import COLUMNS, clinical_gains, measure_gains
 from quorum.tasks.segmentation.calibrate import flip_sets, pick_answer
-from quorum.training.added_inputs import add_positions, without_each
+from quorum.training.added_inputs import without_each
 from quorum.training.store import StreamedStore, load_store
-
-
-def read_inputs(args) -> tuple:
-    """Return the samples and the models; several of them can only predict the test set."""
-    if len(args.models) > 1 and not args.frozen_plan:
-        raise InputError(
-            f"{len(args.models)} runs would predict a fold that some of them were trained on",
-            "one run, which predicts its held-out fold",
-            "pass one model, or --frozen-plan to predict the test set",
-        )
-    plan, samples = read_plan(args.plan), open_shards(args.shards)
-    models = read_models(args.models, plan, samples.data_kind)
-    add_positions(samples, plan["settings"], args.slices)
-    return samples, models
 
 
 def write_predictions(args, models: list, samples, chosen: list, attributes: dict, frozen):
@@ -114,7 +99,13 @@ def main(argv=None):
     args = make_parser(__doc__, flags, outputs="predictions", **files).parse_args(argv)
     torch.set_num_threads(args.threads)
     frozen = read_frozen_plan(args.frozen_plan) if args.frozen_plan else None
-    samples, models = read_inputs(args)
+    if len(args.models) > 1 and not frozen:
+        raise InputError(
+            f"{len(args.models)} runs would predict a fold that some of them were trained on",
+            "one run, which predicts its held-out fold",
+            "pass one model, or --frozen-plan to predict the test set",
+        )
+    _, samples, models = open_runs(args, args.models, "segmentation")
     first, splits = models[0], args.read("splits")
     part = TEST if frozen else f"fold{first['fold']}"
     chosen = make_task(first).select(samples, samples_of(samples, splits, [part]), part)

@@ -23,17 +23,15 @@ import torch
 from quorum.cohort.split import samples_of
 from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
 from quorum.core.files import write_whole_folder
-from quorum.core.model_files import read_models
 from quorum.core.tables import write_table
 from quorum.evaluation.analysis_plan import TEST, log_look, read_frozen_plan, read_looks
 from quorum.prediction.judge import judge_of, rater_of
 from quorum.prediction.learned_images import learned_tables
-from quorum.prediction.predict import load_network
+from quorum.prediction.predict import load_network, open_runs
 from quorum.prediction.prediction_files import read_outlines
 from quorum.samples.shard_writer import WHOLE_VOX
-from quorum.samples.shards import open_shards
-from quorum.tasks import make_task, read_plan
-from quorum.training.added_inputs import add_positions, without_each
+from quorum.tasks import make_task
+from quorum.training.added_inputs import without_each
 from quorum.training.store import StreamedStore, load_store
 
 
@@ -75,11 +73,8 @@ def main(argv=None):
     reads = "plan models+ splits shards+ slices?+ frozen-plan? looks?"
     args = make_parser(__doc__, flags, reads=reads, outputs="tables").parse_args(argv)
     torch.set_num_threads(args.threads)
-    plan, samples = read_plan(args.plan), open_shards(args.shards)
+    plan, samples, models = open_runs(args, args.models)
     splits = args.read("splits")
-    add_positions(samples, plan["settings"], args.slices)
-    task = plan["settings"]["task"]["name"]
-    models = read_models(args.models, plan, samples.data_kind, task)
     if args.frozen_plan:
         frozen = read_frozen_plan(args.frozen_plan)
         log_look(args.looks, plan["name"], predictions=args.models, plan=frozen)

@@ -128,6 +128,13 @@ def chance_of(values) -> float:
     return float(min(least, 2 * norm.sf(abs(drawn.mean()) / spread))) if spread else 0.0
 
 
+def mean_gain(differences, patients) -> dict:
+    """Return the mean of paired differences with its interval and p value, for `clear_signs`."""
+    weights = weights_of(patients, resamples=2000, seed=0)
+    means = weights @ np.asarray(differences, float) / weights.sum(1)
+    return ends_of(means) | {"p_value": chance_of(means)}
+
+
 def clear_signs(rows: list) -> list:
     """Return which differences are clearly above 0 (1), below (-1) or neither (0).
 

@@ -16,7 +16,6 @@ from quorum.samples.consensus import (
 # many easy background voxels would hide the errors at the border (choice).
 BAND_MM = 5.0
 NUM_BINS = 10
-NAN = float("nan")
 
 
 def band_around(readers, coverage, spacing_mm) -> tuple:
@@ -39,7 +38,7 @@ def calibration_measures(probability, share) -> dict:
     The mean squared and mean signed difference between probability and fraction of readers; nan
     without voxels.
     """
-    apart, brier, bias = np.asarray(probability, float) - np.asarray(share, float), NAN, NAN
+    apart, brier, bias = np.asarray(probability, float) - np.asarray(share, float), np.nan, np.nan
     if apart.size:
         brier, bias = float((apart**2).mean()), float(apart.mean())
     return {"num_band_voxels": apart.size, "brier_band": brier, "bias_band": bias}
@@ -79,7 +78,7 @@ def energy_distance(samples, readers) -> dict:
     across = mean_distances(samples, readers).mean()
     within = [mean_distances(masks, masks) for masks in (samples, readers)]
     every = sum(distances.mean() for distances in within)
-    distinct = [float(d.sum() / (len(d) * (len(d) - 1))) if len(d) > 1 else NAN for d in within]
+    distinct = [float(d.sum() / (len(d) * (len(d) - 1))) if len(d) > 1 else np.nan for d in within]
     return {
         "ged_squared": float(2 * across - every),
         "ged_squared_distinct": float(2 * across - sum(distinct)),
@@ -136,7 +135,7 @@ def bin_rows(bins) -> list:
     bins = np.zeros((NUM_BINS, 3)) + bins
     return [
         {"bin": k, "bin_low": k / NUM_BINS, "bin_high": (k + 1) / NUM_BINS,
-         "num_voxels": int(count), "mean_probability": probability / count if count else NAN,
-         "mean_share": share / count if count else NAN}
+         "num_voxels": int(count), "mean_probability": probability / count if count else np.nan,
+         "mean_share": share / count if count else np.nan}
         for k, (count, probability, share) in enumerate(bins)
     ]  # fmt: skip

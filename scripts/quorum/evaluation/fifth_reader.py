@@ -19,7 +19,6 @@ ENDPOINTS = {
     "readers": ("dice", "readers", "margin_dice"),
     "volume": (VOLUME_SHARE, "others", "margin_volume"),
 }
-NAN = float("nan")
 
 
 def endpoint_values(scores: pd.DataFrame, plan: dict) -> dict:
@@ -53,7 +52,7 @@ def non_inferiority_p(values, patients, *, margin: float, resamples: int, seed: 
     """
     weights = weights_of(patients, resamples=resamples, seed=seed)[1:]
     means = weights @ np.asarray(values, float) / weights.sum(1)
-    return (1 + (means <= -margin).sum()) / (resamples + 1) if len(means) else NAN
+    return (1 + (means <= -margin).sum()) / (resamples + 1) if len(means) else np.nan
 
 
 def endpoint_rows(scores: pd.DataFrame, *, part: str, plan: dict) -> list:

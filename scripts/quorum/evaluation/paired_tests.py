@@ -31,7 +31,6 @@ COMPARED = (
 FLIPS_PER_TEST = 100
 CHUNK = 10_000  # flips at a time: 20 MB for 500 patients
 TEST = "patient_sign_flip"
-NAN = float("nan")
 LIMIT = 1.96  # standard normal: 95 % of differences
 # ASSUME: a slope needs at least three volumes (choice).
 MIN_POINTS = 3
@@ -75,15 +74,10 @@ def values_side_by_side(values: dict, key) -> tuple:
 
     `values` has the `nodule_values` of each experiment; the key is a measure and a reference.
     """
-    columns, patients = {}, pd.Series(dtype=object)
-    for experiment, found in values.items():
-        if key not in found:
-            continue
-        nodules = whole(average_seeds(found[key]))
-        columns[experiment] = nodules["value"]
-        patients = nodules["patient_id"].astype(object).combine_first(patients)
-    frame = pd.DataFrame(columns).sort_index()
-    return frame, patients.reindex(frame.index)
+    nodules = {name: whole(average_seeds(own[key])) for name, own in values.items() if key in own}
+    frame = pd.DataFrame({name: own["value"] for name, own in nodules.items()}).sort_index()
+    owners = dict(pair for own in nodules.values() for pair in own["patient_id"].items())
+    return frame, pd.Series(owners, frame.index, dtype=object)
 
 
 def compare_pairs(values: dict, *, data_kind: str, plan: dict, resamples: int, seed: int):
@@ -110,11 +104,11 @@ def compare_pairs(values: dict, *, data_kind: str, plan: dict, resamples: int, s
                 "experiment_a": a, "experiment_b": b, "measure": measure, "reference": reference,
                 **interval, "difference": interval["value"], "num_resamples": flips,
                 "mean_a": frame[a][both].mean(), "mean_b": frame[b][both].mean(),
-                "p_value": p if interval["num_patients"] >= MIN_PATIENTS else NAN,
+                "p_value": p if interval["num_patients"] >= MIN_PATIENTS else np.nan,
             })  # fmt: skip
     table = pd.DataFrame(rows, columns=column_names("pairs"))
     method, tested = plan["experiments_correction"], table["p_value"].notna()
-    table["p_adjusted"] = NAN
+    table["p_adjusted"] = np.nan
     if tested.any():
         adjusted = multipletests(table.loc[tested, "p_value"], method=method)[1]
         table.loc[tested, "p_adjusted"] = adjusted
@@ -167,7 +161,7 @@ def rank_rows(values: dict, key, *, resamples: int, seed: int) -> list:
     drawn = rankdata(sign * np.round(means, 12), axis=1)
     own = rankdata(sign * np.round(frame.mean().to_numpy(), 12))
     firsts = drawn == drawn.min(axis=1, keepdims=True)
-    low, high = np.percentile(drawn, INTERVAL, axis=0) if len(names) >= MIN_PATIENTS else (NAN, NAN)
+    low, high = np.where(len(names) >= MIN_PATIENTS, np.percentile(drawn, INTERVAL, axis=0), np.nan)
     shared = {
         "measure": key[0], "reference": key[1], "num_experiments": len(frame.columns),
         "num_nodules": len(frame), "num_patients": len(names), "kendall_tau": mean_tau(own, drawn),
@@ -189,8 +183,8 @@ def mean_tau(own, drawn) -> float:
     ours, theirs = np.sign(own[first] - own[second]), np.sign(drawn[:, first] - drawn[:, second])
     scale = np.sqrt((ours**2).sum() * (theirs**2).sum(1))
     agree = theirs @ ours
-    tau = np.divide(agree, scale, out=np.full(len(agree), NAN), where=scale > 0)
-    return float(np.nanmean(tau)) if np.isfinite(tau).any() else NAN
+    tau = np.divide(agree, scale, out=np.full(len(agree), np.nan), where=scale > 0)
+    return float(np.nanmean(tau)) if np.isfinite(tau).any() else np.nan
 
 
 def bland_altman_rows(experiment: str, scores: pd.DataFrame, **chance) -> list:

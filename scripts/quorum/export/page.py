@@ -29,7 +29,7 @@ from quorum.networks import crop_divisors
 from quorum.prediction.find_nodules import LEAST
 from quorum.prediction.lungs import header_of
 from quorum.report import LOOK, PAGE
-from quorum.report.svg import number, open_templates
+from quorum.report.svg import open_templates
 from quorum.samples.series_masks import to_series
 from quorum.sources.npm import fetch_packages
 from quorum.tasks.segmentation.calibrate import pick_answer
@@ -86,7 +86,6 @@ def write_page(path: Path, models: dict, settings: dict, files: dict, **values):
     shared = {"guidelines": read_guidelines(), "whole": settings.get("whole")}
     shared["is_phantom"] = any(model["data_kind"] == "phantom" for model in models.values())
     templates = open_templates(PAGE, is_html=True)
-    templates.filters["number"] = number
     templates.get_template(path.name).stream(
         values | shared, version=__version__, page=Markup(bundle("page", {})),
         style=Markup("".join(style.read_text("utf-8") for style in STYLES)),

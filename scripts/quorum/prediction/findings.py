@@ -9,7 +9,7 @@ from scipy import ndimage
 
 from quorum.core.command import log_counts, progress
 from quorum.core.tables import write_table
-from quorum.datasets.lidc.ratings import MIDDLE, RATINGS, texture_name
+from quorum.datasets.lidc.ratings import RATINGS, texture_name
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.scans import read_grid
@@ -17,8 +17,8 @@ from quorum.prediction.predict import ready_network
 from quorum.prediction.regions import flipped_axes, point_region, predict_region
 from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import to_series
-from quorum.tasks.rating.rows import SUSPICION, similar
-from quorum.tasks.rating.steps import STEPS, moments
+from quorum.tasks.rating.rows import SUSPECTING, similar
+from quorum.tasks.rating.steps import moments
 from quorum.tasks.segmentation.postprocessing import fill_holes, nearest_component
 from quorum.training.augmentation import normalise
 
@@ -240,6 +240,6 @@ def rate_findings(model: dict, scan, findings: list):
         row = finding.row
         for name, mean, spread in zip(RATINGS, means.tolist(), spreads.tolist(), strict=True):
             row |= {f"rating_{name}": mean, f"rating_{name}_spread": spread}
-        row["share_suspecting"] = float(shares[0, STEPS.index((SUSPICION, MIDDLE))])
+        row["share_suspecting"] = float(shares[0, SUSPECTING])
         row["texture"] = texture_name(row["rating_texture"])
         row |= similar(model["known"], means.tolist(), row["volume_mm3"])

@@ -5,9 +5,9 @@ import torch
 
 from quorum.core.errors import InputError
 from quorum.core.model_files import read_model, refuse_other_kind
-from quorum.datasets.lidc.ratings import RATINGS
 from quorum.prediction.predict import ready_network
 from quorum.tasks import make_task
+from quorum.tasks.rating.rows import SUSPICION
 from quorum.tasks.rating.steps import moments
 from quorum.tasks.restoration import FIELD_MM
 from quorum.training.augmentation import normalise
@@ -48,8 +48,7 @@ def rater_of(path, data_kind: str):
         start = np.subtract(hu.shape[1:], settings["crop_vox"]) // 2
         middle = tuple(slice(a, a + n) for a, n in zip(start, settings["crop_vox"], strict=True))
         image, inside = (torch.tensor(one[:, *middle]) for one in (hu, outline))
-        ratings = read(normalise(image[:, None], settings["hu_window"]), inside)
-        return ratings[:, list(RATINGS).index("malignancy")]
+        return read(normalise(image[:, None], settings["hu_window"]), inside)[:, SUSPICION]
 
     return rate
 

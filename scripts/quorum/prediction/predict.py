@@ -8,12 +8,14 @@ import torch
 from quorum.baselines.rules import apply_baseline, load_case
 from quorum.core.command import progress
 from quorum.core.errors import InputError
+from quorum.core.model_files import read_models
 from quorum.samples.clicks import click_points, crop_starts, nodule_generator
-from quorum.tasks import make_task
+from quorum.samples.shards import open_shards
+from quorum.tasks import make_task, read_plan
 from quorum.tasks.segmentation.calibrate import crop_probability, flip_sets, pick_answer
 from quorum.tasks.segmentation.postprocessing import NONE, STEPS, finish_share
 from quorum.tasks.segmentation.whole import whole_shares
-from quorum.training.added_inputs import add_clinical
+from quorum.training.added_inputs import add_clinical, add_positions
 from quorum.training.batches import plain_draw
 from quorum.training.crops import check_size, cut_batch
 from quorum.training.precision import choose_speed
@@ -26,6 +28,17 @@ class WithRates(torch.overrides.TorchFunctionMode):
     def __torch_function__(self, function, types, args=(), kwargs=None):
         on_cpu = {"device": "cpu"} if function is torch.linspace else {}
         return function(*args, **(kwargs or {}) | on_cpu)
+
+
+def open_runs(args, paths, task: str | None = None) -> tuple:
+    """Return a script's plan, its samples as that plan sees them, and the models at `paths`.
+
+    These must be runs of the plan on such samples, and of the `task` if one is named.
+    """
+    plan, samples = read_plan(args.plan), open_shards(args.shards)
+    models = read_models(paths, plan, samples.data_kind, task or plan["settings"]["task"]["name"])
+    add_positions(samples, plan["settings"], args.slices)
+    return plan, samples, models
 
 
 def fitted_network(model: dict):

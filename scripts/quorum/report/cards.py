@@ -10,7 +10,7 @@ import pandas as pd
 from quorum.core.plugs import NETWORKS
 from quorum.core.schema import load_yaml
 from quorum.report import CARDS, SECTIONS, TEMPLATES
-from quorum.report.svg import number, open_templates
+from quorum.report.svg import open_templates
 from quorum.report.tables import interval
 from quorum.report.words import ENDPOINTS, VERDICTS, measure_words, part_words, told
 
@@ -28,15 +28,13 @@ def mean_words(row: dict | None) -> str:
 
 def environment() -> jinja2.Environment:
     """Return the cards' templates: Markdown, into which only our own tables' text goes."""
-    templates = open_templates(TEMPLATES, is_html=False)
-    templates.filters |= {
-        "mean": mean_words, "number": number, "part": part_words, "measure": measure_words,
-        **{name: functools.partial(told, name) for name in RECIPE},
-        "verdict": VERDICTS.get, "endpoint": ENDPOINTS.get,
+    return open_templates(
+        TEMPLATES, is_html=False, mean=mean_words, part=part_words, measure=measure_words,
+        verdict=VERDICTS.get, endpoint=ENDPOINTS.get,
         # Text of a DICOM header must not open a tag or end a table cell.
-        "header": lambda text: re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/"),
-    }  # fmt: skip
-    return templates
+        header=lambda text: re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/"),
+        **{name: functools.partial(told, name) for name in RECIPE},
+    )  # fmt: skip
 
 
 def make_pages(facts: dict) -> tuple:

@@ -11,7 +11,6 @@ from quorum.report.tables import interval
 from quorum.report.words import slug
 
 ENDS = ("value", "low", "high")
-DIAGONAL = {"label": "ideal", "x": [0.0, 1.0], "y": [0.0, 1.0], "plain": True}
 # As many letters as fit beside a chart.
 LABEL_LETTERS, FIRST_LETTERS = 24, 8
 ROW_HEIGHT = 34  # of an interval
@@ -110,6 +109,13 @@ def lines(name: str, title: str, series: list, *, x_label: str, y_label: str, **
     body = draw("lines", axes, x_label, y_label, placed, marks, shift)
     alt = f"{y_label} against {x_label}: {words}."
     return Figure(name, title, alt, body, height=HEIGHT + shift)
+
+
+def calibration(name: str, title: str, curves, x: str, y: str, **labels) -> Figure:
+    """Return observed against expected fractions: the columns of each (label, table) in curves."""
+    series = [{"label": key, "x": list(part[x]), "y": list(part[y])} for key, part in curves]
+    ideal = {"label": "ideal", "x": [0.0, 1.0], "y": [0.0, 1.0], "plain": True}
+    return lines(name, title, [*series, ideal], y_low=0.0, y_high=1.0, **labels)
 
 
 def place_line(axes: Axes, one: dict) -> dict:

@@ -11,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.tables import csv_text
 from quorum.report import LOOK, SECTIONS, viewer
-from quorum.report.svg import MARKS, number, open_templates
+from quorum.report.svg import MARKS, open_templates
 from quorum.report.tables import records
 from quorum.report.words import WORDS, count_words, slug
 
@@ -24,9 +24,8 @@ SMALL_VOX = 48  # images up to this size are shown small, with visible pixels
 
 def environment(named=str, measured=str) -> jinja2.Environment:
     """Return the pages' templates; the filters give texts the data set's own words and units."""
-    templates = open_templates(LOOK, is_html=True)
-    templates.filters |= {"number": number, "bold": bold, "slug": slug}
-    templates.filters |= {"named": named, "measured": measured}
+    filters = {"bold": bold, "slug": slug, "named": named, "measured": measured}
+    templates = open_templates(LOOK, is_html=True, **filters)
     templates.globals |= {"version": __version__, "assets": ASSETS}
     return templates
 

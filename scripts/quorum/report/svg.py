@@ -16,18 +16,19 @@ MARKS = {"phantom": "PHANTOM DATA", "pasted": "PASTED NODULES"}
 FRACTIONS = {0.125: "⅛", 0.25: "¼", 0.5: "½"}
 
 
-def open_templates(folder, *, is_html: bool) -> jinja2.Environment:
+def open_templates(folder, *, is_html: bool, **filters) -> jinja2.Environment:
     """Return a folder's templates; undefined names are errors, and in HTML, all text is escaped."""
     options = {"undefined": jinja2.StrictUndefined, "trim_blocks": True, "lstrip_blocks": True}
     loader = jinja2.FileSystemLoader(folder)
-    return jinja2.Environment(loader=loader, autoescape=is_html, **options)
+    templates = jinja2.Environment(loader=loader, autoescape=is_html, **options)
+    templates.filters |= {"number": number, **filters}
+    return templates
 
 
 @functools.cache
 def macros():
     """Return the macros that draw."""
-    templates = open_templates(LOOK, is_html=True)
-    templates.filters |= {"px": place_words, "number": number}
+    templates = open_templates(LOOK, is_html=True, px=place_words)
     templates.filters["tick"] = lambda value: f"{value:,.6g}".replace("-", "−")  # the shortest form
     templates.globals |= {"ticks": ticks, "fractions": FRACTIONS, "right_end": WIDTH}
     return templates.get_template("drawings.svg.j2").module

@@ -1,7 +1,7 @@
 """Calibration of the probabilities, and variability of the model compared with the readers'."""
 
 from quorum.report import charts
-from quorum.report.tables import Section, declared, plain
+from quorum.report.tables import Section, declared
 
 TITLE = "Calibration and diversity"
 PLACES = {"models": 80}
@@ -17,24 +17,14 @@ def section(inputs) -> Section | None:
     frame = inputs.ordered("distributions")
     if not len(frame):
         return None
-    rows = []
-    for experiment, part in frame.groupby("experiment", sort=False):
-        means = part.groupby("sample_id")[list(MEANS)].mean().mean()
-        rows.append({
-            "experiment": experiment,
-            "num_nodules": int(part["sample_id"].nunique()),
-            "num_samples": int(part["num_samples"].max()),
-            **{key: plain(means[key]) for key in MEANS},
-        })  # fmt: skip
-    table = declared("calibration", rows)
-    bins = inputs.tables["calibration"].query("num_voxels > 0")
-    series = [
-        {"label": name, "x": part["mean_probability"].tolist(), "y": part["mean_share"].tolist()}
-        for name, part in bins.groupby("experiment")
-    ]
-    figure = charts.lines(
-        "calibration", "Probability and fraction of readers", [*series, charts.DIAGONAL],
-        x_label="model’s mean probability", y_label="fraction of readers", y_low=0.0, y_high=1.0,
+    runs = frame.groupby("experiment", sort=False)
+    counts = runs.agg(num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max"))
+    means = runs[["sample_id", *MEANS]].apply(lambda part: part.groupby("sample_id").mean().mean())
+    table = declared("calibration", counts.join(means).reset_index())
+    bins = inputs.tables["calibration"].query("num_voxels > 0").groupby("experiment")
+    figure = charts.calibration(
+        "calibration", "Probability and fraction of readers", bins, "mean_probability",
+        "mean_share", x_label="model’s mean probability", y_label="fraction of readers",
     )  # fmt: skip
     different = frame.loc[frame["staple_voxels_different"] > 0, "sample_id"]
     values = {"band_mm": float(frame["band_mm"].iloc[0]), "num_different": different.nunique()}

@@ -8,6 +8,7 @@ TITLE = "Each class and model"
 PLACES = {"models": 25}
 NEEDS = ("classifier_summary", "classifier_calibration", "classifier_confusion")
 USES = ("classifier_scores",)
+FRACTIONS = ["mean_probability", "share_true"]
 
 
 def section(inputs) -> Section:
@@ -21,22 +22,16 @@ def section(inputs) -> Section:
         charts.matrix(f"confusion-{name}", **one)
         for name, one in zip(names, tables, strict=True) if one
     ]  # fmt: skip
-    figures.append(charts.lines(
-        "classifier-calibration", "Probability and observed fraction",
-        [*calibration(inputs), charts.DIAGONAL], x_label="mean probability",
-        y_label="fraction of the class", y_low=0.0, y_high=1.0,
+    figures.append(charts.calibration(
+        "classifier-calibration", "Probability and observed fraction", calibration(inputs),
+        *FRACTIONS, x_label="mean probability", y_label="fraction of the class",
     ))  # fmt: skip
     return Section("all measures, calibration", {}, [table], figures)
 
 
-def calibration(inputs) -> list:
-    """Return each model's observed fraction by probability, over all classes, as lines."""
-    frame, found = inputs.ordered("classifier_calibration"), []
-    frame = frame[frame["subject"] == "classifier"]
-    columns = ["mean_probability", "share_true"]
-    sums = frame[columns].mul(frame["num_scores"], axis=0).assign(total=frame["num_scores"])
+def calibration(inputs):
+    """Return each model's FRACTIONS by bin, over all classes, grouped by experiment."""
+    frame = inputs.ordered("classifier_calibration").query("subject == 'classifier'")
+    sums = frame[FRACTIONS].mul(frame["num_scores"], axis=0).assign(total=frame["num_scores"])
     sums = sums.groupby([frame["experiment"], frame["bin"]]).sum()
-    for name, part in sums.groupby("experiment", sort=False):
-        x, y = ((part[column] / part["total"]).tolist() for column in columns)
-        found.append({"label": name, "x": x, "y": y})
-    return found
+    return sums.div(sums["total"], axis=0).groupby("experiment", sort=False)

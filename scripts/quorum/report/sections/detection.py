@@ -1,6 +1,6 @@
 """Detectors compared: on the same nodules, with radiologists, and by size and texture."""
 
-from quorum.core.bootstrap import chance_of, clear_signs, ends_of, weights_of
+from quorum.core.bootstrap import clear_signs, mean_gain
 from quorum.report import charts
 from quorum.report.tables import Section, declared
 from quorum.tasks.detection.measures import COORDINATES_MM
@@ -10,7 +10,6 @@ TITLE = "Detectors compared"
 PLACES = {"models": 13}
 NEEDS = ("detections", "detection_froc", "detection_groups")
 USES = ("detection_readers",)
-RESAMPLES = 2000
 
 
 def section(inputs) -> Section:
@@ -46,11 +45,8 @@ def differences(found, experiments: list, unit: str) -> list:
     gaps = []
     for name in others:
         gap = (wide[name] - wide[first]).dropna().astype(float)
-        owners = gap.index.get_level_values(unit)
-        weights = weights_of(owners, resamples=RESAMPLES, seed=0)
-        means = weights @ gap.to_numpy() / weights.sum(1)
-        gaps.append({"experiment": name, "first": first, **ends_of(means),
-                     "p_value": chance_of(means), "num_nodules": len(gap)})  # fmt: skip
+        gain = mean_gain(gap, gap.index.get_level_values(unit))
+        gaps.append({"experiment": name, "first": first, **gain, "num_nodules": len(gap)})
     for gap, sign in zip(gaps, clear_signs(gaps), strict=True):
         gap["verdict"] = {1: "more", -1: "fewer"}.get(sign, "can’t be told")
     return gaps

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from quorum.core.bootstrap import chance_of, clear_signs, ends_of, weights_of
+from quorum.core.bootstrap import clear_signs, mean_gain
 from quorum.prediction.explanation_files import TESTS, WORDS
 from quorum.report import charts, pictures
 from quorum.report.tables import Section, declared, plain
@@ -12,7 +12,6 @@ TITLE = "Activation maps"
 PLACES = {"explanations": 10}
 NEEDS = ("explanation_sanity",)
 USES = ("explanation_tests", "prototype_evidence")
-RESAMPLES = 2000
 # From transparent to bright: fraction of the maximum, red, green, blue, opacity.
 RAMP = np.array([
     [0.0, 60, 10, 110, 0.0], [0.15, 60, 10, 110, 0.0], [0.4, 190, 55, 85, 0.45],
@@ -54,11 +53,8 @@ def judge_maps(tests) -> list:
     rows = []
     for (experiment, method, test), part in tests.groupby(["experiment", "method", "test"]):
         gain = TESTS[test] * (part["value"] - part["control"])
-        weights = weights_of(part["patient_id"], resamples=RESAMPLES, seed=0)
-        means = weights @ gain / weights.sum(1)
         rows.append({
-            **ends_of(means), "p_value": chance_of(means),
-            "num_patients": part["patient_id"].nunique(),
+            **mean_gain(gain, part["patient_id"]), "num_patients": part["patient_id"].nunique(),
             "experiment": experiment, "method": WORDS[method],
             "test": test.replace("_", " "), "mean": float(part["value"].mean()),
             "control": float(part["control"].mean()),

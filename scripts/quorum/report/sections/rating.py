@@ -39,17 +39,15 @@ def figures(areas: list, calibration) -> list:
                     tones.index(row["subject"]), row["value"], row["low"], row["high"])
         for row in areas
     ]  # fmt: skip
-    series = [
-        {"label": name_of(part.iloc[0]), "x": part["share_suspecting"].tolist(),
-         "y": part["share_readers"].tolist()}
-        for _, part in calibration.groupby(["experiment", "outline"], sort=False)
-    ]  # fmt: skip
+    parts = calibration.groupby(["experiment", "outline"], sort=False)
+    curves = [(name_of(part.iloc[0]), part) for _, part in parts]
     return [
         charts.intervals("rating-like-volume", "Suspicion at similar volume", marks,
                          x_label="AUROC over pairs of similar volume", at={"chance": 0.5}),
-        charts.lines("rating-calibration", "Fraction of radiologists who suspect malignancy",
-                     [*series, charts.DIAGONAL], x_label="fraction expected by the network",
-                     y_label="fraction of readers", y_low=0.0, y_high=1.0),
+        charts.calibration("rating-calibration", "Fraction of radiologists who suspect malignancy",
+                           curves, "share_suspecting", "share_readers",
+                           x_label="fraction expected by the network",
+                           y_label="fraction of readers"),
     ]  # fmt: skip
 
 
