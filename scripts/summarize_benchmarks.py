@@ -17,7 +17,7 @@ import pandas as pd
 
 from quorum.core.command import LOG, make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_columns, read_table
+from quorum.core.tables import column_names, read_benchmarks, read_columns, read_table
 
 ITEMS = {
     "simulate_images": "series",
@@ -32,19 +32,14 @@ ITEMS = {
 
 def job_rows(results: Path) -> pd.DataFrame:
     """Return one row per benchmark: rule, experiment, job's name, s, cpu_time, max_rss."""
-    rows = []
-    for path in sorted((results / "benchmarks").rglob("*.tsv")):
-        rule, *folders = path.relative_to(results / "benchmarks").parent.parts
-        values = pd.read_csv(path, sep="\t", na_values="-").iloc[-1]
-        names = {"rule": rule, "experiment": "/".join(folders), "job": path.stem}
-        rows.append(names | {key: float(values[key]) for key in ("s", "cpu_time", "max_rss")})
-    if not rows:
+    jobs = read_benchmarks(results / "benchmarks")
+    if jobs.empty:
         raise InputError(
             f"there are no benchmarks in {results / 'benchmarks'}",
             "the results folder of a run",
             "run the pipeline first: make run",
         )
-    return pd.DataFrame(rows).fillna({"cpu_time": 0.0, "max_rss": 0.0})
+    return jobs.fillna({"cpu_time": 0.0, "max_rss": 0.0})
 
 
 def count_items(results: Path, job: dict) -> int:

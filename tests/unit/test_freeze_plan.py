@@ -134,3 +134,9 @@ def test_no_plan_a_broken_one_and_an_edited_one(tmp_path):
         read_looks(tmp_path / "looks")
     with pytest.raises(InputError, match="without logging it"):
         log_look(None, "unet3d", predictions=[stored], plan={})
+
+
+def test_a_plan_that_is_no_yaml_is_one_sentence(tmp_path):
+    (tmp_path / "plan.yaml").write_text("margin_dice: [0.03")
+    with pytest.raises(InputError, match=r"the analysis plan .* can't be read"):
+        read_plan(tmp_path / "plan.yaml")

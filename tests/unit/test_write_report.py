@@ -18,6 +18,8 @@ from report_inputs import MADE_BY, make_digits, make_inputs, save
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
 from quorum.report import charts, pictures, svg
+from quorum.report.inputs import Inputs
+from quorum.report.sections import provenance
 from quorum.report.sections.checks import volume_rows
 from quorum.report.sections.provenance import assumptions, cost_rows
 from quorum.report.sections.training import binned
@@ -400,6 +402,13 @@ def test_benchmarks_are_summed_by_rule(tmp_path):
     (row,) = cost_rows(tmp_path)
     assert (row["num_jobs"], row["total_s"], row["max_rss_mb"]) == (2, 5.0, 100.0)
     assert cost_rows(tmp_path / "none") == []
+
+
+def test_without_benchmarks_the_working_folder_is_not_searched(tmp_path, monkeypatch):
+    (tmp_path / "mine").mkdir()
+    (tmp_path / "mine" / "other.tsv").write_text("s\n1\n")
+    monkeypatch.chdir(tmp_path)
+    assert not provenance.section(Inputs(settings={})).figures
 
 
 def test_long_names_of_a_sweep_stay_different_in_a_chart():

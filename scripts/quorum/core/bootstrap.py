@@ -131,7 +131,7 @@ def chance_of(values) -> float:
 def mean_gain(differences, patients) -> dict:
     """Return the mean of paired differences with its interval and p value, for `clear_signs`."""
     weights = weights_of(patients, resamples=2000, seed=0)
-    means = weights @ np.asarray(differences, float) / weights.sum(1)
+    means = weights @ differences / weights.sum(1)
     return ends_of(means) | {"p_value": chance_of(means)}
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, reading
 
 # A schema that matches nothing: values that no schema describes are parsed as YAML.
 ANYTHING_ELSE = {"not": {}}
@@ -40,6 +40,15 @@ def validator(schema: dict):
 
     kind = jsonschema.Draft202012Validator
     return jsonschema.validators.extend(kind, {"optional": others})(schema)
+
+
+def read_checked(path, schema: str, what: str, expected: str) -> dict:
+    """Return a YAML file's content, checked against `<schema>.schema.yaml`."""
+    fix = "name an existing file, in valid YAML"
+    with reading(f"{what} {path}", expected, fix, (OSError, yaml.YAMLError)):
+        content = load_yaml(path)
+    check_against(content, load_yaml(SCHEMAS / f"{schema}.schema.yaml"), str(path))
+    return content
 
 
 def check_against(value, schema: dict, origin: str):

@@ -208,6 +208,16 @@ def read_columns(path, *names: str) -> pd.DataFrame:
         return pd.read_csv(path, usecols=names, **ONLY_EMPTY)[list(names)]
 
 
+def read_benchmarks(folder: Path) -> pd.DataFrame:
+    """Return Snakemake's benchmarks, one row per job: rule, experiment, job, and its measures."""
+    rows = []
+    for path in sorted(folder.glob("*/**/*.tsv")):
+        rule, *folders = path.relative_to(folder).parent.parts
+        names = {"rule": rule, "experiment": "/".join(folders), "job": path.stem}
+        rows.append({**names, **pd.read_csv(path, sep="\t", na_values="-").iloc[-1]})
+    return pd.DataFrame(rows, columns=["rule", "experiment", "job", "s", "cpu_time", "max_rss"])
+
+
 def read_tables(paths, table: str) -> pd.DataFrame:
     """Return several files of one schema, for example one per shard, as one table."""
     parts = [read_table(path, table) for path in paths]

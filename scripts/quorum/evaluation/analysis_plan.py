@@ -15,7 +15,7 @@ import pandas as pd
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
-from quorum.core.schema import SCHEMAS, check_against, load_yaml
+from quorum.core.schema import read_checked
 from quorum.core.tables import column_names
 
 TEST = "test"
@@ -24,11 +24,7 @@ DAMAGED = (OSError, ValueError, KeyError, TypeError)  # what reading a broken JS
 
 def read_plan(path) -> dict:
     """Return the analysis plan after checking it against its schema."""
-    wrong = "config/analysis_plan.yaml", "name an existing file", OSError
-    with reading(f"the analysis plan {path}", *wrong):
-        plan = load_yaml(path)
-    check_against(plan, load_yaml(SCHEMAS / "analysis_plan.schema.yaml"), str(path))
-    return plan
+    return read_checked(path, "analysis_plan", "the analysis plan", "config/analysis_plan.yaml")
 
 
 def plan_digest(plan: dict) -> str:

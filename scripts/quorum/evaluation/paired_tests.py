@@ -125,10 +125,9 @@ def spread_rows(experiment: str, found: dict) -> list:
     """Return the rows of the table `spread` for one experiment, without data_kind."""
     rows = []
     for measure, reference in COMPARED:
-        frame = found.get((measure, reference))
-        if frame is None:
+        if (measure, reference) not in found:
             continue
-        frame = whole(frame)
+        frame = whole(found[measure, reference])
         of_fold = frame.groupby(["fold", "sample_id"], as_index=False)["value"].mean()
         means = {
             "folds": of_fold.groupby("fold")["value"].mean(),

@@ -3,22 +3,15 @@
 Snakemake loads this with the Snakefile, so it only imports yaml and jsonschema.
 """
 
-import yaml
-
-from quorum.core.errors import reading
 from quorum.core.plugs import NODULES
-from quorum.core.schema import SCHEMAS, check_against, load_yaml
+from quorum.core.schema import SCHEMAS, read_checked
 
 PUBLISHED = SCHEMAS.parents[1] / "config" / "published"
 
 
 def read_file(path) -> dict:
     """Return the content of a file of config/published."""
-    wrong = "a file of config/published", "name an existing file", (OSError, yaml.YAMLError)
-    with reading(f"the published results {path}", *wrong):
-        content = load_yaml(path)
-    check_against(content, load_yaml(SCHEMAS / "published.schema.yaml"), str(path))
-    return content
+    return read_checked(path, "published", "the published results", "a file of config/published")
 
 
 def published_files(kind: str) -> list:

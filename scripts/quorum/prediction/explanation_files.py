@@ -35,10 +35,8 @@ def write_explanations(path, attributes: dict, *, sample_id, found: dict):
             file.attrs[name] = json.dumps(value) if name in ("methods", "made_by") else value
         file["sample_id"] = np.array(sample_id, h5py.string_dtype("utf-8"))
         for name, values in found.items():
-            chunks = (1, 1, *values.shape[2:]) if values.size else None
-            packed = {"compression": "gzip", "shuffle": True} if values.size else {}
-            data = np.asarray(values, np.float16)
-            file.create_dataset(name, data=data, chunks=chunks, **packed)
+            packed = {"chunks": (1, 1, *values.shape[2:]), "compression": "gzip", "shuffle": True}
+            file.create_dataset(name, data=np.float16(values), **(packed if values.size else {}))
 
 
 class Explanations:

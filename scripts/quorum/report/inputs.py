@@ -35,7 +35,7 @@ class Inputs:
     explanations: list = field(default_factory=list)
     datasets: dict = field(default_factory=dict)  # the register of public collections
     links: list = field(default_factory=list)  # to cards and summary: words, link
-    benchmarks: Path = Path()
+    benchmarks: str = ""  # their folder
     viewer_bundle: str = ""
     max_viewer_nodules: int | None = None
 
@@ -191,7 +191,7 @@ def read_inputs(args) -> Inputs:
         explanations=[Explanations(path) for path in args.explanations],
         datasets=read_register(args.datasets) if args.datasets else {},
         links=find_links(args.handed, args.out_report),
-        benchmarks=Path(args.benchmarks),
+        benchmarks=args.benchmarks,
         viewer_bundle=args.viewer,
         max_viewer_nodules=args.max_viewer_nodules,
     )

@@ -8,7 +8,11 @@ import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from quorum.core.errors import InputError, reading
-from quorum.core.schema import SCHEMAS, check_against, check_name, load_yaml, nearest_phrase
+from quorum.core.schema import (
+    check_name,
+    nearest_phrase,
+    read_checked,
+)
 
 BYTES_PER_MB = 1_000_000  # idc_index.sql divides by 1000000
 COLUMNS = {
@@ -31,9 +35,7 @@ COLUMNS = {
 
 def read_register(path) -> dict:
     """Return the register's entries by name, checked against their schema."""
-    register = load_yaml(path)
-    check_against(register, load_yaml(SCHEMAS / "datasets.schema.yaml"), str(path))
-    return register
+    return read_checked(path, "datasets", "the register", "config/datasets.yaml")
 
 
 def dataset_entry(path, name: str) -> dict:

@@ -36,10 +36,6 @@ class Task(task.Task):
     JUDGE = "rating"
     judge = None  # set by score_experiment: from images and outlines to ratings, (n, 9)
 
-    def __init__(self, plan: dict):
-        super().__init__(plan)
-        self.num_steps = self.settings["task"].get("num_steps", 1)
-
     def select(self, samples, indices: list, where: str) -> list:
         """Return all samples; InputError if a voxel isn't 1 mm, because balls count voxels."""
         if samples.spacing_mm != 1:
@@ -77,7 +73,8 @@ class Task(task.Task):
 
     def paint(self, predict, image, words, generator):
         """Return the images with a nodule as described in the middle of each."""
-        ball, count = balls(words, image.shape[2:]).to(image), self.num_steps
+        ball = balls(words, image.shape[2:]).to(image)
+        count = self.settings["task"].get("num_steps", 1)
         painted = torch.randn(image.shape, generator=generator).to(image)
         for step in range(count):
             time = torch.full((len(image),), step / count, device=image.device)

@@ -45,7 +45,7 @@ def differences(found, experiments: list, unit: str) -> list:
     gaps = []
     for name in others:
         gap = (wide[name] - wide[first]).dropna().astype(float)
-        gain = mean_gain(gap, gap.index.get_level_values(unit))
+        gain = mean_gain(gap.to_numpy(), gap.index.get_level_values(unit))
         gaps.append({"experiment": name, "first": first, **gain, "num_nodules": len(gap)})
     for gap, sign in zip(gaps, clear_signs(gaps), strict=True):
         gap["verdict"] = {1: "more", -1: "fewer"}.get(sign, "can’t be told")

@@ -8,6 +8,7 @@ import yaml
 
 from quorum.core.command import installed_versions
 from quorum.core.config import ROOT
+from quorum.core.tables import read_benchmarks
 from quorum.report import charts
 from quorum.report.svg import number
 from quorum.report.tables import Section, declared, records
@@ -22,7 +23,7 @@ ASSUME = re.compile(r"^[ \t]*# *ASSUME: *(.*(?:\n[ \t]*#(?! *ASSUME:).*)*)", re.
 
 def section(inputs) -> Section:
     """Return the choices, the cost of every rule, each table's provenance, and the versions."""
-    costs = cost_rows(inputs.benchmarks)
+    costs = cost_rows(Path(inputs.benchmarks)) if inputs.benchmarks else []
     keys = ["table", "script", "code_digest", "config_digest"]
     origins = pd.DataFrame(inputs.origins, columns=keys).drop_duplicates().sort_values(keys)
     versions = [
@@ -58,13 +59,7 @@ def assumptions(root: Path = ROOT) -> list:
 
 def cost_rows(folder: Path) -> list:
     """Return time and memory by rule, slowest first, from Snakemake's benchmark files."""
-    parts = [
-        pd.read_csv(path, sep="\t", na_values="-").assign(rule=path.relative_to(folder).parts[0])
-        for path in sorted(folder.glob("*/**/*.tsv"))
-    ]
-    if not parts:
-        return []
-    jobs = pd.concat(parts).groupby("rule", as_index=False)
+    jobs = read_benchmarks(folder).groupby("rule", as_index=False)
     costs = jobs.agg(num_jobs=("s", "size"), total_s=("s", "sum"), longest_s=("s", "max"),
                      max_rss_mb=("max_rss", "max"))  # fmt: skip
     return records(costs.sort_values("total_s", ascending=False))
