@@ -74,8 +74,8 @@ def write_bundle(model: dict, record: dict, folder: Path, threads: int) -> dict:
         (folder / name).mkdir()
     # Named as in the bundle's ProbabilityNetwork.
     torch.save(network.state_dict(prefix="network."), folder / "models" / "model.pt")
-    crop = model["settings"]["crop_vox"]
-    onnx = export_onnx(network, folder / "models" / "model.onnx", (1, *crop), threads)
+    crop, path = model["settings"]["crop_vox"], folder / "models" / "model.onnx"
+    onnx = export_onnx(network, path, (1, *crop), threads, model.get("temperature", 1.0))
     comparison = {**onnx, "threads": threads, "crop_vox": list(crop)}
     texts = {"docs/onnx.json": json.dumps(comparison, indent=2) + "\n"}
     for name, text in (texts | bundle_texts(model, record)).items():

@@ -16,10 +16,8 @@ import torch
 from quorum.cohort.split import run_samples, with_values
 from quorum.core.bootstrap import ends_of, pairs_won, weights_of
 from quorum.core.command import log_counts, make_parser, progress, run_command
-from quorum.core.model_files import read_models
-from quorum.prediction.predict import load_network
-from quorum.samples.shards import open_shards
-from quorum.tasks import make_task, read_plan
+from quorum.prediction.predict import load_network, open_runs
+from quorum.tasks import make_task
 from quorum.training.batches import plain_draw
 from quorum.training.crops import training_crop
 from quorum.training.store import load_store
@@ -57,12 +55,11 @@ def attack(model: dict, samples, splits, *, resamples: int, seed: int) -> dict:
 
 def main(argv=None):
     """Attack each model, and write the table."""
-    flags, reads = "resamples=2000 seed=0 threads=1", "plan models+ splits shards+"
+    flags, reads = "resamples=2000 seed=0 threads=1", "plan models+ splits shards+ slices?+"
     args = make_parser(__doc__, flags, reads=reads, writes="membership").parse_args(argv)
     torch.set_num_threads(args.threads)
-    samples, splits = open_shards(args.shards), args.read()
-    plan, chance = read_plan(args.plan), {"resamples": args.resamples, "seed": args.seed}
-    models = read_models(args.models, plan, samples.data_kind, plan["settings"]["task"]["name"])
+    (_, samples, models), splits = open_runs(args, args.models), args.read("splits")
+    chance = {"resamples": args.resamples, "seed": args.seed}
     with torch.inference_mode():
         rows = [attack(model, samples, splits, **chance) for model in progress(models, "models")]
     args.write(__file__, membership=rows)

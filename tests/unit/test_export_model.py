@@ -16,6 +16,7 @@ import torch
 import train_model
 from model_factory import make_cohort
 from needs import ROOT
+from scipy.special import expit
 from test_network_catalogue import CLASSIFYING, SEGMENTING
 
 from quorum.core.errors import InputError
@@ -71,6 +72,18 @@ def run_bundle(bundle: Path, image: Path, point, out: Path) -> Path:
     if result.returncode:
         raise RuntimeError(result.stderr.splitlines()[-1])
     return next(out.glob("*.nii.gz"))
+
+
+def test_onnx_gives_the_probability_that_the_threshold_was_chosen_for(bundle):
+    import onnxruntime
+
+    settings = json.loads((bundle / "configs" / "inference.json").read_text())
+    temperature = settings["network_def"]["temperature"]
+    session = onnxruntime.InferenceSession(bundle / "models" / "model.onnx")
+    image = np.random.default_rng(0).uniform(-1, 1, session.get_inputs()[0].shape)
+    logits, share = session.run(None, {"image": image.astype(np.float32)})
+    assert temperature != 1
+    np.testing.assert_allclose(share, expit(logits / temperature), atol=1e-5)
 
 
 def test_a_bundle_holds_its_parts_and_says_what_it_was_trained_on(bundle):

@@ -122,6 +122,7 @@ rule infer_membership:
         plan=rules.plan_experiment.output.plan,
         models=models_of,
         splits=rules.split_patients.output.splits,
+        slices=position_slices,
         shards=SHARD_FILES,
     output:
         membership="<results>/infer_membership/{experiment}.csv",

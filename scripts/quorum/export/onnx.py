@@ -18,16 +18,16 @@ from quorum.training.augmentation import normalise
 
 
 class Outputs(torch.nn.Module):
-    """A network that returns its logits and the mean probability of its heads."""
+    """A network that returns its logits and the calibrated mean probability of its heads."""
 
-    def __init__(self, network):
+    def __init__(self, network, temperature: float):
         super().__init__()
-        self.network = network
+        self.network, self.temperature = network, temperature
 
     def forward(self, image):
         """Return logits (batch, heads, z, y, x) and probability (batch, 1, z, y, x)."""
         logits = self.network(image)
-        return logits, torch.sigmoid(logits).mean(1, keepdim=True)
+        return logits, probability(logits, self.temperature)[:, None]
 
 
 class ForPage(torch.nn.Module):
@@ -63,9 +63,9 @@ def for_page(part: str, model: dict) -> bytes:
     return stream.getvalue()
 
 
-def export_onnx(network, path, shape, threads: int) -> dict:
+def export_onnx(network, path, shape, threads: int, temperature: float = 1.0) -> dict:
     """Write a network for crops (inputs, z, y, x) as ONNX; return how it compares, or why not."""
-    outputs = Outputs(network).eval()
+    outputs = Outputs(network, temperature).eval()
     names = {"input_names": ["image"], "output_names": ["logits", "probability"]}
     try:
         with quietly():
