@@ -253,11 +253,12 @@ def test_pixels_longer_than_the_file_are_refused(tmp_path):
     assert refused(path) == "truncated"
 
 
-def test_a_deflated_file_that_grows_without_end_is_refused(tmp_path, monkeypatch):
+@pytest.mark.parametrize("preamble", [132, 0])
+def test_a_deflated_file_that_grows_without_end_is_refused(tmp_path, monkeypatch, preamble):
     monkeypatch.setattr("quorum.images.limits.MAX_INFLATED_BYTES", 128 << 20)
     path = write_series(tmp_path, [0.0])[0]
     recode(path, uid.DeflatedExplicitVRLittleEndian)
-    meta = path.read_bytes()[:132] + meta_bytes(path)
+    meta = path.read_bytes()[:preamble] + meta_bytes(path)
     deflater = zlib.compressobj(9, zlib.DEFLATED, -zlib.MAX_WBITS)
     with open(path, "wb") as stream:
         stream.write(meta)

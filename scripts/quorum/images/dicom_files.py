@@ -13,6 +13,7 @@ from pathlib import Path
 import pydicom
 from pydicom import uid
 from pydicom.dataset import Dataset
+from pydicom.filereader import read_dataset
 
 from quorum.images.limits import (
     UNREADABLE,
@@ -118,12 +119,12 @@ def open_header(path, keywords):
             raise BadFile("not DICOM", "no DICM after the first 128 bytes")
         if size > MAX_FILE_BYTES:
             raise BadFile("size beyond bounds", f"{size} bytes, more than {MAX_FILE_BYTES}")
-        if has_preamble:
-            syntax = pydicom.filereader.read_file_meta_info(path).get("TransferSyntaxUID")
-            if not syntax:
-                raise BadFile("unreadable", "the header has no transfer syntax")
-            if syntax == uid.DeflatedExplicitVRLittleEndian:
-                check_inflated_size(path)
+        stream.seek(132 if has_preamble else 0)
+        meta = read_dataset(stream, False, True, stop_when=lambda tag, *_: tag.group != 2)
+        if has_preamble and not meta.get("TransferSyntaxUID"):
+            raise BadFile("unreadable", "the header has no transfer syntax")
+        if meta.get("TransferSyntaxUID") == uid.DeflatedExplicitVRLittleEndian:
+            check_inflated_size(stream)
         tags = [pydicom.datadict.keyword_dict[name] for name in keywords]  # quicker than by name
         only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
         yield stream, read_elements(stream, **only)

@@ -76,21 +76,16 @@ def checked_file_name(text: str, origin: str) -> str:
     )
 
 
-def check_inflated_size(path):
-    """Raise BadFile if a deflated file's data is truncated or expands beyond the limit."""
-    with open(path, "rb") as stream:
-        stream.seek(132)
-        pydicom.filereader.read_dataset(
-            stream, False, True, stop_when=lambda tag, vr, length: tag.group != 2
-        )
-        inflater, total = zlib.decompressobj(-zlib.MAX_WBITS), 0
-        while not inflater.eof:
-            block = inflater.unconsumed_tail or stream.read(1 << 16)
-            if not block:
-                raise BadFile("truncated", "its deflated stream has no end")
-            total += len(inflater.decompress(block, 1 << 20))
-            if total > MAX_INFLATED_BYTES:
-                raise BadFile("size beyond bounds", f"inflates to over {MAX_INFLATED_BYTES} bytes")
+def check_inflated_size(stream):
+    """Raise BadFile if the deflated rest of a stream is truncated or expands beyond the limit."""
+    inflater, total = zlib.decompressobj(-zlib.MAX_WBITS), 0
+    while not inflater.eof:
+        block = inflater.unconsumed_tail or stream.read(1 << 16)
+        if not block:
+            raise BadFile("truncated", "its deflated stream has no end")
+        total += len(inflater.decompress(block, 1 << 20))
+        if total > MAX_INFLATED_BYTES:
+            raise BadFile("size beyond bounds", f"inflates to over {MAX_INFLATED_BYTES} bytes")
 
 
 def check_bounds(header: Dataset):
