@@ -229,7 +229,7 @@ def bad_words(name: str, folder, cubes, index):
         ("no folder", "neither a folder, a volume nor an archive"),
         ("no slice", "contains no CT slice"),
         ("two series", "contains 2 series"),
-        ("unknown series", "the series '9.9' is unknown"),
+        ("unknown series", "contains no series 9.9"),
         ("not axial", "can't be used"),
         ("cut short", "can't be read"),
         ("overlap", "overlap"),
@@ -451,7 +451,7 @@ def test_an_archive_of_a_series_is_read_like_its_folder(tmp_path):
         assert ours.shape == theirs.shape
         assert np.array_equal(ours.index_to_lps((1, 2, 3)), theirs.index_to_lps((1, 2, 3)))
     (tmp_path / "bad.zip").write_bytes(Path(packed).read_bytes()[:300])
-    with pytest.raises(InputError, match="can't be unpacked"):
+    with pytest.raises(InputError, match="expected a complete zip or tar archive"):
         open_series(tmp_path / "bad.zip")
 
 

@@ -126,7 +126,7 @@ class Predictions:
 
     def __init__(self, path):
         self.path = str(path)
-        with open_predictions(path) as file:
+        with self.readable(), open_predictions(path) as file:
             self.attributes, self.arrays = dict(file.attrs), set(file)
             self.sample_id = file["sample_id"].asstr()[()].tolist()
             self.structure, self.offsets_mm = file["structure"].asstr()[()], file["offsets_mm"][()]
@@ -140,10 +140,13 @@ class Predictions:
         # Of several structures, only the masks are shown.
         self.shows_probability = "probability" in self.arrays and len(self.central) == 1
 
+    def readable(self):
+        """Turn errors while reading the file into an InputError that names it."""
+        return reading(self.path, "a complete file of predictions", AGAIN, (OSError, KeyError))
+
     def read(self, name: str, sample_id: str, outlines=ALL) -> np.ndarray:
         """Return a sample's part of a dataset."""
-        damaged = reading(self.path, "a complete file of predictions", AGAIN, (OSError, KeyError))
-        with damaged, open_predictions(self.path) as file:
+        with self.readable(), open_predictions(self.path) as file:
             return file[name][self.row_of[sample_id], outlines]
 
     def probability(self, sample_id: str, outlines=ALL) -> np.ndarray:

@@ -6,7 +6,6 @@ from types import SimpleNamespace
 import pandas as pd
 
 from quorum.core.errors import InputError, reading
-from quorum.core.schema import check_name
 from quorum.core.tables import column_names
 from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.scans import Scan, scans_of
@@ -74,11 +73,8 @@ def choose_series(files: pd.DataFrame, series_uid: str, path: Path) -> pd.DataFr
             "correct --image",
         )
     found = sorted(files.series_uid.unique())
-    if series_uid:
-        check_name(series_uid, found, "series", f"correct --series-uid to one in {path}")
-    elif len(found) > 1:
-        raise InputError(
-            f"{path} contains {len(found)} series", f"one, or the UID of one: {', '.join(found)}",
-            "add --series-uid",
-        )  # fmt: skip
+    if series_uid not in found and (series_uid or len(found) > 1):
+        what = f"no series {series_uid}" if series_uid else f"{len(found)} series"
+        expected = f"the UID of one of its series: {', '.join(found)}"
+        raise InputError(f"{path} contains {what}", expected, "pass it as --series-uid")
     return files[files.series_uid == (series_uid or found[0])].reset_index(drop=True)

@@ -8,14 +8,14 @@ import zipfile
 import zlib
 from pathlib import Path
 
-from quorum.core.errors import InputError
+from quorum.core.errors import reading
 
 # ASSUME: a CT series has less than 4 GB (LIDC-IDRI's largest has 0.4 GB).
 MAX_BYTES = 4 << 30
 SUFFIXES = (".zip", ".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz")
 # A RuntimeError is a password, or a compression that Python doesn't know.
 DAMAGED = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, OSError,
-           RuntimeError)  # fmt: skip
+           RuntimeError, ValueError)  # fmt: skip
 FOLDERS = []  # are deleted when the program ends
 
 
@@ -28,31 +28,16 @@ def is_archive(path: Path) -> bool:
 def unpack(path: Path) -> Path:
     """Return a temporary folder with an archive's files, none of them outside of it."""
     FOLDERS.append(tempfile.TemporaryDirectory(prefix="quorum-"))
-    folder, size = FOLDERS[-1].name, 0
-    try:
-        if zipfile.is_zipfile(path):
-            with zipfile.ZipFile(path) as archive:
-                for member in archive.infolist():
-                    size = add_size(size, member.file_size, path)
-                    archive.extract(member, folder)
-        else:
-            with tarfile.open(path) as archive:
-                for member in archive:
-                    size = add_size(size, member.size, path)
-                    archive.extract(member, folder, filter="data")
-    except DAMAGED as error:
-        raise InputError(
-            f"{path} can't be unpacked ({error})", "a complete zip or tar archive",
-            "download it again, or unpack it yourself and name the folder",
-        ) from error  # fmt: skip
+    folder, size, is_zip = FOLDERS[-1].name, 0, zipfile.is_zipfile(path)
+    fix = "download it again, or unpack it yourself and name the folder of one series"
+    with (
+        reading(path, "a complete zip or tar archive of one CT series", fix, DAMAGED),
+        zipfile.ZipFile(path) if is_zip else tarfile.open(path) as archive,
+    ):
+        extract = archive.extract if is_zip else functools.partial(archive.extract, filter="data")
+        for member in archive.infolist() if is_zip else archive:
+            size += member.file_size if is_zip else member.size
+            if size > MAX_BYTES:
+                raise ValueError(f"it unpacks to more than {MAX_BYTES >> 30} GB")
+            extract(member, folder)
     return Path(folder)
-
-
-def add_size(size: int, more: int, path: Path) -> int:
-    """Return the sum, or raise an InputError if the archive is too large."""
-    if size + more > MAX_BYTES:
-        raise InputError(
-            f"{path} unpacks to more than {MAX_BYTES >> 30} GB", "one CT series",
-            "unpack it yourself, and name the folder of one series",
-        )  # fmt: skip
-    return size + more

@@ -27,7 +27,7 @@ def read_members(path) -> dict:
     path = Path(path)
     expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
     fix = "correct read_annotations.xml, or download the file again if it is truncated"
-    with reading(path, expected, fix, (ValueError, *DAMAGED)):
+    with reading(path, expected, fix, DAMAGED):
         if path.is_dir():
             streams = folder_members(path)
         elif zipfile.is_zipfile(path):
