@@ -19,8 +19,8 @@ from quorum.core.files import write_whole
 from quorum.datasets.lidc.cubes import FIELDS, LATENT
 from quorum.images.geometry import Axis, Geometry, flip_array
 from quorum.samples.sample import BOXES, GRID, TEXT, Field, Sample
+from quorum.samples.sample import FIELDS as COMMON
 from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import FIELDS as COMMON
 from quorum.samples.shards import open_shards
 
 SMALL = (8, 12, 12)

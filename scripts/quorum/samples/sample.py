@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from quorum.core.errors import InputError
+
 # phantom: simulated; scan: a full real image; cut_out: cut out around the readers' annotations;
 # pasted: real nodules in lungs where they didn't grow.
 DATA_KINDS = ("phantom", "pasted", "cut_out", "scan")
@@ -28,6 +30,24 @@ class Field(NamedTuple):
     def is_array(self) -> bool:
         """Whether it is an array on the sample's grid; all other fields are columns."""
         return isinstance(self.shape, str)
+
+
+# Fields of every shard; data sets add their own.
+FIELDS = (
+    Field("image", None, f"channel {GRID}", "", "uncovered voxels repeat the nearest covered one"),
+    Field("readers", "uint8", f"structure {GRID}", "", "bit k set: inside reader k + 1's outline"),
+    Field("coverage", "uint8", GRID, "", "1 where the image has data"),
+    Field("size_vox", "int32", (3,), "voxel", "z y x: the part of the arrays that is the sample"),
+    Field("coverage_box", "int16", (6,), "voxel", "z0 y0 x0 z1 y1 x1, half-open, of the covered"),
+    Field("origin_lps_mm", "float64", (3,), "mm", "centre of voxel (0, 0, 0): x y z in LPS"),
+    Field("direction", "float64", (9,), "", "ITK's direction matrix, row by row: columns are axes"),
+    Field("sha256", "uint8", (32,), "", "digest of the sample's arrays"),
+    Field("num_readers", "uint8", (), "", "number of readers who outlined it"),
+    Field("reader_bits", "uint8", (), "", "bit k set: reader k + 1 is one of them"),
+    Field("sample_id", TEXT, (), "", "stable name; for a nodule, its sample_id"),
+    Field("patient_id", TEXT, (), "", "PatientID"),
+    Field("data_kind", TEXT, (), "", "phantom, scan, cut_out or pasted"),
+)
 
 
 @dataclass
@@ -61,3 +81,15 @@ class Sample:
     def spacing_mm(self) -> tuple:
         """Voxel spacing along z, y, x; 1 if pixels have no physical size."""
         return (1.0, 1.0, 1.0) if self.geometry is None else tuple(self.geometry.spacing_mm)
+
+
+def common_kind(kinds, paths) -> str:
+    """Return the data_kind for tables made from these samples; `empty` without any."""
+    found = set(kinds)
+    if "phantom" in found and len(found) > 1:
+        raise InputError(
+            f"the shards {', '.join(map(str, paths))} mix phantoms with real images",
+            "only one of the two",
+            "keep the results of each source in a separate folder",
+        )
+    return next(kind for kind in DATA_KINDS if kind in found) if found else "empty"

@@ -9,8 +9,8 @@ import numpy as np
 
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, flip_array, tight_box
-from quorum.samples.sample import BOXES, DATA_KINDS, GRID, TEXT, Sample
-from quorum.samples.shards import FIELDS, MAX_READERS, SCHEMA, SCHEMA_VERSION, common_kind
+from quorum.samples.sample import BOXES, DATA_KINDS, FIELDS, GRID, TEXT, Sample, common_kind
+from quorum.samples.shards import MAX_READERS, SCHEMA, SCHEMA_VERSION
 
 ATTRIBUTES = ("spacing_mm", "made_by")
 # ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole and stay in one
@@ -181,14 +181,11 @@ class ShardWriter:
 
     def __exit__(self, kind, *_):
         """Write the small columns, unless an error occurred, and close the file."""
-        with self.content:
-            try:
-                if kind is None:
-                    self.finish()
-            finally:
-                self.file.close()
+        with self.content, self.file:
             if kind is None:
-                self.content.check()
+                self.finish()
+        if kind is None:
+            self.content.check()
 
 
 def wrong_sample(sample: Sample, found: str, expected) -> InputError:

@@ -17,10 +17,9 @@ from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
 from quorum.samples.consensus import consensus_mask
-from quorum.samples.sample import DATA_KINDS, GRID, TEXT, Field
+from quorum.samples.sample import FIELDS, common_kind
 
 SCHEMA, SCHEMA_VERSION = "quorum-shard", 4
-NO_DATA = "empty"  # data_kind of a shard without a sample
 ARRAY_NDIM = 4  # of datasets with one array per sample: (sample, .., z, y, x)
 NAMES = ("sample_id", "patient_id")  # exports name their files after them
 MAX_READERS = 8  # one bit each in a uint8
@@ -28,22 +27,6 @@ NODULE = "nodule"  # the structure of samples that are cut out around a place
 MM, PIXEL = "mm", "pixel"  # units of length; photographs have no physical size
 # Size limit for reading untrusted shards: one sample's array, or a whole column.
 MAX_BYTES = 4 << 30
-# Fields of every shard; data sets add their own.
-FIELDS = (
-    Field("image", None, f"channel {GRID}", "", "uncovered voxels repeat the nearest covered one"),
-    Field("readers", "uint8", f"structure {GRID}", "", "bit k set: inside reader k + 1's outline"),
-    Field("coverage", "uint8", GRID, "", "1 where the image has data"),
-    Field("size_vox", "int32", (3,), "voxel", "z y x: the part of the arrays that is the sample"),
-    Field("coverage_box", "int16", (6,), "voxel", "z0 y0 x0 z1 y1 x1, half-open, of the covered"),
-    Field("origin_lps_mm", "float64", (3,), "mm", "centre of voxel (0, 0, 0): x y z in LPS"),
-    Field("direction", "float64", (9,), "", "ITK's direction matrix, row by row: columns are axes"),
-    Field("sha256", "uint8", (32,), "", "digest of the sample's arrays"),
-    Field("num_readers", "uint8", (), "", "number of readers who outlined it"),
-    Field("reader_bits", "uint8", (), "", "bit k set: reader k + 1 is one of them"),
-    Field("sample_id", TEXT, (), "", "stable name; for a nodule, its sample_id"),
-    Field("patient_id", TEXT, (), "", "PatientID"),
-    Field("data_kind", TEXT, (), "", "phantom, scan, cut_out or pasted"),
-)
 
 
 class SampleSet:
@@ -194,18 +177,13 @@ class SampleSet:
 
     def all_arrays(self, name: str, indices) -> np.ndarray:
         """Return an array of many small samples; whole shards are read, which takes less time."""
-        indices, parts = np.asarray(indices, int), []
         if (self.size_vox != self.shape_vox).any():
             return np.stack([self.array(name, index) for index in indices])
-        for number in np.unique(self.shard_of[indices]):
-            path, own = self.paths[number], self.shard_of[indices] == number
-            with readable(path):
-                whole = self._shard(path)[name][()]
-            parts.append((own, whole[self.row_of[indices[own]]]))
-        found = np.empty((len(indices), *self.arrays[name]), parts[0][1].dtype)
-        for own, part in parts:
-            found[own] = part
-        return found
+        numbers, rows, whole = self.shard_of[indices], self.row_of[indices], {}
+        for number in np.unique(numbers):
+            with readable(self.paths[number]):
+                whole[number] = self._shard(self.paths[number])[name][()]
+        return np.stack([whole[number][row] for number, row in zip(numbers, rows, strict=True)])
 
     def image(self, index: int) -> np.ndarray:
         """Return a sample's image: (channel, z, y, x); for CT int16 [HU]."""
@@ -307,17 +285,3 @@ def readable(path):
     """Turn errors while reading a shard into an InputError that names it."""
     expected = "a complete HDF5 file made by make_samples"
     return reading(f"the shard {path}", expected, "remove it and run again", (OSError, KeyError))
-
-
-def common_kind(kinds, paths) -> str:
-    """Return the data_kind for tables made from these nodules."""
-    found = set(kinds)
-    if "phantom" in found and len(found) > 1:
-        raise InputError(
-            f"the shards {', '.join(map(str, paths))} mix phantoms with real images",
-            "only one of the two",
-            "keep the results of each source in a separate folder",
-        )
-    if not found:
-        return NO_DATA
-    return next(kind for kind in DATA_KINDS if kind in found)

@@ -14,7 +14,7 @@ from quorum.report.page import environment
 from quorum.report.tables import Section, make_table, records
 from quorum.report.words import code_words, slug
 from quorum.samples.consensus import numbers_of
-from quorum.samples.shards import FIELDS
+from quorum.samples.sample import FIELDS
 from quorum.tasks.detection.measures import of_first_run
 
 TITLE = "Every image with its outlines"
