@@ -63,7 +63,7 @@
 
 - name: Nodules lose volume when their masks are resampled
   file: scripts/quorum/images/resampling.py
-  old: return highest_voxels(share, max(1, floor_half_up(volume / float(np.prod(grid.spacing_mm)))))
+  old: return highest_voxels(share, max(1, count))
   new: return share > 0.5
   tests: [tests/unit/test_resampling.py::test_a_mask_keeps_its_volume]
 

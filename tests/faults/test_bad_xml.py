@@ -44,12 +44,12 @@ def remarks_of(tmp_path, files: dict) -> dict:
     [GOOD[: len(GOOD) // 2], GOOD.replace("</roi>", "", 1), "", "no XML at all", b"\x00\xff"],
 )
 def test_broken_or_truncated(tmp_path, data):
-    refused(tmp_path, {"1.xml": GOOD, "2.xml": data}, "2.xml is not well-formed XML")
+    refused(tmp_path, {"1.xml": GOOD, "2.xml": data}, "2.xml can't be read .* well-formed XML")
 
 
 @pytest.mark.parametrize("data", [BOMB, OUTSIDE, BOMB.encode("utf-16")])
 def test_entities_are_refused_before_anything_is_expanded(tmp_path, data):
-    refused(tmp_path, {"1.xml": GOOD, "2.xml": data}, "2.xml declares a document type")
+    refused(tmp_path, {"1.xml": GOOD, "2.xml": data}, "2.xml .*declares a document type")
 
 
 def test_too_deep(tmp_path):

@@ -74,7 +74,7 @@ def test_the_897_and_the_157(real_data, tmp_path):
 def test_a_table_that_is_no_xls_is_one_sentence(tmp_path):
     path = tmp_path / "table.xls"
     path.write_text("patient,diagnosis\n")
-    with pytest.raises(InputError, match=r"can't be read as \.xls"):
+    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
         read_diagnoses(path)
-    with pytest.raises(InputError, match=r"can't be read as \.xls"):
+    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
         read_diagnoses(tmp_path / "none.xls")

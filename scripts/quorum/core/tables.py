@@ -217,12 +217,7 @@ def read_tables(paths, table: str) -> pd.DataFrame:
 def split_column(texts: pd.Series, column: dict, origin: str) -> pd.Series:
     """Return a column of space-separated texts as lists; missing text gives an empty list."""
     kind = LISTS[column["dtype"]]
-    try:
+    place = f"column {column['name']} of the table {origin}"
+    with reading(place, column["dtype"], "recreate the table with its rule"):
         lists = [list(map(kind, text.split())) for text in texts.to_numpy(object, na_value="")]
-    except ValueError as error:
-        raise InputError(
-            f"column {column['name']} of the table {origin} has an invalid item ({error})",
-            column["dtype"],
-            "recreate the table with its rule",
-        ) from error
     return pd.Series(lists, dtype=object, index=texts.index)

@@ -12,11 +12,7 @@ from pydicom.pixels import get_decoder, iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian as DEFLATED
 
 from quorum.core.errors import InputError, reading
-from quorum.images.dicom_files import (
-    open_header,
-    read_headers,
-    read_whole,
-)
+from quorum.images.dicom_files import open_header, read_headers, read_whole
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, unreadable
 

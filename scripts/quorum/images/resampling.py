@@ -44,11 +44,9 @@ def axis_weights(axis: Axis, places_mm, spacing_mm: float) -> np.ndarray:
 
 def linear_weights(axis: Axis, places) -> np.ndarray:
     """Return weights for linear interpolation between true positions; in gaps, the nearest."""
-    weights = np.zeros((len(places), len(axis)))
-    rows = np.arange(len(places))
     if len(axis) == 1:
-        weights[:] = 1
-        return weights
+        return np.ones((len(places), 1))
+    weights, rows = np.zeros((len(places), len(axis))), np.arange(len(places))
     left = np.clip(np.searchsorted(axis.centers_mm, places, side="right") - 1, 0, len(axis) - 2)
     step = axis.centers_mm[left + 1] - axis.centers_mm[left]
     part = np.clip((places - axis.centers_mm[left]) / step, 0, 1)
@@ -160,12 +158,9 @@ def resample_mask(mask, geometry: Geometry, grid: Geometry) -> np.ndarray:
     weights = [axis_weights(axis, place, target.spacing_mm) for axis, place, target in pairs]
     share = apply_weights(mask, weights)
     volume = float((mask * voxel_volumes_mm3(geometry)).sum())
-    return highest_voxels(share, max(1, floor_half_up(volume / float(np.prod(grid.spacing_mm)))))
-
-
-def floor_half_up(value: float) -> int:
-    """Return the nearest integer, rounding halves up despite rounding errors in `value`."""
-    return int(np.floor(value + 0.5 + 1e-9))
+    # Halves are rounded up, despite rounding errors.
+    count = int(volume / float(np.prod(grid.spacing_mm)) + 0.5 + 1e-9)
+    return highest_voxels(share, max(1, count))
 
 
 def highest_voxels(share: np.ndarray, count: int) -> np.ndarray:

@@ -9,11 +9,7 @@ import scipy  # loads its parts on first use
 from pydicom.pixels import iter_pixels
 
 from quorum.core.errors import Dropped
-from quorum.images.dicom_files import (
-    group_value,
-    open_header,
-    read_whole,
-)
+from quorum.images.dicom_files import group_value, open_header, read_whole
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.limits import BadFile, check_bounds
 from quorum.images.scans import Scan

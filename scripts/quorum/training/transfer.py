@@ -145,12 +145,10 @@ def find_file(place: str, digest: str | None) -> Path:
             raise InputError(f"{place} has no SHA-256", "a checksum", "set start_from.sha256")
         path = Path(torch.hub.get_dir(), "checkpoints", digest)
         if not path.is_file():
+            fix = "download the file and set start_from.weights to its path"
             with write_whole(path, is_shared=True) as temporary:
-                try:
+                with reading("start_from.weights", "a file of weights", fix, TransferError):
                     Client(STALL_S).fetch(place, temporary, limit=MAX_BYTES)
-                except TransferError as error:
-                    fix = "download the file and set start_from.weights to its path"
-                    raise InputError(str(error), "a file of weights", fix) from error
                 check_file(temporary, digest, place)
     elif place.startswith("package:"):
         package, _, inner = place.removeprefix("package:").partition("/")

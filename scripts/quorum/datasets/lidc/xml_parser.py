@@ -11,7 +11,7 @@ import xml.etree.ElementTree as ElementTree
 from typing import NamedTuple
 from xml.parsers import expat
 
-from quorum.core.errors import InputError
+from quorum.core.errors import reading
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.images.outlines import Outline
 
@@ -22,6 +22,7 @@ MAX_DEPTH = 16  # the collection's depth is 6
 MAX_PIXEL = 8192
 MAX_POINTS = 4096  # the longest outline of the collection has 373
 NUMBER = re.compile(r"[+-]?\d+")
+INVALID = (expat.ExpatError, ElementTree.ParseError, ValueError, LookupError)
 TAG_OF = {"internal_structure": "internalStructure"}
 
 
@@ -86,34 +87,20 @@ def safe_tree(name: str, data: bytes):
     """Return the root element; refuse document types, and invalid and deep files."""
 
     def forbid(*_):
-        raise hostile(name, "declares a document type, which could define entities")
+        raise ValueError("it declares a document type, which could define entities")
 
     guard = expat.ParserCreate()
     guard.StartDoctypeDeclHandler = guard.EntityDeclHandler = forbid
-    try:
+    fix = "download it from the collection again: it is truncated, or can't be trusted"
+    with reading(name, "a complete, well-formed XML file of LIDC", fix, INVALID):
         guard.Parse(data, True)
         root = ElementTree.fromstring(data)
-    except (expat.ExpatError, ElementTree.ParseError, ValueError, LookupError) as error:
-        raise InputError(
-            f"{name} is not well-formed XML ({error})",
-            "a complete XML file",
-            "download the file from the collection again, as it may be truncated",
-        ) from error
-    level, depth = [root], 0
-    while level:
-        level, depth = [child for element in level for child in element], depth + 1
-        if depth > MAX_DEPTH:
-            raise hostile(name, f"is nested deeper than {MAX_DEPTH} levels")
+        level = [root]
+        for _ in range(MAX_DEPTH):
+            level = [child for element in level for child in element]
+        if level:
+            raise ValueError(f"it is nested deeper than {MAX_DEPTH} levels")
     return root
-
-
-def hostile(name: str, what: str) -> InputError:
-    """Return the error for a file that no annotation tool wrote."""
-    return InputError(
-        f"{name} {what}",
-        "a plain LIDC XML file without document type, of at most 16 levels",
-        "don't trust this file; download it from the collection again",
-    )
 
 
 def text_of(element, path: str) -> str:

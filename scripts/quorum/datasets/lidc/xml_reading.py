@@ -4,7 +4,6 @@ One file per series is used. Session numbers don't identify persons: session 1 i
 two different radiologists.
 """
 
-import gc
 from collections import defaultdict
 
 import pandas as pd
@@ -23,17 +22,8 @@ def read_messages(path) -> tuple[list, list]:
     """Return the messages of all XML files, by name, and the names of all other files."""
     members = read_members(path)
     others = [name for name in members if not is_xml(name)]
-    # Element trees have no reference cycles, so garbage collection would only double the time by
-    # walking through millions of elements.
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        names = [name for name in members if is_xml(name)]
-        messages = [parse_message(name, members.pop(name)) for name in progress(names, "XML")]
-    finally:
-        if was_enabled:
-            gc.enable()
-    return messages, others
+    names = [name for name in members if is_xml(name)]
+    return [parse_message(name, members.pop(name)) for name in progress(names, "XML")], others
 
 
 def is_xml(name: str) -> bool:
