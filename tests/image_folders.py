@@ -1,4 +1,4 @@
-"""Images and masks as users keep them, for tests of their own folders; all are synthetic."""
+"""Images and masks as users keep them, for tests of their own folders; most are synthetic."""
 
 from pathlib import Path
 
@@ -9,6 +9,9 @@ from dicom_factory import COLUMNS, ROWS, write_series
 from PIL import Image
 
 from quorum.export.dicom_seg import TYPE_2
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_volume
+from quorum.images.scans import read_grid
 
 
 def write(path: Path, array, spacing_mm=(1.0, 1.0, 3.0), origin=(0.0, 0.0, 0.0)):
@@ -21,6 +24,15 @@ def write(path: Path, array, spacing_mm=(1.0, 1.0, 3.0), origin=(0.0, 0.0, 0.0))
     image.SetSpacing(spacing_mm)
     image.SetOrigin(origin)
     sitk.WriteImage(image, path)
+
+
+def write_resliced(path: Path, scan, spacing_mm: float):
+    """Write a scan with other slices, as thick as they are apart; thinner ones are interpolated."""
+    own = scan.raster.geometry.canonical()
+    shape = int((own.shape[0] - 1) * own.spacing_mm[0] / spacing_mm) + 1, *own.shape[1:]
+    spacing_mm, first = (spacing_mm, *own.spacing_mm[1:]), own.index_to_lps((0, 0, 0))
+    grid = Geometry.regular(shape, spacing_mm, first, own.direction)
+    write_volume(path, read_grid(scan, grid)[0], grid)
 
 
 def make_seg(paths: list, mask, uid: str = "1.2.5", labels=("lesion",), **changes):

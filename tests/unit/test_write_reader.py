@@ -6,6 +6,7 @@ import pydicom
 import pytest
 import read_scan
 import torch
+from image_folders import write_resliced
 from scipy.special import expit
 from write_reader import NODULES_PER_SCAN, detection, stage_weights, weighted_marks
 
@@ -14,6 +15,7 @@ from quorum.core.files import sha256_file
 from quorum.core.model_files import PARTS, READER, read_model
 from quorum.core.tables import read_table
 from quorum.networks import build_network
+from quorum.sources.any_series import open_series
 from quorum.sources.archives import unpack
 from quorum.tasks import make_task
 from quorum.tasks.detection.marks import join_stages, weigh_stages
@@ -112,6 +114,20 @@ def test_a_real_scan_is_read_with_one_command(real_data, tmp_path):
     assert found["center_lps_mm"][0] == pytest.approx([57.9, 85.3, -115.0], abs=3)
     assert found["texture"].tolist() == ["solid"]
     assert (tmp_path / "a" / "finding-1.seg.dcm").is_file()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spacing_mm", [0.6, 5.0])
+def test_a_nodule_is_found_and_measured_in_thin_and_thick_slices(real_data, tmp_path, spacing_mm):
+    """Made from slices of 2.5 mm that the reader has seen; bench_slices.py holds scans out."""
+    scan, _ = open_series(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
+    write_resliced(tmp_path / "scan.nii", scan, spacing_mm)
+    flags = ["--image", tmp_path / "scan.nii", "--out-folder", tmp_path / "a"]
+    read_scan.main([str(word) for word in [*flags, "--results", tmp_path]])
+    first = read_table(tmp_path / "a" / "findings.csv", "scan_findings").iloc[0]
+    assert first["center_lps_mm"] == pytest.approx([56.2, 86.3, -115.9], abs=3)
+    # LUNA16 has a ball of 23.35 mm for the radiologists' mean volume.
+    assert first["volume_mm3"] == pytest.approx(np.pi / 6 * 23.35**3, rel=0.25)
 
 
 def planes_of(path, segment=None) -> dict:
