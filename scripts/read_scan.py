@@ -104,15 +104,11 @@ def write_results(args, scan, findings: list, folder: Path, **shown):
 
 def parse_args(argv):
     """Return the parsed flags."""
-    parser = make_parser(__doc__, "image")
+    flags = "image outline-model? rating-model? detection-model? previous? series-uid="
+    flags += f" results=results overlap=0.25 max-findings=20 threads={os.cpu_count()}"
+    parser = make_parser(__doc__, flags)
     parser.add_argument("--out-folder", help="default: read_scan/<name of the image> in --results")
-    parser.add_argument("--outline-model", help="model.pt for outlines")
-    parser.add_argument("--previous", help="earlier scan of the same patient: folder or volume")
-    parser.add_argument("--series-uid", default="", help="series to use, if there are several")
-    parser.add_argument("--rating-model", help="model.pt for rating")
-    parser.add_argument("--detection-model", help="model.pt for detection")
-    parser.add_argument("--results", default="results", help="with trained models")
-    parser.add_argument("--min-probability", type=float, help="of marks (default 0.125)")
+    parser.add_argument("--min-probability", type=float, help="of marks (default 0.2)")
     parser.add_argument(
         "--point-lps-mm", nargs=3, type=float, action="append", metavar=("X", "Y", "Z"),
         help="a click; can be repeated",
@@ -122,12 +118,7 @@ def parse_args(argv):
         metavar=("X0", "Y0", "Z0", "X1", "Y1", "Z1"), help="a box; can be repeated",
     )  # fmt: skip
     parser.add_argument("--whole-scan", action="store_true", help="sliding windows over the scan")
-    parser.add_argument("--overlap", type=float, default=0.25, help="of the windows (default 0.25)")
     parser.add_argument("--no-flips", action="store_true", help="no test-time flips")
-    parser.add_argument(
-        "--max-findings", type=int, default=20, help="in boxes and whole scans (default 20)"
-    )
-    parser.add_argument("--threads", type=int, default=os.cpu_count(), help="CPU threads")
     args = parser.parse_args(argv)
     if not args.image:
         raise InputError(
@@ -147,7 +138,7 @@ def main(argv=None):
     import torch
 
     from quorum.evaluation.guidelines import add_guidelines, read_guidelines
-    from quorum.prediction.find_nodules import find_nodules
+    from quorum.prediction.find_nodules import LEAST, find_nodules
     from quorum.prediction.findings import by_importance, outline_regions, rate_findings
     from quorum.prediction.growth import follow_back
     from quorum.prediction.lungs import limits_of, lungs_of
@@ -158,7 +149,8 @@ def main(argv=None):
     scan, about = open_series(args.image, args.series_uid)
     models, lungs = read_models(args, about["data_kind"]), lungs_of(scan)
     outline_model, rating_model, detector = map(models.get, ("outline", "rating", "detection"))
-    marks = find_nodules(detector, scan, args.min_probability) if detector else None
+    least = LEAST if args.min_probability is None else args.min_probability
+    marks = find_nodules(detector, scan, least) if detector else None
     clicks = args.point_lps_mm or [], args.box_lps_mm or [], args.whole_scan
     regions = chosen_regions(scan, *clicks, marks=marks, model=outline_model)
     limits = limits_of(scan, about, lungs)
@@ -183,7 +175,7 @@ def main(argv=None):
             both = (scan, earlier), (lungs, lungs_of(earlier))
             follow_back(outlined, *both, model=outline_model, **options)
         add_guidelines([finding.row for finding in outlined], guidelines, len(found))
-        about |= {"limits": limits, "is_compared": bool(earlier)}
+        about |= {"limits": limits, "is_compared": bool(earlier), "least": detector and least}
         about["num_left_out"] = len(found) - len(findings)
         write_results(args, scan, findings, folder, lungs=lungs, models=models, about=about)
     dropped = {"smaller": len(found) - len(findings)}

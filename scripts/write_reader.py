@@ -67,7 +67,20 @@ def known_nodules(marks: pd.DataFrame, nodules: pd.DataFrame):
             yield row | others | {"rank": rank, "probability": rank and values[rank - 1]}
 
 
-def detection(read, model: dict, real_scans) -> dict:
+def reliability(marks: pd.DataFrame, unsure: dict):
+    """Yield the share of nodules among marks of each probability; also without unsure spots."""
+    spots = [[patient, *spot] for patient, own in unsure.items() for spot in own]
+    spots = pd.DataFrame(spots, columns=["seriesuid", *COORDINATES, "diameter_mm"])
+    is_unsure, _ = outcomes(marks.assign(seriesuid=marks["patient_id"]), spots, 0.0)
+    marks = marks.assign(is_read=marks["is_hit"].to_numpy(bool) | ~is_unsure)
+    for level, own in marks[marks["weight"] > 0].groupby(pd.cut(marks["probability"], BINS)):
+        values = own[["probability", "is_hit", "is_read"]].to_numpy(float)
+        expected, found, read = np.average(values, 0, own["weight"])
+        row = {"bin": level, "count": len(own), "expected": expected, "found": found}
+        yield row | {"found_if_read": found and found / read}
+
+
+def detection(read, model: dict, real_scans, unsure: dict) -> dict:
     """Return the card's figures about the detector, and calibrate its model."""
     if model["settings"]["has_validation_fold"]:
         raise InputError("the detector's marks were calibrated on a validation fold", "raw marks",
@@ -78,17 +91,13 @@ def detection(read, model: dict, real_scans) -> dict:
     for _, own in marks.groupby("fold"):
         weights = stage_weights(marks.drop(own.index))
         marks.loc[own.index, "probability"] = join_stages(own[STAGES].to_numpy(float), weights)
-    calibration = []
-    for level, own in marks[marks["weight"] > 0].groupby(pd.cut(marks["probability"], BINS)):
-        means = np.average(own[["probability", "is_hit"]].to_numpy(float), 0, own["weight"])
-        calibration += [{"bin": level, "count": len(own), "expected": means[0], "found": means[1]}]
     for _, own in rows.groupby("seed"):
         tables = as_luna16(own, "network")
         spread.append(outcomes(*tables[:2], threshold_at(match_marks(*tables), RATE))[1].mean())
     nodules = rows[(rows["subject"] == "nodule") & rows["sample_id"].isin(real_scans)]
     found = {name: records(read(f"detection_{name}").query("subject == 'network'"))
              for name in ("froc", "groups")}  # fmt: skip
-    known = known_nodules(marks, nodules)
+    known, calibration = known_nodules(marks, nodules), list(reliability(marks, unsure))
     return found | {"known": known, "calibration": calibration, "spread": spread}
 
 
@@ -128,13 +137,14 @@ def describe(path: Path, folder: Path) -> dict:
 
     samples = read_table(study / "check_samples" / "samples.csv", "samples")
     patients = samples.groupby("patient_id").size().rename("num_samples").reset_index()
+    source = json.loads((study / "list_samples" / "about.json").read_text())["source"]
     if model["data_kind"] == "pasted":
-        source = json.loads((study / "list_samples" / "about.json").read_text())["source"]
         nodules = read_foreign_csv(Path(source["root"], source["volumes"]), ("patient_id",))
         pasted = nodules.groupby("patient_id").size().rename("num_samples").reset_index()
         patients = pd.concat([patients, pasted]).groupby("patient_id", as_index=False).sum()
     figures = {"detection": detection, "outline": outline, "rating": rating}[part]
-    about = figures(read, model, samples.query("data_kind == 'scan'")["sample_id"])
+    real_scans = samples.query("data_kind == 'scan'")["sample_id"]
+    about = figures(read, model, real_scans, source.get("unsure", {}))
     model["patients"] = [sha256_text(str(patient)) for patient in patients["patient_id"]]
     write_model(folder / f"{part}.pt", model)
     about |= {"part": part, "model": model, "digest": sha256_file(folder / f"{part}.pt")}

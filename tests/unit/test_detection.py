@@ -251,8 +251,7 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(phantom, tmp_
     model = {"settings": settings, "spacing_mm": SPACING_MM, "stage_weights": None}
     scan = open_series(tmp_path / "scan.nii.gz")[0]
     marks = finder.find_nodules(model, scan, 0.0)
-    monkeypatch.setattr(finder, "LEAST", marks["probability"][5])
-    assert len(finder.find_nodules(model, scan)) == 6
+    assert len(finder.find_nodules(model, scan, marks["probability"][5])) == 6
     assert marks["probability"].is_monotonic_decreasing
     boxes = phantom.labels["nodules"]
     largest = boxes[(boxes[:, 3] - boxes[:, 0]).argmax()]

@@ -439,6 +439,7 @@ def test_no_mark_of_a_detector_is_lost(run, tmp_path, monkeypatch):
     page = (tmp_path / "out" / "report.html").read_text()
     assert "Right lung: marked with a probability of 0.60" in page
     assert "no whole nodule could be outlined there" in page
+    assert "Marks with a probability below 0.2 aren’t listed" in page
 
 
 def test_an_archive_of_a_series_is_read_like_its_folder(tmp_path):

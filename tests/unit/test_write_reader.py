@@ -8,7 +8,7 @@ import read_scan
 import torch
 from image_folders import write_resliced
 from scipy.special import expit
-from write_reader import NODULES_PER_SCAN, detection, stage_weights, weighted_marks
+from write_reader import NODULES_PER_SCAN, detection, reliability, stage_weights, weighted_marks
 
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
@@ -52,9 +52,21 @@ def test_a_stage_that_misleads_leaves_the_other_one_calibrated():
     assert weigh_stages(expit(logits), is_hit) == pytest.approx([0, 1, -2], abs=0.08)
 
 
+def test_marks_on_unsure_spots_count_as_false_or_not_at_all():
+    """Of four marks, one is on a nodule and one on its own patient's unsure spot."""
+    marks = pd.DataFrame({
+        "patient_id": ["a", "a", "a", "b"], "coordX": [0.0, 50.0, 90.0, 50.0], "coordY": 0.0,
+        "coordZ": 0.0, "probability": 0.5, "is_hit": [True, False, False, False], "weight": 1.0,
+    })  # fmt: skip
+    (row,) = reliability(marks, {"a": [[51, 0, 0, 6]]})
+    assert [row["found"], row["found_if_read"]] == pytest.approx([1 / 4, 1 / 3])
+    (row,) = reliability(marks, {})
+    assert row["found"] == row["found_if_read"] == 1 / 4
+
+
 def test_marks_are_not_calibrated_twice():
     with pytest.raises(InputError, match="has_validation_fold"):
-        detection(None, {"settings": {"has_validation_fold": True}}, [])
+        detection(None, {"settings": {"has_validation_fold": True}}, [], {})
 
 
 def test_the_reader_in_the_box_is_small_and_whole():

@@ -50,7 +50,7 @@ generations: {type: integer, help: generations of evolution}
 iterations-per-epoch: {type: integer, help: batches per epoch}
 line-mbit: {type: number, help: "speed of downloads [Mbit/s]"}
 loading: {choices: [auto, memory, workers], help: "keep samples in memory, or read them with workers; auto: in memory if they fit"}
-max-findings: {type: integer, help: how many findings to describe}
+max-findings: {type: integer, help: "how many findings of boxes and whole scans to list; marks are all listed"}
 max-spacing-deviation: {type: number, help: "how far steps between slices may differ, as a share"}
 max-viewer-nodules: {type: integer, help: "how many nodules the viewer has (default: all)"}
 max-tilt-deg: {type: number, help: "how far slices may be tilted [degrees]"}

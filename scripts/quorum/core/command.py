@@ -83,6 +83,8 @@ class Parser(argparse.ArgumentParser):
         kind = TYPES[options.pop("type", "string")]
         if "+" in flag:
             options["nargs"] = "*" if "?" in flag else "+"
+        if default:
+            options["help"] = f"{options.get('help', '')} (default {default})"
         default = kind(default) if has_default else [] if "?+" in flag else None
         is_required = not (has_default or "?" in flag)
         group.add_argument(f"--{name}", type=kind, default=default, required=is_required, **options)

@@ -22,11 +22,11 @@ from quorum.tasks.detection.marks import find_peaks, join_stages, stage_maps
 from quorum.tasks.detection.measures import COORDINATES_MM
 from quorum.training.augmentation import normalise
 
-# ASSUME: a chance of one in eight is worth a look, as missing a nodule is worse than looking twice.
-LEAST = 0.125
+# ASSUME: a chance of one in five is worth a look, as missing a nodule is worse than looking twice.
+LEAST = 0.2
 
 
-def find_nodules(model: dict, scan, min_probability: float | None = None) -> pd.DataFrame:
+def find_nodules(model: dict, scan, min_probability: float = LEAST) -> pd.DataFrame:
     """Return where a detector sees nodules in a scan's lungs; InputError if it shows no lungs."""
     settings = model["settings"]
     image, lungs, _, geometry = read_lungs(scan, model["spacing_mm"][0])
@@ -38,7 +38,5 @@ def find_nodules(model: dict, scan, min_probability: float | None = None) -> pd.
     points = [geometry.index_to_lps(place) for place in places]
     found = pd.DataFrame(np.reshape(points, (-1, 3)), columns=COORDINATES_MM)
     found["probability"] = join_stages(heights, model["stage_weights"])
-    if min_probability is None:
-        min_probability = LEAST
     found = found[found["probability"] >= min_probability]
     return found.sort_values("probability", ascending=False, ignore_index=True)
