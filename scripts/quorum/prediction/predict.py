@@ -60,22 +60,22 @@ def fitted_network(model: dict):
     return network.eval()
 
 
-def ready_network(model: dict) -> tuple:
-    """Return a model's network with its weights, from inputs to logits, and its device."""
-    network = fitted_network(model)
+def ready_network(model: dict, precision: str = "fp32") -> tuple:
+    """Return a model's network, from inputs to logits, and its device."""
     device = "cuda" if torch.cuda.is_available() else "cpu"
-    speed = choose_speed(model["settings"]["speed"], device)
-    return speed.predictor(network.to(device)), device
+    # In bf16, a scan's findings would depend on the machine.
+    speed = choose_speed(model["settings"]["speed"] | {"precision": precision}, device)
+    return speed.predictor(fitted_network(model).to(device)), device
 
 
 def load_network(model: dict, *, cubes):
-    """Do the same as `ready_network`, for these cubes, which must be as large as a crop.
+    """Do the same as `ready_network`, in the plan's precision, for cubes that hold a crop.
 
     The clinical data that it uses are added to the cubes and to every store made from them later.
     """
     check_size(model["settings"], cubes.shape_vox)
     add_clinical(cubes, model.get("clinical"))
-    return ready_network(model)
+    return ready_network(model, model["settings"]["speed"]["precision"])
 
 
 def network_predictor(model: dict, *, cubes, is_flipped: bool):
