@@ -33,6 +33,7 @@ from quorum.prediction.growth import coarse_image, growth_of, register
 from quorum.prediction.lungs import lungs_of
 from quorum.prediction.regions import point_region, predict_region
 from quorum.samples.consensus import dice
+from quorum.samples.own_masks import read_readers
 from quorum.samples.shards import open_shards
 from quorum.sources.any_series import open_series
 
@@ -341,6 +342,16 @@ def test_an_answer_is_scored_against_the_users_own_masks(run, nodule, tmp_path, 
     ours = table[(table["subject"] == "model") & (table["reference"] == "consensus")]
     assert ours["dice"].tolist() == pytest.approx([dice(answer, reference)], abs=0.01)
     assert set(table["experiment"]) == {"tiny"}
+
+
+def test_readers_masks_a_twentieth_of_a_millimetre_apart_are_refused(tmp_path):
+    paths = [tmp_path / "a.nii.gz", tmp_path / "b.nii.gz"]
+    for path, shift_mm in zip(paths, (0.0, 0.05), strict=True):
+        mask = sitk.GetImageFromArray(np.ones((4, 4, 4), np.uint8))
+        mask.SetOrigin((shift_mm, 0.0, 0.0))
+        sitk.WriteImage(mask, path)
+    with pytest.raises(InputError, match=r"0\.05 voxels away .* on the series' grid"):
+        read_readers(paths)
 
 
 def chest(path, *, has_lungs=True, spacing_mm=5.0, radius_mm=10, shift_mm=0.0):

@@ -112,7 +112,7 @@ def read_mask(path, case, geometry: Geometry) -> np.ndarray:
     return mask[0]
 
 
-def refuse_other_grid(path, own: Geometry, other, geometry: Geometry):
+def refuse_other_grid(path, own: Geometry, other, geometry: Geometry, most_vox=SAME_GRID_VOX):
     """Raise Dropped if a file's size or position differs from that of the `other` one."""
     if own.shape != geometry.shape:
         sizes = [" x ".join(map(str, one.shape[::-1])) for one in (own, geometry)]
@@ -120,9 +120,8 @@ def refuse_other_grid(path, own: Geometry, other, geometry: Geometry):
         raise Dropped("other size", detail)
     ends = (0, 0, 0), np.subtract(geometry.shape, 1)
     apart = [geometry.lps_to_index(own.index_to_lps(end)) - end for end in ends]
-    if np.abs(apart).max() > SAME_GRID_VOX:
-        detail = f"{path} is {np.abs(apart).max():.1f} voxels away from {other}"
-        raise Dropped("other position", detail)
+    if (apart_vox := float(np.abs(apart).max())) > most_vox:
+        raise Dropped("other position", f"{path} is {round(apart_vox, 3)} voxels away from {other}")
 
 
 def in_units(image: np.ndarray, coverage: np.ndarray, is_ct: bool | None) -> np.ndarray:

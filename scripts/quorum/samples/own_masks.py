@@ -14,6 +14,7 @@ from quorum.samples.shards import MAX_READERS
 
 # ASSUME: voxels that touch at a corner belong to one lesion, because readers draw slice by slice.
 TOUCHING = np.ones((3, 3, 3), bool)
+SAME_GRID_MM = 1e-2
 
 
 @dataclass(frozen=True)
@@ -49,11 +50,11 @@ def read_readers(paths) -> tuple:
         if k == 0:
             bits, geometry = np.zeros(mask.shape, np.uint8), own
         try:
-            refuse_other_grid(path, own, paths[0], geometry)
+            refuse_other_grid(path, own, paths[0], geometry, SAME_GRID_MM / max(own.spacing_mm))
             bits |= outlined(np.nan_to_num(mask), path).astype(np.uint8) << np.uint8(k)
         except Dropped as dropped:
-            expected = "outlines, all on the same grid"
-            raise InputError(dropped.detail, expected, "export that mask again") from dropped
+            fix = "export that mask again, on the series' grid"
+            raise InputError(dropped.detail, "outlines, all on the same grid", fix) from dropped
     if not bits.any():
         raise InputError(
             f"the {len(paths)} masks are empty", "at least one lesion", "pass masks with lesions"
