@@ -33,7 +33,7 @@ split_patients:
 
 train_model:
   has_validation_fold: false
-  max_steps: 4400
+  max_steps: 10000
 
 experiments: [reader_detection]
 run_folds: [0, 1, 2]

@@ -9,6 +9,6 @@ flip_axes: [z, y, x]
 intensity: {max_shift_hu: 30.0, max_scale: 0.05, noise_hu: 4.0}
 batch_size: 4
 validate_every_steps: 60000
-optimizer: {name: muon, learning_rate: 0.008, weight_decay: 0.1}
+optimizer: {name: muon, learning_rate: 0.005, weight_decay: 0.1}
 # Batch normalisation tracks the current weights, not their average.
 ema_decay: 0.0

@@ -44,9 +44,9 @@ KINDS = ((ALL, ""), (FEW, "few"), (GENERATED, "generated"))  # of copies, with t
 RIM_MM, PAD_MM = (1.0, 3.0), 6.0
 # ASSUME: a nodule replaces some of the air in each voxel by soft tissue, of 40 HU (choice).
 TISSUE_HU = 40.0
-# ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 60 mm, 12 % ground glass of 6
+# ASSUME: in varied copies, 4 % of the nodules become masses of 22 to 80 mm, 12 % ground glass of 6
 # to 32 mm; 30 % touch the wall, which hides up to half of them (choice; log-uniform sizes).
-MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 60.0), 0.12, (6.0, 32.0)
+MASS_SHARE, MASSES_MM, FAINT_SHARE, FAINT_MM = 0.04, (22.0, 80.0), 0.12, (6.0, 32.0)
 WALL_SHARE, AT_WALL, IN_AIR = 0.3, (0.5, 0.9), (0.8, 1.0)
 # ASSUME: they have five times the nodules; lungs are turned by about 30 degrees around z and 11
 # around y and x, stretched by up to 20 %, and every third has slices of up to 6 mm (choice).
