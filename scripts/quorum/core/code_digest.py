@@ -1,10 +1,10 @@
-"""Digest of a script and of everything it imports from this project.
+"""Digest of a module and of everything that it imports from Quorum and its extensions.
 
-The digest covers the syntax trees without docstrings and comments: an edited comment or a touched
-file doesn't change it, but changed code does, and then triggers a rerun of the rule.
+The digest covers syntax trees without docstrings. So an edited comment or a touched file doesn't
+change it, but changed code does, and then Snakemake reruns the rule.
 
-Every job computes it, and every start of Snakemake for all rules. So what a file comes to is kept
-beside Python's own compiled files, by the file's content.
+Every job computes one, and every start of Snakemake computes those of all rules. What a file
+yields is therefore cached by its content, beside Python's own compiled files.
 """
 
 import ast
@@ -14,107 +14,151 @@ import functools
 import hashlib
 import json
 import sys
+from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from quorum.core.errors import InputError
+from quorum.core.extensions import find_extensions
 from quorum.core.files import write_whole
+from quorum.core.paths import PACKAGE
 
-SCRIPTS = Path(__file__).resolve().parents[2]
-KEPT = Path(__file__).parent / "__pycache__" / f"code_digest.{sys.implementation.cache_tag}.json"
-MOST_KEPT = 5000  # files, in all their versions
-DOCUMENTED = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+_CACHE_FILE = PACKAGE / "__pycache__" / f"code_digest.{sys.implementation.cache_tag}.json"
+_MAX_CACHED_FILES = 5000
+_NODES_WITH_DOCSTRINGS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+
+
+class _FileSummary(NamedTuple):
+    digest: str
+    imports: list[str]
+    """Dotted names. `from a import b` gives both `a` and `a.b`, since `b` may be a module."""
 
 
 @functools.cache
-def code_digest(*names: str) -> str:
-    """Return the digest of scripts or modules and everything they import from this project.
+def code_digest(*modules: str) -> str:
+    """Return 16 hexadecimal digits that change when the code of these modules changes.
 
-    Modules that are loaded by name, such as `quorum.networks.unet3d`, are in no import statement.
+    Args:
+        modules: Dotted names, such as `quorum.steps.train_model`. No import statement names a
+            plugin, so a rule adds the modules of those that it uses.
+
+    Raises:
+        InputError: If a file isn't valid Python.
     """
-    closure = collect_imports([SCRIPTS / f"{name.replace('.', '/')}.py" for name in names])
-    total = hashlib.sha256()
-    for path in sorted(closure):
-        total.update(str(path.relative_to(SCRIPTS)).encode())
-        total.update(parsed(path)[0].encode())
-    return total.hexdigest()[:16]
+    digest = hashlib.sha256()
+    for module, path in sorted(_import_closure(modules).items()):
+        digest.update(module.encode())
+        digest.update(_summarize(path).digest.encode())
+    return digest.hexdigest()[:16]
 
 
-def collect_imports(paths: list) -> set:
-    """Return the existing files among `paths`, and every file of this project that they import."""
-    closure, left = set(), [path for path in paths if path.is_file()]
-    while left:
-        path = left.pop()
-        if path not in closure:
-            closure.add(path)
-            left += imported_files(path)
-    return closure
-
-
-@functools.cache
-def imported_files(path: Path) -> tuple:
-    """Return the files of this project that a file imports: modules and their packages."""
-    found = []
-    for module in parsed(path)[1]:
-        parts = module.split(".")
-        if parts[0] not in top_names():
+def _import_closure(modules: tuple[str, ...]) -> dict[str, Path]:
+    """Return the files of these modules, of their packages, and of all that they import."""
+    files: dict[str, Path] = {}
+    pending = list(modules)
+    while pending:
+        module = pending.pop()
+        path = _source_file(module)
+        if path is None or module in files:
             continue
-        for length in range(1, len(parts) + 1):
-            stem = "/".join(parts[:length])
-            found += [f"{stem}.py", f"{stem}/__init__.py"]
-    return tuple(file for name in dict.fromkeys(found) if (file := SCRIPTS / name).is_file())
+        files[module] = path
+        parent_package = module.rpartition(".")[0]
+        pending += [parent_package, *_summarize(path).imports]
+    return files
 
 
 @functools.cache
-def top_names() -> set:
-    """Return the names of this project's scripts and packages."""
-    return {path.stem for path in SCRIPTS.iterdir()}
+def _source_file(module: str) -> Path | None:
+    """Return the file of one of our modules; None for other packages and for names in a module."""
+    package, *inner_names = module.split(".")
+    package_folder = _package_folders().get(package)
+    if package_folder is None:
+        return None
+    stem = package_folder.joinpath(*inner_names)
+    candidates = (stem.with_suffix(".py"), stem / "__init__.py")
+    return next((path for path in candidates if path.is_file()), None)
 
 
 @functools.cache
-def parsed(path: Path) -> tuple:
-    """Return a file's digest and the dotted names that it imports, anywhere in the file.
-
-    `from a import b` gives both `a` and `a.b`. Names known only at run time (importlib) can't be
-    found here: the rule passes them to `code_digest`.
-    """
-    text, (own, kept) = path.read_bytes(), known()
-    key = hashlib.sha256(own + text).hexdigest()
-    if key not in kept:
-        try:
-            tree = ast.parse(text)
-        except (SyntaxError, ValueError) as error:
-            line = getattr(error, "lineno", None) or 1
-            raise InputError(
-                f"{path.relative_to(SCRIPTS.parent)} is not valid Python (line {line}: {error})",
-                "valid Python",
-                "correct that line",
-            ) from error
-        modules = []
-        for node in ast.walk(tree):
-            if isinstance(node, DOCUMENTED) and ast.get_docstring(node, clean=False) is not None:
-                node.body = node.body[1:]
-            elif isinstance(node, ast.Import):
-                modules += [alias.name for alias in node.names]
-            elif isinstance(node, ast.ImportFrom) and node.module and node.level == 0:
-                modules += [node.module] + [f"{node.module}.{alias.name}" for alias in node.names]
-        kept[key] = [hashlib.sha256(ast.dump(tree).encode()).hexdigest(), modules]
-    return tuple(kept[key])
+def _package_folders() -> dict[str, Path]:
+    folders = {extension.package: extension.package_folder for extension in find_extensions()}
+    return {"quorum": PACKAGE, **folders}
 
 
 @functools.cache
-def known() -> tuple:
-    """Return this file's own digest, and what was kept of earlier processes."""
+def _summarize(path: Path) -> _FileSummary:
+    source = path.read_bytes()
+    key = hashlib.sha256(_own_digest() + source).hexdigest()
+    cache = _load_cache()
+    if key not in cache:
+        tree = _parse(source, path)
+        _strip_docstrings(tree)
+        digest = hashlib.sha256(ast.dump(tree).encode()).hexdigest()
+        cache[key] = _FileSummary(digest, list(_imported_names(tree)))
+    return cache[key]
+
+
+def _parse(source: bytes, path: Path) -> ast.Module:
     try:
-        kept = json.loads(KEPT.read_bytes())
+        return ast.parse(source)
+    except (SyntaxError, ValueError) as error:
+        line = getattr(error, "lineno", None) or 1
+        what = f"{path} is not valid Python (line {line}: {error})"
+        raise InputError(what, "valid Python", "correct that line") from error
+
+
+def _strip_docstrings(tree: ast.Module) -> None:
+    """Remove the docstrings of modules, classes, functions and attributes."""
+    for node in ast.walk(tree):
+        if isinstance(node, _NODES_WITH_DOCSTRINGS):
+            node.body = [statement for statement in node.body if not _is_docstring(statement)]
+
+
+def _is_docstring(statement: ast.stmt) -> bool:
+    if not isinstance(statement, ast.Expr):
+        return False
+    return isinstance(statement.value, ast.Constant) and isinstance(statement.value.value, str)
+
+
+def _imported_names(node: ast.AST) -> Iterator[str]:
+    """Yield what is imported at run time, also inside functions."""
+    if isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING":
+        return
+    if isinstance(node, ast.Import):
+        yield from (alias.name for alias in node.names)
+    elif isinstance(node, ast.ImportFrom) and node.module:
+        yield node.module
+        yield from (f"{node.module}.{alias.name}" for alias in node.names)
+    for child in ast.iter_child_nodes(node):
+        yield from _imported_names(child)
+
+
+@functools.cache
+def _own_digest() -> bytes:
+    """Return the digest of this file: summaries made by another version of it are void."""
+    return hashlib.sha256(Path(__file__).read_bytes()).digest()
+
+
+@functools.cache
+def _load_cache() -> dict[str, _FileSummary]:
+    """Return the summaries from earlier processes, and have new ones saved at exit."""
+    try:
+        entries = json.loads(_CACHE_FILE.read_bytes())
     except (OSError, ValueError):
-        kept = {}
-    kept = kept if len(kept) <= MOST_KEPT else {}
-    atexit.register(keep, kept, len(kept))
-    return hashlib.sha256(Path(__file__).read_bytes()).digest(), kept
+        entries = {}
+    if len(entries) > _MAX_CACHED_FILES:
+        entries = {}
+    cache = {key: _FileSummary(*entry) for key, entry in entries.items()}
+    atexit.register(_save_cache, cache, num_loaded=len(cache))
+    return cache
 
 
-def keep(kept: dict, num_before: int):
-    """Keep what this process parsed, if the folder can be written to, like Python itself."""
-    if len(kept) > num_before:
-        with contextlib.suppress(OSError, InputError), write_whole(KEPT, is_shared=True) as part:
-            part.write_text(json.dumps(kept))
+def _save_cache(cache: dict[str, _FileSummary], num_loaded: int) -> None:
+    if len(cache) == num_loaded:
+        return
+    # Like Python itself, do without a cache where the package is read-only.
+    with (
+        contextlib.suppress(OSError, InputError),
+        write_whole(_CACHE_FILE, is_shared=True) as temporary,
+    ):
+        temporary.write_text(json.dumps(cache), encoding="utf-8")

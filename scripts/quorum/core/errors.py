@@ -1,37 +1,99 @@
-"""Errors that the user can fix, and items dropped for a reason."""
+"""The exceptions that Quorum raises on purpose."""
 
 import contextlib
+import difflib
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+_MAX_LISTED_NAMES = 100
+_MIN_SIMILARITY = 0.5
 
 
 class InputError(Exception):
-    """An error in the input, as one line: what happened, what was expected, how to fix it."""
+    """A fault in the input that the user can fix. Commands print it as one line.
 
-    def __init__(self, what: str, expected: str, fix: str):
-        self.what, self.expected, self.fix = what, expected, fix
-        super().__init__(f"{what}; expected {expected}; to fix it, {fix}.")
+    Attributes:
+        what: What happened.
+        expected: What was expected instead.
+        fix: What to do about it, as an imperative.
+    """
 
-    def __reduce__(self):
-        """Return how to recreate this error in another process."""
-        return InputError, (self.what, self.expected, self.fix)
+    def __init__(self, what: str, expected: str, fix: str) -> None:
+        super().__init__(what, expected, fix)
+        self.what = what
+        self.expected = expected
+        self.fix = fix
 
-
-@contextlib.contextmanager
-def reading(what: str, expected: str, fix: str, errors=(OSError, ValueError)):
-    """Turn errors while reading a file into an InputError."""
-    try:
-        yield
-    except errors as error:
-        reason = (str(error) or type(error).__name__).splitlines()[0]
-        raise InputError(f"{what} can't be read ({reason})", expected, fix) from error
+    def __str__(self) -> str:
+        return f"{self.what}; expected {self.expected}; to fix it, {self.fix}."
 
 
 class Dropped(Exception):
-    """An item that can't become a sample, with a short reason to count and a detailed one."""
+    """An item can't become a sample. It is counted and listed, and the run goes on.
 
-    def __init__(self, reason: str, detail: str):
-        self.reason, self.detail = reason, detail
+    Attributes:
+        reason: A short phrase that is the same for all items of this kind, to count them by.
+        detail: What is wrong with this item.
+    """
+
+    def __init__(self, reason: str, detail: str) -> None:
         super().__init__(reason, detail)
+        self.reason = reason
+        self.detail = detail
 
-    def __str__(self):
-        """Return both reasons."""
+    def __str__(self) -> str:
         return f"{self.reason}: {self.detail}"
+
+
+class Preempted(Exception):
+    """SIGTERM ended a job. Running it again resumes from its last checkpoint."""
+
+
+@contextlib.contextmanager
+def reading(
+    what: str | Path,
+    expected: str,
+    fix: str,
+    errors: type[BaseException] | tuple[type[BaseException], ...] = (OSError, ValueError),
+) -> Iterator[None]:
+    """Turn the errors that a damaged or missing file causes into an `InputError`.
+
+    Args:
+        what: The file, or a phrase that names it.
+        expected: What the file should be.
+        fix: What the user can do.
+        errors: The exceptions to convert.
+    """
+    try:
+        yield
+    except errors as error:
+        message = str(error) or type(error).__name__
+        first_line = message.splitlines()[0]
+        raise InputError(f"{what} can't be read ({first_line})", expected, fix) from error
+
+
+def check_name(name: str, valid: Iterable[str], noun: str, fix: str) -> None:
+    """Check that a name is one of the valid ones.
+
+    Args:
+        name: What the user wrote.
+        valid: All valid names.
+        noun: What the name stands for, such as "network".
+        fix: What the user can do.
+
+    Raises:
+        InputError: If the name is unknown. It suggests the closest valid one.
+    """
+    valid_names = list(valid)
+    if name not in valid_names:
+        raise InputError(f"the {noun} {name!r} is unknown", suggest_name(name, valid_names), fix)
+
+
+def suggest_name(name: str, valid: list[str]) -> str:
+    """Return a phrase that offers the valid name closest to a wrong one, or lists them all."""
+    closest = difflib.get_close_matches(str(name), valid, n=1, cutoff=_MIN_SIMILARITY)
+    if closest:
+        return f"{closest[0]!r}, the closest valid name"
+    if len(valid) > _MAX_LISTED_NAMES:
+        return f"a name such as {valid[0]!r}"
+    return f"one of {', '.join(valid)}"

@@ -1,0 +1,80 @@
+"""Settings of the steps that apply, explain, compare and report trained models."""
+
+from typing import Annotated, Literal, TypeAlias
+
+from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, PositiveInt
+
+from quorum.config.types import Shape
+from quorum.core.settings import Settings, unique
+
+ExplanationMethod: TypeAlias = Literal["grad_cam", "cam", "occlusion", "prototypes"]
+
+
+class PredictionConfig(Settings):
+    """How a model is applied."""
+
+    click_offsets_mm: Annotated[tuple[NonNegativeFloat, ...], AfterValidator(unique)] = Field(
+        default=(0.0, 2.0, 4.0, 8.0), min_length=1
+    )
+    """Distances of a simulated click from the nodule's centre [mm]."""
+    flips: bool = True
+    """Whether to average the predictions over flips (test-time augmentation)."""
+    seed: NonNegativeInt = 0
+    """Seed of the clicks."""
+
+
+class ExplanationConfig(Settings):
+    """Heat maps that show where a network looks."""
+
+    num_nodules: PositiveInt = 2
+    """Number of nodules to explain per run. Each takes seconds on a CPU."""
+    methods: Annotated[tuple[ExplanationMethod, ...], AfterValidator(unique)] = (
+        "grad_cam",
+        "cam",
+        "occlusion",
+        "prototypes",
+    )
+    """The methods; an empty list for none.
+
+    `cam` needs a head that is a single 1 x 1 x 1 convolution, `prototypes` a network that has them.
+
+    Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74), Zhou 2016 (doi 10.1109/CVPR.2016.319),
+    Zeiler 2014 (doi 10.1007/978-3-319-10590-1_53).
+    """
+    patch_vox: Shape = (8, 8, 8)
+    """Size of the patch that occlusion hides, along z, y and x [voxels].
+
+    Source: about a nodule's median diameter, 10 mm.
+    """
+    seed: NonNegativeInt = 0
+    """Seed for drawing nodules, and for the random weights of the sanity check."""
+
+
+class BootstrapConfig(Settings):
+    """The confidence intervals of all comparisons between experiments."""
+
+    bootstrap_resamples: int = Field(default=2000, ge=100)
+    """Resamples of whole patients behind each 95 % interval.
+
+    Source: Efron & Tibshirani 1993 advise at least 1000 for percentile intervals.
+    """
+    seed: NonNegativeInt = 0
+    """Seed of the bootstrap."""
+
+
+class FifthReaderConfig(Settings):
+    """The fifth-reader test, which config/analysis_plan.yaml defines."""
+
+    opens_test_set: bool = False
+    """Whether to score on the locked test set. Every access is logged.
+
+    The ensembles are scored there, and the analysis plan's criteria are applied to the network that
+    it names. Runs of other tasks are scored there instead of on their held-out folds.
+    """
+
+
+class ReportConfig(Settings):
+    """The HTML report."""
+
+    max_viewer_nodules: NonNegativeInt = 1000
+    """Number of nodules in the 3D viewer, failures first. Each takes about 0.4 MB."""

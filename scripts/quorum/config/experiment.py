@@ -1,0 +1,108 @@
+"""Experiments: the files in config/experiments, and the full settings that they stand for."""
+
+from pathlib import Path
+from typing import Annotated, TypeAlias
+
+import yaml
+from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
+
+from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
+from quorum.config.training import TrainingConfig
+from quorum.config.types import Consensus
+from quorum.core.errors import InputError, check_name, reading
+from quorum.core.extensions import extension_files
+from quorum.core.paths import CONFIG
+from quorum.core.settings import Settings, unique
+from quorum.core.yaml_files import Block, load_yaml, merge
+
+Seeds: TypeAlias = Annotated[
+    tuple[NonNegativeInt, ...], Field(min_length=1), AfterValidator(unique)
+]
+
+
+class Experiment(Settings):
+    """One way to train. The rule plan_experiment writes it to YAML, with every default filled in."""
+
+    name: str
+    """The name of its file, followed by a sweep's values, if any."""
+    consensus: Consensus
+    """The consensus of the readers against which it is scored."""
+    settings: TrainingConfig
+    """The study's block `train_model` with the experiment's changes."""
+    changes: dict[str, JsonValue] = {}
+    """Only these changes, for the record."""
+
+    @property
+    def is_sweep_point(self) -> bool:
+        """Whether it is one of several that a sweep compares."""
+        return SWEEP_SEPARATOR in self.name
+
+
+class ExperimentFile(Settings):
+    """A file in config/experiments."""
+
+    name: str
+    """The file's name without `.yaml`."""
+    changes: Block
+    """The settings of `train_model` that it changes."""
+    sweep: JsonValue = None
+    """Settings with several values; see `quorum.config.sweeps`."""
+    seeds: Seeds | None = None
+    """Seeds that replace the study's, one run each."""
+
+    @classmethod
+    def find(cls, experiment: str) -> "ExperimentFile":
+        """Read the file that defines an experiment or a point of a sweep.
+
+        Raises:
+            InputError: If there is no such file, or it is malformed.
+        """
+        name = experiment.partition(SWEEP_SEPARATOR)[0]
+        paths = experiment_paths()
+        fix = f"correct the name, or create config/experiments/{name}.yaml"
+        check_name(name, paths, "experiment", fix)
+
+        origin = f"config/experiments/{name}.yaml"
+        expected = "a mapping of the settings that the experiment changes"
+        with reading(origin, expected, "correct it", (OSError, ValueError, yaml.YAMLError)):
+            changes = load_yaml(paths[name]) or {}
+        if not isinstance(changes, dict):
+            raise InputError(f"{origin} holds {changes!r}", expected, "correct it")
+        sweep = changes.pop("sweep", None)
+        seeds = changes.pop("seeds", None)
+        return cls.parse({"name": name, "changes": changes, "sweep": sweep, "seeds": seeds}, origin)
+
+    def experiment_names(self) -> list[str]:
+        """Return the names of the sweep's points; without a sweep, the file's own name."""
+        return list(expand_sweep(self.name, self.sweep))
+
+    def changes_of(self, experiment: str) -> Block:
+        """Return the changes of one point; for the file's own name, those that all points share.
+
+        Raises:
+            InputError: If the sweep has no such point.
+        """
+        if experiment == self.name:
+            return self.changes
+        points = expand_sweep(self.name, self.sweep)
+        fix = (
+            f"name a point of the sweep in config/experiments/{self.name}.yaml, "
+            f"or {self.name} for all"
+        )
+        check_name(experiment, sorted(points), "experiment", fix)
+        return merge(self.changes, points[experiment])
+
+
+def experiment_paths() -> dict[str, Path]:
+    """Return the file of every experiment by its name.
+
+    They are Quorum's own, the extensions', and those in `config/experiments` below the working
+    directory. Of two files of the same name, the later one counts.
+    """
+    paths = [
+        *CONFIG.glob("experiments/*.yaml"),
+        *extension_files("config/experiments/*.yaml"),
+        *Path("config", "experiments").resolve().glob("*.yaml"),
+    ]
+    paths_by_name = {path.stem: path for path in paths}
+    return dict(sorted(paths_by_name.items()))

@@ -1,0 +1,62 @@
+"""Settings of the steps from images to HDF5 shards of samples."""
+
+from typing import Annotated
+
+from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
+
+from quorum.config.types import Spacing
+from quorum.core.settings import Settings
+
+_CubeSide = Annotated[int, Field(ge=8)]
+
+
+class ShardsConfig(Settings):
+    """Shards: the units of parallel work, of retries and of restarts."""
+
+    num_shards: int = Field(default=2, ge=1, le=100)
+    """Number of shards."""
+
+
+class SimulationConfig(Settings):
+    """The simulated scanner that makes phantoms."""
+
+    noise_hu: NonNegativeFloat = 25.0
+    """Standard deviation of the correlated noise [HU]."""
+    seed: NonNegativeInt = 0
+    """Seed of the anatomy, the nodules' surfaces and the noise."""
+
+
+class ImageChecksConfig(Settings):
+    """Limits on the geometry of a series."""
+
+    max_spacing_deviation: float = Field(default=0.02, ge=0, le=0.5)
+    """How far a step between slices may differ from the median step, as a share of it."""
+    max_tilt_deg: float = Field(default=0.5, ge=0, le=90)
+    """Largest angle between the stack of slices and their normal [degrees].
+
+    Beyond it, as after a gantry tilt, the slices are shifted upright.
+    """
+
+
+class SamplesConfig(Settings):
+    """The samples' voxels, and their size if they are cut out of the images."""
+
+    spacing_mm: Spacing | None = (1.0, 1.0, 1.0)
+    """Voxel size of all samples, along z, y and x [mm]; empty to choose it from the images.
+
+    It is then their median or, across thick slices, a low percentile.
+
+    Source: the choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    """
+    max_megavoxels: PositiveFloat | None = None
+    """Most voxels in all images together, for a quick run [millions]; empty for no limit.
+
+    If the voxel size is chosen from the images, it grows to fit.
+    """
+    shape_vox: tuple[_CubeSide, _CubeSide, _CubeSide] | None = (40, 80, 80)
+    """Size of the cube around each nodule, along z, y and x [voxels]; empty for whole images."""
+    staple_padding_vox: PositiveInt = 8
+    """Margin around the readers' masks within which STAPLE is estimated [voxels].
+
+    Source: measured; a margin under 8 changes the result's size in 1 of 11 nodules.
+    """

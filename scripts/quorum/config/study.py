@@ -1,0 +1,182 @@
+"""A study: one configuration file. Each block is named like the rule that it configures."""
+
+from pathlib import Path
+from typing import Annotated, Self
+
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    JsonValue,
+    NonNegativeInt,
+    SerializeAsAny,
+    model_validator,
+)
+
+from quorum.config.cohort import (
+    AgreementConfig,
+    AnnotationsConfig,
+    CohortConfig,
+    GroupingConfig,
+    MalignancyConfig,
+    SplitConfig,
+)
+from quorum.config.evaluation import (
+    BootstrapConfig,
+    ExplanationConfig,
+    FifthReaderConfig,
+    PredictionConfig,
+    ReportConfig,
+)
+from quorum.config.experiment import Experiment, ExperimentFile, Seeds
+from quorum.config.nnunet import NnUNetConfig
+from quorum.config.samples import ImageChecksConfig, SamplesConfig, ShardsConfig, SimulationConfig
+from quorum.config.source import DATASETS, SourceConfig
+from quorum.config.sweeps import SWEEP_SEPARATOR
+from quorum.config.training import TrainingConfig
+from quorum.config.types import Consensus
+from quorum.core.errors import InputError
+from quorum.core.settings import Settings, unique
+
+
+class PathVariables(Settings):
+    """The output folders. Rules and the other folders refer to them as `<results>` and so on."""
+
+    results: str = Field(default="results", min_length=1)
+    """Folder of all results; one per data set."""
+    logs: str = Field(default="<results>/logs", min_length=1)
+    """Folder of the jobs' logs."""
+    benchmarks: str = Field(default="<results>/benchmarks", min_length=1)
+    """Folder of the jobs' measured time and memory."""
+
+    def resolve(self, path: str) -> str:
+        """Return a path with the variables filled in, as Snakemake does for inputs and outputs.
+
+        Raises:
+            InputError: If the variables refer to each other in a circle.
+        """
+        values = {f"<{name}>": value for name, value in self}
+        for _ in range(len(values) + 1):
+            for variable, value in values.items():
+                path = path.replace(variable, value)
+        if any(variable in path for variable in values):
+            raise InputError(
+                f"the path variables refer to each other in a circle ({self.to_dict()})",
+                "paths",
+                "correct the block pathvars",
+            )
+        return path
+
+
+class StudyConfig(Settings):
+    """All settings of a study. A configuration file lists only those that it changes."""
+
+    pathvars: PathVariables = PathVariables()
+    """The output folders."""
+    source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
+        default_factory=lambda: DATASETS.parse({"kind": "phantom"})
+    )
+    """Where the images come from. A data set can have settings of its own."""
+
+    read_annotations: AnnotationsConfig = AnnotationsConfig()
+    group_annotations: GroupingConfig = GroupingConfig()
+    label_malignancy: MalignancyConfig = MalignancyConfig()
+    summarize_agreement: AgreementConfig = AgreementConfig()
+    select_nodules: CohortConfig = CohortConfig()
+    plan_shards: ShardsConfig = ShardsConfig()
+    split_patients: SplitConfig = SplitConfig()
+    simulate_images: SimulationConfig = SimulationConfig()
+    check_images: ImageChecksConfig = ImageChecksConfig()
+    make_samples: SamplesConfig = SamplesConfig()
+    train_model: TrainingConfig = Field(default_factory=TrainingConfig)
+    train_nnunet: NnUNetConfig = NnUNetConfig()
+    predict_samples: PredictionConfig = PredictionConfig()
+    explain_predictions: ExplanationConfig = ExplanationConfig()
+    compare_experiments: BootstrapConfig = BootstrapConfig()
+    compare_with_readers: FifthReaderConfig = FifthReaderConfig()
+    write_report: ReportConfig = ReportConfig()
+
+    consensus: Consensus = "majority"
+    """The reference for scoring.
+
+    The `majority` (at least half of the readers), `staple`, a share of the readers in (0, 1], or a
+    single one, `reader1` to `reader8`.
+
+    Source: STAPLE is from Warfield 2004, doi 10.1109/TMI.2004.828354.
+    """
+    experiments: Annotated[tuple[str, ...], AfterValidator(unique)] = (
+        "threshold",
+        "ball",
+        "unet3d",
+    )
+    """The experiments to run, each a file in config/experiments; none to only make the samples."""
+    run_folds: Annotated[tuple[NonNegativeInt, ...], AfterValidator(unique)] = Field(
+        default=(0,), min_length=1
+    )
+    """The folds to run."""
+    seeds: Seeds = (0,)
+    """The seeds; one run each."""
+    final_models: Annotated[tuple[str, ...], AfterValidator(unique)] = ()
+    """Experiments to train once more on all patients, for new images. Scores come from the folds.
+
+    Source: nnU-Net's fold `all` (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    """
+    needs: dict[str, str] = {}
+    """The configuration file of a study whose models this one needs, by this one's `source.kind`.
+
+    If both have final models, these are collected for reading new scans.
+    """
+    extensions: dict[str, JsonValue] = {}
+    """Settings of the extensions' rules, one block per rule. Each extension validates its own."""
+
+    @property
+    def results(self) -> Path:
+        """The folder of all results."""
+        return Path(self.pathvars.resolve("<results>"))
+
+    def experiment_names(self) -> list[str]:
+        """Return the experiments to run, with each sweep expanded to its points."""
+        names: list[str] = []
+        for name in self.experiments:
+            if SWEEP_SEPARATOR in name:
+                names.append(name)
+            else:
+                names += ExperimentFile.find(name).experiment_names()
+        return list(dict.fromkeys(names))
+
+    def experiment(self, name: str) -> Experiment:
+        """Return an experiment: the block `train_model` with the changes from its file.
+
+        Raises:
+            InputError: If it doesn't exist, or one of its settings is wrong.
+        """
+        file = ExperimentFile.find(name)
+        changes = file.changes_of(name)
+        settings = self.train_model.with_changes(changes, f"config/experiments/{file.name}.yaml")
+        return Experiment(name=name, consensus=self.consensus, settings=settings, changes=changes)
+
+    def seeds_of(self, experiment: str) -> tuple[int, ...]:
+        """Return an experiment's own seeds, or else the study's."""
+        return ExperimentFile.find(experiment).seeds or self.seeds
+
+    @model_validator(mode="after")
+    def _require_existing_folds(self) -> Self:
+        num_folds = self.split_patients.num_folds
+        if missing_folds := [fold for fold in self.run_folds if fold >= num_folds]:
+            raise InputError(
+                f"run_folds is {missing_folds}",
+                f"folds from 0 to {num_folds - 1}",
+                "correct run_folds, or raise split_patients.num_folds",
+            )
+        return self
+
+    @model_validator(mode="after")
+    def _require_reading_sessions(self) -> Self:
+        source = self.read_annotations.source
+        if self.group_annotations.method == "by_reader" and source != "xml":
+            raise InputError(
+                f"group_annotations.method is by_reader but read_annotations.source is {source}",
+                "the XML as the source, because only it contains the reading sessions",
+                "set read_annotations.source to xml, or group_annotations.method to pylidc",
+            )
+        return self

@@ -1,0 +1,351 @@
+"""The block `train_model`: all settings of a training. An experiment changes some of them."""
+
+from collections.abc import Mapping
+from typing import Annotated, Literal, Self, TypeAlias
+
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    NonNegativeFloat,
+    NonNegativeInt,
+    PositiveFloat,
+    PositiveInt,
+    SerializeAsAny,
+    field_validator,
+    model_validator,
+)
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.task import TASKS, TaskConfig
+from quorum.config.types import Axis, Shape, Shift
+from quorum.core.settings import Settings, unique
+from quorum.core.yaml_files import Block, merge
+
+Method: TypeAlias = Literal[
+    "network", "threshold", "ball", "ball_oracle", "coverage_ellipsoid", "coverage_threshold"
+]
+Inputs: TypeAlias = Literal["image", "coverage", "position"]
+Target: TypeAlias = Literal["majority", "staple", "soft", "reader1", "random_reader", "per_reader"]
+Postprocessing: TypeAlias = Literal["crf", "component", "holes"]
+ColumnValue: TypeAlias = str | int | float
+
+AUTO = "auto"
+AUTO_KEYS = (
+    "crop_vox",
+    "hu_window",
+    "max_shift_vox",
+    "batch_size",
+    "intensity.max_shift_hu",
+    "intensity.noise_hu",
+    "network.strides",
+    "network.grid",
+)
+"""The settings that may be `auto`: the rule plan_experiment then chooses them from the samples."""
+
+_DEFAULT_LOSSES = {"dice": 1.0, "cross_entropy": 1.0}
+
+
+class PretrainedConfig(Settings):
+    """Pretrained weights to start from."""
+
+    weights: str | None = None
+    """Where the weights come from; empty for a random initialisation.
+
+    - `pretrained`: Quorum's own models. A run that would be scored on their patients is refused.
+    - `experiment:<name>`: that experiment's run of the same fold and seed.
+    - `package:<name>/<path>`: a file in an installed package.
+    - A file or a URL. See to it that it never saw the held-out patients.
+    """
+    sha256: str | None = Field(default=None, pattern="^[0-9a-f]{64}$")
+    """SHA-256 of the file; required for a URL."""
+    frozen_steps: NonNegativeInt = 0
+    """Number of steps in which the pretrained layers are frozen, and only new layers learn."""
+
+    @property
+    def experiment(self) -> str | None:
+        """The experiment of the same study that the weights come from, if any."""
+        scheme, _, name = (self.weights or "").partition(":")
+        return name if scheme == "experiment" else None
+
+
+class IntensityConfig(Settings):
+    """Augmentation by random changes of intensity."""
+
+    max_shift_hu: NonNegativeFloat = 50.0
+    """Largest shift [HU], or `auto`."""
+    max_scale: float = Field(default=0.1, ge=0, lt=1)
+    """Largest relative change of contrast."""
+    noise_hu: NonNegativeFloat = 20.0
+    """Standard deviation of added Gaussian noise [HU], or `auto`."""
+
+
+class ElasticConfig(Settings):
+    """Augmentation by elastic deformation (Simard 2003, doi 10.1109/ICDAR.2003.1227801)."""
+
+    max_displacement_vox: NonNegativeFloat = 0.0
+    """Largest displacement of a control point along each axis [voxels]; 0 for none."""
+    grid_vox: int = Field(default=16, ge=4)
+    """Distance between control points [voxels]."""
+
+
+class FederatedConfig(Settings):
+    """Train at each site of `split_patients.site` on its own samples, exchanging only weights."""
+
+    rounds: NonNegativeInt = 0
+    """Number of times that the sites exchange weights; 0 to train on all samples together.
+
+    Source: McMahan 2017, arXiv 1602.05629.
+    """
+    proximal: NonNegativeFloat = 0.0
+    """Weight of the pull towards the global model, for unlike sites; 0 for none.
+
+    Source: FedProx (Li 2020, arXiv 1812.06127).
+    """
+    in_turn: bool = False
+    """Whether each site continues from the weights of the one before, instead of averaging.
+
+    Source: Chang 2018, doi 10.1093/jamia/ocy017.
+    """
+
+
+class PrivacyConfig(Settings):
+    """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
+
+    epsilon: PositiveFloat | None = None
+    """The privacy budget; lower is more private; empty for none."""
+    delta: float = Field(default=0.0001, gt=0, lt=1)
+    """Probability that the budget doesn't hold; less than one over the number of samples."""
+    max_norm: PositiveFloat = 1.0
+    """Norm to which each sample's gradient is clipped."""
+
+
+class OptimizerConfig(Settings):
+    """The optimizer."""
+
+    name: Literal["adamw", "muon", "sgd"] = "adamw"
+    """The optimizer. With `muon`, convolutions learn in fewer steps.
+
+    Source: Loshchilov & Hutter 2019, arXiv 1711.05101; Liu 2025, arXiv 2502.16982.
+    """
+    learning_rate: PositiveFloat = 0.003
+    """Peak learning rate."""
+    weight_decay: NonNegativeFloat = 0.01
+    """Weight decay."""
+    momentum: float = Field(default=0.99, ge=0, lt=1)
+    """Nesterov momentum of `sgd`.
+
+    Source: nnU-Net v2 uses 0.99.
+    """
+
+
+class ScheduleConfig(Settings):
+    """The schedule of the learning rate."""
+
+    name: Literal["cosine", "polynomial", "constant"] = "cosine"
+    """The schedule after the warm-up.
+
+    Source: Loshchilov & Hutter 2017, arXiv 1608.03983; `polynomial` as in nnU-Net.
+    """
+    warmup_steps: NonNegativeInt = 30
+    """Number of steps in which the learning rate rises from 0."""
+
+
+class SpeedConfig(Settings):
+    """Settings for speed, measured by tests/bench/bench_training.py. A run records those used."""
+
+    precision: Literal["auto", "fp32", "bf16"] = "auto"
+    """The precision; with `bf16`, weights and losses stay in fp32. `auto` takes the faster."""
+    is_channels_last: Literal["auto"] | bool = "auto"
+    """Whether to use the channels-last memory layout. `auto`: on a CPU, and on a GPU in bf16."""
+    is_compiled: Literal["auto"] | bool = "auto"
+    """Whether to use `torch.compile`, which takes about a minute before the first step.
+
+    `auto`: on a GPU, if at least 2000 steps are left, `is_deterministic` is off, and a compiled
+    step is measured to be faster.
+    """
+
+
+class TrainingConfig(Settings):
+    """All settings of a training. A file in config/experiments lists only those that it changes."""
+
+    task: Annotated[SerializeAsAny[TaskConfig], BeforeValidator(TASKS.parse)] = Field(
+        default_factory=lambda: TASKS.parse({"name": "segmentation"})
+    )
+    """The task to learn, with its own settings."""
+    method: Method = "network"
+    """A `network`, or one of the baselines that fit only a few numbers."""
+    inputs: Inputs = "image"
+    """The network's input.
+
+    The `image`; only the `coverage`, to test what a cut-out volume gives away; or the image and
+    the crop's `position` in the chest.
+    """
+    clinical: Annotated[tuple[str, ...], AfterValidator(unique)] = ()
+    """Columns of the data set that join a classifier's last layer, such as `[age, sex]`.
+
+    They hold numbers or text, and values may be missing. The network is also scored without each.
+
+    Source: Neverova 2016, arXiv 1501.00102, for missing inputs.
+    """
+    network: Annotated[SerializeAsAny[NetworkConfig], BeforeValidator(NETWORKS.parse)] = Field(
+        default_factory=lambda: NETWORKS.parse({"name": "unet3d"})
+    )
+    """The network, with its own settings."""
+    start_from: PretrainedConfig = PretrainedConfig()
+    """Pretrained weights to start from."""
+    target: Target = "majority"
+    """The label to learn.
+
+    The readers' `majority`, their `staple`, the share of them (`soft`), the first (`reader1`), a
+    `random_reader` at each visit, or one output `per_reader`.
+    """
+    losses: dict[str, NonNegativeFloat] = _DEFAULT_LOSSES
+    """Weight of each loss term, by its name. Set a default term to 0 to disable it."""
+
+    crop_vox: Shape = (32, 64, 64)
+    """Size of the crop at prediction, along z, y and x [voxels], or `auto`."""
+    training_crop_vox: Shape | None = (24, 48, 48)
+    """Size of the random crop in training [voxels]; empty for `crop_vox`. Smaller is faster."""
+    hu_window: tuple[float, float] = (-1000.0, 400.0)
+    """Window to which the image is clipped before it is scaled to -1 .. 1 [HU], or `auto`.
+
+    Source: LUNA16's usual lung window.
+    """
+    flip_axes: Annotated[tuple[Axis, ...], AfterValidator(unique)] = ("y", "x")
+    """Axes along which image and mask are flipped at random."""
+    max_shift_vox: Shift = (4, 8, 8)
+    """Largest random shift of the crop from the cube's centre [voxels], or `auto`."""
+    max_hidden_end_slices: NonNegativeInt = 0
+    """Most end slices to hide at random, so that a cut-out volume's end gives nothing away."""
+    intensity: IntensityConfig = IntensityConfig()
+    """Augmentation by random changes of intensity."""
+    elastic: ElasticConfig = ElasticConfig()
+    """Augmentation by elastic deformation."""
+
+    batch_size: PositiveInt = 4
+    """Crops per batch, or `auto`."""
+    accumulate_batches: PositiveInt = 1
+    """Batches per optimizer step (gradient accumulation)."""
+    max_steps: PositiveInt = 400
+    """Largest number of optimizer steps."""
+    validate_every_steps: PositiveInt = 300
+    """Steps between validations."""
+    has_validation_fold: bool = True
+    """Whether to hold out a fold for choosing the best weights.
+
+    If not, the run also trains on that fold, keeps its last weights, and chooses thresholds on up
+    to 100 training samples. A small data set needs every sample.
+    """
+    training_patients: PositiveInt | PositiveFloat | None = None
+    """Train on only this many patients, or this share of them (up to 1); empty for all.
+
+    They are drawn with the run's seed. Use it to see what labels are worth.
+    """
+    training_samples: dict[
+        str, ColumnValue | Annotated[tuple[ColumnValue, ...], Field(min_length=1)]
+    ] = {}
+    """Train only on samples with these values in a column, such as `{site: [Siemens, Philips]}`.
+
+    The held-out fold is still scored as a whole.
+    """
+    federated: FederatedConfig = FederatedConfig()
+    """Training across sites."""
+    privacy: PrivacyConfig = PrivacyConfig()
+    """Differential privacy."""
+    checkpoint_every_steps: PositiveInt = 100
+    """Steps between checkpoints. A killed run resumes from the last one."""
+    patience_validations: PositiveInt | None = None
+    """Stop early after this many validations without improvement; empty for never."""
+    optimizer: OptimizerConfig = OptimizerConfig()
+    """The optimizer."""
+    schedule: ScheduleConfig = ScheduleConfig()
+    """The schedule of the learning rate."""
+    max_gradient_norm: PositiveFloat | None = 12.0
+    """Norm to which gradients are clipped; empty for no limit.
+
+    Source: nnU-Net v2 uses 12.
+    """
+    ema_decay: float = Field(default=0.99, ge=0, lt=1)
+    """Decay of the weights' exponential moving average, which is validated and kept; 0 for none."""
+
+    postprocess: Annotated[tuple[Postprocessing, ...], AfterValidator(unique)] = (
+        "component",
+        "holes",
+    )
+    """Post-processing to try on the validation fold.
+
+    A fully connected `crf`, keeping the `component` at the click, and filling `holes`. Among
+    choices within two standard errors of the best, one with `component` is preferred, and then the
+    one with the fewest steps.
+
+    Source: the CRF is from Kraehenbuehl 2011, arXiv 1210.5644.
+    """
+    chosen_against: Literal["others", "consensus"] = "others"
+    """The reference by which threshold, flips and post-processing are chosen.
+
+    The majority of the `others`, with each reader left out in turn as in the fifth-reader test, or
+    the `consensus`.
+    """
+    speed: SpeedConfig = SpeedConfig()
+    """Settings for speed."""
+    is_deterministic: bool = False
+    """Whether to use only deterministic algorithms, which are slower."""
+
+    auto: tuple[str, ...] = ()
+    """Which of `AUTO_KEYS` were given as `auto`. They hold defaults until they are chosen."""
+
+    def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
+        """Return these settings with some of them changed, as by an experiment's file.
+
+        Nested blocks merge. Naming another network or task starts from that one's own defaults.
+
+        Raises:
+            InputError: If a changed setting is wrong.
+        """
+        content = self.as_written()
+        for key, current_name in (("network", self.network.name), ("task", self.task.name)):
+            block = changes.get(key)
+            is_same = not isinstance(block, Mapping) or block.get("name") in (None, current_name)
+            content[key] = {"name": current_name, **content.get(key, {})} if is_same else {}
+        return TrainingConfig.parse(merge(content, changes), origin)
+
+    def as_written(self) -> Block:
+        """Return only the settings that were given, with `auto` where it was given."""
+        content = self.model_dump(mode="json", exclude_unset=True, exclude={"auto"})
+        for key in self.auto:
+            block, name = _find_block(content, key)
+            block[name] = AUTO
+        return content
+
+    @model_validator(mode="before")
+    @classmethod
+    def _set_auto_aside(cls, content: object) -> object:
+        """Move each `auto` into the field of that name, so that all others have a plain type."""
+        if not isinstance(content, Mapping):
+            return content
+        content = merge(content, {})
+        for key in AUTO_KEYS:
+            block, name = _find_block(content, key)
+            if block.get(name) == AUTO:
+                del block[name]
+                content["auto"] = [*content.get("auto", ()), key]
+        return content
+
+    @field_validator("losses")
+    @classmethod
+    def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
+        return _DEFAULT_LOSSES | losses
+
+    @model_validator(mode="after")
+    def _require_a_loss(self) -> Self:
+        if not any(self.losses.values()):
+            raise ValueError("no loss has a weight above 0")
+        return self
+
+
+def _find_block(content: Block, dotted_key: str) -> tuple[Block, str]:
+    """Return the block that holds a key such as `intensity.noise_hu`, and the key's last part."""
+    block_name, _, name = dotted_key.rpartition(".")
+    block = content.get(block_name) if block_name else content
+    return (block if isinstance(block, dict) else {}), name

@@ -1,0 +1,58 @@
+"""Types that several settings share. Triples are in the order of the arrays' axes: (z, y, x)."""
+
+import os
+from pathlib import Path
+from typing import Annotated, Literal, TypeAlias
+
+from pydantic import Field, NonNegativeInt, PositiveFloat, PositiveInt
+
+from quorum.core.errors import InputError
+
+Shape: TypeAlias = tuple[PositiveInt, PositiveInt, PositiveInt]
+Shift: TypeAlias = tuple[NonNegativeInt, NonNegativeInt, NonNegativeInt]
+Spacing: TypeAlias = tuple[PositiveFloat, PositiveFloat, PositiveFloat]
+Axis: TypeAlias = Literal["z", "y", "x"]
+
+ConsensusName: TypeAlias = Literal[
+    "majority",
+    "staple",
+    "reader1",
+    "reader2",
+    "reader3",
+    "reader4",
+    "reader5",
+    "reader6",
+    "reader7",
+    "reader8",
+]
+Consensus: TypeAlias = ConsensusName | Annotated[float, Field(gt=0, le=1)]
+"""How the readers' masks are combined: by name, or the share of readers that must agree."""
+
+
+def expand_path(path: str, key: str) -> Path:
+    """Return the path in a setting, with `~` and environment variables such as `$DATA` filled in.
+
+    Args:
+        path: The setting's value.
+        key: The setting's name, for the error message.
+
+    Raises:
+        InputError: If a variable isn't set, or the path doesn't exist.
+    """
+    if Path(path).exists():
+        return Path(path)
+    expanded = os.path.expandvars(os.path.expanduser(path))
+    if expanded.startswith("$"):
+        variable = Path(expanded).parts[0].strip("${}")
+        raise InputError(
+            f"{key} uses ${variable}, which is not set",
+            "an environment variable that names a folder",
+            f"export {variable}=/path/to/folder, or correct {key}",
+        )
+    if not Path(expanded).exists():
+        raise InputError(
+            f"{key} is {expanded!r}, which doesn't exist",
+            "an existing file or folder",
+            f"correct {key} in your config file",
+        )
+    return Path(expanded)

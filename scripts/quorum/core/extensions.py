@@ -1,0 +1,76 @@
+"""Extensions: folders that add plugins, rules, studies and tables without changing the core.
+
+Each folder in `workflow/extensions` is one, and so is each folder that the environment variable
+`QUORUM_EXTENSIONS` lists (separated as in `PATH`). All parts of an extension are optional:
+
+    my_topic/
+        README.md
+        quorum_my_topic/     a Python package, with plugins in networks/, tasks/, datasets/, ...
+        rules.smk            included by the Snakefile
+        scripts/             one script per rule
+        config/              studies, and experiments in config/experiments
+        schemas/tables/      the schemas of its tables
+        tests/
+"""
+
+import os
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+from quorum.core.errors import InputError
+from quorum.core.paths import WORKFLOW
+
+EXTENSIONS_VARIABLE = "QUORUM_EXTENSIONS"
+
+
+@dataclass(frozen=True)
+class Extension:
+    """An extension's folder."""
+
+    folder: Path
+
+    @property
+    def package(self) -> str:
+        """The name of its Python package."""
+        return f"quorum_{self.folder.name}"
+
+    @property
+    def package_folder(self) -> Path:
+        """The folder of its Python package."""
+        return self.folder / self.package
+
+    def make_importable(self) -> None:
+        """Put the extension on `sys.path`, so that it needn't be installed."""
+        if str(self.folder) not in sys.path:
+            sys.path.insert(0, str(self.folder))
+
+
+def find_extensions() -> list[Extension]:
+    """Return the bundled extensions, then the user's.
+
+    Raises:
+        InputError: If `QUORUM_EXTENSIONS` names a folder that doesn't exist.
+    """
+    bundled = sorted(readme.parent for readme in WORKFLOW.glob("extensions/*/README.md"))
+    return [Extension(folder) for folder in [*bundled, *_user_folders()]]
+
+
+def extension_files(pattern: str) -> list[Path]:
+    """Return the files of all extensions that match a glob pattern, such as `config/*.yaml`."""
+    return [
+        path for extension in find_extensions() for path in sorted(extension.folder.glob(pattern))
+    ]
+
+
+def _user_folders() -> list[Path]:
+    entries = os.environ.get(EXTENSIONS_VARIABLE, "").split(os.pathsep)
+    folders = [Path(entry).expanduser().resolve() for entry in entries if entry]
+    for folder in folders:
+        if not folder.is_dir():
+            raise InputError(
+                f"{EXTENSIONS_VARIABLE} names {folder}, which isn't a folder",
+                "the folders of your extensions",
+                f"correct or unset {EXTENSIONS_VARIABLE}",
+            )
+    return folders

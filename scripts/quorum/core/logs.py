@@ -1,0 +1,64 @@
+"""What a step says while it works: its log, its progress, and what it dropped."""
+
+import logging
+import time
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TypeVar
+
+LOG = logging.getLogger("quorum")
+
+_PROGRESS_EVERY_S = 10.0
+_Item = TypeVar("_Item")
+
+
+def progress(items: Iterable[_Item], label: str, total: int | None = None) -> Iterator[_Item]:
+    """Yield the items, and log the progress and the time left at most every 10 s.
+
+    A job's output goes to a log file, so these are lines instead of a bar.
+
+    Args:
+        items: What to work through.
+        label: What they are called in the log.
+        total: How many there are. Without it, all items are listed first.
+    """
+    if total is None:
+        items = list(items)
+        total = len(items)
+    started = time.monotonic()
+    last_logged = started
+    for num_done, item in enumerate(items, start=1):
+        yield item
+        now = time.monotonic()
+        if now - last_logged >= _PROGRESS_EVERY_S:
+            last_logged = now
+            left_s = (now - started) / num_done * (total - num_done)
+            LOG.info("%s: %d of %d done, about %.0f s left", label, num_done, total, left_s)
+
+
+def log_counts(
+    label: str,
+    *,
+    came_in: int,
+    dropped: Mapping[str, int] | Iterable[str] = (),
+    went_out: int,
+) -> None:
+    """Log how many items came in, how many were dropped for which reason, and how many went out.
+
+    Args:
+        label: What the items are called in the log.
+        came_in: The number of items before the step.
+        dropped: The count of each reason, or the reason of each dropped item.
+        went_out: The number of items after it.
+
+    Raises:
+        RuntimeError: If the numbers don't add up: an item was lost without a reason.
+    """
+    counts = dict(Counter(dropped))
+    LOG.info("%s: %d in", label, came_in)
+    for reason, count in counts.items():
+        if count:
+            LOG.info("%s: %d dropped: %s", label, count, reason)
+    LOG.info("%s: %d out", label, went_out)
+    if came_in != sum(counts.values()) + went_out:
+        raise RuntimeError(f"{label}: {came_in} in, {counts} dropped, {went_out} out don't add up")

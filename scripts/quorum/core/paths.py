@@ -1,0 +1,19 @@
+"""Where Quorum's own files are: in a clone of the repository, or inside the installed package."""
+
+from pathlib import Path
+
+PACKAGE = Path(__file__).resolve().parents[1]
+"""The folder of the package `quorum`."""
+
+# A wheel carries the repository's files in this folder; see pyproject.toml.
+_PACKAGED_PROJECT = PACKAGE / "_project"
+
+PROJECT = _PACKAGED_PROJECT if _PACKAGED_PROJECT.is_dir() else PACKAGE.parents[1]
+"""The folder that holds `Snakefile`, `workflow`, `config`, `envs` and `scripts`."""
+
+CONFIG = PROJECT / "config"
+WORKFLOW = PROJECT / "workflow"
+SCHEMAS = WORKFLOW / "schemas"
+
+PRETRAINED = WORKFLOW / "pretrained"
+"""The pretrained models and their card."""

@@ -1,0 +1,141 @@
+"""Provenance: which code, settings and inputs made an output."""
+
+import functools
+import importlib.metadata
+import inspect
+import json
+import os
+import platform
+from collections.abc import Callable, Mapping
+from contextvars import ContextVar
+from dataclasses import dataclass
+from pathlib import Path
+from typing import ParamSpec, TypedDict, TypeVar
+
+from pydantic import JsonValue
+from pydantic_core import to_jsonable_python
+
+from quorum import __version__
+from quorum.core.code_digest import code_digest
+from quorum.core.files import sha256_file, sha256_text
+from quorum.core.settings import Settings
+
+_Parameters = ParamSpec("_Parameters")
+_Result = TypeVar("_Result")
+
+_PACKAGES = (
+    "numpy",
+    "scipy",
+    "pandas",
+    "pyarrow",
+    "h5py",
+    "pydicom",
+    "SimpleITK",
+    "torch",
+    "monai",
+)
+# Larger inputs are the images themselves. They have their own manifest, and hashing them would
+# read the whole collection again.
+_MAX_HASHED_BYTES = 2 << 30
+
+
+class Provenance(TypedDict, total=False):
+    """What made an output, as JSON. It is the same on any machine for the same inputs."""
+
+    script: str
+    """The step's name."""
+    code_digest: str
+    """Digest of the step's module and of everything that it imports from Quorum."""
+    config_digest: str
+    """Digest of `flags`."""
+    flags: dict[str, JsonValue]
+    """The step's arguments, except files, outputs and the number of threads."""
+    input_sha256: dict[str, str]
+    """SHA-256 of each input file, by `<argument>:<file name>`."""
+    versions: dict[str, str | None]
+    """See `installed_versions`."""
+
+
+def step(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+    """Mark a function as a step, so that the outputs that it writes record its arguments.
+
+    A step's inputs are arguments of type `Path`, and its outputs are named `out_*`.
+    """
+
+    @functools.wraps(function)
+    def recorded(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
+        bound = inspect.signature(function).bind(*args, **kwargs)
+        bound.apply_defaults()
+        token = _running_step.set(_Call(function.__name__, function.__module__, bound.arguments))
+        try:
+            return function(*args, **kwargs)
+        finally:
+            _running_step.reset(token)
+
+    return recorded
+
+
+def current_provenance() -> Provenance:
+    """Return the provenance of the `step` that is running; outside a step, it is empty."""
+    call = _running_step.get()
+    return call.provenance if call else {}
+
+
+@functools.cache
+def installed_versions() -> dict[str, str | None]:
+    """Return the versions of Quorum, Python and the packages that affect results, if installed."""
+    versions: dict[str, str | None] = {"quorum": __version__, "python": platform.python_version()}
+    for package in _PACKAGES:
+        try:
+            versions[package] = importlib.metadata.version(package)
+        except importlib.metadata.PackageNotFoundError:
+            versions[package] = None
+    return versions
+
+
+@dataclass
+class _Call:
+    name: str
+    module: str
+    arguments: Mapping[str, object]
+
+    @functools.cached_property
+    def provenance(self) -> Provenance:
+        flags: dict[str, JsonValue] = {}
+        input_sha256: dict[str, str] = {}
+        for name, value in sorted(self.arguments.items()):
+            # A cluster's profile sets the threads, and they don't change the result.
+            if name.startswith("out_") or name == "threads":
+                continue
+            if files := _existing_files(value):
+                input_sha256 |= _hash_files(name, files)
+            elif name == "config" and isinstance(value, Settings):
+                flags |= value.to_dict()
+            else:
+                flags[name] = to_jsonable_python(value, fallback=str)
+        return Provenance(
+            script=self.name,
+            code_digest=code_digest(self.module),
+            config_digest=sha256_text(json.dumps(flags, sort_keys=True))[:16],
+            flags=flags,
+            input_sha256=input_sha256,
+            versions=installed_versions(),
+        )
+
+
+_running_step: ContextVar[_Call | None] = ContextVar("running_step", default=None)
+
+
+def _existing_files(argument: object) -> list[Path]:
+    values = argument if isinstance(argument, list | tuple) else [argument]
+    return [value.absolute() for value in values if isinstance(value, Path) and value.is_file()]
+
+
+def _hash_files(argument_name: str, files: list[Path]) -> dict[str, str]:
+    """Return the files' digests, under names that don't depend on where the results are."""
+    common_folder = os.path.commonpath([path.parent for path in files])
+    return {
+        f"{argument_name}:{path.relative_to(common_folder).as_posix()}": sha256_file(path)
+        for path in files
+        if path.stat().st_size <= _MAX_HASHED_BYTES
+    }

@@ -1,0 +1,120 @@
+"""Plugins, such as networks, tasks and data sets, looked up by name."""
+
+import importlib
+import pkgutil
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Generic, TypeVar
+
+from quorum.core.errors import InputError, suggest_name
+from quorum.core.extensions import find_extensions
+from quorum.core.paths import PACKAGE
+from quorum.core.settings import Settings
+
+Plugin = TypeVar("Plugin")
+Config = TypeVar("Config", bound=Settings)
+_Subclass = TypeVar("_Subclass", bound=type)
+
+
+@dataclass
+class Registry(Generic[Plugin]):
+    """All plugins of one kind.
+
+    A plugin is a class decorated with `register`. Its name is that of its module or package, which
+    lies in the folder `subpackage` of Quorum or of an extension. To add a plugin, add a file.
+
+    Looking up a name imports only that module. Every dry run does so, and importing torch takes
+    seconds: a plugin imports what is slow inside its methods. Modules whose names start with `_`
+    are no plugins.
+
+    Attributes:
+        noun: What one plugin is called in messages, such as "network".
+        subpackage: The plugins' package below `quorum`, such as "networks".
+    """
+
+    noun: str
+    subpackage: str
+    _plugins: dict[str, type[Plugin]] = field(default_factory=dict, init=False, repr=False)
+
+    def register(self, plugin: _Subclass) -> _Subclass:
+        """Register a class under the name of its module. Use it as a decorator."""
+        name = plugin.__module__.rpartition(".")[2]
+        self._plugins[name] = plugin
+        return plugin
+
+    def get(self, name: str) -> type[Plugin]:
+        """Return the plugin of this name.
+
+        Raises:
+            InputError: If there is none. It suggests the closest name.
+        """
+        if name not in self._plugins:
+            module = self._modules().get(name)
+            if module is not None:
+                importlib.import_module(module)
+        if name not in self._plugins:
+            raise InputError(
+                f"the {self.noun} {name!r} is unknown",
+                suggest_name(name, list(self.all())),
+                f"correct the name, or add a file to the {self.subpackage} of an extension",
+            )
+        return self._plugins[name]
+
+    def all(self) -> dict[str, type[Plugin]]:
+        """Import all plugins, and return them by name in alphabetical order."""
+        for module in self._modules().values():
+            importlib.import_module(module)
+        return dict(sorted(self._plugins.items()))
+
+    def _modules(self) -> dict[str, str]:
+        """Return the dotted name of each module that may hold a plugin, by the plugin's name."""
+        packages = {"quorum": PACKAGE}
+        for extension in find_extensions():
+            extension.make_importable()
+            packages[extension.package] = extension.package_folder
+
+        modules: dict[str, str] = {}
+        for package, package_folder in packages.items():
+            folder = Path(package_folder, *self.subpackage.split("."))
+            for module in pkgutil.iter_modules([str(folder)]):
+                if module.name.startswith("_"):
+                    continue
+                dotted_name = f"{package}.{self.subpackage}.{module.name}"
+                if module.name in modules:
+                    raise InputError(
+                        f"both {modules[module.name]} and {dotted_name} exist",
+                        f"one {self.noun} of each name",
+                        "rename your own",
+                    )
+                modules[module.name] = dotted_name
+        return modules
+
+
+@dataclass
+class ConfigRegistry(Registry[Config]):
+    """Plugins that are `Settings`: a block of YAML selects one and sets its fields.
+
+    Attributes:
+        key: The key of the block that names the plugin.
+    """
+
+    key: str = "name"
+
+    def parse(self, block: object) -> Config:
+        """Return the plugin that a block such as `{name: unet3d, dropout: 0.1}` describes.
+
+        Raises:
+            InputError: If the name or a setting is wrong.
+        """
+        for plugin in self._plugins.values():
+            if isinstance(block, plugin):
+                return block
+        if not isinstance(block, Mapping) or not isinstance(block.get(self.key), str):
+            raise InputError(
+                f"the {self.noun} is {block!r}",
+                f"a block with the key {self.key}",
+                f"write {{{self.key}: ...}}",
+            )
+        name = block[self.key]
+        return self.get(name).parse(block, origin=f"the {self.noun} {name}")

@@ -1,0 +1,166 @@
+"""The base class of everything that a user can set, and of other validated documents."""
+
+import typing
+from collections.abc import Hashable, Mapping
+from pathlib import Path
+from typing import Any, Self, TypeVar
+
+import yaml
+from pydantic import BaseModel, ConfigDict, ValidationError, model_validator
+from pydantic.fields import FieldInfo
+
+from quorum.core.errors import InputError, reading, suggest_name
+from quorum.core.yaml_files import Block, load_yaml
+
+_Items = TypeVar("_Items", bound=tuple[Hashable, ...])
+
+# Snakemake reads every value inside `--config block={key: null}` as text.
+_NULL_SPELLINGS = ("null", "~", "")
+_REFERENCE = "docs/reference/settings.md"
+
+
+class Settings(BaseModel):
+    """A frozen pydantic model in which unknown keys are errors.
+
+    A setting is declared once, as a field: its type, default and limits, and below it a docstring
+    with its meaning, its unit in brackets and its source. Validation, the flags of the scripts,
+    the JSON Schema and the reference pages all follow from that.
+
+    Example:
+        >>> from pydantic import Field
+        >>> class CropConfig(Settings):
+        ...     margin_mm: float = Field(default=5.0, ge=0)
+        ...     '''Margin around the nodule [mm].'''
+        >>> CropConfig.parse({"margin_mm": 8}, origin="crop.yaml").margin_mm
+        8.0
+    """
+
+    model_config = ConfigDict(
+        frozen=True,
+        extra="forbid",
+        allow_inf_nan=False,
+        use_attribute_docstrings=True,
+        defer_build=True,
+    )
+
+    @classmethod
+    def parse(cls, content: object, origin: str) -> Self:
+        """Validate what was read from YAML or JSON.
+
+        Args:
+            content: A mapping from keys to values. Missing keys get their defaults.
+            origin: Where it came from, for the error message.
+
+        Raises:
+            InputError: For the first wrong setting, with the closest right key or its meaning.
+        """
+        try:
+            return cls.model_validate(content)
+        except ValidationError as error:
+            raise explain_error(cls, error, origin) from error
+
+    @classmethod
+    def read(cls, path: str | Path) -> Self:
+        """Read and validate a YAML file.
+
+        Raises:
+            InputError: If the file is missing, isn't YAML, or has a wrong setting.
+        """
+        errors = (OSError, UnicodeDecodeError, yaml.YAMLError)
+        with reading(path, "a YAML file", "name an existing file, in valid YAML", errors):
+            content = load_yaml(path)
+        return cls.parse(content, origin=str(path))
+
+    def to_dict(self) -> Block:
+        """Return all settings as plain values that YAML and JSON can hold."""
+        return self.model_dump(mode="json")
+
+    def replace(self, **changes: object) -> Self:
+        """Return a validated copy with some fields changed, like `dataclasses.replace`."""
+        given = {name: getattr(self, name) for name in self.model_fields_set}
+        return self.parse(given | changes, origin=type(self).__name__)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_null(cls, content: object) -> object:
+        if not isinstance(content, Mapping):
+            return content
+        values = dict(content)
+        for name, field in cls.model_fields.items():
+            value = values.get(name)
+            is_optional = type(None) in typing.get_args(field.annotation)
+            if is_optional and isinstance(value, str) and value in _NULL_SPELLINGS:
+                values[name] = None
+        return values
+
+
+def unique(items: _Items) -> _Items:
+    """Refuse a list that holds a value twice. Use it as `AfterValidator(unique)`."""
+    if len(set(items)) < len(items):
+        raise ValueError("each value may appear only once")
+    return items
+
+
+def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -> InputError:
+    """Return pydantic's first complaint as one line that says what to write instead."""
+    # A misspelled key often causes other errors too, so it is reported first.
+    problem = min(error.errors(), key=lambda problem: problem["type"] != "extra_forbidden")
+    keys, owner, field = _locate(model, problem["loc"])
+    place = ".".join(keys) or "the top level"
+
+    if problem["type"] == "extra_forbidden":
+        unknown_key = str(problem["loc"][-1])
+        return InputError(
+            f"{origin} has the unknown key {unknown_key!r} at {place}",
+            suggest_name(unknown_key, sorted(owner.model_fields)),
+            f"correct its spelling or remove it ({_REFERENCE} lists every key)",
+        )
+
+    meaning = _meaning(field)
+    if problem["type"] == "missing" and str(problem["loc"][-1]) == keys[-1]:
+        block = ".".join(keys[:-1]) or "the top level"
+        return InputError(f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add it")
+
+    return InputError(
+        f"{origin} has {problem['input']!r} at {place}",
+        f"{meaning} ({problem['msg'].removeprefix('Value error, ')})",
+        f"correct it ({_REFERENCE} lists every key with its values)",
+    )
+
+
+def _locate(
+    model: type[BaseModel], location: tuple[int | str, ...]
+) -> tuple[list[str], type[BaseModel], FieldInfo | None]:
+    """Follow an error's location: the keys on the way, the innermost model and its field."""
+    keys: list[str] = []
+    field = None
+    is_inside_value = False
+    for part in location:
+        if isinstance(part, str) and part in model.model_fields and not is_inside_value:
+            keys.append(part)
+            field = model.model_fields[part]
+            inner_model = _nested_model(field.annotation)
+            is_inside_value = inner_model is None
+            model = inner_model or model
+        elif isinstance(part, int) and not is_inside_value:
+            keys.append(str(part))
+    return keys, model, field
+
+
+def _nested_model(annotation: Any) -> type[BaseModel] | None:
+    """Return the model in an annotation such as `Model`, `Model | None` or `list[Model]`."""
+    if typing.get_origin(annotation) is None and isinstance(annotation, type):
+        return annotation if issubclass(annotation, BaseModel) else None
+    models = (_nested_model(argument) for argument in typing.get_args(annotation))
+    return next((model for model in models if model is not None), None)
+
+
+def _meaning(field: FieldInfo | None) -> str:
+    """Return the first paragraph of a field's docstring, as part of a sentence."""
+    if field is None or not field.description:
+        return "a valid value"
+    first_paragraph = " ".join(field.description.split("\n\n")[0].split())
+    first_word = first_paragraph.split()[0]
+    if first_word.istitle():
+        first_paragraph = first_paragraph[0].lower() + first_paragraph[1:]
+    return first_paragraph.rstrip(".")
