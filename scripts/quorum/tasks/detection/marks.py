@@ -16,6 +16,7 @@ SIGMA_SHARE, SIGMAS_VOX = 0.5, (1.0, 5.0)
 # ASSUME: of two peaks less than 5 voxels (1 cm) apart, the higher one counts.
 PEAK_VOX = 5
 NO_PEAK = -5.0  # ASSUME: the logit of a place that a later stage hasn't looked at (choice)
+MAX_LOGIT = 10  # so that one stage that is certain can't outweigh all others
 NUM_CLUTTER, USUAL_CLUTTER = 40, -3.5  # ASSUME: marks, and their mean logit in six real lungs
 MOST_CLUTTER = -2.0  # ASSUME: none of these had more; beyond it, the spots may all be nodules
 # ASSUME: nodules at the wall can be centred up to 2 voxels (4 mm) outside the lungs' mask.
@@ -139,8 +140,8 @@ def weigh_stages(heights: np.ndarray, is_hit: np.ndarray, counts=None) -> list |
 
 
 def stage_logits(heights: np.ndarray) -> np.ndarray:
-    """Return the logits of the stages' probabilities, at most 10 in size."""
-    return np.clip(logit(heights), -10, 10)
+    """Return the logits of the stages' probabilities, at most MAX_LOGIT in size."""
+    return np.clip(logit(heights), -MAX_LOGIT, MAX_LOGIT)
 
 
 def blob_map(image_hu: np.ndarray, spacing_mm) -> np.ndarray:

@@ -1,0 +1,66 @@
+"""The constants that the page's JavaScript shares with the Python code that it repeats.
+
+The page imports them from "./constants.js", which is generated when a page is written. Their types
+and meanings are declared in workflow/page/constants.d.ts, under the names on the left.
+"""
+
+from quorum.datasets.lidc import ratings
+from quorum.evaluation import guidelines
+from quorum.images import dicom_pixels, resampling
+from quorum.images import lungs as lung_masks
+from quorum.prediction import find_nodules, findings, regions
+from quorum.prediction import lungs as lung_checks
+from quorum.samples import from_files, grid
+from quorum.tasks.detection import froc, marks
+from quorum.tasks.rating import rows as rating_rows
+from quorum.tasks.segmentation import postprocessing, whole
+
+
+def shared_constants() -> dict[str, object]:
+    """Return the constants by their names in JavaScript; all values can be written as JSON."""
+    return {
+        # Images
+        "PADDING_BELOW_HU": dicom_pixels.PADDING_BELOW_HU,
+        "ROUNDING_TOLERANCE_HU": resampling.ROUNDING_HU,
+        "NORMALIZATION_PERCENTILES": from_files.PERCENTILES,
+        "NORMALIZED_RANGE": from_files.FULL_SCALE,
+        # Lungs
+        "AIR_BELOW_HU": lung_masks.AIR_HU,
+        "SOFT_TISSUE_ABOVE_HU": lung_masks.SOFT_HU,
+        "MIN_LUNG_VOLUME_MM3": lung_masks.MIN_VOLUME_MM3,
+        "MIN_LUNG_VOLUME_FRACTION": lung_masks.MIN_SHARE,
+        "MIN_LUNG_AREA_FRACTION": lung_masks.MIN_PART,
+        "LUNG_CLOSING_RADIUS_MM": lung_masks.CLOSING_MM,
+        "LUNG_CROP_MARGIN_MM": lung_masks.MARGIN_MM,
+        "LUNG_SPACING_MM": lung_checks.SPACING_MM,
+        "SEARCH_MARGIN_VOX": lung_checks.BESIDE_VOX,
+        "MIN_CHEST_WIDTH_MM": lung_checks.MIN_CHEST_MM,
+        "MAX_END_SLICE_AREA_CM2": lung_checks.MAX_END_CM2,
+        "MAX_THIN_SLICE_SPACING_MM": lung_checks.MAX_SPACING_MM,
+        # Detection
+        "MIN_CANDIDATE_PROBABILITY": find_nodules.LEAST,
+        "MAX_CANDIDATES": froc.MAX_MARKS,
+        "PEAK_WINDOW_VOX": marks.PEAK_VOX,
+        "CANDIDATE_MARGIN_VOX": marks.OUTSIDE_VOX,
+        "MAX_STAGE_LOGIT": marks.MAX_LOGIT,
+        "NUM_CLUTTER_CANDIDATES": marks.NUM_CLUTTER,
+        "TYPICAL_CLUTTER_LOGIT": marks.USUAL_CLUTTER,
+        "MAX_CLUTTER_LOGIT": marks.MOST_CLUTTER,
+        # Segmentation of nodules
+        "MIN_NODULE_DIAMETER_MM": findings.MIN_DIAMETER_MM,
+        "SOLID_ABOVE_HU": findings.SOLID_HU,
+        "CROP_ENLARGEMENTS": findings.SCALES,
+        "MIN_PEAK_PROBABILITY": postprocessing.FAINTEST,
+        "TIGHT_MASK_THRESHOLD": regions.TIGHT_SHARE,
+        # Segmentation of whole images
+        "SPACING_TOLERANCE": grid.SAME_SPACING,
+        "WINDOW_OVERLAP": whole.OVERLAP,
+        "LARGE_IMAGE_WINDOW_OVERLAP": whole.LARGE_OVERLAP,
+        "LARGE_IMAGE_NUM_CROPS": whole.LARGE_CROPS,
+        # Ratings and guidelines
+        "RATING_LEVELS": {name: len(scale) for name, scale in ratings.SCALES.items()},
+        "SUSPICIOUS_OUTPUT_INDEX": rating_rows.SUSPECTING,
+        "TEXTURES": [{"name": name, "ratingBelow": limit} for limit, name in ratings.TEXTURES],
+        "GUIDELINES": guidelines.read_guidelines(),
+        "GUIDELINE_SIZE_LABELS": guidelines.WORDS,
+    }
