@@ -30,6 +30,7 @@ from quorum.prediction.prediction_files import Predictions
 from quorum.samples.reader_masks import paste
 from quorum.tasks import make_task
 from quorum.training.batches import plain_draw
+from quorum.training.devices import CPU, choose_device
 from quorum.training.store import load_store
 
 
@@ -121,6 +122,9 @@ def main(argv=None):
         raise InputError(
             f"{model['experiment']} is not a network", "a network", "explain another experiment"
         )
+
+    if choose_device() != CPU:
+        LOG.info("the activation maps themselves are computed on the CPU")
 
     def choose(ids):
         order = np.random.default_rng(args.seed).permutation(len(ids))

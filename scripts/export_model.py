@@ -69,6 +69,7 @@ def bundle_texts(model: dict, record: dict) -> dict:
 
 def write_bundle(model: dict, record: dict, folder: Path, threads: int) -> dict:
     """Write the bundle's files into an empty folder; return the comparison with ONNX."""
+    LOG.info("device: cpu (models are always exported there)")
     network = fitted_network(model)
     for name in ("configs", "models", "docs"):
         (folder / name).mkdir()

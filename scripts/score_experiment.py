@@ -32,6 +32,7 @@ from quorum.prediction.prediction_files import read_outlines
 from quorum.samples.shard_writer import WHOLE_VOX
 from quorum.tasks import make_task
 from quorum.training.added_inputs import without_each
+from quorum.training.devices import choose_device
 from quorum.training.store import StreamedStore, load_store
 
 
@@ -75,6 +76,7 @@ def main(argv=None):
     torch.set_num_threads(args.threads)
     plan, samples, models = open_runs(args, args.models)
     splits = args.read("splits")
+    choose_device()  # a job that is refused must not count as a use of the test set
     if args.frozen_plan:
         frozen = read_frozen_plan(args.frozen_plan)
         log_look(args.looks, plan["name"], predictions=args.models, plan=frozen)

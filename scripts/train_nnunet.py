@@ -28,7 +28,12 @@ import time
 
 import numpy as np
 
-from quorum.baselines.nnunet_data import check_environment, run_job, write_dataset
+from quorum.baselines.nnunet_data import (
+    check_environment,
+    choose_nnunet_device,
+    run_job,
+    write_dataset,
+)
 from quorum.baselines.nnunet_inputs import NativeInputs, SampleInputs, to_grid
 from quorum.cohort.split import run_parts, samples_of
 from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
@@ -113,7 +118,8 @@ def write_record(args, notes: dict):
     budget = {"epochs": args.epochs, "iterations_per_epoch": args.iterations_per_epoch}
     notes |= {"experiment": args.experiment, "fold": args.fold, "seed": 0, **budget}
     notes |= {"inputs": args.inputs, "is_small_budget": bool(args.epochs)}
-    notes |= {"hardware": hardware(), "made_by": provenance(__file__, args)}
+    notes["hardware"] = hardware(uses_gpu=notes["device"] == "cuda")
+    notes["made_by"] = provenance(__file__, args)
     write_text(args.out_record, json.dumps(notes, indent=1, sort_keys=True) + "\n")
 
 
@@ -121,6 +127,7 @@ def main(argv=None):
     """Convert the data, run nnU-Net, convert its predictions back."""
     args, started_s = parse_args(argv), time.monotonic()
     check_environment(args.python)
+    device = choose_nnunet_device(args.python)
     samples, splits = open_shards(args.shards), args.read("splits")
     inputs = SampleInputs(samples, args.consensus)
     if args.inputs == "native":
@@ -139,12 +146,12 @@ def main(argv=None):
     key["made_by"] = provenance(__file__, args)["input_sha256"]
     folder = checkpoints.open_folder(args.folder, key)
     write_dataset(folder, inputs, indices["train"] + indices["validate"])
-    job |= {"threads": args.threads, "mirrors": args.flips == "True"}
+    job |= {"threads": args.threads, "mirrors": args.flips == "True", "device": device}
     geometries, scored = [], indices["score"]
     pictures = pictures_of(inputs, scored, args, geometries)
     probability, plan = run_job(folder, args.python, pictures, job)
     write_predictions(args, samples, scored, zip(probability, geometries, strict=True))
-    plan |= {"flips": job["mirrors"], "data_kind": samples.data_kind}
+    plan |= {"flips": job["mirrors"], "device": device, "data_kind": samples.data_kind}
     write_record(args, plan | {"duration_s": round(time.monotonic() - started_s, 1)})
     shutil.rmtree(folder)
     log_counts("samples", came_in=len(scored), went_out=len(scored))

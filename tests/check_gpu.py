@@ -1,17 +1,21 @@
 """Train each task for some steps on the GPU, and compare it with the CPU: `make check-gpu`.
 
 Prints each task's loss on both, the GPU's time per step, and how much of its bf16 peak a step uses.
-Ends with an error if the losses differ.
+Then each task is trained, resumed and scored there, with samples in memory and streamed. Ends with
+an error if the losses differ.
 """
 
+import math
 import sys
 import tempfile
 import time
 from pathlib import Path
 
 import torch
-from task_runs import do_steps, make_runs, run_on
+from task_runs import SHORT, do_steps, make_runs, run_on, train_resume_score
 from torch.utils.flop_counter import FlopCounterMode
+
+from quorum.training.devices import find_gpu_problem, inspect_machine
 
 NUM_COMPARED, NUM_TIMED = 3, 20
 # These draw numbers in every step, which differ between devices; so do the means of their losses.
@@ -71,9 +75,26 @@ def check(device: str, folder: Path, side: int = SIDE) -> list:
     return wrong
 
 
+def check_streaming(device: str, folder: Path) -> list[str]:
+    """Print a line per task; return the tasks whose losses differ if samples are streamed."""
+    settings = PLAIN | SHORT
+    in_memory = make_runs(folder / "memory", **settings)
+    streamed = make_runs(folder / "streamed", is_streamed=True, **settings)
+    wrong = []
+    for name in in_memory:
+        expected, _ = train_resume_score(device, *in_memory[name], folder / "memory" / name)
+        losses, _ = train_resume_score(device, *streamed[name], folder / "streamed" / name)
+        print(f"{name:16} resumed: loss {expected[-1]:.4f} in memory, {losses[-1]:.4f} streamed")
+        if not math.isclose(losses[-1], expected[-1], rel_tol=0.01):
+            wrong.append(name)
+    return wrong
+
+
 if __name__ == "__main__":
-    if not torch.cuda.is_available():
-        sys.exit("error: this machine has no GPU that torch can use; expected one for this check.")
+    if problem := find_gpu_problem(inspect_machine()):
+        sys.exit(f"error: this machine has no GPU that torch can use ({problem}); expected one.")
     with tempfile.TemporaryDirectory() as place:
         if found := check("cuda", Path(place)):
             sys.exit(f"error: the losses of {', '.join(found)} differ between CPU and GPU.")
+        if found := check_streaming("cuda", Path(place)):
+            sys.exit(f"error: the losses of {', '.join(found)} differ if samples are streamed.")

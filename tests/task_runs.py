@@ -10,6 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import numpy as np
+import pandas as pd
 import torch
 from model_factory import ROOT, make_cohort
 
@@ -20,8 +21,10 @@ from quorum.core.schema import load_yaml, merge
 from quorum.samples.shards import open_shards
 from quorum.tasks import make_plan, make_task
 from quorum.training.batches import Steps
+from quorum.training.checkpoints import load_newest
+from quorum.training.fit import answer_of
 from quorum.training.loop import Run
-from quorum.training.store import Store, load_store
+from quorum.training.store import Store, StreamedStore, load_store
 
 EXPERIMENTS = {
     "segmentation": "unet3d",
@@ -37,6 +40,8 @@ EXPERIMENTS = {
 }
 # Of whole scans; all others learn from nodules.
 SCANS = ("detection", "restoration")
+# For `train_resume_score`: one step before the interruption, and one after it.
+SHORT = {"max_steps": 2, "checkpoint_every_steps": 1, "validate_every_steps": 2, "batch_size": 2}
 PLAIN = {"start_from": {"weights": None}, "batch_size": 4, "speed": {"is_compiled": False}}
 
 
@@ -63,8 +68,26 @@ def make_scans(count: int) -> Store:
     return Store([f"scan{k}" for k in range(count)], arrays, columns)
 
 
-def make_runs(folder: Path, **changes) -> dict:
-    """Return each task with its samples, and with changes to its settings."""
+class ScanShards:
+    """Serves a store's scans to a StreamedStore, as shards would; crops must lie within them."""
+
+    def __init__(self, store: Store) -> None:
+        self.sample_id = store.sample_id
+        self.shape_vox = store.shape_vox
+        self.columns = {name: values.numpy() for name, values in store.columns.items()}
+        self._arrays = {name: values.numpy() for name, values in store.arrays.items()}
+
+    def array(self, name: str, index: int) -> np.ndarray:
+        """Return a scan's whole array."""
+        return self._arrays[name][index]
+
+    def crop(self, name: str, index: int, start, stop, within) -> np.ndarray:
+        """Return a box of a scan's array."""
+        return self.array(name, index)[..., *map(slice, start, stop)]
+
+
+def make_runs(folder: Path, *, is_streamed: bool = False, **changes) -> dict:
+    """Return each task with its samples, in memory or streamed, and with changed settings."""
     config, runs = load_yaml(ROOT / "config" / "config.yaml"), {}
     # Each patient has a large suspicious nodule and a small one.
     folder.mkdir(exist_ok=True)
@@ -74,13 +97,18 @@ def make_runs(folder: Path, **changes) -> dict:
         plan = make_plan(experiment, settings, "majority")
         plan |= {"num_channels": 1, "clinical": {}, "structures": [], "fold": 0, "seed": 0}
         task = make_task(plan)
+        names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
         if name in SCANS:
+            task.spacing_mm = (1.0, 1.0, 1.0)
             store = make_scans(8)
             store.arrays["low_dose"] = store.arrays["image"][:, 0].roll(1, -1)  # so there is a loss
+            if is_streamed:
+                store = StreamedStore(ScanShards(store), range(len(store)), **names)
         else:
             samples = open_shards(cohort.shards)
             chosen = task.select(samples, list(range(len(samples))), "all")
-            store = load_store(samples, chosen, arrays=task.ARRAYS, columns=task.COLUMNS)
+            open_store = StreamedStore if is_streamed else load_store
+            store = open_store(samples, chosen, **names)
         runs[name] = task, store
     return runs
 
@@ -88,6 +116,7 @@ def make_runs(folder: Path, **changes) -> dict:
 def run_on(device: str, task, store, kind=Run, **options) -> Run:
     """Return a run on a device that is named, whatever this machine has."""
     fabric = SimpleNamespace(device=torch.device(device), global_rank=0, world_size=1)
+    fabric.broadcast = lambda value: value
     return kind(task, 0, stores=(store, store), fabric=fabric, **options)
 
 
@@ -95,3 +124,27 @@ def do_steps(run: Run, count: int) -> list:
     """Do the first steps, and return their losses."""
     steps = Steps(run.task, run.stores[0], run.seed)
     return [run.do_step(*steps[number])["loss"] for number in range(count)]
+
+
+def train_resume_score(device: str, task, store, folder: Path) -> tuple[list[float], pd.DataFrame]:
+    """Take a task through a run's whole life on a device; `folder` is for its checkpoints.
+
+    Returns:
+        The loss of each step, and the scores of two samples. Segmentation and restoration are
+        scored by other jobs or models: their table has the validation's measures.
+    """
+    folder.mkdir(parents=True)
+    run_on(device, task, store, folder=folder).train(workers=1, until=1)
+    run = run_on(device, task, store, folder=folder, state=load_newest(folder))
+    assert run.state.step == 1, "the run must resume from its checkpoint"
+    run.train(workers=1)
+    losses = [row["loss"] for row in run.state.history]
+
+    model = task.plan | {"spacing_mm": 1.0} | answer_of(run)[0]
+    predict = run.speed.predictor(run.average.module.to(device))
+    scored = store.part(0, 2).to(device)
+    name = task.settings["task"]["name"]
+    with torch.inference_mode():
+        if name in ("segmentation", "restoration"):
+            return losses, pd.DataFrame([task.validate(predict, scored)])
+        return losses, task.score(predict, scored, model)

@@ -28,11 +28,13 @@ TOO_LITTLE_MEMORY = ("--set-resources", "check_samples:mem_mb=100*attempt**5")
 ACTIVE = ("PENDING", "RUNNING", "COMPLETING")
 # Timeout for things that take seconds on an idle machine.
 PATIENCE_S = 600
+# The test cluster's GPU is only declared.
+ON_CPU = {"QUORUM_DEVICE": "cpu"}
 
 
 def submit(folder: Path, *flags, has_accounting: bool = False, **variables):
     """Run the tiny configuration with the project's SLURM profile."""
-    return call(folder, *submit_words(has_accounting), *flags, **variables)
+    return call(folder, *submit_words(has_accounting), *flags, **(ON_CPU | variables))
 
 
 def submit_words(has_accounting: bool = False) -> tuple:
@@ -71,7 +73,7 @@ def training(max_steps: int) -> tuple:
 def submitting(folder: Path, *flags, has_accounting: bool = False, **variables):
     """Run `submit` during the block; if it is still running at the end, stop it like Ctrl-C."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "OMP_NUM_THREADS": "1", **variables}
+    environment = {**os.environ, "PATH": path, "OMP_NUM_THREADS": "1", **ON_CPU, **variables}
     with open(folder / "submit.txt", "w") as stream:
         process = subprocess.Popen(
             [str(word) for word in (*submit_words(has_accounting), *flags)],

@@ -23,6 +23,17 @@ JOB = Path(__file__).resolve().parent / "nnunet_job.py"
 CT, COLOUR, OTHER = "CT", "rgb_to_0_1", "zscore"
 # In nnU-Net, 2D images are volumes of one slice, with this spacing.
 FLAT_MM = 999.0
+_CHOOSE_DEVICE = """
+import logging, sys
+sys.path.insert(0, sys.argv[1])
+from quorum.core.errors import InputError
+from quorum.training.devices import choose_device
+logging.basicConfig(level=logging.INFO, format="%(message)s")
+try:
+    print(choose_device().type)
+except InputError as error:
+    sys.exit(f"error: {error}")
+"""
 
 
 def joint_labels(codes: set, structures: list) -> tuple:
@@ -89,6 +100,26 @@ def check_environment(python):
         raise InputError(f"the Python {python} has no nnU-Net", expected, fix)
 
 
+def choose_nnunet_device(python: str | Path) -> str:
+    """Return the device for nnU-Net, `cpu` or `cuda`, and log it.
+
+    Its environment has its own build of torch, so the choice is made there.
+
+    Raises:
+        InputError: If the job asks for a GPU that this build can't use, or torch doesn't start.
+    """
+    package_folder = Path(__file__).resolve().parents[2]
+    argv = [python, "-c", _CHOOSE_DEVICE, package_folder]
+    result = subprocess.run(argv, stdout=subprocess.PIPE, text=True, check=False)
+    if result.returncode:
+        raise InputError(
+            f"nnU-Net's Python {python} has no device to train on",
+            "a build of torch that works on this machine",
+            "follow the error above, in that environment",
+        )
+    return result.stdout.strip()
+
+
 def die_with_parent():
     """Have the kernel end this process when its parent is killed (Linux's prctl)."""
     if sys.platform == "linux":
@@ -100,7 +131,8 @@ def run_job(folder: Path, python, pictures, options: dict) -> tuple:
 
     `python` is that of its environment, `pictures` are from `quorum.baselines.nnunet_inputs`. The
     options are split (train and val, lists of sample_id), epochs (0 for nnU-Net's own schedule),
-    iterations_per_epoch, batch_size and memory_gb (for a reduced budget), threads, mirrors.
+    iterations_per_epoch, batch_size and memory_gb (for a reduced budget), threads, mirrors,
+    device.
 
     Returns each picture's probability, float16 (structure, z, y, x), read one at a time, and a dict
     of num_parameters and the plan: spacing_mm, patch_vox, batch_size.

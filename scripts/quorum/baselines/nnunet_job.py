@@ -65,7 +65,7 @@ def plan(job: dict) -> tuple:
 def train(job: dict, plans: dict, configuration: str) -> Trainer:
     """Return a trainer after all its epochs, resumed from a checkpoint if there is one."""
     dataset = json.loads(Path(job["preprocessed"], "dataset.json").read_text())
-    device = torch.device("cuda" if torch.cuda.is_available() else "cpu")
+    device = torch.device(job["device"])
     # nnU-Net removes the latest checkpoint once it has written the final one.
     final, latest = (
         next(Path(job["results"]).rglob(f"checkpoint_{name}.pth"), None)

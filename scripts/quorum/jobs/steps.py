@@ -4,6 +4,7 @@ A rule names its inputs, outputs and params like its script's flags; everything 
 """
 
 import inspect
+import os
 import shlex
 import sys
 from pathlib import Path
@@ -106,7 +107,8 @@ def command_of(step):
         if has_threads:
             flags["threads"] = threads
         flags |= {f"out_{name}": files for name, files in output.items()}
-        words = [*launcher(resources, threads), "python", f"scripts/{step.name}.py"]
+        words = [*device_request(resources), *launcher(resources, threads)]
+        words += ["python", f"scripts/{step.name}.py"]
         for name, value in flags.items():
             values = value if isinstance(value, list) else [value]
             if value not in ("", None) and values:
@@ -114,6 +116,14 @@ def command_of(step):
         return " ".join(words)
 
     return command
+
+
+def device_request(resources) -> list[str]:
+    """Return the variable that makes a GPU job refuse the CPU, unless the user chose a device."""
+    if not gpus_of(resources):
+        return []
+    device = os.environ.get("QUORUM_DEVICE") or "cuda"
+    return [f"QUORUM_DEVICE={shlex.quote(device)}"]
 
 
 def launcher(resources, threads):

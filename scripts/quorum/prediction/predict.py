@@ -18,6 +18,7 @@ from quorum.tasks.segmentation.whole import whole_shares
 from quorum.training.added_inputs import add_clinical, add_positions
 from quorum.training.batches import plain_draw
 from quorum.training.crops import check_size, cut_batch
+from quorum.training.devices import choose_device
 from quorum.training.precision import choose_speed
 from quorum.training.store import load_store
 
@@ -62,7 +63,7 @@ def fitted_network(model: dict):
 
 def ready_network(model: dict, precision: str = "fp32") -> tuple:
     """Return a model's network, from inputs to logits, and its device."""
-    device = "cuda" if torch.cuda.is_available() else "cpu"
+    device = choose_device().type
     # In bf16, a scan's findings would depend on the machine.
     speed = choose_speed(model["settings"]["speed"] | {"precision": precision}, device)
     return speed.predictor(fitted_network(model).to(device)), device
@@ -183,7 +184,7 @@ def write_samples(writer, model: dict, *, cubes, chosen: list, seed: int):
     Random numbers depend on the nodule and `seed`. A segmentation is where a sample's probability
     exceeds one half, for the first head.
     """
-    device = "cuda" if torch.cuda.is_available() else "cpu"
+    device = choose_device().type
     settings, network = model["settings"], fitted_network(model).to(device)
     for row, k in enumerate(progress(chosen, "nodules sampled")):
         box = writer["inside_crop"][row, 0]

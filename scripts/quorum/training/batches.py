@@ -28,6 +28,11 @@ class Steps:
     def __init__(self, task, store, seed, ranks=(0, 1), first=0):
         self.task, self.store, self.seed = task, store, seed
         self.ranks, self.first = ranks, first
+        self.pins_memory = False
+        if isinstance(store, StreamedStore):
+            # Worker processes can't use CUDA: they read to the CPU, and the run moves each batch.
+            self.store = store.to("cpu")
+            self.pins_memory = torch.device(store.device).type == "cuda"
 
     def __len__(self):
         """Return the number of remaining steps."""
@@ -48,7 +53,7 @@ class Steps:
         num_workers, options = 0, {}
         if isinstance(self.store, StreamedStore):
             num_workers = max(1, workers)
-            options = {"prefetch_factor": READ_AHEAD, "pin_memory": torch.cuda.is_available()}
+            options = {"prefetch_factor": READ_AHEAD, "pin_memory": self.pins_memory}
         return read_each(self.__getitem__, range(len(self)), num_workers, **options)
 
 

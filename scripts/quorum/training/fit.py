@@ -1,5 +1,6 @@
 """Train the network of one run: open the samples, resume from checkpoints, calibrate the model."""
 
+import math
 import os
 from dataclasses import asdict
 
@@ -14,7 +15,14 @@ from quorum.training.batch_size import find_batch_size
 from quorum.training.crops import check_size, training_crop
 from quorum.training.loop import Run
 from quorum.training.processes import launch, lost_processes_told, memory_told
-from quorum.training.store import StreamedStore, fits_memory, load_store, near_samples, store_digest
+from quorum.training.store import (
+    BYTES_PER_VOX,
+    StreamedStore,
+    fits_memory,
+    load_store,
+    near_samples,
+    store_digest,
+)
 
 EXIT_TEMPORARY = 75  # sysexits.h EX_TEMPFAIL: try again
 PARTS = ("train", "validate")
@@ -24,17 +32,30 @@ SMALLER = (
 )
 
 
-def open_stores(task, args, *, samples, parts: dict, device: str) -> tuple:
+def choose_loading(task, args, *, samples, parts: dict, device: str) -> str:
+    """Return how a job loads its samples: `memory` if all of them fit, otherwise `workers`."""
+    if args.loading != "auto":
+        return args.loading
+    indices = [index for name in PARTS for index in parts[name]]
+    sample_bytes = sum(samples.array(name, indices[0]).nbytes for name in task.ARRAYS)
+    fits = fits_memory(
+        len(indices),
+        samples.shape_vox,
+        device=device,
+        memory_mb=args.memory_mb,
+        num_processes=args.devices,
+        bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / math.prod(samples.shape_vox)),
+    )
+    return "memory" if fits else "workers"
+
+
+def open_stores(task, args, *, samples, parts: dict, loading: str) -> tuple:
     """Return the training and validation samples, in the CPU's memory or streamed."""
     num_samples = sum(len(parts[name]) for name in PARTS)
-    loading, names = args.loading, {"arrays": task.ARRAYS, "columns": task.COLUMNS}
+    names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
     if task.settings["privacy"]["epsilon"]:
         patients = np.asarray(samples.patient_id, str)
         samples.columns["patient"] = np.unique(patients, return_inverse=True)[1]
-    if loading == "auto":
-        limits = {"device": device, "memory_mb": args.memory_mb}
-        fits = fits_memory(num_samples, samples.shape_vox, **limits)
-        loading = "memory" if fits else "workers"
     LOG.info("%d samples, loading: %s", num_samples, loading)
     if loading == "workers":
         # Sites read the same shards, and don't each need a copy.
@@ -56,7 +77,8 @@ def fit_network(plan, task, args, *, samples, parts):
     num_samples, device = sum(len(parts[name]) for name in PARTS), fabric.device.type
     when = f"before the first step, while loading {num_samples} samples and the network"
     with memory_told(device, when, "give it more memory, or use --loading workers"):
-        stores = open_stores(task, args, samples=samples, parts=parts, device=device)
+        loading = choose_loading(task, args, samples=samples, parts=parts, device=device)
+        stores = open_stores(task, args, samples=samples, parts=parts, loading=loading)
         if args.find_batch_size:
             most, num_validated = map(len, stores)
             run = Run(task, args.seed, stores=stores, fabric=fabric)
@@ -83,7 +105,7 @@ def fit_network(plan, task, args, *, samples, parts):
         if run.is_ending:
             return EXIT_TEMPORARY
         found, notes = answer_of(run)
-    notes["num_gpus"] = args.devices * args.nodes if device == "cuda" else 0
+    notes["num_gpus"] = 0 if device == "cpu" else args.devices * args.nodes
     return found, run.state.history, {**notes, "data_sha256": key["data"]}, folder
 
 

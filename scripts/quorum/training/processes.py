@@ -16,6 +16,7 @@ import psutil
 import torch
 
 from quorum.core.errors import InputError
+from quorum.training.devices import choose_device
 
 SIGNS = ("can't allocate memory", "not enough memory", "out of memory", "could not create a memory")
 MEGABYTE = 2**20
@@ -23,7 +24,6 @@ MEGABYTE = 2**20
 SAMPLES_S = 900.0
 # ASSUME: same for another process of the same run; each waits for the slowest one at every step.
 PEERS = timedelta(minutes=30)
-WORKER_SIGNS = ("DataLoader timed out", "DataLoader worker")
 PEER_SIGNS = ("gloo", "NCCL", "c10d")
 
 
@@ -36,11 +36,11 @@ def is_out_of_memory(error: BaseException) -> bool:
 
 def memory_mb(device: str) -> tuple:
     """Return the free and total memory of a device [MiB]."""
-    if device == "cuda":
-        free, whole = torch.cuda.mem_get_info()
-    else:
+    if device == "cpu":
         memory = psutil.virtual_memory()
         free, whole = memory.available, memory.total
+    else:
+        free, whole = torch.cuda.mem_get_info()
     return free // MEGABYTE, whole // MEGABYTE
 
 
@@ -57,9 +57,11 @@ def memory_told(device: str, when: str, fix: str):
     except (MemoryError, RuntimeError) as error:
         if not is_out_of_memory(error):
             raise
+        if isinstance(error, MemoryError) or "CPUAllocator" in str(error):
+            device = "cpu"  # a job on a GPU can run out of the host's memory too
         free_mb, whole_mb = memory_mb(device)
         raise InputError(
-            f"memory ran out {when} ({str(error).splitlines()[0]})",
+            f"memory ran out {when} ({_one_line(error)})",
             f"enough {device} memory ({free_mb} of {whole_mb} MiB free now)",
             fix,
         ) from error
@@ -87,29 +89,51 @@ def lost_processes_told():
         yield
     except RuntimeError as error:
         first = (str(error).splitlines() or [""])[0]
-        if any(sign in first for sign in WORKER_SIGNS):
-            # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler
-            # would raise again for each one that is killed.
-            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-            for child in multiprocessing.active_children():
-                child.kill()
+        if first.startswith("DataLoader timed out"):
+            _kill_workers()
             raise InputError(
                 f"the data loading processes returned nothing ({first})",
                 f"samples within {SAMPLES_S:g} s",
                 "check for full memory or a disk that doesn't respond, then run again: it resumes "
                 "from the last checkpoint (fewer --threads start fewer processes)",
             ) from error
+        if first.startswith("DataLoader worker (pid"):
+            _kill_workers()
+            # The signal that ended the worker can be in an earlier error.
+            is_chained = isinstance(error.__cause__, RuntimeError)
+            cause = _one_line(error.__cause__ if is_chained else error)
+            raise InputError(
+                f"a data loading process died ({cause})",
+                "processes that last until the end",
+                "give the job more memory if it was killed, or more shared memory after a bus "
+                "error, then run again: it resumes from the last checkpoint",
+            ) from error
         if isinstance(error, torch.distributed.DistError) or any(s in first for s in PEER_SIGNS):
             raise InputError(
-                f"another process of this run was lost ({first})",
+                f"another process of this run was lost ({_one_line(error)})",
                 f"a response from each within {PEERS}",
                 "check the others' output, then run again: it resumes from the last checkpoint",
             ) from error
         raise
 
 
+def _kill_workers() -> None:
+    # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler would
+    # raise again for each one that is killed.
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    for child in multiprocessing.active_children():
+        child.kill()
+
+
+def _one_line(error: BaseException) -> str:
+    """Return an error's whole message, without torch's C++ stack: NCCL names the cause last."""
+    message = str(error).partition("Exception raised from")[0]
+    return " ".join(message.split()) or type(error).__name__
+
+
 def launch(devices: int = 1, nodes: int = 1):
     """Launch a run's other processes, one per GPU; return the Fabric that connects them."""
+    device = choose_device()
     # Imported here, because it takes seconds and baselines and scores don't need it.
     from lightning_fabric import Fabric
     from lightning_fabric.plugins.environments import LightningEnvironment, SLURMEnvironment
@@ -122,7 +146,7 @@ def launch(devices: int = 1, nodes: int = 1):
         # With one SLURM task, Lightning launches the processes; with several, they already exist.
         on_slurm = SLURMEnvironment.detect() and int(os.environ.get("SLURM_NTASKS", "1")) > 1
         fabric = Fabric(
-            accelerator="gpu" if torch.cuda.is_available() else "cpu",
+            accelerator=device.type,
             strategy="auto" if devices * nodes == 1 else DDPStrategy(timeout=PEERS),
             devices=devices,
             num_nodes=nodes,

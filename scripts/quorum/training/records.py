@@ -21,11 +21,11 @@ MICROJOULE = 1e-6
 MILLIJOULE = 1e-3
 
 
-def hardware() -> dict:
+def hardware(*, uses_gpu: bool) -> dict:
     """Return this process's hardware, processor time and peak memory, with its children's."""
     cpus = Path("/proc/cpuinfo").read_text() if sys.platform == "linux" else ""
     named = re.search(r"^model name\s*: *(.*\S)", cpus, re.M)
-    has_gpu = torch.cuda.is_available()
+    has_gpu = uses_gpu and torch.cuda.is_available()
     own, children = getrusage(RUSAGE_SELF), getrusage(RUSAGE_CHILDREN)
     return {
         "cpu_s": round(sum(usage.ru_utime + usage.ru_stime for usage in (own, children)), 1),
@@ -64,7 +64,7 @@ def write_record(path, plan: dict, *, notes: dict, made_by: dict):
     record = {
         **notes,
         "plan": plan,
-        "hardware": hardware(),
+        "hardware": hardware(uses_gpu=bool(notes.get("num_gpus"))),
         "git": git_state(Path(__file__).resolve().parent),
         "not_deterministic": not_deterministic(plan["settings"]),
         "made_by": made_by,

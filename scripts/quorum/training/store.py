@@ -14,6 +14,7 @@ import os
 import shutil
 import signal
 import tempfile
+import traceback
 from dataclasses import dataclass, replace
 from multiprocessing.reduction import ForkingPickler
 from pathlib import Path
@@ -40,6 +41,8 @@ MIN_SAMPLES_FOR_WORKERS = 64
 SMALL_VOX = 64 * 64  # such as digits: there can be many thousands
 # ASSUME: samples may use half of the available memory; the rest is for the network.
 MEMORY_SHARE = 0.5
+# What a voxel of a CT needs with all its masks, including those computed from them.
+BYTES_PER_VOX = 7
 # Other jobs on a node also use its disk: require 10 % more space than the shards need.
 ROOM = 1.1
 
@@ -106,6 +109,10 @@ class StreamedStore:
 
     def part(self, first: int, last: int):
         """Return the samples from `first` to before `last`."""
+        if "arrays" in vars(self):
+            # They are loaded, and may have been changed since: a scan can be restored, for example.
+            loaded = Store(self.sample_id, self.arrays, self.columns, self.shape_vox)
+            return loaded.part(first, last)
         some = self.indices[first:last]
         return StreamedStore(self.samples, some, device=self.device, **self.names)
 
@@ -129,17 +136,30 @@ def read_each(read, items, num_workers: int, **options):
     options |= {"num_workers": num_workers, "timeout": wait_s, "worker_init_fn": start_worker}
     options["collate_fn"] = functools.partial(read_or_error, read)
     for found in torch.utils.data.DataLoader(items, batch_size=None, **options):
-        if isinstance(found, InputError):
+        if isinstance(found, Exception):
             raise found
         yield found
 
 
 def read_or_error(read, item):
-    """Return what is read, or the InputError: raised in a worker, it would be changed."""
+    """Return what is read, or a worker's error: DataLoader would change its type and message."""
     try:
         return read(item)
-    except InputError as error:
-        return error
+    except Exception as error:
+        if torch.utils.data.get_worker_info() is None:
+            raise
+        return _sendable(error)
+
+
+def _sendable(error: Exception) -> Exception:
+    """Return an error with its traceback as a note, in a form that reaches the main process."""
+    frames = "".join(traceback.format_exception(error))
+    try:
+        ForkingPickler.loads(ForkingPickler.dumps(error))
+    except Exception:  # whatever its class raises; the queue would drop it, and the run would wait
+        error = RuntimeError(f"{type(error).__name__}: {error}")
+    error.add_note(f"In a data loading process:\n{frames}")
+    return error
 
 
 def start_worker(_):
@@ -171,9 +191,10 @@ def load_store(samples, indices, *, arrays=ARRAYS, columns=(), device="cpu", wor
         for row, one in enumerate(read_each(read, list(indices), num_workers)):
             for name, array in one.items():
                 if row == 0:
-                    found[name] = torch.empty((len(indices), *array.shape), dtype=array.dtype)
-                found[name][row] = array
-    return Store(names, found, read_columns(samples, indices, columns)).to(device)
+                    shape = (len(indices), *array.shape)
+                    found[name] = torch.empty(shape, dtype=array.dtype, device=device)
+                found[name][row].copy_(array)
+    return Store(names, found, read_columns(samples, indices, columns))
 
 
 def read_arrays(samples, names, index: int) -> dict:
@@ -200,12 +221,32 @@ def store_digest(*stores) -> str:
     return total.hexdigest()
 
 
-def fits_memory(num_samples: int, shape_vox, *, device: str, memory_mb=None) -> bool:
-    """Return whether samples fit into a device's free memory, or into a CPU job's `memory_mb`."""
-    free_mb = processes.memory_mb(device)[0]
-    if device == "cpu" and memory_mb:
-        free_mb = min(free_mb, memory_mb)
-    return num_samples * math.prod(shape_vox) * 7 <= MEMORY_SHARE * free_mb * processes.MEGABYTE
+def fits_memory(
+    num_samples: int,
+    shape_vox: tuple[int, ...],
+    *,
+    device: str,
+    memory_mb: int | None = None,
+    num_processes: int = 1,
+    bytes_per_vox: float = BYTES_PER_VOX,
+) -> bool:
+    """Return whether samples fit into both the host's memory and that of the device.
+
+    Args:
+        num_samples: Number of samples to load.
+        shape_vox: Size of a sample, (z, y, x).
+        device: Type of the device that they are moved to.
+        memory_mb: The job's limit on the host's memory, if it has one.
+        num_processes: The job's processes on this host; each loads all samples.
+        bytes_per_vox: Size of a voxel in all arrays together.
+    """
+    host_mb = processes.memory_mb("cpu")[0]
+    if memory_mb:
+        host_mb = min(host_mb, memory_mb)
+    device_mb = processes.memory_mb(device)[0]
+    available_mb = min(host_mb / num_processes, device_mb)
+    needed_mb = num_samples * math.prod(shape_vox) * bytes_per_vox / processes.MEGABYTE
+    return needed_mb <= MEMORY_SHARE * available_mb
 
 
 def near_samples(samples):

@@ -21,7 +21,7 @@ import numpy as np
 
 from quorum.core.errors import InputError
 from quorum.training.federated.sites import SiteRun, refuse_others, task_at
-from quorum.training.fit import EXIT_TEMPORARY, open_stores, set_determinism
+from quorum.training.fit import EXIT_TEMPORARY, choose_loading, open_stores, set_determinism
 from quorum.training.loop import ToldToEnd
 from quorum.training.processes import launch
 from quorum.training.store import store_digest
@@ -113,7 +113,8 @@ def join_server(plan: dict, task, args, *, samples, parts: dict):
     refuse_others(settings)
     set_determinism(settings)
     fabric = launch()
-    stores = open_stores(task, args, samples=samples, parts=parts, device=fabric.device.type)
+    loading = choose_loading(task, args, samples=samples, parts=parts, device=fabric.device.type)
+    stores = open_stores(task, args, samples=samples, parts=parts, loading=loading)
     link = connect(args.server, args.certificate, args.server_certificate)
     about = {"num_samples": len(stores[0]), "seed": args.seed, "settings": settings}
     try:

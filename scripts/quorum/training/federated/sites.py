@@ -19,7 +19,14 @@ import torch
 from quorum.core.command import LOG, progress
 from quorum.core.errors import InputError
 from quorum.training.checkpoints import find_state, save_checkpoint
-from quorum.training.fit import EXIT_TEMPORARY, answer_of, key_of, open_stores, set_determinism
+from quorum.training.fit import (
+    EXIT_TEMPORARY,
+    answer_of,
+    choose_loading,
+    key_of,
+    open_stores,
+    set_determinism,
+)
 from quorum.training.loop import Run, ToldToEnd
 from quorum.training.processes import launch
 
@@ -117,11 +124,12 @@ def train_sites(plan: dict, task, args, *, samples, parts: dict):
                          "set split_patients.site")  # fmt: skip
     set_determinism(plan["settings"])
     fabric, stores = launch(), {}
+    # This process holds the samples of all sites at once.
+    loading = choose_loading(task, args, samples=samples, parts=parts, device=fabric.device.type)
     for site in sorted({str(samples.site[k]) for k in parts["train"]}):
         own = {part: [k for k in rows if samples.site[k] == site] for part, rows in parts.items()}
         own["validate"] = own["validate"] or own["train"]
-        options = {"samples": samples, "parts": own, "device": fabric.device.type}
-        stores[site] = open_stores(task, args, **options)
+        stores[site] = open_stores(task, args, samples=samples, parts=own, loading=loading)
     key = key_of(plan, task, args, [one for pair in stores.values() for one in pair])
     folder, state = find_state(args.checkpoints, key, resumed=args.resume)
     state = state or {"step": 0, "common": None, "history": [], "runs": {}}
@@ -136,7 +144,7 @@ def train_sites(plan: dict, task, args, *, samples, parts: dict):
     except ToldToEnd:
         return EXIT_TEMPORARY
     found, notes = runs[max(counts, key=counts.get)].finish(common)
-    notes |= {"data_sha256": key["data"], "num_gpus": int(fabric.device.type == "cuda")}
+    notes |= {"data_sha256": key["data"], "num_gpus": int(fabric.device.type != "cpu")}
     notes |= {"num_steps": plan["settings"]["max_steps"], "earlier_sessions_s": earlier_s}
     notes["training_s"] = round(sum(row["duration_s"] for row in state["history"]), 3)
     notes["sites"] = [{"site": site, "num_samples": counts[site], "num_steps": run.state.step}

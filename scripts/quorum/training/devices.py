@@ -1,0 +1,181 @@
+"""Choose the device that a job computes on, and name it in the job's log.
+
+The environment variable QUORUM_DEVICE is `auto` (the default), `cpu` or `cuda`. The workflow sets
+it to `cuda` for jobs that ask for a GPU, so that they never use the CPU unnoticed.
+
+nnU-Net's environment imports this module too: it must need no other package than torch.
+"""
+
+import functools
+import logging
+import os
+import re
+import subprocess
+import warnings
+from dataclasses import dataclass
+
+import torch
+
+from quorum.core.errors import InputError
+
+CPU = torch.device("cpu")
+GPU = torch.device("cuda")
+INSTALL_GUIDE = "https://pytorch.org/get-started/locally/"
+
+_LOG = logging.getLogger("quorum")
+_DRIVER_TIMEOUT_S = 5
+_ARCHITECTURE = re.compile(r"(?P<kind>sm|compute)_(?P<major>\d+)(?P<minor>\d)[a-z]?")
+
+
+@dataclass(frozen=True)
+class Gpu:
+    """A GPU that torch can see."""
+
+    name: str
+    capability: tuple[int, int]
+    """CUDA compute capability: major and minor version."""
+
+
+@dataclass(frozen=True)
+class Machine:
+    """What decides whether torch can use this machine's GPUs."""
+
+    torch_version: str
+    toolkit: str | None
+    """What torch was built with, such as `CUDA 13.0`; None for a CPU build."""
+    driver: str | None
+    """Version of NVIDIA's driver; None if `nvidia-smi` reports none."""
+    architectures: tuple[str, ...] = ()
+    """What torch has kernels for, such as `sm_80`; only known if it sees a GPU."""
+    gpus: tuple[Gpu, ...] = ()
+    cuda_error: str | None = None
+    """What torch reported if CUDA failed to start."""
+
+
+@functools.cache
+def choose_device() -> torch.device:
+    """Return the device of this process, and log it once.
+
+    With `auto`, this is the GPU if torch can use it, otherwise the CPU. Apple's GPU is never
+    chosen: it lacks float64, which training and scoring use.
+
+    Raises:
+        InputError: If QUORUM_DEVICE is unknown, or is `cuda` and there is no usable GPU.
+    """
+    requested = os.environ.get("QUORUM_DEVICE") or "auto"
+    if requested not in ("auto", "cpu", "cuda"):
+        raise InputError(f"QUORUM_DEVICE is {requested!r}", "auto, cpu or cuda", "set one of these")
+    if requested == "cpu":
+        _LOG.info("device: cpu (QUORUM_DEVICE=cpu)")
+        return CPU
+
+    machine = inspect_machine()
+    software = _describe_software(machine)
+    problem = find_gpu_problem(machine)
+    if problem is None:
+        names = ", ".join(gpu.name for gpu in machine.gpus)
+        _LOG.info("device: cuda (%s; %s)", names, software)
+        return GPU
+
+    remedy = f"install a build of torch that fits the GPU and its driver ({INSTALL_GUIDE})"
+    if requested == "cuda":
+        raise InputError(
+            f"this job asks for a GPU, but {problem} ({software})",
+            "a GPU that torch can use",
+            f"{remedy}, or use the CPU: give the rule the resource gpu=0, or set QUORUM_DEVICE=cpu",
+        )
+    _LOG.info("device: cpu (%s)", software)
+    if machine.driver or machine.gpus:
+        _LOG.warning("warning: no GPU is used, because %s; to use one, %s.", problem, remedy)
+    return CPU
+
+
+def find_gpu_problem(machine: Machine) -> str | None:
+    """Return why torch can't use a machine's GPUs, or None if it can use all that it sees."""
+    if machine.toolkit is None:
+        return "torch was built without CUDA"
+    if machine.cuda_error:
+        return f"CUDA doesn't start: {machine.cuda_error}"
+    if not machine.gpus:
+        return "torch sees no GPU"
+    for gpu in machine.gpus:
+        if not _has_kernels(machine.architectures, gpu.capability):
+            major, minor = gpu.capability
+            return (
+                f"the {gpu.name} has compute capability {major}.{minor}, "
+                f"and torch only has kernels for {' '.join(machine.architectures)}"
+            )
+    return None
+
+
+def inspect_machine() -> Machine:
+    """Return torch's build, the driver and the visible GPUs, without allocating GPU memory."""
+    gpus: tuple[Gpu, ...] = ()
+    errors: list[str] = []
+    # If the driver is too old, torch only warns.
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        try:
+            gpus = _list_gpus()
+        except RuntimeError as error:
+            errors.append(str(error))
+    if not gpus:
+        errors += [str(warning.message) for warning in caught]
+    return Machine(
+        torch_version=str(torch.__version__),
+        toolkit=_toolkit(),
+        driver=_driver_version(),
+        architectures=tuple(torch.cuda.get_arch_list()) if gpus else (),
+        gpus=gpus,
+        cuda_error=" ".join(errors[0].split()) if errors else None,
+    )
+
+
+def _list_gpus() -> tuple[Gpu, ...]:
+    if not torch.cuda.is_available():
+        return ()
+    return tuple(
+        Gpu(torch.cuda.get_device_name(index), torch.cuda.get_device_capability(index))
+        for index in range(torch.cuda.device_count())
+    )
+
+
+def _toolkit() -> str | None:
+    if torch.version.cuda:
+        return f"CUDA {torch.version.cuda}"
+    if torch.version.hip:
+        return f"ROCm {torch.version.hip}"
+    return None
+
+
+def _driver_version() -> str | None:
+    argv = ["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"]
+    try:
+        output = subprocess.check_output(
+            argv, stderr=subprocess.DEVNULL, text=True, timeout=_DRIVER_TIMEOUT_S
+        )
+    except (OSError, subprocess.SubprocessError):
+        return None
+    return next(iter(output.split()), None)
+
+
+def _has_kernels(architectures: tuple[str, ...], capability: tuple[int, int]) -> bool:
+    """Return whether a build runs on a GPU (CUDA C++ Programming Guide, "Binary Compatibility").
+
+    Binaries (`sm_`) run on later GPUs of their major version; PTX (`compute_`) on any later one.
+    """
+    matches = [match for name in architectures if (match := _ARCHITECTURE.fullmatch(name))]
+    if not matches:
+        return True  # AMD's architectures have no compute capability.
+    for match in matches:
+        built_for = (int(match["major"]), int(match["minor"]))
+        is_same_family = built_for[0] == capability[0]
+        if built_for <= capability and (is_same_family or match["kind"] == "compute"):
+            return True
+    return False
+
+
+def _describe_software(machine: Machine) -> str:
+    build = f"torch {machine.torch_version} for {machine.toolkit or 'CPUs'}"
+    driver = f"NVIDIA driver {machine.driver}" if machine.driver else "no NVIDIA driver found"
+    return f"{build}; {driver}"

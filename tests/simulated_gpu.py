@@ -1,0 +1,238 @@
+"""A simulated GPU: its tensors hold values on the CPU, but keep CUDA's rules.
+
+    with simulated_gpu():
+        train_model.main(argv)
+
+For whole jobs, put tests/gpu_site on PYTHONPATH.
+
+The rules: no operation mixes devices, no tensor becomes a NumPy array without `.cpu()`, and a
+forked process can't use the GPU. The tensors claim the device `meta`, because a CPU build of torch
+can't run autograd on `cuda`. Not simulated: CUDA's kernels and rounding, bf16, pinned memory,
+torch.compile, running out of memory, and several GPUs.
+"""
+
+import contextlib
+import functools
+import os
+import warnings
+from collections.abc import Callable, Iterator
+from typing import Any
+from unittest import mock
+
+import torch
+from torch.utils._python_dispatch import TorchDispatchMode
+from torch.utils._pytree import tree_leaves, tree_map_only
+
+from quorum.training import devices
+
+DEVICE = torch.device("meta")
+MACHINE = devices.Machine(
+    torch_version=str(torch.__version__),
+    toolkit="simulated CUDA",
+    driver="simulated",
+    architectures=("sm_80",),
+    gpus=(devices.Gpu("simulated GPU", (8, 0)),),
+)
+
+_aten = torch.ops.aten
+# CUDA accepts indices on the CPU in these; they are the second argument.
+_INDEXING = (_aten.index, _aten.index_put, _aten.index_put_, _aten._index_put_impl_)
+
+
+class GpuTensor(torch.Tensor):
+    """A tensor on the simulated GPU; `on_host` holds its values."""
+
+    on_host: torch.Tensor
+    __torch_function__ = torch._C._disabled_torch_function_impl
+
+    @staticmethod
+    def __new__(cls, on_host: torch.Tensor) -> "GpuTensor":
+        """Wrap a tensor on the CPU."""
+        tensor = torch.Tensor._make_wrapper_subclass(
+            cls,
+            on_host.shape,
+            strides=on_host.stride(),
+            storage_offset=on_host.storage_offset(),
+            dtype=on_host.dtype,
+            device=DEVICE,
+        )
+        tensor.on_host = on_host
+        return tensor
+
+    @classmethod
+    def __torch_dispatch__(cls, operation, types, args=(), kwargs=None):
+        return _compute(operation, args, kwargs or {})
+
+    # The methods below bypass torch's dispatcher, and would find no values.
+
+    def __repr__(self) -> str:
+        return f"GpuTensor({self.on_host!r})"
+
+    def __format__(self, spec: str) -> str:
+        return format(self.on_host, spec)
+
+    def tolist(self) -> Any:
+        """Return the values as nested lists."""
+        return self.on_host.tolist()
+
+    def numpy(self, *, force: bool = False) -> Any:
+        """Refuse, as CUDA does, unless a copy is forced."""
+        if not force:
+            raise TypeError("can't convert cuda:0 device type tensor to numpy (simulated)")
+        return self.on_host.numpy(force=True)
+
+    def new_tensor(self, data: Any, dtype=None, device=None) -> torch.Tensor:
+        """Return a tensor like this one, with other values."""
+        return torch.tensor(data, dtype=dtype or self.dtype).to(device or DEVICE)
+
+    def __getitem__(self, index: Any) -> torch.Tensor:
+        return super().__getitem__(_lists_as_tensors(index))
+
+    def __setitem__(self, index: Any, value: Any) -> None:
+        if not torch.is_tensor(value):
+            value = self.new_tensor(value)
+        super().__setitem__(_lists_as_tensors(index), value)
+
+    def __deepcopy__(self, memo: dict) -> torch.Tensor:
+        copy = self.detach().clone()
+        if isinstance(self, torch.nn.Parameter):
+            copy = torch.nn.Parameter(copy, self.requires_grad)
+        memo[id(self)] = copy
+        return copy
+
+    def __reduce_ex__(self, protocol: int) -> Any:
+        return self.on_host.detach().clone().__reduce_ex__(protocol)
+
+
+def _lists_as_tensors(index: Any) -> Any:
+    if isinstance(index, tuple):
+        return tuple(_lists_as_tensors(part) for part in index)
+    if isinstance(index, list) and index and isinstance(index[0], int):
+        return torch.tensor(index)
+    return index
+
+
+def _tensors_in(arguments: Any) -> list[torch.Tensor]:
+    return [leaf for leaf in tree_leaves(arguments) if isinstance(leaf, torch.Tensor)]
+
+
+def _refuse_mixed_devices(operation, args: tuple, kwargs: dict) -> None:
+    if operation is _aten.copy_.default:
+        return
+    if operation.overloadpacket in _INDEXING and isinstance(args[0], GpuTensor):
+        args = (args[0], *args[2:])
+    tensors = _tensors_in((args, kwargs))
+    on_gpu = any(isinstance(tensor, GpuTensor) for tensor in tensors)
+    # CUDA accepts single numbers on the CPU.
+    on_cpu = any(tensor.ndim and not isinstance(tensor, GpuTensor) for tensor in tensors)
+    if on_gpu and on_cpu:
+        raise RuntimeError(f"Expected tensors on the same device (simulated): {operation}")
+
+
+def _compute(operation, args: tuple, kwargs: dict) -> Any:
+    """Run an operation on the CPU, and put its results where CUDA would."""
+    inputs = _tensors_in((args, kwargs))
+    target = kwargs.get("device")
+    if target != DEVICE and not any(isinstance(tensor, GpuTensor) for tensor in inputs):
+        return operation(*args, **kwargs)
+    if os.getpid() != _Dispatcher.owner_pid:
+        raise RuntimeError("Cannot re-initialize CUDA in forked subprocess (simulated)")
+    _refuse_mixed_devices(operation, args, kwargs)
+
+    args, kwargs = tree_map_only(GpuTensor, lambda tensor: tensor.on_host, (args, kwargs))
+    if target is not None:
+        kwargs["device"] = devices.CPU
+    results = operation(*args, **kwargs)
+    if target == devices.CPU:
+        return results
+
+    # An operation in place returns its own argument.
+    changed = inputs if operation._schema.is_mutable else []
+    originals = {id(getattr(tensor, "on_host", tensor)): tensor for tensor in changed}
+
+    def to_gpu(result: torch.Tensor) -> torch.Tensor:
+        return originals[id(result)] if id(result) in originals else GpuTensor(result)
+
+    return tree_map_only(torch.Tensor, to_gpu, results)
+
+
+class _Dispatcher(TorchDispatchMode):
+    """Catches the operations that create a tensor on the GPU, or move one there."""
+
+    owner_pid = os.getpid()
+
+    def __torch_dispatch__(self, operation, types, args=(), kwargs=None):
+        return _compute(operation, args, kwargs or {})
+
+
+class _Generator(torch.Generator):
+    """Draws on the CPU for any device."""
+
+    def __new__(cls, device: Any = "cpu") -> "_Generator":
+        return super().__new__(cls, "cpu")
+
+
+class _Fabric:
+    """Lightning's Fabric for one process: the real one knows no device `meta`."""
+
+    global_rank = 0
+    world_size = 1
+
+    def __init__(self, *, accelerator: str, devices: int, num_nodes: int, **_: Any) -> None:
+        assert devices * num_nodes == 1, "only one GPU is simulated"
+        self.device = torch.device(accelerator)
+
+    def launch(self) -> None:
+        pass
+
+    def broadcast(self, value: Any) -> Any:
+        return value
+
+
+def _made_on_cpu(make: Callable[..., torch.Tensor]) -> Callable[..., torch.Tensor]:
+    """Return a constructor that moves its tensor afterwards: on `meta`, torch drops the values."""
+
+    @functools.wraps(make)
+    def make_and_move(*args: Any, device: Any = None, **kwargs: Any) -> torch.Tensor:
+        tensor = make(*args, **kwargs)
+        return tensor if device is None else tensor.to(device)
+
+    return make_and_move
+
+
+def _without_gradients(mode: bool = True) -> Any:
+    """Replace inference mode, in which views of wrapped tensors fail."""
+    return torch.no_grad() if mode else torch.enable_grad()
+
+
+@contextlib.contextmanager
+def simulated_gpu(memory_mb: int = 16_000) -> Iterator[torch.device]:
+    """Give this process a GPU, which Quorum then chooses as it would a real one.
+
+    Args:
+        memory_mb: Free memory that the GPU reports, in MiB.
+
+    Yields:
+        The device.
+    """
+    memory_bytes = memory_mb * 2**20
+    replacements = {
+        "quorum.training.devices.GPU": DEVICE,
+        "quorum.training.devices.inspect_machine": lambda: MACHINE,
+        "lightning_fabric.Fabric": _Fabric,
+        "torch.cuda.mem_get_info": lambda: (memory_bytes, memory_bytes),
+        "torch.Generator": _Generator,
+        "torch.inference_mode": _without_gradients,
+        "torch.tensor": _made_on_cpu(torch.tensor),
+        "torch.as_tensor": _made_on_cpu(torch.as_tensor),
+    }
+    with contextlib.ExitStack() as stack:
+        for name, replacement in replacements.items():
+            stack.enter_context(mock.patch(name, replacement))
+        stack.enter_context(mock.patch.object(_Dispatcher, "owner_pid", os.getpid()))
+        stack.enter_context(warnings.catch_warnings())
+        warnings.filterwarnings("ignore", message=".*copying from a non-meta parameter")
+        devices.choose_device.cache_clear()
+        stack.callback(devices.choose_device.cache_clear)
+        stack.enter_context(_Dispatcher())
+        yield DEVICE

@@ -1,0 +1,149 @@
+"""The choice of device for each kind of machine, and what a job is told if it has no GPU."""
+
+import logging
+import os
+import subprocess
+import sys
+import warnings
+from dataclasses import replace
+
+import pytest
+import torch
+from needs import ROOT
+
+from quorum.baselines.nnunet_data import choose_nnunet_device
+from quorum.core.errors import InputError
+from quorum.jobs.steps import device_request
+from quorum.training import devices
+from quorum.training.devices import Gpu, Machine, choose_device, find_gpu_problem
+
+A100 = Machine(
+    torch_version="2.13.0",
+    toolkit="CUDA 13.0",
+    driver="580.65",
+    architectures=("sm_75", "sm_80", "sm_86", "sm_90", "sm_100", "sm_120", "compute_120"),
+    gpus=(Gpu("A100", (8, 0)),),
+)
+V100 = Gpu("Tesla V100", (7, 0))
+UNUSABLE = {
+    "built without CUDA": replace(A100, toolkit=None, gpus=()),
+    "driver is too old": replace(A100, gpus=(), cuda_error="the driver is too old"),
+    "sees no GPU": replace(A100, gpus=()),
+    "V100 has compute capability 7.0": replace(A100, gpus=(*A100.gpus, V100)),
+}
+
+
+@pytest.fixture
+def choose_on(monkeypatch, caplog):
+    """A function that chooses the device on a described machine."""
+    caplog.set_level(logging.INFO)
+
+    def choose(machine: Machine, requested: str) -> str:
+        monkeypatch.setattr(devices, "inspect_machine", lambda: machine)
+        monkeypatch.setenv("QUORUM_DEVICE", requested)
+        choose_device.cache_clear()
+        return choose_device().type
+
+    yield choose
+    choose_device.cache_clear()
+
+
+@pytest.mark.parametrize("requested", ["auto", "cuda"])
+def test_a_usable_gpu_is_chosen_and_logged_once(choose_on, caplog, requested):
+    assert choose_on(A100, requested) == "cuda"
+    choose_device()
+    assert caplog.messages == [
+        "device: cuda (A100; torch 2.13.0 for CUDA 13.0; NVIDIA driver 580.65)"
+    ]
+
+
+@pytest.mark.parametrize("cause", UNUSABLE)
+def test_a_gpu_job_is_refused_with_cause_build_driver_and_remedy(choose_on, cause):
+    with pytest.raises(InputError) as refusal:
+        choose_on(UNUSABLE[cause], "cuda")
+    for part in (cause, "torch 2.13.0", "driver 580.65", devices.INSTALL_GUIDE):
+        assert part in str(refusal.value)
+
+
+@pytest.mark.parametrize("cause", UNUSABLE)
+def test_other_jobs_use_the_cpu_and_say_why(choose_on, caplog, cause):
+    assert choose_on(UNUSABLE[cause], "auto") == "cpu"
+    assert caplog.messages[0].startswith("device: cpu")
+    assert cause in caplog.messages[1]
+
+
+def test_a_laptop_gets_no_warning(choose_on, caplog):
+    assert choose_on(Machine("2.13.0", toolkit=None, driver=None), "auto") == "cpu"
+    assert caplog.messages == ["device: cpu (torch 2.13.0 for CPUs; no NVIDIA driver found)"]
+
+
+def test_the_cpu_can_be_requested_but_no_unknown_device(choose_on):
+    assert choose_on(A100, "cpu") == "cpu"
+    with pytest.raises(InputError, match="QUORUM_DEVICE is 'gpu'"):
+        choose_on(A100, "gpu")
+
+
+@pytest.mark.parametrize(
+    ("architectures", "capability", "is_usable"),
+    [
+        (("sm_86",), (8, 9), True),
+        (("sm_86",), (8, 0), False),
+        (("sm_86",), (9, 0), False),
+        (("sm_86", "compute_86"), (12, 0), True),
+        (("sm_120", "compute_120"), (7, 0), False),
+        (("sm_90a",), (9, 0), True),
+        (("gfx90a",), (9, 0), True),
+    ],
+)
+def test_which_gpus_a_build_has_kernels_for(architectures, capability, is_usable):
+    machine = replace(A100, architectures=architectures, gpus=(Gpu("GPU", capability),))
+    assert (find_gpu_problem(machine) is None) is is_usable
+
+
+def test_the_driver_and_torchs_complaint_about_it_are_read(tmp_path, monkeypatch):
+    def is_available() -> bool:
+        warnings.warn("The NVIDIA driver is too old\n(found version 12020).", stacklevel=1)
+        return False
+
+    program = tmp_path / "nvidia-smi"
+    program.write_text("#!/bin/sh\necho 535.104.05\necho 535.104.05\n")
+    program.chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(torch.version, "cuda", "13.0")
+    monkeypatch.setattr(torch.cuda, "is_available", is_available)
+    machine = devices.inspect_machine()
+    assert machine.driver == "535.104.05"
+    assert machine.toolkit == "CUDA 13.0"
+    assert machine.cuda_error == "The NVIDIA driver is too old (found version 12020)."
+
+
+def test_jobs_that_ask_for_a_gpu_demand_one(monkeypatch):
+    monkeypatch.delenv("QUORUM_DEVICE", raising=False)
+    assert device_request({"gpu": 0}) == []
+    assert device_request({"gpu": 1}) == ["QUORUM_DEVICE=cuda"]
+    assert device_request({"gpu": 0, "gres": "gpu:a100:2"}) == ["QUORUM_DEVICE=cuda"]
+    monkeypatch.setenv("QUORUM_DEVICE", "cpu")
+    assert device_request({"gpu": 1}) == ["QUORUM_DEVICE=cpu"]
+
+
+@pytest.mark.slow
+def test_a_training_without_its_gpu_ends_in_one_line(cohort, tmp_path):
+    flags = cohort.train_flags(cohort.plan(), tmp_path)
+    argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
+    variables = os.environ | {"QUORUM_DEVICE": "cuda", "CUDA_VISIBLE_DEVICES": ""}
+    result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
+    assert result.returncode == 1
+    assert result.stderr.splitlines()[-1].startswith("error: this job asks for a GPU, but")
+    assert "Traceback" not in result.stderr
+
+
+@pytest.mark.slow
+def test_nnunets_device_is_chosen_by_its_own_python(monkeypatch, capfd):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    monkeypatch.setenv("QUORUM_DEVICE", "auto")
+    assert choose_nnunet_device(sys.executable) == "cpu"
+    assert "device: cpu" in capfd.readouterr().err
+    monkeypatch.setenv("QUORUM_DEVICE", "cuda")
+    with pytest.raises(InputError, match="has no device"):
+        choose_nnunet_device(sys.executable)
+    assert devices.INSTALL_GUIDE in capfd.readouterr().err
