@@ -25,7 +25,7 @@ unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 .DEFAULT_GOAL := help
 
 help:  ## list all commands
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*##/\t/' | expand -t 14
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "%-15s%s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 env: $(VENV)/.installed  ## create .venv and install the pinned packages
 
@@ -75,6 +75,7 @@ clean:  ## remove checkpoints, partial downloads, stale locks
 $(VENV)/.installed: envs/requirements.txt envs/constraints.txt | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
 	@$(BIN)/python -m pip install -qq -r envs/requirements.txt -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq --no-deps highdicom -c envs/constraints.txt
 	@$(BIN)/python scripts/fetch_viewer.py || true
 	@touch $@
 
@@ -98,10 +99,11 @@ test-env: $(VENV)/.installed-test $(VENV)/.installed-export
 
 env-nnunet: $(NNUNET)/.installed  ## install nnU-Net, for train_nnunet
 
-# Without resolving dependencies: see the file.
+# torch with its dependencies, which differ by build; the rest without: see the file.
 $(NNUNET)/.installed: envs/requirements-nnunet.txt envs/constraints.txt
 	@echo 'installing nnU-Net in a separate environment (a few minutes)'
 	@[ -x $(NNUNET)/bin/python ] || $(PYTHON) -m venv $(NNUNET)
+	@$(NNUNET)/bin/python -m pip install -qq torch -c envs/constraints.txt
 	@$(NNUNET)/bin/python -m pip install -qq \
 	  --no-deps -r envs/requirements-nnunet.txt -c envs/constraints.txt
 	@touch $@

@@ -42,6 +42,7 @@ dependencies:
       - humanfriendly==10.0
       - idc-index-data==25.0.5
       - idna==3.20
+      - imagecodecs==2026.3.6
       - ImageIO==2.38.1
       - immutables==0.21
       - importlib_resources==7.1.0
@@ -82,8 +83,8 @@ dependencies:
       - pydantic==2.14.3
       - pydantic_core==2.50.4
       - pydicom==3.0.2
+      - Pygments==2.21.0
       - pyjpegls==1.5.1
-      - pylibjpeg-libjpeg==2.5.0
       - pylibjpeg-openjpeg==2.6.0
       - pylibjpeg==2.1.0
       - pylidc==0.2.3
@@ -102,6 +103,8 @@ dependencies:
       - six==1.17.0
       - smart_open==7.7.1
       - smmap==5.0.3
+      - snakemake-executor-plugin-slurm-jobstep==0.6.1
+      - snakemake-executor-plugin-slurm==2.8.0
       - snakemake-interface-common==1.23.0
       - snakemake-interface-executor-plugins==9.4.0
       - snakemake-interface-logger-plugins==2.1.0

@@ -7,10 +7,12 @@ for jobs that a killed run left behind, because they may still be writing. All o
 passed to Snakemake. The full log is in .snakemake/log.
 """
 
-import os
+import io
+import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 from pathlib import Path
 
@@ -22,6 +24,8 @@ from quorum.jobs.run_lock import LOCKS, is_locked, refuse_live_run, wait_for_job
 from quorum.jobs.run_log import Status
 
 LOOK_EVERY_S = 0.5
+# Jobs that outlive a killed Snakemake hold its pipe open, so the end of it may never come.
+LAST_OUTPUT_S = 2.0
 SIGNALLED = 128  # plus the signal's number: exit status, as in shells
 
 
@@ -61,22 +65,24 @@ def run_snakemake(flags: list) -> int:
     Snakemake receives keyboard interrupts itself, so this process only waits for it to end its
     jobs. SIGTERM may reach only this process and is passed on.
     """
+    words = [sys.executable, "-m", "snakemake", *flags]
+    child = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
     # Output is kept in memory, so that a full disk can't swallow the message about it.
-    with open(os.memfd_create("output"), "w+", errors="replace") as stream:
-        words = [sys.executable, "-m", "snakemake", *flags]
-        child = subprocess.Popen(words, stdout=stream, stderr=subprocess.STDOUT)
-        interrupts = []
+    captured = io.BytesIO()
+    copier = threading.Thread(target=shutil.copyfileobj, args=(child.stdout, captured), daemon=True)
+    copier.start()
+    interrupts = []
 
-        def note(number, frame):
-            interrupts.append(number)
-            if number == signal.SIGTERM:
-                child.send_signal(number)
+    def note(number, frame):
+        interrupts.append(number)
+        if number == signal.SIGTERM:
+            child.send_signal(number)
 
-        signal.signal(signal.SIGINT, note)
-        signal.signal(signal.SIGTERM, note)
-        status = follow(child)
-        stream.seek(0)
-        output = stream.read()
+    signal.signal(signal.SIGINT, note)
+    signal.signal(signal.SIGTERM, note)
+    status = follow(child)
+    copier.join(LAST_OUTPUT_S)
+    output = captured.getvalue().decode(errors="replace")
     if interrupts:
         print("interrupted; run again to continue", file=sys.stderr)
         return SIGNALLED + interrupts[0]

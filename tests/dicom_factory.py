@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import imagecodecs
 import numpy as np
 import pydicom
 from pydicom.dataset import Dataset, FileDataset, FileMetaDataset
@@ -13,6 +14,7 @@ from pydicom.uid import (
     ExplicitVRBigEndian,
     ExplicitVRLittleEndian,
     JPEGLosslessSV1,
+    JPEGLSLossless,
 )
 
 # An invented annotated series; tests that need a real one name it themselves.
@@ -100,8 +102,9 @@ def recode(path, transfer_syntax: str):
         data["PixelData"].VR = "OW"
         pydicom.dcmwrite(path, data, implicit_vr=False, little_endian=False)
         return
-    if transfer_syntax == JPEGLosslessSV1:
-        data.PixelData = encapsulate([jpeg_lossless(pixels.view(np.uint16))])
+    encoders = {JPEGLosslessSV1: jpeg_lossless, JPEGLSLossless: imagecodecs.jpegls_encode}
+    if encode := encoders.get(transfer_syntax):
+        data.PixelData = encapsulate([bytes(encode(pixels.view(np.uint16)))])
         data["PixelData"].VR = "OB"
         data["PixelData"].is_undefined_length = True
     elif pydicom.uid.UID(transfer_syntax).is_encapsulated:

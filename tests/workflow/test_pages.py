@@ -125,3 +125,15 @@ def test_test_data_has_its_provenance():
     for path in sorted((ROOT / "tests" / "data").rglob("*")):
         if path.is_file() and path.name != "README.md":
             assert path.name in listed, path
+
+
+def test_the_first_screen_shows_how_to_run_with_make_snakemake_and_slurm():
+    first_screen = "\n".join(README.splitlines()[:30])
+    for command in (
+        "make run",
+        "make test",
+        "snakemake --cores",
+        "snakemake reproduce_papers",
+        "snakemake --workflow-profile workflow/profiles/slurm",
+    ):
+        assert f"\n{command} " in first_screen, command

@@ -34,7 +34,7 @@ def code_digest(*names: str) -> str:
     closure = collect_imports([SCRIPTS / f"{name.replace('.', '/')}.py" for name in names])
     total = hashlib.sha256()
     for path in sorted(closure):
-        total.update(str(path.relative_to(SCRIPTS)).encode())
+        total.update(path.relative_to(SCRIPTS).as_posix().encode())
         total.update(parsed(path)[0].encode())
     return total.hexdigest()[:16]
 
@@ -117,4 +117,4 @@ def keep(kept: dict, num_before: int):
     """Keep what this process parsed, if the folder can be written to, like Python itself."""
     if len(kept) > num_before:
         with contextlib.suppress(OSError, InputError), write_whole(KEPT, is_shared=True) as part:
-            part.write_text(json.dumps(kept))
+            part.write_text(json.dumps(kept), encoding="utf-8")

@@ -152,9 +152,11 @@ def run_command(main):
 
 def is_unread(stream) -> bool:
     """Return whether a pipe's reader has gone, like `head` once it has enough."""
+    if sys.platform == "win32":  # has no poll, and reading a CT writes to no other pipe
+        return True
     poll = select.poll()
-    poll.register(stream, 0)
-    return any(event & select.POLLERR for _, event in poll.poll(0))
+    poll.register(stream, select.POLLOUT)
+    return any(event & (select.POLLERR | select.POLLHUP) for _, event in poll.poll(0))
 
 
 def progress(items, label: str, total: int | None = None):

@@ -7,6 +7,7 @@ import hashlib
 import os
 import re
 import shutil
+import sys
 from pathlib import Path
 
 from quorum.core.errors import InputError
@@ -72,6 +73,8 @@ def write_text(path, text: str):
 
 def is_file_name(text: str) -> bool:
     """Return whether a sample's or patient's name can name a file, which stays in its folder."""
+    if sys.platform == "win32" and re.search(r'[\\:*?"<>|]', text):
+        return False
     return len(text.encode()) <= MAX_NAME_BYTES and bool(re.fullmatch(r"[^./\0][^/\0]*", text))
 
 
@@ -104,7 +107,11 @@ def raise_if_disk(error: Exception, path):
 
 def sync_file(path):
     """Flush a file or folder to the disk."""
-    descriptor = os.open(path, os.O_RDONLY)
+    is_windows = sys.platform == "win32"
+    # Windows opens no folders, and flushes only files that are open for writing.
+    if is_windows and os.path.isdir(path):
+        return
+    descriptor = os.open(path, os.O_RDWR if is_windows else os.O_RDONLY)
     try:
         os.fsync(descriptor)
     finally:

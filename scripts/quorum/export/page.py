@@ -153,6 +153,7 @@ def around_lungs(scan, lungs) -> bytes:
     ends = np.rint([grid.lps_to_index(end) for end in lungs.box_lps_mm(MARGIN_MM)]).clip(0)
     for axis, (low, high) in enumerate(ends.astype(int).T):
         image.swapaxes(0, axis)[:low] = image.swapaxes(0, axis)[high + 1 :] = OUTSIDE_HU
-    with tempfile.NamedTemporaryFile(suffix=".nii") as file:
-        write_volume(file.name, image, grid)
-        return file.read()
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "scan.nii")
+        write_volume(path, image, grid)
+        return path.read_bytes()

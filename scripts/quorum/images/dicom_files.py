@@ -15,6 +15,7 @@ from pydicom import uid
 from pydicom.dataset import Dataset
 from pydicom.filereader import read_dataset
 
+from quorum.images.jpeg_decoder import register_jpeg_decoder
 from quorum.images.limits import (
     UNREADABLE,
     BadFile,
@@ -23,6 +24,9 @@ from quorum.images.limits import (
     check_pixel_bytes,
     unreadable,
 )
+
+# Here, because whatever decodes pixels has opened the file with this module.
+register_jpeg_decoder()
 
 MAX_FILE_BYTES = 4 << 30  # an enhanced series of 2,000 slices in one file takes 1 GB
 DEFERRED_BYTES = 1 << 20  # longer values are not read with the header

@@ -51,7 +51,8 @@ def live_processes(folder=".") -> tuple:
 def is_run(words: list) -> bool:
     """Return whether a command line starts a Snakemake that builds something."""
     heads = [os.path.basename(word) for word in words[:3]]
-    is_python = "".join(heads[:1]).startswith(("python", "snakemake"))
+    # On macOS, a framework build runs as `Python`.
+    is_python = "".join(heads[:1]).lower().startswith(("python", "snakemake"))
     return is_python and bool(STARTERS.intersection(heads)) and not DRY.intersection(words)
 
 

@@ -83,11 +83,11 @@ def walk(root: Path):
         try:
             inside = sorted(os.scandir(folder), key=lambda entry: entry.name)
         except OSError as error:
-            yield Unused(str(folder.relative_to(root)), "unreadable", error.strerror)
+            yield Unused(folder.relative_to(root).as_posix(), "unreadable", error.strerror)
             continue
         for entry in inside:
             path = Path(entry.path)
-            name = str(path.relative_to(root))
+            name = path.relative_to(root).as_posix()
             if entry.is_dir():
                 (linked if entry.is_symlink() else folders).append(path)
             elif os.path.isfile(path):

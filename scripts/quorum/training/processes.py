@@ -7,8 +7,8 @@ import contextlib
 import logging
 import multiprocessing
 import os
-import resource
 import signal
+import sys
 import warnings
 from datetime import timedelta
 
@@ -25,6 +25,9 @@ SAMPLES_S = 900.0
 PEERS = timedelta(minutes=30)
 WORKER_SIGNS = ("DataLoader timed out", "DataLoader worker")
 PEER_SIGNS = ("gloo", "NCCL", "c10d")
+# Named, because Python's default differs by version. A fork shares the samples and starts at once,
+# but macOS' system libraries don't survive it, and Windows has none.
+START_METHOD = "fork" if sys.platform == "linux" else "spawn"
 
 
 def is_out_of_memory(error: BaseException) -> bool:
@@ -68,6 +71,14 @@ def memory_told(device: str, when: str, fix: str):
 @contextlib.contextmanager
 def bounded_memory(limit_mb: int):
     """Limit this process to that much additional memory, before the kernel kills something."""
+    if sys.platform != "linux":
+        raise InputError(
+            "the largest batch for a CPU can't be found on this system",
+            "Linux, which can limit the memory of a trial step",
+            "run without --find-batch-size",
+        )
+    import resource
+
     before = resource.getrlimit(resource.RLIMIT_AS)
     own = psutil.Process().memory_info().vms
     highest = own + limit_mb * MEGABYTE
@@ -90,7 +101,8 @@ def lost_processes_told():
         if any(sign in first for sign in WORKER_SIGNS):
             # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler
             # would raise again for each one that is killed.
-            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+            if sys.platform != "win32":
+                signal.signal(signal.SIGCHLD, signal.SIG_DFL)
             for child in multiprocessing.active_children():
                 child.kill()
             raise InputError(

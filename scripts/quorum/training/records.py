@@ -17,6 +17,7 @@ from quorum.core.files import write_text
 # ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
 GIT_S = 60.0
 POWERCAP = Path("/sys/class/powercap")
+MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024  # getrusage(2)
 MICROJOULE = 1e-6
 MILLIJOULE = 1e-3
 
@@ -33,8 +34,8 @@ def hardware() -> dict:
         "gpu": torch.cuda.get_device_name(0) if has_gpu else None,
         "gpu_peak_memory_mb": torch.cuda.max_memory_allocated() // 10**6 if has_gpu else None,
         "threads": torch.get_num_threads(),
-        "peak_memory_mb": own.ru_maxrss * 1024 // 10**6,
-        "peak_memory_children_mb": children.ru_maxrss * 1024 // 10**6,
+        "peak_memory_mb": own.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
+        "peak_memory_children_mb": children.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
     }
 
 

@@ -13,6 +13,7 @@ import math
 import os
 import shutil
 import signal
+import sys
 import tempfile
 from dataclasses import dataclass, replace
 from multiprocessing.reduction import ForkingPickler
@@ -33,8 +34,8 @@ COMMON = (
     "num_readers", "reader_bits", "coverage_box", "size_vox", "sha256", "position", "clinical",
     "patient",
 )  # fmt: skip
-# Linux limits socket paths to 107 bytes (unix(7)), minus `/pymp-` and `/listener-` with 8 letters.
-MAX_SOCKET_FOLDER_BYTES = 107 - len("/pymp-12345678/listener-12345678")
+# Socket paths have at most 103 bytes (macOS; Linux: 107), minus what multiprocessing appends.
+MAX_SOCKET_FOLDER_BYTES = 103 - len("/pymp-12345678/listener-12345678")
 # Smaller sets are read faster than worker processes start.
 MIN_SAMPLES_FOR_WORKERS = 64
 SMALL_VOX = 64 * 64  # such as digits: there can be many thousands
@@ -128,6 +129,8 @@ def read_each(read, items, num_workers: int, **options):
     wait_s = processes.SAMPLES_S if num_workers else 0.0
     options |= {"num_workers": num_workers, "timeout": wait_s, "worker_init_fn": start_worker}
     options["collate_fn"] = functools.partial(read_or_error, read)
+    if num_workers:
+        options["multiprocessing_context"] = processes.START_METHOD
     for found in torch.utils.data.DataLoader(items, batch_size=None, **options):
         if isinstance(found, InputError):
             raise found
@@ -214,6 +217,8 @@ def near_samples(samples):
     Clusters set $TMPDIR to that disk. /tmp doesn't count: it is the default on every machine, and
     often in memory. Each process has its own copies, which are deleted when it ends.
     """
+    if sys.platform == "darwin":  # always sets $TMPDIR, to the disk that has the shards
+        return samples
     folder = Path(os.environ.get("TMPDIR", "/tmp"))
     if not folder.is_dir() or folder.resolve() == Path("/tmp").resolve():
         return samples

@@ -1,0 +1,142 @@
+"""Nothing relies on what only one system, or one build of Python, has.
+
+These are stand-ins, which read the code or take features away. None has met macOS or Windows.
+"""
+
+import ast
+import os
+import re
+import sys
+from collections.abc import Iterator
+
+import pytest
+import torch
+import train_model
+from model_factory import make_cohort, weights_of
+
+from quorum.core.code_digest import SCRIPTS, collect_imports
+from quorum.core.errors import InputError
+from quorum.core.files import is_file_name, write_text
+from quorum.training import processes
+
+ROOT = SCRIPTS.parent
+READING = [SCRIPTS / f"{name}.py" for name in ("read_scan", "write_page", "segment_images")]
+# From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
+ONLY_LINUX = re.compile(
+    r"os\.(memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"
+    r"|posix_f\w+|fdatasync|pipe2|getrandom|\w+xattr|unshare|setns|O_TMPFILE|O_DIRECT|O_PATH)"
+    r"|select\.epoll|signal\.(SIGRTMIN|SIGPWR|pidfd_\w+|sigtimedwait|sigwaitinfo)"
+    r"|resource\.(prlimit|RLIMIT_AS)|.*\.(prctl|cpu_affinity|io_counters)|/(proc|dev/shm)(/.*)?"
+)
+ONLY_UNIX = re.compile(
+    r"(fcntl|resource|pwd|grp|termios|tty|pty)(\..*)?|select\.poll|/dev/.*"
+    r"|signal\.(SIG(KILL|HUP|CHLD|PIPE|ALRM|USR\d|QUIT|STOP|CONT)|alarm|setitimer|pause)"
+    r"|os\.(fork|killpg|setsid|gete?[ug]id|[gs]etpg\w+|nice|sysconf|statvfs|uname|getloadavg"
+    r"|pread|pwrite|mkfifo|chown|sync|symlink|wait[34]?|O_NOFOLLOW|O_NONBLOCK|O_DIRECTORY)"
+    # Windows lets nobody else open such a file.
+    r"|tempfile\.NamedTemporaryFile"
+)
+GNU_OR_BASH_4 = re.compile(
+    r"\b(sed -[ir]|sed .*\\t|readlink -f|stat -c|date -d|grep -P|xargs -r|du -b|nproc"
+    r"|(?<!-)timeout \d"
+    r"|flock|sha256sum|mapfile|readarray|declare -A)|\|&|&>>|\$\{\w+(,,|\^\^)|\.ONESHELL"
+)
+
+
+def _unguarded_nodes(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield all nodes, except those of functions that look at `sys.platform`."""
+    if isinstance(node, ast.FunctionDef) and "sys.platform" in ast.unparse(node):
+        return
+    yield node
+    for child in ast.iter_child_nodes(node):
+        yield from _unguarded_nodes(child)
+
+
+def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
+    """Return the imports, attributes and absolute paths that match a pattern."""
+    names = []
+    for node in _unguarded_nodes(ast.parse(source)):
+        match node:
+            case ast.Attribute():
+                names.append(ast.unparse(node))
+            case ast.Import():
+                names += [alias.name for alias in node.names]
+            case ast.ImportFrom():
+                names += [f"{node.module}.{alias.name}" for alias in node.names]
+            case ast.Constant(value=str(text)) if text.startswith("/"):
+                names.append(text)
+    return list(filter(pattern.fullmatch, names))
+
+
+def test_a_call_is_noticed_unless_its_function_asks_for_the_platform():
+    assert _unguarded_uses("os.memfd_create('x')", ONLY_LINUX) == ["os.memfd_create"]
+    assert _unguarded_uses("from fcntl import flock", ONLY_UNIX) == ["fcntl.flock"]
+    guarded = "def f():\n if sys.platform == 'linux': open('/proc/stat')"
+    assert not _unguarded_uses(guarded, ONLY_LINUX)
+
+
+def test_nothing_needs_linux():
+    for path in SCRIPTS.rglob("*.py"):
+        assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_LINUX), path
+
+
+def test_reading_a_ct_needs_no_unix():
+    for path in collect_imports(READING):
+        assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_UNIX), path
+
+
+def test_reading_a_ct_names_the_encoding_of_every_text():
+    for path in collect_imports(READING):
+        for node in ast.walk(ast.parse(path.read_bytes())):
+            if not isinstance(node, ast.Call):
+                continue
+            call = ast.unparse(node)
+            is_text = re.search(r"\.(read|write)_text$|^open$", ast.unparse(node.func))
+            is_binary = re.search(r"'[rwax]\+?b\+?'", call)
+            if (is_text and not is_binary) or "text=True" in call:
+                assert "utf-8" in call, f"{path}: {call}"
+
+
+def test_commands_need_neither_gnu_tools_nor_bash_4():
+    for path in [ROOT / "Makefile", ROOT / "Snakefile", *ROOT.glob("workflow/**/*.smk")]:
+        assert not GNU_OR_BASH_4.search(path.read_text(encoding="utf-8")), path
+
+
+def test_no_two_files_differ_only_in_case():
+    folders = [ROOT / name for name in ("config", "envs", "scripts", "tests", "workflow")]
+    names = [str(path).lower() for folder in folders for path in folder.rglob("*")]
+    assert len(set(names)) == len(names)
+
+
+def test_files_are_written_under_the_rules_of_windows(tmp_path, monkeypatch):
+    flushed = []
+
+    def flush_if_writable(descriptor: int) -> None:
+        os.write(descriptor, b"")
+        flushed.append(descriptor)
+
+    monkeypatch.setattr(sys, "platform", "win32")
+    monkeypatch.setattr(os, "fsync", flush_if_writable)
+    write_text(tmp_path / "size.txt", "≥ 6 mm")
+    assert (tmp_path / "size.txt").read_bytes() == "≥ 6 mm".encode()
+    assert len(flushed) == 1
+    assert not is_file_name("a\\..\\..\\b")
+    assert not is_file_name("C:b")
+
+
+def test_memory_that_cannot_be_limited_is_not_searched(monkeypatch):
+    monkeypatch.setattr(sys, "platform", "darwin")
+    with pytest.raises(InputError, match="Linux"), processes.bounded_memory(50):
+        pass
+
+
+@pytest.mark.slow
+def test_workers_that_are_spawned_as_on_macos_train_the_same_weights(tmp_path, monkeypatch):
+    cohort = make_cohort(tmp_path)
+    plan = cohort.plan("tiny", max_steps=4)
+    weights = {}
+    for method in ("fork", "spawn"):
+        monkeypatch.setattr(processes, "START_METHOD", method)
+        train_model.main([*cohort.train_flags(plan, tmp_path / method), "--loading", "workers"])
+        weights[method] = weights_of(tmp_path / method)
+    torch.testing.assert_close(weights["spawn"], weights["fork"], rtol=0, atol=0)
