@@ -97,18 +97,18 @@ def make_runs(folder: Path, *, is_streamed: bool = False, **changes) -> dict:
         plan = make_plan(experiment, settings, "majority")
         plan |= {"num_channels": 1, "clinical": {}, "structures": [], "fold": 0, "seed": 0}
         task = make_task(plan)
-        names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
         if name in SCANS:
             task.spacing_mm = (1.0, 1.0, 1.0)
             store = make_scans(8)
             store.arrays["low_dose"] = store.arrays["image"][:, 0].roll(1, -1)  # so there is a loss
             if is_streamed:
+                names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
                 store = StreamedStore(ScanShards(store), range(len(store)), **names)
         else:
             samples = open_shards(cohort.shards)
             chosen = task.select(samples, list(range(len(samples))), "all")
             open_store = StreamedStore if is_streamed else load_store
-            store = open_store(samples, chosen, **names)
+            store = open_store(samples, chosen, arrays=task.ARRAYS, columns=task.COLUMNS)
         runs[name] = task, store
     return runs
 
