@@ -17,15 +17,16 @@ from quorum.core.files import write_text
 # ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
 GIT_S = 60.0
 POWERCAP = Path("/sys/class/powercap")
+MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024  # getrusage(2)
 MICROJOULE = 1e-6
 MILLIJOULE = 1e-3
 
 
-def hardware() -> dict:
+def hardware(*, uses_gpu: bool) -> dict:
     """Return this process's hardware, processor time and peak memory, with its children's."""
     cpus = Path("/proc/cpuinfo").read_text() if sys.platform == "linux" else ""
     named = re.search(r"^model name\s*: *(.*\S)", cpus, re.M)
-    has_gpu = torch.cuda.is_available()
+    has_gpu = uses_gpu and torch.cuda.is_available()
     own, children = getrusage(RUSAGE_SELF), getrusage(RUSAGE_CHILDREN)
     return {
         "cpu_s": round(sum(usage.ru_utime + usage.ru_stime for usage in (own, children)), 1),
@@ -33,8 +34,8 @@ def hardware() -> dict:
         "gpu": torch.cuda.get_device_name(0) if has_gpu else None,
         "gpu_peak_memory_mb": torch.cuda.max_memory_allocated() // 10**6 if has_gpu else None,
         "threads": torch.get_num_threads(),
-        "peak_memory_mb": own.ru_maxrss * 1024 // 10**6,
-        "peak_memory_children_mb": children.ru_maxrss * 1024 // 10**6,
+        "peak_memory_mb": own.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
+        "peak_memory_children_mb": children.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
     }
 
 
@@ -64,7 +65,7 @@ def write_record(path, plan: dict, *, notes: dict, made_by: dict):
     record = {
         **notes,
         "plan": plan,
-        "hardware": hardware(),
+        "hardware": hardware(uses_gpu=bool(notes.get("num_gpus"))),
         "git": git_state(Path(__file__).resolve().parent),
         "not_deterministic": not_deterministic(plan["settings"]),
         "made_by": made_by,
