@@ -1,7 +1,8 @@
 """Stop the run if a data check failed, and keep the findings."""
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 
 MAX_NAMED = 3
 

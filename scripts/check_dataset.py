@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.images.dicom_files import read_whole
 from quorum.images.image_files import SUFFIXES, read_image
 from quorum.images.limits import BadFile

@@ -35,7 +35,8 @@ Source
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.tables import read_table, table_of
 from quorum.images.dicom_headers import header_rows
 from quorum.images.series_checks import check_dicom, excluded

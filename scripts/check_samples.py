@@ -12,8 +12,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, progress, run_command
-from quorum.core.tables import column_names
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, progress
+from quorum.core.table_schemas import column_names
 from quorum.samples import checks
 from quorum.samples.alignment import judge_alignment
 from quorum.samples.grid import describe_grid

@@ -22,9 +22,10 @@ from pathlib import Path
 
 from pydicom.dataset import FileMetaDataset
 
-from quorum.core.command import log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
 from quorum.core.run_files import require_packages
 from quorum.images.dicom_files import read_whole
 from quorum.images.limits import UNREADABLE, BadFile, check_bounds, unreadable

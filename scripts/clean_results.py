@@ -7,8 +7,9 @@ Method: it refuses to run while a run or one of its jobs is active in this folde
 
 from pathlib import Path
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.files import remove
+from quorum.core.logs import LOG
 from quorum.jobs.run_lock import LOCKS, refuse_live_run, wait_for_jobs
 
 UNDECLARED = (".checkpoints", ".partial", ".*.tmp", ".*.tmp.*", ".*.tmp-journal")

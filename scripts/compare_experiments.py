@@ -16,9 +16,10 @@ Source
 import pandas as pd
 
 from quorum.core.bootstrap import bootstrap_mean
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names
+from quorum.core.logs import LOG
+from quorum.core.table_schemas import column_names
 from quorum.evaluation.analysis_plan import TEST, read_plan
 from quorum.evaluation.comparison import (
     NO_CLAIM,

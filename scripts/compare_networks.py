@@ -18,10 +18,12 @@ from pathlib import Path
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
-from quorum.core.command import log_counts, make_parser, progress, run_command
-from quorum.core.config import experiment_settings, load_yaml
+from quorum.core.command import make_parser, run_command
+from quorum.core.config import experiment_settings
+from quorum.core.logs import log_counts, progress
 from quorum.core.plugs import NETWORKS
 from quorum.core.sweeps import sweep_points
+from quorum.core.yaml_files import load_yaml
 from quorum.networks import build_network, count_inputs
 from quorum.tasks import make_plan
 from quorum.tasks.segmentation.targets import num_heads

@@ -15,7 +15,8 @@ Source
 
 import pandas as pd
 
-from quorum.core.command import log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import log_counts
 from quorum.evaluation.comparison import read_runs, refuse_other_cohort
 from quorum.evaluation.published import compare_row
 from quorum.evaluation.published_rows import read_published

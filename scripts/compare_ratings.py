@@ -12,7 +12,8 @@ Source
     TCIA's LIDC-IDRI page, doi 10.7937/k9/tcia.2015.lo9ql9sx.
 """
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG
 from quorum.datasets.lidc.inverted_scales import inverted_cases, inverted_summary
 
 

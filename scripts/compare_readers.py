@@ -16,7 +16,8 @@ from itertools import combinations
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.evaluation.measures import MEASURES, Outline, Pair
 from quorum.images.outlines import annotation_mask, outline_box, outlines_by_annotation

@@ -13,9 +13,10 @@ from collections import defaultdict
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.files import sha256_text
-from quorum.core.tables import column_names
+from quorum.core.logs import LOG
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.pylidc_database import database_path, read_marks, read_outlines
 from quorum.datasets.lidc.ratings import RATINGS
 

@@ -19,8 +19,9 @@ Source
 
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.evaluation.analysis_plan import TEST, read_frozen_plan, read_looks
 from quorum.evaluation.comparison import read_runs, refuse_other_cohort
 from quorum.evaluation.fifth_reader import endpoint_rows, judge

@@ -15,9 +15,10 @@ Source
 import pandas as pd
 from group_annotations import describe_nodules, group_all
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.schema import load_yaml
+from quorum.core.logs import LOG
+from quorum.core.yaml_files import load_yaml
 from quorum.datasets.lidc.annotations import describe_annotations
 from quorum.datasets.lidc.nodule_counts import (
     compare_counts,

@@ -11,10 +11,13 @@ the first comment in its file.
 import json
 
 from quorum.core.command import make_parser, run_command
-from quorum.core.config import EXPERIMENTS, ROOT, SCHEMAS, load_yaml
+from quorum.core.config import EXPERIMENTS, ROOT
 from quorum.core.files import write_text
+from quorum.core.paths import SCHEMAS
 from quorum.core.plugs import DATA_SETS, LOSSES, NETWORKS, TASKS
-from quorum.core.tables import TABLES, load_schema
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import TABLES
+from quorum.core.yaml_files import load_yaml
 from quorum.evaluation.measures import FARTHEST, MEASURES
 from quorum.report.svg import open_templates
 

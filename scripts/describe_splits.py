@@ -10,7 +10,8 @@ Source
     Table 1 as required by CLAIM 2024 (10.1148/ryai.240300) and TRIPOD+AI (10.1136/bmj-2023-078378)
 """
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG
 from quorum.evaluation.table_one import describe_parts, join_facts, one_kind, performance_rows
 from quorum.images.dicom_headers import read_facts
 

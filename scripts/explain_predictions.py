@@ -19,9 +19,10 @@ import numpy as np
 import torch
 
 from quorum.cohort.split import samples_of
-from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.prediction.explain import ClassMap, PooledLogit, check_sanity, evidence_rows
 from quorum.prediction.explanation_files import WORDS, write_explanations
 from quorum.prediction.map_tests import measure_maps
@@ -30,6 +31,7 @@ from quorum.prediction.prediction_files import Predictions
 from quorum.samples.reader_masks import paste
 from quorum.tasks import make_task
 from quorum.training.batches import plain_draw
+from quorum.training.devices import CPU, choose_device
 from quorum.training.store import load_store
 
 
@@ -121,6 +123,9 @@ def main(argv=None):
         raise InputError(
             f"{model['experiment']} is not a network", "a network", "explain another experiment"
         )
+
+    if choose_device() != CPU:
+        LOG.info("the activation maps themselves are computed on the CPU")
 
     def choose(ids):
         order = np.random.default_rng(args.seed).permutation(len(ids))

@@ -19,8 +19,9 @@ import torch
 
 from quorum.cohort.split import run_parts
 from quorum.core.bootstrap import clear_signs
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.files import sha256_file, sha256_text, write_text, write_whole
+from quorum.core.logs import LOG
 from quorum.core.model_files import read_model
 from quorum.core.tables import read_tables
 from quorum.report.cards import environment

@@ -25,9 +25,10 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
 from quorum.core.run_files import ENSEMBLE, require_packages, some_shards
 from quorum.core.tables import read_tables, write_table
 from quorum.export.masks import RunMasks, mask_rows, place_masks

@@ -17,9 +17,10 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.run_files import require_packages
 from quorum.core.tables import read_table
 

@@ -25,9 +25,10 @@ from pathlib import Path
 import torch
 
 from quorum.core.code_digest import SCRIPTS, code_digest, collect_imports
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG
 from quorum.core.model_files import read_model
 from quorum.core.run_files import read_record, require_packages, run_file, run_name
 from quorum.export.onnx import export_onnx
@@ -69,6 +70,7 @@ def bundle_texts(model: dict, record: dict) -> dict:
 
 def write_bundle(model: dict, record: dict, folder: Path, threads: int) -> dict:
     """Write the bundle's files into an empty folder; return the comparison with ONNX."""
+    LOG.info("device: cpu (models are always exported there)")
     network = fitted_network(model)
     for name in ("configs", "models", "docs"):
         (folder / name).mkdir()

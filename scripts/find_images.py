@@ -23,8 +23,9 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
+from quorum.core.logs import log_counts
 from quorum.images.limits import BadFile, checked_uid
 from quorum.images.volume_files import SUFFIXES
 from quorum.sources import local_files

@@ -15,9 +15,10 @@ Source
 import datetime
 import json
 
-from quorum.core.command import LOG, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.logs import LOG
 from quorum.evaluation.analysis_plan import plan_digest, read_looks, read_plan
 
 

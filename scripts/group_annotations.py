@@ -15,8 +15,9 @@ Source
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
-from quorum.core.tables import column_names
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.marks import marks_by_series, voxel_points, z_by_series
 from quorum.datasets.lidc.pylidc_grouping import group_series, sample_id, sort_ids
 from quorum.datasets.lidc.ratings import RATINGS

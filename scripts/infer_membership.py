@@ -15,7 +15,8 @@ import torch
 
 from quorum.cohort.split import run_samples, with_values
 from quorum.core.bootstrap import ends_of, pairs_won, weights_of
-from quorum.core.command import log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import log_counts, progress
 from quorum.prediction.predict import load_network, open_runs
 from quorum.tasks import make_task
 from quorum.training.batches import plain_draw

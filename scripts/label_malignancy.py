@@ -12,8 +12,9 @@ Source
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
-from quorum.core.tables import column_names
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.diagnoses import read_diagnoses
 from quorum.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 

@@ -6,7 +6,8 @@ Source
     Fedorov et al. 2023, doi 10.1148/rg.230180 (Imaging Data Commons).
 """
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts
 from quorum.sources.register import collection_series, dataset_entry, index_path
 
 

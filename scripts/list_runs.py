@@ -10,9 +10,10 @@ import json
 
 import pandas as pd
 
-from quorum.core.command import log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import log_counts
 from quorum.core.run_files import read_record
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 
 NAMES = ("experiment", "fold", "seed", "data_kind")
 MEASURED = ("num_parameters", "num_steps", "best_step", "training_s", "duration_s", "energy_j")

@@ -19,9 +19,10 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import write_text, write_whole
+from quorum.core.logs import log_counts, progress
 from quorum.core.plugs import DATA_SETS
 from quorum.images.image_files import read_header
 from quorum.samples.from_files import usable

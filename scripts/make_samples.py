@@ -17,11 +17,12 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import Dropped
 from quorum.core.files import write_whole
+from quorum.core.logs import log_counts, progress
 from quorum.core.plugs import DATA_SETS
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.images.scans import Images
 from quorum.samples import grid
 from quorum.samples.agreement import reader_agreement

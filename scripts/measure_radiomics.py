@@ -15,7 +15,8 @@ import logging
 import numpy as np
 import SimpleITK as sitk
 
-from quorum.core.command import log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import log_counts, progress
 from quorum.core.run_files import require_packages
 from quorum.images.geometry import tight_box
 from quorum.samples.shards import open_shards

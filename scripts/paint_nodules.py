@@ -17,8 +17,9 @@ import numpy as np
 import torch
 from scipy import ndimage
 
-from quorum.core.command import log_counts, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts
 from quorum.core.model_files import read_model, refuse_other_kind
 from quorum.core.tables import write_table
 from quorum.images.geometry import Geometry

@@ -39,8 +39,8 @@ from quorum.core.config import (
 )
 from quorum.core.errors import Dropped, InputError
 from quorum.core.plugs import DATA_SETS
-from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.jobs.flags import read_config, with_data
 from quorum.samples.grid import choose_spacing, shape_on_grid
 from quorum.samples.listing import read_rows

@@ -14,10 +14,12 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
-from quorum.core.tables import column_names, read_columns
+from quorum.core.logs import LOG, log_counts
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_columns
 from quorum.samples.listing import read_rows, write_rows
 from quorum.sources.disk_space import CUBE_MB
 

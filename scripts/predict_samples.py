@@ -21,9 +21,10 @@ import pandas as pd
 import torch
 
 from quorum.cohort.split import samples_of
-from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.run_files import ENSEMBLE
 from quorum.evaluation.analysis_plan import TEST, read_frozen_plan
 from quorum.prediction.predict import (

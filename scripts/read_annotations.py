@@ -10,8 +10,9 @@ Source
     doi 10.1118/1.3528204.
 """
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts
 from quorum.datasets.lidc.annotations import describe_annotations
 from quorum.datasets.lidc.pylidc_database import database_path, read_marks, read_outlines
 

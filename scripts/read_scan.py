@@ -41,10 +41,12 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
-from quorum.core.tables import column_names, write_table
+from quorum.core.logs import LOG, log_counts
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import write_table
 
 
 def read_models(args, data_kind: str) -> dict:

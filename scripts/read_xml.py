@@ -10,7 +10,8 @@ Source
     10.7937/k9/tcia.2015.lo9ql9sx.
 """
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts
 from quorum.datasets.lidc.annotations import describe_annotations
 from quorum.datasets.lidc.xml_reading import read_xml
 

@@ -19,8 +19,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError, reading
+from quorum.core.logs import LOG
 from quorum.core.tables import read_foreign_csv
 from quorum.tasks.detection.froc import COORDINATES, froc, match_marks
 

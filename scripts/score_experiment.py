@@ -21,8 +21,9 @@ import pandas as pd
 import torch
 
 from quorum.cohort.split import samples_of
-from quorum.core.command import log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
 from quorum.core.tables import write_table
 from quorum.evaluation.analysis_plan import TEST, log_look, read_frozen_plan, read_looks
 from quorum.prediction.judge import judge_of, rater_of
@@ -32,6 +33,7 @@ from quorum.prediction.prediction_files import read_outlines
 from quorum.samples.shard_writer import WHOLE_VOX
 from quorum.tasks import make_task
 from quorum.training.added_inputs import without_each
+from quorum.training.devices import choose_device
 from quorum.training.store import StreamedStore, load_store
 
 
@@ -75,6 +77,7 @@ def main(argv=None):
     torch.set_num_threads(args.threads)
     plan, samples, models = open_runs(args, args.models)
     splits = args.read("splits")
+    choose_device()  # a job that is refused must not count as a use of the test set
     if args.frozen_plan:
         frozen = read_frozen_plan(args.frozen_plan)
         log_look(args.looks, plan["name"], predictions=args.models, plan=frozen)

@@ -15,7 +15,8 @@ Source
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.evaluation.analysis_plan import TEST, check_same_plan, log_look, read_frozen_plan
 from quorum.evaluation.comparison import central, with_consensus
 from quorum.evaluation.distributions import bin_rows, compare_staple, score_distribution

@@ -18,9 +18,10 @@ import pandas as pd
 import torch
 
 from quorum.core.bootstrap import interval
-from quorum.core.command import LOG, log_counts, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG, log_counts
 from quorum.core.tables import write_table
 from quorum.evaluation.reader_agreement import icc_of, mean_square_sums
 from quorum.samples.shards import open_shards

@@ -22,9 +22,11 @@ import numpy as np
 import pandas as pd
 from scipy import ndimage
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_table
+from quorum.core.logs import LOG, log_counts
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table
 from quorum.evaluation.comparison import with_consensus
 from quorum.evaluation.lesions import score_lesions
 from quorum.evaluation.scores import diagonal_mm, reference_masks, score_structure

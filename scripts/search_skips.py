@@ -18,9 +18,10 @@ import torch
 import yaml
 
 from quorum.cohort.split import run_parts, samples_of
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.logs import LOG, log_counts
 from quorum.samples.shards import open_shards
 from quorum.tasks import make_task, read_plan
 from quorum.tasks.segmentation.skip_search import search

@@ -27,11 +27,13 @@ import pandas as pd
 import torch
 from PIL import Image
 
-from quorum.core.command import LOG, log_counts, make_parser, progress, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.model_files import read_model, refuse_other_kind, refuse_other_plan
-from quorum.core.tables import column_names, write_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import write_table
 from quorum.datasets.folder import read_sample
 from quorum.datasets.layouts import dicom, image_stem
 from quorum.datasets.layouts.pairs import CHANNEL

@@ -10,9 +10,12 @@ Source
 """
 
 from quorum.cohort.criteria import select_cohort
-from quorum.core.command import log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.schema import SCHEMAS, check_against, load_yaml
+from quorum.core.logs import log_counts
+from quorum.core.paths import SCHEMAS
+from quorum.core.schema import check_against
+from quorum.core.yaml_files import load_yaml
 
 
 def main(argv=None):

@@ -26,9 +26,10 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.core.command import LOG, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.logs import LOG, progress
 from quorum.training.checkpoints import differences
 from quorum.training.federated.link import Link, secure
 from quorum.training.federated.sites import next_weights

@@ -19,10 +19,11 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import log_counts, make_parser, progress, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
-from quorum.core.tables import column_names
+from quorum.core.logs import log_counts, progress
+from quorum.core.table_schemas import column_names
 from quorum.datasets.phantom.chest import Raster
 from quorum.datasets.phantom.dicom import series_header, write_slices
 from quorum.datasets.phantom.latent import FILE_NAME, write_latent

@@ -13,7 +13,8 @@ Source
 
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG
 from quorum.datasets.lidc.reader_nodules import join_annotations
 from quorum.evaluation.reader_agreement import extreme_outlines, nodule_frame, summarize
 

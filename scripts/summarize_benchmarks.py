@@ -15,9 +15,11 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_benchmarks, read_columns, read_table
+from quorum.core.logs import LOG
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_benchmarks, read_columns, read_table
 
 ITEMS = {
     "simulate_images": "series",

@@ -7,9 +7,11 @@ Method
 
 import pandas as pd
 
-from quorum.core.command import LOG, log_counts, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
-from quorum.core.tables import check_table, column_names
+from quorum.core.logs import LOG, log_counts
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import check_table
 
 
 def not_selected(files: pd.DataFrame, series: pd.DataFrame, checked) -> pd.DataFrame:

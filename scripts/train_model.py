@@ -34,9 +34,10 @@ import torch
 
 from quorum.baselines.rules import fit_baseline, load_cases
 from quorum.cohort.split import run_samples
-from quorum.core.command import LOG, make_parser, provenance, run_command
+from quorum.core.command import make_parser, provenance, run_command
+from quorum.core.logs import LOG
 from quorum.core.model_files import write_model
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.samples.shards import open_shards
 from quorum.tasks import make_task, read_plan
 from quorum.training import checkpoints

@@ -17,9 +17,10 @@ Source
 
 from pathlib import Path
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG
 from quorum.core.model_files import read_model
 from quorum.export.page import networks_of, write_page
 from quorum.prediction.trained import newest_models, trained_models

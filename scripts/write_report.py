@@ -16,7 +16,8 @@ Method
     from the inputs. Phantom results are always labelled.
 """
 
-from quorum.core.command import LOG, make_parser, run_command
+from quorum.core.command import make_parser, run_command
+from quorum.core.logs import LOG
 from quorum.report.inputs import read_inputs
 from quorum.report.page import write_report
 

@@ -14,8 +14,8 @@ import pyarrow.parquet as pq
 from image_tables import arguments, fill_rows
 from shard_factory import make_shard
 
-from quorum.core.schema import load_yaml
 from quorum.core.tables import write_table
+from quorum.core.yaml_files import load_yaml
 from quorum.evaluation.comparison import NO_CLAIM
 from quorum.prediction.prediction_files import ATTRIBUTES, PredictionsWriter
 from quorum.samples.consensus import level_mask

@@ -6,7 +6,8 @@ import numpy as np
 import pandas as pd
 from dicom_factory import SERIES_UID
 
-from quorum.core.tables import load_schema, read_table, write_table
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import read_table, write_table
 
 PIXEL_SPACING_MM = 0.7
 

@@ -7,7 +7,8 @@ import numpy as np
 import pandas as pd
 from sample_steps import write_plan
 
-from quorum.core.tables import load_schema, read_table, write_table
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import read_table, write_table
 
 NUM_READERS = 4
 MADE_BY = {"script": "tests"}

@@ -18,7 +18,8 @@ from evaluation_rows import evaluation_rows
 from shard_factory import make_shard
 
 from quorum.core.files import write_whole
-from quorum.core.tables import columns_of, load_schema, write_table
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import columns_of, write_table
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.prediction.prediction_files import PredictionsWriter
 from quorum.samples.consensus import level_mask

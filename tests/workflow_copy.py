@@ -10,7 +10,7 @@ import yaml
 from forked_snakemake import run_forked
 from warm_python import warm_variables
 
-from quorum.core.config import load_yaml, merge
+from quorum.core.yaml_files import load_yaml, merge
 
 ROOT = Path(__file__).resolve().parent.parent
 PARTS = ("Snakefile", "Makefile", "config", "envs", "scripts", "workflow")

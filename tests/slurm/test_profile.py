@@ -12,8 +12,8 @@ from slurm_runs import PROFILE, fresh_project, submit
 from workflow.conftest import project  # noqa: F401
 from workflow_copy import ROOT, snakemake
 
-from quorum.core.config import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 
 
 def read_local_rules() -> set:

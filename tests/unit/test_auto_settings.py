@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from quorum.core.config import load_yaml, merge
 from quorum.core.errors import InputError
+from quorum.core.yaml_files import load_yaml, merge
 from quorum.networks import check_crop
 from quorum.samples.grid import bright_range
 from quorum.samples.sample import Sample

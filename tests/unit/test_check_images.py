@@ -24,9 +24,10 @@ from hypothesis import strategies as st
 from image_tables import nodule_row, run_check
 from pydicom import uid
 
-from quorum.core.config import load_yaml, source_settings
+from quorum.core.config import source_settings
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.images.dicom_files import as_pixel, read_headers
 from quorum.images.dicom_pixels import read_slices_hu
 from quorum.images.series_geometry import (

@@ -10,8 +10,8 @@ from torch import nn
 
 from quorum.core.config import EXPERIMENTS
 from quorum.core.plugs import NETWORKS
-from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 
 NAMES = ("unet3d", "position_unet", "prob_unet", "threshold")
 

@@ -7,7 +7,8 @@ from annotation_factory import cube_outlines, make_contours, make_marks, make_se
 from xml_factory import real_xml
 
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table
 
 UID = "1.2.3"
 

@@ -12,7 +12,8 @@ from test_freeze_plan import PLAN
 
 from quorum.core.bootstrap import bootstrap_mean
 from quorum.core.errors import InputError
-from quorum.core.tables import columns_of, load_schema, read_table, write_table
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import columns_of, read_table, write_table
 from quorum.evaluation.analysis_plan import log_look, read_frozen_plan, read_plan
 from quorum.evaluation.fifth_reader import (
     endpoint_rows,

@@ -14,9 +14,10 @@ from pydicom.data import get_testdata_file
 from sample_steps import make_data_set, split
 
 import quorum
-from quorum.core.config import EXPERIMENTS, load_yaml
+from quorum.core.config import EXPERIMENTS
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.datasets import chest_xray, skin, ultrasound, waveforms
 from quorum.tasks.classification.task import read_labels
 

@@ -14,7 +14,8 @@ from model_factory import tiny_settings
 from task_runs import make_scans
 
 from quorum.core.errors import Dropped, InputError
-from quorum.core.tables import check_table, column_names, write_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import check_table, write_table
 from quorum.datasets import lidc_scans, pasted_nodules, phantom_lungs
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume

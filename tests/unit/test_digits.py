@@ -17,9 +17,10 @@ from model_factory import tiny_settings
 from sample_steps import make_data_set, split
 from score_experiment import main as score
 
-from quorum.core.config import EXPERIMENTS, experiment_settings, load_yaml, merge
+from quorum.core.config import EXPERIMENTS, experiment_settings
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml, merge
 from quorum.datasets import digits
 from quorum.networks import build_network
 

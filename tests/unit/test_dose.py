@@ -8,7 +8,8 @@ from needs import quick_only
 from report_inputs import MADE_BY
 
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, write_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import write_table
 from quorum.datasets import low_dose, phantom_lungs
 from quorum.datasets.phantom.dose import (
     ITERATIVE,

@@ -15,7 +15,7 @@ from train_model import main as train
 
 from quorum.core.config import experiment_settings
 from quorum.core.model_files import read_model
-from quorum.core.schema import load_yaml, merge
+from quorum.core.yaml_files import load_yaml, merge
 from quorum.prediction.prediction_files import open_predictions
 from quorum.training.precision import Speed, has_fast_bf16
 

@@ -9,8 +9,8 @@ from plan_experiment import main
 
 from quorum.cohort.split import run_parts, samples_of
 from quorum.core.errors import InputError
-from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.samples.shards import open_shards
 from quorum.tasks import make_plan, read_plan
 from quorum.training.crops import check_size

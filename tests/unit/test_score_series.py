@@ -8,7 +8,8 @@ import SimpleITK as sitk
 from scipy.ndimage import gaussian_filter
 
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_table, write_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table, write_table
 from quorum.evaluation.scores import reference_masks, score_structure
 from quorum.samples.own_masks import read_readers
 

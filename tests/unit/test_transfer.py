@@ -13,7 +13,7 @@ from terminations import told_to_end
 from train_model import main as train
 
 from quorum.core.errors import InputError
-from quorum.core.schema import load_yaml
+from quorum.core.yaml_files import load_yaml
 from quorum.networks import build_network
 from quorum.training import transfer
 from quorum.training.transfer import take_weights

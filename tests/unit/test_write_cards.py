@@ -12,8 +12,8 @@ from handover_inputs import make_handover, write_record
 from quorum.core.config import EXPERIMENTS, experiment_names, experiment_settings
 from quorum.core.errors import InputError
 from quorum.core.plugs import DATA_SETS
-from quorum.core.schema import load_yaml, merge
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml, merge
 from quorum.report import CARD_FILES, CARDS, CHECKLISTS, SECTIONS, TEMPLATES
 from quorum.report.facts import MOST_RECIPES
 from quorum.report.words import told

@@ -14,7 +14,7 @@ import yaml
 from dicom_factory import write_series
 from workflow_copy import FEW_STEPS, ROOT, TINY, call, change
 
-from quorum.core.config import load_yaml, merge
+from quorum.core.yaml_files import load_yaml, merge
 
 # A file given on the page (its name, a colon, its text), or commands.
 BLOCK = re.compile(r"(?:`([^`\n]+)`:\n\n)?```(\w+)\n(.*?)```", re.S)

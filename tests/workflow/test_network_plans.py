@@ -5,7 +5,7 @@ import re
 import pytest
 from workflow_copy import ROOT, planned_jobs, snakemake
 
-from quorum.core.config import load_yaml
+from quorum.core.yaml_files import load_yaml
 
 
 @pytest.mark.slow

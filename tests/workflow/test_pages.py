@@ -5,7 +5,9 @@ import re
 import yaml
 from workflow_copy import ROOT
 
-from quorum.core.config import EXPERIMENTS, SCHEMAS, load_yaml
+from quorum.core.config import EXPERIMENTS
+from quorum.core.paths import SCHEMAS
+from quorum.core.yaml_files import load_yaml
 
 README = (ROOT / "README.md").read_text()
 MAKEFILE = (ROOT / "Makefile").read_text()
@@ -125,3 +127,15 @@ def test_test_data_has_its_provenance():
     for path in sorted((ROOT / "tests" / "data").rglob("*")):
         if path.is_file() and path.name != "README.md":
             assert path.name in listed, path
+
+
+def test_the_first_screen_shows_how_to_run_with_make_snakemake_and_slurm():
+    first_screen = "\n".join(README.splitlines()[:30])
+    for command in (
+        "make run",
+        "make test",
+        "snakemake --cores",
+        "snakemake reproduce_papers",
+        "snakemake --workflow-profile workflow/profiles/slurm",
+    ):
+        assert f"\n{command} " in first_screen, command

@@ -16,8 +16,8 @@ from workflow_copy import (
     snakemake,
 )
 
-from quorum.core.config import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.samples.shards import open_shards
 
 COMMANDS = [

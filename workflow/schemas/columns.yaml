@@ -3,7 +3,7 @@
 #     - run                                # experiment, fold, seed and data_kind
 #     - {name: fold, nullable: true}       # the same column, but values may be missing
 run: [experiment, fold, seed, data_kind]
-measures: quorum.evaluation.measures     # a module that declares columns
+measures: [dice, iou, hd95_mm, hd95_pooled_mm, assd_mm, surface_dice_1mm, surface_dice_readers, center_distance_mm, volume_error_mm3, absolute_volume_error_mm3, volume_error_share]
 experiment: {dtype: string, unit: null, nullable: false, meaning: name of the experiment}
 fold: {dtype: integer, unit: null, nullable: false, meaning: "the run's held-out fold, from 0; -1 for an ensemble"}
 seed: {dtype: integer, unit: null, nullable: false, meaning: "seed of the run's weights and batches; -1 for an ensemble"}
@@ -17,3 +17,14 @@ num_patients: {dtype: integer, unit: null, nullable: false, meaning: patients wi
 num_nodules: {dtype: integer, unit: null, nullable: false, meaning: samples with a value}
 low: {dtype: number, unit: null, nullable: true, meaning: "lower end of the 95 % bootstrap interval over patients; missing if there are too few patients"}
 high: {dtype: number, unit: null, nullable: true, meaning: upper end of the interval}
+dice: {dtype: number, unit: null, nullable: true, meaning: 2 |A∩B| / (|A| + |B|)}
+iou: {dtype: number, unit: null, nullable: true, meaning: '|A∩B| / |A∪B|'}
+hd95_mm: {dtype: number, unit: mm, nullable: true, meaning: Larger of the 95th percentiles of the distances from each surface to the other}
+hd95_pooled_mm: {dtype: number, unit: mm, nullable: true, meaning: '95th percentile of both directions together; never above HD95, used in some papers'}
+assd_mm: {dtype: number, unit: mm, nullable: true, meaning: 'Mean distance from each surface to the other, over both directions together'}
+surface_dice_1mm: {dtype: number, unit: null, nullable: true, meaning: 'Fraction of both surfaces within 1 mm of the other one (Nikolov 2021, 10.2196/26151)'}
+surface_dice_readers: {dtype: number, unit: null, nullable: true, meaning: 'Same, within `readers_distance_mm`: the typical distance between two readers'' surfaces'}
+center_distance_mm: {dtype: number, unit: mm, nullable: true, meaning: Distance between the centres of mass}
+volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume of the mask minus that of the reference}
+absolute_volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume error without its sign}
+volume_error_share: {dtype: number, unit: null, nullable: true, meaning: Volume error divided by the reference's volume; missing if that is empty}

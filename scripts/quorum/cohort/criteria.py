@@ -5,9 +5,9 @@ import operator
 import numpy as np
 import pandas as pd
 
+from quorum.core.errors import check_name
 from quorum.core.files import sha256_text
-from quorum.core.schema import check_name
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.pylidc_grouping import MAX_READERS
 from quorum.images.geometry import nearest_index

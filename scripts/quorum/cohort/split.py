@@ -2,9 +2,8 @@
 
 import numpy as np
 
-from quorum.core.command import LOG
-from quorum.core.errors import InputError
-from quorum.core.schema import check_name
+from quorum.core.errors import InputError, check_name
+from quorum.core.logs import LOG
 
 # ASSUME: without a validation fold, 100 training samples are enough to choose a threshold (choice).
 MOST_VALIDATED = 100

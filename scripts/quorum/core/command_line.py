@@ -6,13 +6,13 @@ declared as `source: Annotated[SourceConfig, json_flag(DATASETS.parse)]`.
 """
 
 import contextlib
-import errno
 import functools
 import gc
 import inspect
 import json
 import logging
 import os
+import select
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar
@@ -129,8 +129,9 @@ def _exit(status: int, message: str) -> NoReturn:
 
 def _has_stdout_lost_its_reader() -> bool:
     """Tell a reader such as `head` that has had enough from another pipe that broke."""
-    try:
-        os.write(sys.stdout.fileno(), b"\n")
-    except OSError as error:
-        return error.errno == errno.EPIPE
-    return False
+    if sys.platform == "win32":
+        # Windows has no poll, and reading a CT writes to no other pipe.
+        return True
+    poll = select.poll()
+    poll.register(sys.stdout, select.POLLOUT)
+    return any(event & (select.POLLERR | select.POLLHUP) for _, event in poll.poll(0))

@@ -1,23 +1,35 @@
-"""Open HDF5 files written by this project."""
+"""Open the HDF5 files that Quorum writes."""
+
+from pathlib import Path
 
 import h5py
 
 from quorum.core.errors import InputError, reading
 
-# HDF5 keeps the last chunks of each dataset, by default 8 MB: too much for hundreds of open shards.
-CACHE_BYTES = 1 << 20
+# HDF5 caches 8 MB of each dataset by default, which is too much for hundreds of open shards.
+_CHUNK_CACHE_BYTES = 1 << 20
 
 
-def open_hdf5(path, schema: str, version: int, *, made_by: str) -> h5py.File:
-    """Return a complete file of this schema, open for reading; `made_by` names its rule."""
+def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h5py.File:
+    """Open one of our files for reading.
+
+    Args:
+        path: The file.
+        schema: What its attribute `schema` must be.
+        version: What its attribute `schema_version` must be.
+        made_by: The rule that writes it, for the error message.
+
+    Raises:
+        InputError: If it is damaged, or of another schema or version.
+    """
     expected = f"a complete HDF5 file of {schema} version {version}, made by {made_by}"
     with reading(path, expected, "remove it and run again", OSError):
-        # Files are renamed into place once complete and never change, so no lock is needed; some
-        # network file systems refuse locks.
-        file = h5py.File(path, "r", locking=False, rdcc_nbytes=CACHE_BYTES)
-    found = file.attrs.get("schema"), file.attrs.get("schema_version")
-    if found != (schema, version):
+        # Complete files never change, so they need no lock; some network file systems refuse one.
+        file = h5py.File(path, "r", locking=False, rdcc_nbytes=_CHUNK_CACHE_BYTES)
+    actual_schema = file.attrs.get("schema")
+    actual_version = file.attrs.get("schema_version")
+    if actual_schema != schema or actual_version != version:
         file.close()
-        what = f"{path} has the schema {found[0]!r} version {found[1]}"
+        what = f"{path} has the schema {actual_schema!r} version {actual_version}"
         raise InputError(what, expected, f"recreate it with {made_by}")
     return file

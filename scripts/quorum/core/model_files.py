@@ -7,8 +7,10 @@ import torch
 
 from quorum.core.errors import InputError, reading
 from quorum.core.files import write_whole
+from quorum.core.paths import SCHEMAS
 from quorum.core.plugs import NETWORKS, TASKS
-from quorum.core.schema import SCHEMAS, check_against, load_yaml
+from quorum.core.schema import check_against
+from quorum.core.yaml_files import load_yaml
 
 # The trained reader in the box: outline.pt, rating.pt, detection.pt, and its card.
 READER = SCHEMAS.resolve().parent / "reader"

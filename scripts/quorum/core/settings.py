@@ -43,6 +43,16 @@ class Settings(BaseModel):
         defer_build=True,
     )
 
+    def __init__(self, /, **values: object) -> None:
+        """Validate the values, as `parse` does. Flags and notebooks build settings this way."""
+        try:
+            super().__init__(**values)
+        except ValidationError as error:
+            raise explain_error(type(self), error, origin="the call") from error
+
+    # Tells pydantic not to call this for nested blocks, whose errors would lose their place.
+    __init__.__pydantic_base_init__ = True  # type: ignore[attr-defined]
+
     @classmethod
     def parse(cls, content: object, origin: str) -> Self:
         """Validate what was read from YAML or JSON.

@@ -9,8 +9,8 @@ import pandas as pd
 
 from quorum.core.config import ROOT
 from quorum.core.errors import InputError
-from quorum.core.schema import load_yaml
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
 from quorum.datasets import CT, folder
 from quorum.images.dicom_files import STACKS
 

@@ -12,9 +12,9 @@ import numpy as np
 import pandas as pd
 import SimpleITK as sitk
 
-from quorum.core.command import LOG
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import list_files
+from quorum.core.logs import LOG
 from quorum.datasets import CT
 from quorum.datasets.layouts import (
     OUTLINE,

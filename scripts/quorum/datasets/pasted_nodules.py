@@ -22,9 +22,9 @@ import pandas as pd
 from scipy import ndimage
 from scipy.spatial.transform import Rotation
 
-from quorum.core.errors import InputError
-from quorum.core.schema import check_name
-from quorum.core.tables import column_names, read_foreign_csv, read_table
+from quorum.core.errors import InputError, check_name
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_foreign_csv, read_table
 from quorum.datasets import MARGIN_VOX, lidc_scans
 from quorum.datasets.lidc_scans import SPACING_MM
 from quorum.datasets.phantom.patient import generator

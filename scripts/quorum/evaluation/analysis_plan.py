@@ -16,7 +16,7 @@ from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.schema import read_checked
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 
 TEST = "test"
 DAMAGED = (OSError, ValueError, KeyError, TypeError)  # what reading a broken JSON file raises

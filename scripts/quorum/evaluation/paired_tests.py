@@ -7,7 +7,7 @@ import pandas as pd
 from scipy.stats import rankdata
 
 from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, bootstrap_mean, patient_weights
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.evaluation.comparison import (
     NO_CLAIM,
     average_seeds,

@@ -3,8 +3,9 @@
 Snakemake loads this with the Snakefile, so it only imports yaml and jsonschema.
 """
 
+from quorum.core.paths import SCHEMAS
 from quorum.core.plugs import NODULES
-from quorum.core.schema import SCHEMAS, read_checked
+from quorum.core.schema import read_checked
 
 PUBLISHED = SCHEMAS.parents[1] / "config" / "published"
 

@@ -14,7 +14,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.bootstrap import bootstrap_mean, interval
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.ratings import SCALES
 from quorum.images.outlines import outlines_by_annotation
 

@@ -7,7 +7,8 @@ from functools import reduce
 
 import yaml
 
-from quorum.core.config import FOLDER_DEFAULTS, load_yaml, merge
+from quorum.core.config import FOLDER_DEFAULTS
+from quorum.core.yaml_files import load_yaml, merge
 
 
 def with_data(flags: list, folder: str | None) -> list:

@@ -7,7 +7,7 @@ import numpy as np
 import torch
 from scipy import ndimage
 
-from quorum.core.command import log_counts, progress
+from quorum.core.logs import log_counts, progress
 from quorum.core.tables import write_table
 from quorum.datasets.lidc.ratings import RATINGS, texture_name
 from quorum.images.geometry import Geometry

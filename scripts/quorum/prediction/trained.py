@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.core.model_files import PARTS, READER, read_model
 from quorum.prediction.regions import why_unfit
 

@@ -8,7 +8,7 @@ import markdown
 import pandas as pd
 
 from quorum.core.plugs import NETWORKS
-from quorum.core.schema import load_yaml
+from quorum.core.yaml_files import load_yaml
 from quorum.report import CARDS, SECTIONS, TEMPLATES
 from quorum.report.svg import open_templates
 from quorum.report.tables import interval

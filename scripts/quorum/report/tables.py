@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 import pandas as pd
 
 from quorum.core.schema import read_yaml
-from quorum.core.tables import TABLES, csv_text, load_schema
+from quorum.core.table_schemas import load_schema
+from quorum.core.tables import TABLES, csv_text
 from quorum.report import LOOK
 from quorum.report.svg import number
 from quorum.report.words import MEASURES, code_words, say

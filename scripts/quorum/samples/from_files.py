@@ -9,8 +9,8 @@ from pathlib import Path
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.core.command import LOG
 from quorum.core.errors import Dropped, InputError
+from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image
 from quorum.images.limits import BadFile

@@ -15,7 +15,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import Dropped
-from quorum.core.tables import column_names, read_table, write_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table, write_table
 
 TABLE = "listed_samples"
 # Where a sample lies in its series, if it isn't all of it.

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pandas as pd
 
 from quorum.core.errors import InputError, reading
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.scans import Scan, scans_of
 from quorum.images.series_checks import NO_NODULES, check_dicom

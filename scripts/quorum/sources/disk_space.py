@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 
 # ASSUME: a nodule takes 1 MB in a shard of cubes, compressed (measured: 0.3 to 0.6 MB, 0.34 MB for
 # a full real series, LIDC-IDRI-0001; noise compresses worst, so this includes a margin) [MB]

@@ -9,8 +9,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.sources.manifest import FileRecord, check_listing, doubled_instance, inspect_or_remove
 from quorum.sources.nbia import fetch_archive
 from quorum.sources.s3 import list_files

@@ -14,9 +14,10 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.core.command import progress
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_foreign_csv
+from quorum.core.logs import progress
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_foreign_csv
 from quorum.images.dicom_files import (
     MASKS,
     STACKS,
@@ -83,11 +84,11 @@ def walk(root: Path):
         try:
             inside = sorted(os.scandir(folder), key=lambda entry: entry.name)
         except OSError as error:
-            yield Unused(str(folder.relative_to(root)), "unreadable", error.strerror)
+            yield Unused(folder.relative_to(root).as_posix(), "unreadable", error.strerror)
             continue
         for entry in inside:
             path = Path(entry.path)
-            name = str(path.relative_to(root))
+            name = path.relative_to(root).as_posix()
             if entry.is_dir():
                 (linked if entry.is_symlink() else folders).append(path)
             elif os.path.isfile(path):

@@ -11,9 +11,9 @@ from pathlib import Path
 import pandas as pd
 import psutil
 
-from quorum.core.command import LOG, log_counts
 from quorum.core.errors import InputError
-from quorum.core.files import raise_if_disk
+from quorum.core.files import raise_for_disk_error
+from quorum.core.logs import LOG, log_counts
 from quorum.images.limits import checked_uid
 from quorum.sources.disk_space import check_disk, folder_size
 from quorum.sources.download import Download
@@ -40,7 +40,7 @@ def download_shard(wanted: pd.DataFrame, args, script: str):
                 )
             publish(records, args, script)
     except OSError as error:
-        raise_if_disk(error, args.partial)
+        raise_for_disk_error(error, args.partial)
         raise
     with contextlib.suppress(OSError):
         args.partial.rmdir()

@@ -15,8 +15,10 @@ What the report says first of its results is a file in `headlines`.
 import yaml
 
 from quorum.core.errors import InputError, reading
+from quorum.core.paths import SCHEMAS
 from quorum.core.plugs import NETWORKS, TASKS, loaded_by_name
-from quorum.core.schema import SCHEMAS, check_against, load_yaml
+from quorum.core.schema import check_against
+from quorum.core.yaml_files import load_yaml
 from quorum.networks import check_crop, complete_network
 
 

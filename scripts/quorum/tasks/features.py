@@ -13,8 +13,8 @@ from torch.nn.modules.batchnorm import _BatchNorm as BatchNorm
 
 from quorum.cohort.split import among_first, patient_order
 from quorum.core.bootstrap import chance_of, each_once, ends_of, weights_of
-from quorum.core.command import LOG
-from quorum.core.tables import column_names
+from quorum.core.logs import LOG
+from quorum.core.table_schemas import column_names
 from quorum.tasks.classification import task as classification
 from quorum.training.crops import cut_batch, middle_crops, training_crop
 

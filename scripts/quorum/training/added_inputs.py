@@ -15,8 +15,7 @@ import numpy as np
 import pandas as pd
 import torch
 
-from quorum.core.errors import InputError
-from quorum.core.schema import check_name
+from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
 
 # ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 
 import torch
 
-from quorum.core.command import LOG
+from quorum.core.logs import LOG
 from quorum.training.batches import Steps
 from quorum.training.processes import bounded_memory, is_out_of_memory, memory_mb, used_mb
 

@@ -22,9 +22,9 @@ from pathlib import Path
 
 import torch
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_whole
+from quorum.core.logs import LOG
 
 # ASSUME: losing 10 s of training is no loss (choice); small data sets have hundreds of epochs.
 YOUNG_S = 10.0

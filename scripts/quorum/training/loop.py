@@ -12,8 +12,8 @@ import numpy as np
 import torch
 from torch.optim.swa_utils import AveragedModel
 
-from quorum.core.command import progress
 from quorum.core.errors import InputError
+from quorum.core.logs import progress
 from quorum.training.batch_size import measure_compiling
 from quorum.training.batches import DROPOUT, Steps
 from quorum.training.checkpoints import State, learning_rate, list_checkpoints, save_checkpoint

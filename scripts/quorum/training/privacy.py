@@ -11,8 +11,8 @@ import torch
 from opacus.accountants.utils import get_noise_multiplier
 from opacus.optimizers import DPOptimizer
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.training.loop import Run
 
 MIN_BATCH = 16

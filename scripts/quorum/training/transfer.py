@@ -15,9 +15,9 @@ from pathlib import Path
 
 import torch
 
-from quorum.core.command import LOG
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_whole
+from quorum.core.logs import LOG
 from quorum.core.model_files import DAMAGED, PARTS, READER
 from quorum.core.plugs import NETWORKS
 from quorum.networks import complete_network

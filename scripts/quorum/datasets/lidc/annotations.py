@@ -3,9 +3,9 @@
 import numpy as np
 import pandas as pd
 
-from quorum.core.command import progress
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names
+from quorum.core.logs import progress
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.marks import pixel_ranges
 from quorum.datasets.lidc.ratings import RATINGS, is_out_of_range
 from quorum.images.outlines import outlines_by_annotation, slice_masks

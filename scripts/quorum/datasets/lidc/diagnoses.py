@@ -9,7 +9,7 @@ import pandas as pd
 import xlrd
 
 from quorum.core.errors import reading
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 
 DIAGNOSES = {0: "unknown", 1: "benign", 2: "malignant, primary", 3: "malignant, metastatic"}
 METHODS = {

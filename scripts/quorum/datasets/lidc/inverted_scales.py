@@ -4,7 +4,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.bootstrap import interval
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 
 # ASSUME: TCIA's first 399 cases are the patients up to LIDC-IDRI-0399 (its page gives their number,
 # not their names)

@@ -8,7 +8,7 @@ import numpy as np
 import pandas as pd
 from scipy.sparse.csgraph import connected_components
 
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.images.outlines import pieces_of
 
 FOUR = 4

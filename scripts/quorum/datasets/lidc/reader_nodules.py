@@ -10,7 +10,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError
-from quorum.core.tables import column_names, read_table
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table
 from quorum.datasets.lidc.marks import marks_by_series, z_by_series
 from quorum.datasets.lidc.reader_grouping import group_readers
 from quorum.images.outlines import pieces_of

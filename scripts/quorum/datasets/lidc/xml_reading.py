@@ -8,8 +8,8 @@ from collections import defaultdict
 
 import pandas as pd
 
-from quorum.core.command import progress
 from quorum.core.errors import InputError
+from quorum.core.logs import progress
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.xml_files import read_members
 from quorum.datasets.lidc.xml_parser import parse_message

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.files import sha256_text
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.ratings import RATINGS, is_out_of_range
 from quorum.images.outlines import Outline
 

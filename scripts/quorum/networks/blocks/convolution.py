@@ -6,7 +6,7 @@ import itertools
 import torch
 from torch import nn
 
-from quorum.core.schema import check_name
+from quorum.core.errors import check_name
 
 
 class Layers:

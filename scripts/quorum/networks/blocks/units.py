@@ -4,7 +4,7 @@ import torch
 from monai.networks.blocks import Convolution, ResidualSELayer, ResidualUnit
 from torch import nn
 
-from quorum.core.schema import check_name
+from quorum.core.errors import check_name
 from quorum.networks.blocks.convolution import Layers, activation
 from quorum.networks.blocks.octave import OctaveUnit
 

@@ -2,7 +2,7 @@
 
 import math
 
-from quorum.core.schema import load_yaml
+from quorum.core.yaml_files import load_yaml
 from quorum.report import HEADLINES, LOOK, charts
 from quorum.report.svg import open_templates
 from quorum.report.tables import Section, make_table, plain

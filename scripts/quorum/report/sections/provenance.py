@@ -6,8 +6,8 @@ from pathlib import Path
 import pandas as pd
 import yaml
 
-from quorum.core.command import installed_versions
 from quorum.core.config import ROOT
+from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_benchmarks
 from quorum.report import charts
 from quorum.report.svg import number

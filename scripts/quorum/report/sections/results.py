@@ -1,6 +1,6 @@
 """Results that no other section shows, for example of a task without its own section."""
 
-from quorum.core.tables import load_schema
+from quorum.core.table_schemas import load_schema
 from quorum.report import SECTIONS
 from quorum.report.tables import Section, make_table
 from quorum.report.words import code_words

@@ -8,7 +8,7 @@ import json
 
 import numpy as np
 
-from quorum.core.command import progress
+from quorum.core.logs import progress
 from quorum.report import pictures, viewer
 from quorum.report.page import environment
 from quorum.report.tables import Section, make_table, records

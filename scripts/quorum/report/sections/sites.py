@@ -5,7 +5,7 @@ import json
 import numpy as np
 
 from quorum.core.bootstrap import ends_of
-from quorum.core.schema import merge
+from quorum.core.yaml_files import merge
 from quorum.report.sections import started
 from quorum.report.tables import Section, declared, make_table, records
 

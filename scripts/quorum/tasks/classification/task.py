@@ -9,9 +9,8 @@ import pandas as pd
 import torch
 
 from quorum.core.bootstrap import pairs_won
-from quorum.core.errors import InputError
-from quorum.core.schema import check_name
-from quorum.core.tables import column_names
+from quorum.core.errors import InputError, check_name
+from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.ratings import DROPPED, RATINGS, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.tasks.classification.measures import calibrate, confuse, summarize
 from quorum.training import task

@@ -9,7 +9,7 @@ supernet whose weights are shared by all candidates.
 import numpy as np
 import torch
 
-from quorum.core.command import progress
+from quorum.core.logs import progress
 from quorum.networks.bixnas import all_skips
 from quorum.tasks.segmentation import task
 from quorum.tasks.segmentation.calibrate import mean_dice

@@ -1,0 +1,1 @@
+"""The extension architecture_search; see its README."""

@@ -1,0 +1,1 @@
+"""The extension federated; see its README."""

@@ -1,0 +1,1 @@
+"""The extension generation; see its README."""

@@ -1,0 +1,1 @@
+"""The extension low_dose; see its README."""

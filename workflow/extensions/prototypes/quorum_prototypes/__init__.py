@@ -1,0 +1,1 @@
+"""The extension prototypes; see its README."""

@@ -1,0 +1,1 @@
+"""The extension textbook; see its README."""
