@@ -94,6 +94,8 @@ def make_runs(folder: Path, *, is_streamed: bool = False, **changes) -> dict:
     cohort = make_cohort(folder, shape=(40, 80, 80), radii_mm=[3.0, 7.5] * 6)
     for name, experiment in EXPERIMENTS.items():
         settings = merge(merge(experiment_settings(config, experiment), PLAIN), changes)
+        if name == "features":
+            settings["task"]["label"] = "median_without_3"  # without a label, nothing is probed
         plan = make_plan(experiment, settings, "majority")
         plan |= {"num_channels": 1, "clinical": {}, "structures": [], "fold": 0, "seed": 0}
         task = make_task(plan)

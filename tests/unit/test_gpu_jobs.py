@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import check_gpu
 import explain_predictions
 import h5py
 import numpy as np
@@ -161,10 +162,18 @@ def test_a_task_trains_resumes_and_scores_in_memory_and_streamed(runs, name, tmp
     losses = {}
     for loading in LOADINGS:
         task, store = runs[loading][name]
+        if "features" not in name:  # probes need all patients
+            store = store.part(0, 4)
         with simulated_gpu() as gpu:
-            losses[loading], scores = train_resume_score(
-                gpu.type, task, store.part(0, 4), tmp_path / loading
-            )
+            losses[loading], scores = train_resume_score(gpu.type, task, store, tmp_path / loading)
         assert len(scores) > 0
     assert len(losses["memory"]) == 2
     assert losses["workers"] == pytest.approx(losses["memory"], rel=1e-4)
+
+
+@pytest.mark.slow
+def test_the_check_for_gpus_compares_streamed_samples(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("task_runs.EXPERIMENTS", {"classification": "suspicion"})
+    with simulated_gpu() as gpu:
+        assert check_gpu.check_streaming(gpu.type, tmp_path) == []
+    assert capsys.readouterr().out.count("streamed") == 1
