@@ -65,6 +65,8 @@ def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, words):  #
     result = snakemake(project, *base, "--set-resources", *flags)
     assert result.returncode == 0, result.stdout
     assert words in result.stdout
+    demands_gpu = "QUORUM_DEVICE=cuda" in result.stdout
+    assert demands_gpu == flags[-1].endswith(("gpu=4", "gpu:a100:2"))
     is_spread = "srun --nodes=2 --ntasks-per-node=4" in result.stdout
     assert is_spread == ("mpi" in flags[0])
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import check_gpu
 import explain_predictions
 import h5py
+import infer_membership
 import numpy as np
 import pandas as pd
 import predict_samples
@@ -177,3 +178,15 @@ def test_the_check_for_gpus_compares_streamed_samples(tmp_path, monkeypatch, cap
     with simulated_gpu() as gpu:
         assert check_gpu.check_streaming(gpu.type, tmp_path) == []
     assert capsys.readouterr().out.count("streamed") == 1
+
+
+@pytest.mark.slow
+def test_membership_is_inferred_on_the_gpu(cohort, cpu_run, tmp_path):
+    argv = ["--plan", cohort.plan(), "--models", cpu_run / "model.pt", "--splits", cohort.splits]
+    argv += ["--shards", *cohort.shards, "--resamples", 10, "--seed", 0]
+    argv = [str(word) for word in argv]
+    infer_membership.main([*argv, "--out-membership", str(tmp_path / "cpu.csv")])
+    with simulated_gpu():
+        infer_membership.main([*argv, "--out-membership", str(tmp_path / "gpu.csv")])
+    on_gpu = pd.read_csv(tmp_path / "gpu.csv")
+    pd.testing.assert_frame_equal(on_gpu, pd.read_csv(tmp_path / "cpu.csv"), rtol=1e-3)
