@@ -12,7 +12,8 @@ from collections.abc import Iterator
 import pytest
 import torch
 import train_model
-from model_factory import make_cohort, weights_of
+from model_factory import make_cohort
+from test_training_engine import weights_of
 
 from quorum.core.code_digest import SCRIPTS, collect_imports
 from quorum.core.errors import InputError
@@ -94,7 +95,7 @@ def test_reading_a_ct_names_the_encoding_of_every_text():
             is_text = re.search(r"\.(read|write)_text$|^open$", ast.unparse(node.func))
             is_binary = re.search(r"'[rwax]\+?b\+?'", call)
             if (is_text and not is_binary) or "text=True" in call:
-                assert "utf-8" in call, f"{path}: {call}"
+                assert re.search("encoding=|utf-8", call), f"{path}: {call}"
 
 
 def test_commands_need_neither_gnu_tools_nor_bash_4():

@@ -106,7 +106,9 @@ def test_conda_environments_carry_the_same_versions(path):
     pins = read_pins(pip)
     assert pins == {name: CONSTRAINTS[name] for name in pins}
     if path.stem == "quorum":
-        assert set(pins) - LEFT_OUT == closure(required("requirements"))
+        # The file is for Python 3.11, which needs one backport more.
+        backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
+        assert set(pins) - LEFT_OUT - backports == closure(required("requirements"))
         assert environment["channels"][0] == "conda-forge"
 
 

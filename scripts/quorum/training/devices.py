@@ -152,7 +152,7 @@ def _driver_version() -> str | None:
     argv = ["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"]
     try:
         output = subprocess.check_output(
-            argv, stderr=subprocess.DEVNULL, text=True, timeout=_DRIVER_TIMEOUT_S
+            argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_DRIVER_TIMEOUT_S
         )
     except (OSError, subprocess.SubprocessError):
         return None
