@@ -1,10 +1,46 @@
-# Targets and rules; see workflow/rules, in order of data flow.
+# The targets. The rules are in workflow/rules, in the order in which the data pass through them.
+import sys
+from pathlib import Path
+
 from snakemake.utils import min_version
 
 min_version("9.27")
 
+# A clone needs no installation: the package `quorum` lies beside the scripts.
+PROJECT = Path(workflow.snakefile).parent
+sys.path.insert(0, str(PROJECT / "scripts"))
 
-configfile: "config/config.yaml"
+from quorum.core.extensions import extension_files
+from quorum.jobs.hooks import finish_run, load_study, start_run
+
+
+configfile: str(PROJECT / "config" / "config.yaml")
+
+
+STUDY = load_study(config)
+CONFIG = STUDY.config
+
+
+pathvars:
+    results=CONFIG.pathvars.results,
+    logs=CONFIG.pathvars.logs,
+    benchmarks=CONFIG.pathvars.benchmarks,
+
+
+# With `--sdm conda apptainer`, the rules' conda environment is built inside this image.
+container: "docker://condaforge/miniforge3:25.3.1-0"
+
+
+# A study that needs another's models includes that study's rules, as `needed_train_model` etc.
+if STUDY.needed:
+
+    module needed:
+        snakefile:
+            str(PROJECT / "Snakefile")
+        config:
+            STUDY.needed.as_module_config()
+
+    use rule * from needed exclude all, samples, reproduce_papers as needed_*
 
 
 include: "workflow/rules/common.smk"
@@ -19,45 +55,52 @@ include: "workflow/rules/models.smk"
 include: "workflow/rules/networks.smk"
 include: "workflow/rules/evaluation.smk"
 include: "workflow/rules/explanations.smk"
-include: "workflow/rules/handover.smk"
+include: "workflow/rules/cards.smk"
+
+
+for extension_rules in extension_files("rules.smk"):
+
+    include: str(extension_rules)
+
+
 include: "workflow/rules/report.smk"
 
 
-complete_rules(workflow, whole_path("<results>"))
-
-
 onstart:
-    start_run(workflow, config)
+    start_run(workflow, STUDY)
 
 
 onsuccess:
-    remove_leftovers()
+    for line in finish_run(STUDY):
+        logger.info(line)
 
 
 rule all:
+    """Train, evaluate and report the study's experiments."""
     default_target: True
     input:
         "<results>/write_report",
         FINAL_MODELS,
-        branch(NEEDED and FINAL_MODELS, "<results>/write_reader"),
+        branch(STUDY.needed and FINAL_MODELS, "<results>/write_reader"),
 
 
 rule samples:
+    """Only make and check the samples, for use in your own code."""
     input:
         SHARD_FILES,
-        COHORT.get("scanners", []),
+        rules.check_samples.output.dropped,
+        COHORT_TABLES.get("scanners", []),
 
 
 rule reproduce_papers:
+    """Run the experiments that are closest to published ones, and compare the results."""
     input:
         "<results>/compare_papers/reproduced.csv",
-        "<results>/write_report",
 
 
 wildcard_constraints:
     shard=r"shard\d{2,4}",
     dataset=r"[a-z0-9_]+",
-    # A name, optionally followed by a sweep's values.
-    experiment=r"[a-z0-9_]+(~[a-z0-9_]+=[A-Za-z0-9.+_-]+)*",
+    experiment=EXPERIMENT_NAME,
     fold=r"\d+",
     seed=r"\d+",

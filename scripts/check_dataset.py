@@ -13,10 +13,10 @@ import pandas as pd
 from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
-from quorum.images.dicom_files import read_whole
+from quorum.images.dicom_files import read_dicom
 from quorum.images.image_files import SUFFIXES, read_image
 from quorum.images.limits import BadFile
-from quorum.sources.register import dataset_entry
+from quorum.sources.catalog import catalog_entry
 
 REGISTER = Path(__file__).resolve().parents[1] / "config" / "datasets.yaml"
 MOST_TOLD = 10
@@ -31,7 +31,7 @@ def fault_of(path: Path) -> str | None:
         if name.endswith(SUFFIXES):
             read_image(path)
         elif name.endswith(".dcm"):
-            read_whole(path)
+            read_dicom(path)
     except InputError as error:
         return error.what
     except (BadFile, OSError, ValueError) as error:
@@ -56,7 +56,7 @@ def main(argv=None):
     parser = make_parser(__doc__, "dataset threads=2", **files)
     parser.add_argument("--root", type=Path, required=True, help="your folder")
     args = parser.parse_args(argv)
-    entry = dataset_entry(args.datasets or REGISTER, args.dataset)
+    entry = catalog_entry(args.datasets or REGISTER, args.dataset)
     if "holds" not in entry:
         raise InputError(
             f"{args.dataset} is downloaded and checked by the pipeline",

@@ -27,8 +27,8 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.run_files import require_packages
-from quorum.images.dicom_files import read_whole
-from quorum.images.limits import UNREADABLE, BadFile, check_bounds, unreadable
+from quorum.images.dicom_files import read_dicom
+from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
 
 # Without these, patients or series would be mixed up.
 NEEDED = ("PatientID", "SeriesInstanceUID", "SOPClassUID", "SOPInstanceUID")
@@ -39,7 +39,7 @@ OFTEN_WITH_TEXT = tuple(f"1.2.840.10008.5.1.4.1.1.{kind}." for kind in ("3.1", "
 def read_image(path):
     """Return a file's dataset and its pixels; raise BadFile if it should stay."""
     with unreadable():
-        dataset = read_whole(path)
+        dataset = read_dicom(path)
         if "PixelData" not in dataset:
             raise BadFile("no image", str(dataset.get("Modality", "")))
         if lacking := [keyword for keyword in NEEDED if not dataset.get(keyword)]:
@@ -57,7 +57,7 @@ def cleaned(clean, dataset, patient: str) -> list:
     """Return what `clean` changed; raise BadFile for an element that it can't clean."""
     try:
         return clean(dataset, patient)
-    except UNREADABLE as error:
+    except PARSE_ERRORS as error:
         raise BadFile("not cleaned", type(error).__name__) from error
 
 

@@ -20,7 +20,7 @@ from quorum.core.command import make_parser, run_command
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.datasets.lidc.marks import z_by_series
 from quorum.evaluation.measures import MEASURES, Outline, Pair
-from quorum.images.outlines import annotation_mask, outline_box, outlines_by_annotation
+from quorum.images.contours import annotation_mask, contour_box, contours_by_annotation
 
 COMPARED = ("dice", "iou", "hd95_mm", "assd_mm")
 BATCH = 8  # nodules sent to a worker at a time
@@ -32,7 +32,7 @@ def reader_masks(outlines: list, slice_z_mm: np.ndarray) -> tuple:
     `outlines` has one list of Outline per reader, the masks are bool (readers, slices, rows,
     columns), and `slice_z_mm` is ascending.
     """
-    box = outline_box([outline for reader in outlines for outline in reader], slice_z_mm)
+    box = contour_box([outline for reader in outlines for outline in reader], slice_z_mm)
     masks = np.stack([annotation_mask(reader, slice_z_mm, box) for reader in outlines])
     return masks, slice_z_mm[slice(*box[0])]
 
@@ -67,7 +67,7 @@ def compare_nodule(task: tuple) -> list:
 def make_tasks(nodules, series, slices, contours) -> list:
     """Return the input of `compare_nodule` for each nodule, in the table's order."""
     wanted = {name for ids in nodules["annotation_ids"] for name in ids}
-    outlines = outlines_by_annotation(contours, wanted)
+    outlines = contours_by_annotation(contours, wanted)
     z_of = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
     spacings = series.set_index("series_uid")[["slice_spacing_mm", "pixel_spacing_mm"]]
     spacing_of = {uid: (float(z), float(xy), float(xy)) for uid, z, xy in spacings.itertuples()}

@@ -13,7 +13,7 @@ Source
 from quorum.core.command import make_parser, run_command
 from quorum.core.logs import LOG
 from quorum.evaluation.table_one import describe_parts, join_facts, one_kind, performance_rows
-from quorum.images.dicom_headers import read_facts
+from quorum.images.dicom_headers import read_demographics
 
 
 def main(argv=None):
@@ -22,7 +22,7 @@ def main(argv=None):
     parser = make_parser(__doc__, "resamples=2000 seed=0", reads=reads, writes=writes)
     args = parser.parse_args(argv)
     nodules, splits, findings, scores = args.read("nodules", "splits", "findings", "scores")
-    data_kind, facts = one_kind(findings, scores), read_facts(args.headers)
+    data_kind, facts = one_kind(findings, scores), read_demographics(args.headers)
     LOG.info("headers for %d of %d series", len(facts), findings["series_uid"].nunique())
     frame = join_facts(nodules, splits, findings, facts)
     chance = {"resamples": args.resamples, "seed": args.seed}

@@ -29,11 +29,11 @@ from quorum.core.logs import log_counts
 from quorum.images.limits import BadFile, checked_uid
 from quorum.images.volume_files import SUFFIXES
 from quorum.sources import local_files
-from quorum.sources.local_files import ORIGINS, PLACES, SIZES, Unused
+from quorum.sources.local_files import ORIGINS, PLACES, SIZES, UnusedFile
 
 
 def index_volumes(root: Path, listed: Path, series: pd.DataFrame):
-    """Return the usable rows and the Unused of the volumes that a CSV lists."""
+    """Return the usable rows and the UnusedFile of the volumes that a CSV lists."""
     listed_rows = local_files.read_volume_list(listed).to_dict("records")
     rows, unused, seen = [], [], set()
     for line, entry in enumerate(listed_rows, start=2):
@@ -42,14 +42,14 @@ def index_volumes(root: Path, listed: Path, series: pd.DataFrame):
         name = str(path.relative_to(root))
         series_uid = checked_uid(entry["series_uid"], origin)
         if name in seen:
-            unused.append(Unused(name, "named twice", origin))
+            unused.append(UnusedFile(name, "named twice", origin))
         elif series_uid not in series.index:
-            unused.append(Unused(name, "other series", series_uid))
+            unused.append(UnusedFile(name, "other series", series_uid))
         else:
             try:
                 rows.append(volume_row(root, name, entry, series.loc[series_uid], origin))
             except BadFile as error:
-                unused.append(Unused(name, error.reason, error.detail))
+                unused.append(UnusedFile(name, error.reason, error.detail))
         seen.add(name)
     return rows, unused
 

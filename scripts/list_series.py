@@ -14,7 +14,7 @@ from quorum.core.command import make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.datasets.lidc.pylidc_database import database_path, read_scans, read_slices
-from quorum.sources.register import collection_series, index_path
+from quorum.sources.idc_index import collection_series, index_path
 
 KEPT = ["series_uid", "num_instances", "num_bytes", "manufacturer", "license"]
 KEPT += ["bucket", "crdc_series_uuid", "url"]

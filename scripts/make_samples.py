@@ -23,7 +23,7 @@ from quorum.core.files import write_whole
 from quorum.core.logs import log_counts, progress
 from quorum.core.plugs import DATA_SETS
 from quorum.core.table_schemas import column_names
-from quorum.images.scans import Images
+from quorum.images.scans import ScanIndex
 from quorum.samples import grid
 from quorum.samples.agreement import reader_agreement
 from quorum.samples.listing import dropped_row, read_rows
@@ -40,7 +40,7 @@ def listed_now(rows: list, source: dict) -> list:
     return [row | found.get(row["sample_id"], {"dropped": lost}) for row in rows]
 
 
-def write_shard(writer, rows: list, *, source: dict, images: Images, structures: list) -> dict:
+def write_shard(writer, rows: list, *, source: dict, images: ScanIndex, structures: list) -> dict:
     """Write the samples as they are made; return the rows of the other tables by name."""
     module, tables = DATA_SETS.load(source["kind"]), {"samples": [], "outlines": [], "dropped": []}
     # ASSUME: neighbours in the list share their images; sorting keeps the order of the others.
@@ -71,7 +71,7 @@ def describe(sample, row: dict) -> dict:
     """Return a sample's row of the table samples."""
     values = {**row, **sample.labels, **vars(sample)}
     about = {f"about_{key}": value for key, value in row.get("about", {}).items()}
-    window = list(grid.bright_range(sample))
+    window = list(grid.intensity_window(sample))
     own = {name: values.get(name) for name in column_names("samples") if "*" not in name}
     return {**own, **about, "size_vox": list(sample.shape_vox), "window": window}
 
@@ -110,7 +110,7 @@ def main(argv=None):
     attributes |= {"structures": structures} if structures else {}
     attributes |= module.attributes(source) if hasattr(module, "attributes") else {}
     # A data set without DICOM files has no checked series.
-    images = Images(*args.read("slices", "findings"), args.root) if args.slices else Images()
+    images = ScanIndex(*args.read("slices", "findings"), args.root) if args.slices else ScanIndex()
     shared = {"source": source, "images": images, "structures": structures}
     fields = [Field(name, dtype, tuple(shape) if isinstance(shape, list) else shape, *words)
               for name, dtype, shape, *words in about["fields"]]  # fmt: skip

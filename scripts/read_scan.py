@@ -97,7 +97,7 @@ def write_results(args, scan, findings: list, folder: Path, **shown):
     write_table(rows, folder / "findings.csv", "scan_findings", provenance(__file__, args))
     write_report(folder / "report.html", findings, scan=scan, **shown)
     outlined = [finding for finding in findings if finding.is_outlined]
-    if outlined and scan.first["kind"] == "dicom":
+    if outlined and scan.first_row["kind"] == "dicom":
         try:
             write_findings(outlined, scan, folder)
         except InputError as error:

@@ -30,7 +30,7 @@ from quorum.prediction.judge import judge_of, rater_of
 from quorum.prediction.learned_images import learned_tables
 from quorum.prediction.predict import load_network, open_runs
 from quorum.prediction.prediction_files import read_outlines
-from quorum.samples.shard_writer import WHOLE_VOX
+from quorum.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.tasks import make_task
 from quorum.training.added_inputs import without_each
 from quorum.training.devices import choose_device
@@ -47,7 +47,7 @@ def score_run(model, samples, splits, args) -> tuple:
     predict, device = load_network(model, cubes=samples)
     names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
     # Large images are read one at a time.
-    open_store = StreamedStore if math.prod(samples.shape_vox) > WHOLE_VOX else load_store
+    open_store = StreamedStore if math.prod(samples.shape_vox) > MAX_SINGLE_CHUNK_VOX else load_store
     store = open_store(samples, chosen, device=device, **names)
     if args.outlines:
         masks = read_outlines(args.outlines, model["fold"], store.sample_id)

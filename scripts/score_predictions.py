@@ -28,7 +28,7 @@ from quorum.evaluation.scores import (
     training_patients,
 )
 from quorum.prediction.prediction_files import Predictions
-from quorum.samples.consensus import numbers_of
+from quorum.samples.consensus import reader_indices
 from quorum.samples.shards import open_shards
 
 # What only nodules have; whole images end where their outlines do.
@@ -40,7 +40,7 @@ def score_sample(predictions, samples, index: int, *, consensus, distance_mm) ->
 
     `distance_mm` is the mean distance between readers over the run's training patients, or None.
     """
-    name, numbers = str(samples.sample_id[index]), numbers_of(samples.reader_bits[index])
+    name, numbers = str(samples.sample_id[index]), reader_indices(samples.reader_bits[index])
     masks, offsets_mm = predictions.masks(name), predictions.offsets_mm
     probability = predictions.probability(name) if "probability" in predictions.arrays else None
     sampled = predictions.read("samples", name) > 0 if "samples" in predictions.arrays else None

@@ -30,7 +30,7 @@ from quorum.core.tables import read_table
 from quorum.evaluation.comparison import with_consensus
 from quorum.evaluation.lesions import score_lesions
 from quorum.evaluation.scores import diagonal_mm, reference_masks, score_structure
-from quorum.samples.own_masks import (
+from quorum.samples.user_masks import (
     covered_by,
     find_lesions,
     nearest_lesion,

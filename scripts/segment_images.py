@@ -37,11 +37,11 @@ from quorum.core.tables import write_table
 from quorum.datasets.folder import read_sample
 from quorum.datasets.layouts import dicom, image_stem
 from quorum.datasets.layouts.pairs import CHANNEL
-from quorum.images.dicom_files import STACKS
+from quorum.images.dicom_files import STACK_MODALITIES
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, SUFFIXES, read_header, write_volume
 from quorum.images.resampling import resample_all
-from quorum.images.scans import Images
+from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import axial_order, even_geometry, to_axial
 from quorum.prediction.predict import ready_network, whole_probability
 from quorum.samples.grid import shape_on_grid, to_grid
@@ -97,7 +97,7 @@ def list_images(folder: Path, num_channels: int) -> dict:
 def list_series(folder: Path) -> dict:
     """Return each DICOM series' UID, by the series' folder, numbered if it has several."""
     places, files = {}, dicom.index_of(str(folder))[0]
-    files = files[files["modality"].isin(STACKS)]
+    files = files[files["modality"].isin(STACK_MODALITIES)]
     for uid, own in files.groupby("series_uid"):
         place = Path(own["path"].iloc[0]).parent.parts or (folder.resolve().name,)
         places.setdefault("_".join(place), []).append(uid)
@@ -120,7 +120,7 @@ def prepare(name: str, place, model: dict, folder: Path) -> tuple:
     `place` are its files, or the UID of a series in the folder.
     """
     is_series, is_ct = isinstance(place, str), model["image_unit"] == "HU"
-    images = Images(files=dicom.index_of(str(folder))[0], root=str(folder)) if is_series else None
+    images = ScanIndex(files=dicom.index_of(str(folder))[0], root=str(folder)) if is_series else None
     case = {"name": name, "patient": name, "images": [place] if is_series else place}
     case |= {"structures": dict.fromkeys(model["structures"]), "is_ct": is_ct}
     sample = read_sample({}, {"case": case | {"is_series": is_series}}, images)

@@ -17,7 +17,7 @@ from plan_shards import shard_name
 
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.lidc.nodules import nodule_strata
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 from quorum.samples.listing import write_rows
 from quorum.samples.shards import open_shards
 
@@ -28,7 +28,7 @@ def write_plan(path, nodules, contours=None) -> Path:
     write_table(nodules, table, "nodules", {})
     nodules = read_table(table, "nodules")  # as a run has them
     wanted = {name for ids in nodules["annotation_ids"] for name in ids}
-    known = outlines_by_annotation(read_table(contours, "contours"), wanted) if contours else {}
+    known = contours_by_annotation(read_table(contours, "contours"), wanted) if contours else {}
     strata = nodule_strata(nodules) if len(nodules) else []
     rows = [
         {**row, "strata": own, "images": [row["series_uid"]],

@@ -24,7 +24,7 @@ from quorum.images.geometry import Axis, Geometry
 from quorum.samples.consensus import TIE_RULE, level_mask
 from quorum.samples.sample import Sample
 from quorum.samples.shard_writer import ShardWriter
-from quorum.samples.shards import MAX_READERS
+from quorum.samples.sample import MAX_READERS
 
 SHAPE = (40, 80, 80)
 

@@ -20,7 +20,7 @@ from s3_server import put_series
 from workflow_copy import ROOT
 
 from quorum.core.tables import read_table
-from quorum.sources.register import index_path
+from quorum.sources.idc_index import index_path
 
 ROOT_UID = "1.2.826.0.1.3680043.8.498"
 SIZE = 512

@@ -6,7 +6,7 @@ import pytest
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import load_yaml, merge
 from quorum.networks import check_crop
-from quorum.samples.grid import bright_range
+from quorum.samples.grid import intensity_window
 from quorum.samples.sample import Sample
 from quorum.tasks import make_plan
 from quorum.training.auto_settings import settle
@@ -48,7 +48,7 @@ def test_lesions_of_one_value_have_a_window(settings, background, window):
     image, mask = np.full((1, 8, 8, 8), background, np.int16), np.zeros((1, 8, 8, 8), np.uint8)
     mask[:, 2:6, 2:6, 2:6] = 1
     image[mask > 0] = 40
-    found = bright_range(Sample("a", "p", image, mask))
+    found = intensity_window(Sample("a", "p", image, mask))
     assert found == window
     assert settle(settings, about((1, 1, 1), (64,) * 3, found))["intensity"]["noise_hu"] > 0
 

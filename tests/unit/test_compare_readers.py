@@ -7,14 +7,14 @@ from annotation_factory import cube_outlines, make_tables, real_tables, write_ta
 from compare_readers import compare_nodule, majority_of_others, reader_masks
 
 from quorum.core.tables import read_table, write_table
-from quorum.images.outlines import Outline
+from quorum.images.contours import Contour
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)
 SPACING_MM = (2.0, 0.5, 0.5)
 
 
 def reader(row: int, half: int) -> list:
-    return [Outline(z, True, rows, cols) for z, rows, cols in cube_outlines(20, row, 100, half)]
+    return [Contour(z, True, rows, cols) for z, rows, cols in cube_outlines(20, row, 100, half)]
 
 
 def run(tables: dict, nodules, out, threads=1):
@@ -53,7 +53,7 @@ def test_blocks_of_three_readers():
 
 
 def test_one_empty_mask_is_zero_and_counted():
-    flat = [Outline(-60.0, True, np.array([100, 100, 101]), np.array([100, 101, 100]))]
+    flat = [Contour(-60.0, True, np.array([100, 100, 101]), np.array([100, 101, 100]))]
     rows = compare_nodule(("n", [reader(100, 4), flat, flat], Z_MM, SPACING_MM))
     assert (rows[0]["dice"], rows[0]["is_empty_mask"]) == (0, True)
     assert np.isnan(rows[0]["hd95_mm"])
@@ -72,12 +72,12 @@ def test_a_single_reader_has_nobody_to_compare_with(tmp_path):
 
 
 def test_uneven_slices_use_their_own_z(tmp_path):
-    high = [Outline(Z_MM[22], True, *ring_at(100))]
-    low = [Outline(Z_MM[20], True, *ring_at(100))]
+    high = [Contour(Z_MM[22], True, *ring_at(100))]
+    low = [Contour(Z_MM[20], True, *ring_at(100))]
     even = compare_nodule(("n", [low, high], Z_MM, SPACING_MM))[0]
     shifted = Z_MM.copy()
     shifted[22:] += 30
-    high = [Outline(shifted[22], True, *ring_at(100))]
+    high = [Contour(shifted[22], True, *ring_at(100))]
     uneven = compare_nodule(("n", [low, high], shifted, SPACING_MM))[0]
     assert even["assd_mm"] == pytest.approx(4)
     assert uneven["assd_mm"] == pytest.approx(34)

@@ -10,7 +10,7 @@ from quorum.core.errors import InputError
 from quorum.samples.consensus import (
     consensus_mask,
     level_mask,
-    others_mask,
+    leave_one_out_mask,
     reader_mask,
     share_of_readers,
     staple_probability,
@@ -62,7 +62,7 @@ def test_staple_is_cut_at_one_half():
 
 def test_the_majority_of_the_others_leaves_the_reader_out():
     others = [bin(bits & 0b1101).count("1") >= 2 for bits in range(16)]
-    assert others_mask(EVERY, 4, 1).tolist() == others
+    assert leave_one_out_mask(EVERY, 4, 1).tolist() == others
 
 
 @settings(deadline=None)
@@ -71,8 +71,8 @@ def test_the_others_do_not_depend_on_the_reader_left_out(num_readers, data):
     left_out = data.draw(st.integers(0, num_readers - 1))
     bits = np.arange(1 << num_readers, dtype=np.uint8)
     flipped = bits ^ np.uint8(1 << left_out)
-    found = others_mask(bits, num_readers, left_out)
-    assert np.array_equal(found, others_mask(flipped, num_readers, left_out))
+    found = leave_one_out_mask(bits, num_readers, left_out)
+    assert np.array_equal(found, leave_one_out_mask(flipped, num_readers, left_out))
 
 
 @pytest.mark.parametrize("consensus", ["mayority", "reader", "reader0", "reader5", 0, 1.5, "nan"])

@@ -14,7 +14,7 @@ from image_tables import arguments, fill_rows
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.table_one import cut, model_dice
-from quorum.images.dicom_headers import UNKNOWN, age_years, header_facts, header_json, read_facts
+from quorum.images.dicom_headers import UNKNOWN, age_years, header_demographics, header_json, read_demographics
 
 # Patient, series, nodule, diameter [mm], Dice of seed 0 and of seed 1.
 NODULES = [
@@ -153,12 +153,12 @@ def test_the_header_of_an_old_export_without_preamble_is_kept(tmp_path):
     bare = pydicom.Dataset(pydicom.dcmread(path))
     pydicom.dcmwrite(path, bare, implicit_vr=True, little_endian=True)
     assert b"DICM" not in path.read_bytes()[:132]
-    assert header_facts(header_json(path))["sex"] == "female"
+    assert header_demographics(header_json(path))["sex"] == "female"
 
 
 def test_a_real_header_states_sex_and_age(real_data):
     path = next((real_data / "lidc-dicom").rglob("*.dcm"))
-    facts = header_facts(header_json(path))
+    facts = header_demographics(header_json(path))
     assert set(facts) == {"sex", "age_years", "contrast"}
     assert facts["contrast"] in ("named in the header", "none named")
 
@@ -180,7 +180,7 @@ def test_a_number_on_an_edge_belongs_to_the_group_above():
 def test_no_headers_give_no_facts(tmp_path):
     schema = pa.schema([("series_uid", pa.string()), ("header", pa.string())])
     pq.write_table(schema.empty_table(), tmp_path / "h.parquet")
-    assert len(read_facts([tmp_path / "h.parquet"])) == 0
+    assert len(read_demographics([tmp_path / "h.parquet"])) == 0
 
 
 def test_a_split_of_another_cohort_and_scores_of_another_kind_are_refused(flags, tmp_path):

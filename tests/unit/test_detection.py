@@ -20,7 +20,7 @@ from quorum.datasets import lidc_scans, pasted_nodules, phantom_lungs
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.lungs import fill_sides, find_lungs
-from quorum.images.scans import Images
+from quorum.images.scans import ScanIndex
 from quorum.networks import build_network
 from quorum.prediction import find_nodules as finder
 from quorum.report.inputs import Inputs
@@ -216,7 +216,7 @@ def test_a_scan_of_lidc_that_can_not_be_used_is_dropped_with_its_reason(tmp_path
 def test_a_downloaded_scan_that_check_images_excluded_stays_out(tmp_path):
     """Only that step knows the configured limits, and how many slices the index lists."""
     finding = {"series_uid": "1.2", "decision": "excluded", "reason": "incomplete: 4 of 9 files"}
-    images = Images(findings=pd.DataFrame([finding | {"uncovered_nodules": []}]))
+    images = ScanIndex(findings=pd.DataFrame([finding | {"uncovered_nodules": []}]))
     with pytest.raises(Dropped) as dropped:
         lidc_scans.read_sample({}, {"path": str(tmp_path / "1.2")}, images)
     assert dropped.value.detail == finding["reason"]

@@ -21,7 +21,7 @@ from quorum.core.tables import read_table
 from quorum.sources.manifest import check_listing, doubled_instance, inspect_file
 from quorum.sources.s3 import bucket_url
 from quorum.sources.shard_download import Progress, only_job
-from quorum.sources.transfers import Client, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, StoredFile, TransferError
 
 # Headers are damaged on purpose: a warning for each would hide the actual failure.
 pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")
@@ -81,7 +81,7 @@ def test_a_second_run_fetches_nothing(stand, monkeypatch):
     partial = stand.folder / "results" / ".partial" / SHARD
     partial.parent.mkdir()
     os.replace(stand.folder / "kept", partial)
-    monkeypatch.setattr(Client, "fetch", None)
+    monkeypatch.setattr(HttpClient, "fetch", None)
     run(stand)
     assert content(stand) == before
 
@@ -95,13 +95,13 @@ def test_a_verified_file_that_was_damaged_since_is_fetched_again(stand, monkeypa
     path = sorted(partial.rglob("*.dcm"))[2]
     data = path.read_bytes()
     path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
-    fetched, fetch = [], Client.fetch
+    fetched, fetch = [], HttpClient.fetch
 
     def note(self, url, place, **more):
         fetched.append((place.parent.name, place.name))
         fetch(self, url, place, **more)
 
-    monkeypatch.setattr(Client, "fetch", note)
+    monkeypatch.setattr(HttpClient, "fetch", note)
     run(stand)
     assert content(stand) == before
     assert fetched == [(path.parent.name, path.name)]
@@ -118,7 +118,7 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(stand, monkeypa
     assert not (stand.folder / "results" / SHARD).exists()
     assert not (stand.folder / "results" / f"{SHARD}.csv").exists()
     monkeypatch.setattr("quorum.sources.shard_download.starting_run", lambda: None)
-    monkeypatch.setattr(Client, "fetch", None)
+    monkeypatch.setattr(HttpClient, "fetch", None)
     run(stand)
     assert len(content(stand)) == 6
 

@@ -156,7 +156,7 @@ def test_the_real_study_and_frame_are_those_of_the_source(real, real_data):
     assert "PHANTOM" not in seg.SeriesDescription
 
 
-def numbers_of(report) -> dict:
+def reader_indices(report) -> dict:
     """Return the report's numbers: tracking identifier and concept to (value, unit)."""
     found = {}
     measured = next(
@@ -183,7 +183,7 @@ def test_the_report_states_the_volume_of_the_segments_voxels(real):
     report = pydicom.dcmread(next(real[1].rglob("*.sr.dcm")))
     seg_path = next(real[1].rglob("*.seg.dcm"))
     table = read_table(real[1] / "masks.csv", "exported_masks").set_index("subject")
-    numbers = numbers_of(report)
+    numbers = reader_indices(report)
     assert len(numbers) == 4
     sample_id = seg_path.name.removesuffix(".seg.dcm")
     for number, (subject, row) in enumerate(table.iterrows(), 1):
@@ -209,7 +209,7 @@ def test_an_empty_prediction_is_counted_and_has_no_segment(phantom, tmp_path):
     assert list(table["num_voxels"] > 0) == [True, False]
     seg = pydicom.dcmread(next(out.rglob("*.seg.dcm")))
     assert len(seg.SegmentSequence) == 1
-    assert len(numbers_of(pydicom.dcmread(next(out.rglob("*.sr.dcm"))))) == 2
+    assert len(reader_indices(pydicom.dcmread(next(out.rglob("*.sr.dcm"))))) == 2
 
 
 def no_headers(results):

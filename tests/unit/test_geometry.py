@@ -45,7 +45,7 @@ def test_a_slice_reaches_half_way_and_never_into_a_hole():
     assert axis.spacing_mm == 2.0
     assert axis.lower_mm.tolist() == [-1, 1, 3, 11, 13]
     assert axis.upper_mm.tolist() == [1, 3, 5, 13, 15]
-    assert axis.holds([-1, 0.9, 4.99, 5.01, 10.9, 11, 14.99, 15]).tolist() == [
+    assert axis.contains([-1, 0.9, 4.99, 5.01, 10.9, 11, 14.99, 15]).tolist() == [
         True, True, True, False, False, True, True, False,
     ]  # fmt: skip
 
@@ -104,7 +104,7 @@ def test_a_cube_is_centred_and_canonical(direction, shape):
 def test_places_of_a_grid_are_where_its_voxels_are():
     series = make(direction=FLIPPED).canonical()
     cube = cube_geometry(series, [5.0, -25.0, 35.0], shape=(3, 3, 3), spacing_mm=1.0)
-    places = series.places_of(cube)
+    places = series.positions_of(cube)
     lps = series.to_lps_mm([places[0][2], places[1][0], places[2][1]])
     assert lps == pytest.approx(cube.index_to_lps((2, 0, 1)))
 
@@ -112,7 +112,7 @@ def test_places_of_a_grid_are_where_its_voxels_are():
 def test_a_grid_of_other_axes_is_refused():
     tilted = np.array([[0.8, 0.6, 0], [-0.6, 0.8, 0], [0, 0, 1.0]])
     with pytest.raises(InputError, match="parallel"):
-        make().places_of(make(direction=tilted))
+        make().positions_of(make(direction=tilted))
 
 
 @pytest.mark.parametrize("geometry", [None, "1 mm", make((4, 4, 4))])
@@ -131,5 +131,5 @@ def test_the_part_of_a_geometry_stays_in_place():
 
 def test_reach_is_the_voxels_between_two_places():
     axis = Axis.regular(10, 2.0)
-    assert axis.reach(3.9, 8.0) == (2, 5)
-    assert axis.reach(-9, -5) == (0, 0)
+    assert axis.index_range(3.9, 8.0) == (2, 5)
+    assert axis.index_range(-9, -5) == (0, 0)

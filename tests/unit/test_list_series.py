@@ -12,7 +12,7 @@ from list_series import join_series
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.datasets.lidc import pylidc_database
-from quorum.sources.register import COLUMNS, collection_series, index_path
+from quorum.sources.idc_index import COLUMNS, collection_series, index_path
 
 TWICE = ["0132", "0151", "0315", "0332", "0355", "0365", "0442", "0484"]
 

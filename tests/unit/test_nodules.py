@@ -116,7 +116,7 @@ def test_ratings_and_ids_travel_with_the_cube(tmp_path):
     ("findings", "changes", "reason"),
     [
         ({"decision": "excluded", "reason": "slices missing"}, {}, "series excluded"),
-        ({"uncovered_nodules": ["n1"]}, {}, "outlines without image"),
+        ({"uncovered_nodules": ["n1"]}, {}, "contours without image"),
         ({}, {"series_uid": "1.2.99"}, "no images"),
         ({}, {"row0": 300}, "outside the images"),
         ({}, {"position_lps_mm": [-70.0, -50.0, -84.6]}, "outline between slices"),

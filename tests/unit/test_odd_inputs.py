@@ -114,7 +114,7 @@ def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tm
         paths[lost].unlink()
     in_lesion, elsewhere = read(tmp_path).values()
     assert str(in_lesion) == (
-        "outlines without image: 1 of 3 outlined slices are missing in the series"
+        "contours without image: 1 of 3 outlined slices are missing in the series"
     )
     assert is_whole(elsewhere)
     assert "1 gaps (3 mm) left uncovered" in elsewhere.repairs
@@ -301,7 +301,7 @@ def test_an_image_without_values_decides_nothing_and_one_without_its_lesion_is_d
     image[0] = np.inf
     write(tmp_path / "images/c.nii.gz", image)
     samples = read(tmp_path)
-    assert (samples["a"].reason, samples["b"].reason) == ("empty image", "outlines without image")
+    assert (samples["a"].reason, samples["b"].reason) == ("empty image", "contours without image")
     assert samples["c"].image.max() == samples["d"].image.max() == VOLUME.max(), "still in HU"
     assert not samples["c"].coverage[0].any()
 

@@ -11,21 +11,21 @@ from pylidc_today import import_pylidc
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.geometry import nearest_index
-from quorum.images.outlines import (
-    Outline,
+from quorum.images.contours import (
+    Contour,
     annotation_mask,
-    fill_outlines,
-    outline_box,
-    outlines_by_annotation,
+    fill_contours,
+    contour_box,
+    contours_by_annotation,
     slice_masks,
 )
 
 POINTS = st.lists(st.tuples(st.integers(-3, 14), st.integers(-3, 14)), min_size=1, max_size=12)
 
 
-def outline(points, z_mm=0.0, is_inclusion=True) -> Outline:
+def outline(points, z_mm=0.0, is_inclusion=True) -> Contour:
     rows, columns = np.array(points).T
-    return Outline(z_mm, is_inclusion, rows, columns)
+    return Contour(z_mm, is_inclusion, rows, columns)
 
 
 def draw_outlines(*arguments):
@@ -33,8 +33,8 @@ def draw_outlines(*arguments):
     return mask
 
 
-def square(half, is_inclusion=True, z_mm=0.0) -> Outline:
-    return Outline(z_mm, is_inclusion, *ring(10, 10, half))
+def square(half, is_inclusion=True, z_mm=0.0) -> Contour:
+    return Contour(z_mm, is_inclusion, *ring(10, 10, half))
 
 
 def test_points_lie_outside():
@@ -52,7 +52,7 @@ def test_exclusion_takes_off_its_inside_and_its_points():
 
 def test_rows_and_columns_are_not_exchanged():
     rows, columns = np.array([2, 2, 8, 8]), np.array([3, 6, 6, 3])
-    mask = draw_outlines([Outline(0.0, True, rows, columns)], (0, 10), (0, 10))
+    mask = draw_outlines([Contour(0.0, True, rows, columns)], (0, 10), (0, 10))
     inside = np.argwhere(mask)
     assert inside[:, 0].max() > 6 >= inside[:, 1].max()
 
@@ -65,7 +65,7 @@ def test_even_odd_rule_is_matplotlibs(points):
     closed = np.array([*points, points[0]])
     grid = np.argwhere(np.ones((12, 12), bool))
     expected = Path(closed, closed=True).contains_points(grid).reshape(12, 12)
-    found = fill_outlines([square(3), outline(points), square(2)], (0, 12), (0, 12))
+    found = fill_contours([square(3), outline(points), square(2)], (0, 12), (0, 12))
     np.testing.assert_array_equal(found[1], expected)
 
 
@@ -99,7 +99,7 @@ def test_slice_without_enclosed_voxel_stays_in_the_extent():
     masks = slice_masks(both, (0, 20), (0, 20))
     assert list(masks) == [2.0, 4.0]
     assert not masks[4.0].any()
-    assert outline_box(both, z_mm) == ((1, 3), (7, 14), (7, 14))
+    assert contour_box(both, z_mm) == ((1, 3), (7, 14), (7, 14))
 
 
 def test_annotation_mask_places_slices_and_clips():
@@ -127,7 +127,7 @@ def test_nearest_slice_is_the_first_smallest_distance(tenths, z_mm):
 def test_a_lacking_annotation_is_named():
     contours = make_contours({"7": ("1.2.3", [(0.0, *ring(5, 5, 2))])})
     with pytest.raises(InputError, match="8"):
-        outlines_by_annotation(contours, ["7", "8"])
+        contours_by_annotation(contours, ["7", "8"])
 
 
 @pytest.mark.slow
@@ -138,11 +138,11 @@ def test_masks_equal_pylidcs_boolean_mask():
     slices = read_table(tables["slices"], "slices")
     z_of = {uid: z.to_numpy(float) for uid, z in slices.groupby("series_uid")["z_mm"]}
     marks = pylidc.query(pylidc.Annotation).order_by(pylidc.Annotation.id).all()[::17]
-    outlines = outlines_by_annotation(contours, [str(mark.id) for mark in marks])
+    outlines = contours_by_annotation(contours, [str(mark.id) for mark in marks])
     num_exclusions = 0
     for mark in marks:
         ours, z_mm = outlines[str(mark.id)], z_of[mark.scan.series_instance_uid]
-        box = outline_box(ours, z_mm)
+        box = contour_box(ours, z_mm)
         rows, columns, slices_of_mark = ((low, high + 1) for low, high in mark.bbox_matrix())
         assert box == (slices_of_mark, rows, columns)
         theirs = mark.boolean_mask().transpose(2, 0, 1)
@@ -161,7 +161,7 @@ def test_every_real_volumes_mask_is_the_union_of_its_readers(real_data):
     slices = read_table(tables["slices"], "slices")
     z_of = {uid: z.to_numpy(float) for uid, z in slices.groupby("series_uid")["z_mm"]}
     wanted = {name for ids in volumes["annotation_ids"] for name in ids.split()}
-    outlines = outlines_by_annotation(read_table(tables["contours"], "contours"), wanted)
+    outlines = contours_by_annotation(read_table(tables["contours"], "contours"), wanted)
     unequal = []
     for volume in volumes.itertuples():
         path = real_data / "lidc-vois" / "masks" / volume.file

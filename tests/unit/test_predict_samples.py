@@ -19,7 +19,7 @@ from quorum.evaluation.analysis_plan import read_frozen_plan
 from quorum.prediction.predict import joint_answer
 from quorum.prediction.prediction_files import PredictionsWriter, open_predictions
 from quorum.samples.clicks import click_points, crop_starts
-from quorum.samples.consensus import others_mask
+from quorum.samples.consensus import leave_one_out_mask
 from quorum.samples.shards import open_shards
 from quorum.tasks.segmentation.calibrate import (
     TEMPERATURES,
@@ -434,7 +434,7 @@ def test_the_others_are_the_majorities_without_each_reader(tmp_path):
     assert found.shape == (3, 4, 20, 40, 40)
     for row, count in enumerate(counts[:2]):
         for reader in range(count):
-            others = others_mask(readers[row], count, reader) & (coverage[row] > 0)
+            others = leave_one_out_mask(readers[row], count, reader) & (coverage[row] > 0)
             assert np.array_equal(found[row, reader], others)
     assert not found[1, 3].any()
     assert np.array_equal(found[2, 0], consensus[2, 0])

@@ -24,7 +24,7 @@ from quorum.datasets.lidc.annotations import (
 )
 from quorum.datasets.lidc.pylidc_database import parse_coords
 from quorum.datasets.lidc.ratings import RATINGS, is_out_of_range
-from quorum.images.outlines import Outline
+from quorum.images.contours import Contour
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +88,7 @@ def test_coords_are_columns_then_rows():
 
 
 def test_a_blocks_extent_diameter_and_volume():
-    outlines = [Outline(z, True, rows, columns) for z, rows, columns in cube_outlines(5, 9, 9, 3)]
+    outlines = [Contour(z, True, rows, columns) for z, rows, columns in cube_outlines(5, 9, 9, 3)]
     found = describe_outlines(outlines, SPACING_MM, PIXEL_MM)
     assert (found["min_row"], found["max_row"], found["num_contours"]) == (6, 12, 3)
     assert found["diameter_mm"] == pytest.approx(6 * np.sqrt(2) * PIXEL_MM, abs=1e-6)
@@ -98,9 +98,9 @@ def test_a_blocks_extent_diameter_and_volume():
 
 
 def test_diameter_is_within_one_outline():
-    far = [Outline(0.0, True, *ring(10, 10, 2)), Outline(0.0, True, *ring(90, 10, 2))]
+    far = [Contour(0.0, True, *ring(10, 10, 2)), Contour(0.0, True, *ring(90, 10, 2))]
     assert max_diameter_px(far) == pytest.approx(4 * np.sqrt(2))
-    assert max_diameter_px([Outline(0.0, True, np.array([3]), np.array([4]))]) == 0
+    assert max_diameter_px([Contour(0.0, True, np.array([3]), np.array([4]))]) == 0
 
 
 def test_scales():

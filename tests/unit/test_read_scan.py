@@ -33,7 +33,7 @@ from quorum.prediction.growth import coarse_image, growth_of, register
 from quorum.prediction.lungs import lungs_of
 from quorum.prediction.regions import point_region, predict_region
 from quorum.samples.consensus import dice
-from quorum.samples.own_masks import read_readers
+from quorum.samples.user_masks import read_readers
 from quorum.samples.shards import open_shards
 from quorum.sources.any_series import open_series
 

@@ -13,7 +13,7 @@ from quorum.core.tables import read_table
 from quorum.datasets.lidc.marks import make_mark, mark_voxels, measure_overlap
 from quorum.datasets.lidc.reader_grouping import group_readers
 from quorum.datasets.lidc.reader_nodules import read_overrides
-from quorum.images.outlines import Outline, pieces_of
+from quorum.images.contours import Contour, pieces_of
 
 SLICES = LOWEST_Z_MM + SPACING_MM * np.arange(NUM_SLICES)
 PIXEL_MM = 0.5
@@ -22,7 +22,7 @@ PIXEL_MM = 0.5
 def block(name: str, reader: int, row: int, *, half: int = 5, slice_index: int = 20, num: int = 3):
     """A mark that encloses a block of (2 half - 1) pixels around (row, 100)."""
     outlines = [
-        Outline(z, True, np.array(rows), np.array(columns))
+        Contour(z, True, np.array(rows), np.array(columns))
         for z, rows, columns in cube_outlines(slice_index, row, 100, half, num)
     ]
     return make_mark(name, reader, outlines, PIXEL_MM)

@@ -14,10 +14,10 @@ from sample_steps import make_cubes, write_plan
 
 from quorum.core.tables import read_table
 from quorum.images.geometry import flip_array
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 from quorum.images.resampling import resample_image
 from quorum.images.scans import choose_scan, scans_of
-from quorum.samples.reader_masks import draw_readers
+from quorum.samples.reader_masks import rasterize_readers
 
 CRITERIA = {
     "min_annotations": 3,
@@ -99,7 +99,7 @@ def scans_by_path(chain) -> dict:
     places = read_table(chain["places"], "series_slices")
     scans = {}
     for _, rows in places.groupby("series_uid"):
-        scans.update({scan.first["path"]: scan for scan in scans_of(rows, str(chain["root"]))})
+        scans.update({scan.first_row["path"]: scan for scan in scans_of(rows, str(chain["root"]))})
     return scans
 
 
@@ -121,13 +121,13 @@ def test_every_real_mask_is_the_union_of_its_readers_voxel_for_voxel(volumes, re
     import SimpleITK as sitk
 
     listed = pd.read_csv(real_data / "lidc-vois" / "volumes.csv", dtype=str)
-    outlines = outlines_by_annotation(read_table(volumes["contours"], "contours"))
+    outlines = contours_by_annotation(read_table(volumes["contours"], "contours"))
     scans = scans_by_path(volumes)
     equal = flipped = 0
     for row in listed.itertuples():
         raster = scans[f"lidc-vois/images/{row.file}"].raster
         own = [outlines[name] for name in row.annotation_ids.split()]
-        native = draw_readers(own, raster, margin_mm=1.0)
+        native = rasterize_readers(own, raster, margin_mm=1.0)
         mask = sitk.GetArrayFromImage(sitk.ReadImage(str(real_data / "lidc-vois/masks" / row.file)))
         equal += np.array_equal(placed(native, raster.geometry), mask > 0)
         flipped += raster.geometry.direction[0, 0] < 0
@@ -185,7 +185,7 @@ def assert_kernel(cubes, chain, num_voxels: int):
 @pytest.mark.slow
 def test_hu_are_the_stated_kernel_applied_to_the_volumes(volumes, tmp_path):
     plan = read_table(volumes["nodules"], "nodules")
-    flipped = {scan.first["series_uid"] for scan in scans_by_path(volumes).values()
+    flipped = {scan.first_row["series_uid"] for scan in scans_by_path(volumes).values()
                if scan.raster.geometry.direction[0, 0] < 0}  # fmt: skip
     is_flipped = plan["series_uid"].isin(flipped)
     chosen = plan[is_flipped.to_numpy() | (np.arange(len(plan)) % 35 == 0)]

@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.geometry import Axis, Geometry, cube_geometry
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 from quorum.images.resampling import axis_weights, highest_voxels, resample_image, resample_mask
 from quorum.images.scans import Raster
 from quorum.samples.checks import MAX_ABSOLUTE_BIAS, MAX_SIGNED_BIAS, SMALL_DIAMETER_MM
 from quorum.samples.consensus import level_mask
-from quorum.samples.reader_masks import draw_readers, readers_on_lattice
+from quorum.samples.reader_masks import rasterize_readers, resample_readers
 
 
 def box_geometry(shape, spacing, first=(0.0, 0.0, 0.0)):
@@ -198,7 +198,7 @@ def grid_bias() -> pd.DataFrame:
     slices = read_table(paths["slices"], "slices")
     z_of = {uid: np.unique(part.to_numpy()) for uid, part in slices.groupby("series_uid")["z_mm"]}
     contours = read_table(paths["contours"], "contours")
-    outlines = outlines_by_annotation(contours, set(nodules["annotation_ids"].explode()))
+    outlines = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
     rows = []
     for nodule in nodules.itertuples():
         z_mm, pixel_mm = z_of[nodule.series_uid], series["pixel_spacing_mm"][nodule.series_uid]
@@ -207,14 +207,14 @@ def grid_bias() -> pd.DataFrame:
             (Axis.uneven(z_mm - z_mm[0]), plane, plane), np.array([0, 0, z_mm[0]]), np.eye(3)
         )
         raster = Raster(geometry)
-        native = draw_readers(
+        native = rasterize_readers(
             [outlines[name] for name in nodule.annotation_ids], raster, margin_mm=1.0
         )
         center = raster.center_lps_mm(
             nodule.center_row_px, nodule.center_column_px, nodule.center_z_mm
         )
         cube = cube_geometry(geometry, center, shape=(40, 80, 80), spacing_mm=1.0)
-        readers, _ = readers_on_lattice(native, cube)
+        readers, _ = resample_readers(native, cube)
         volumes = {f"reader{k + 1}": (v, (readers >> k & 1).sum()) for k, v in
                    enumerate(native.volumes_mm3())}  # fmt: skip
         volumes["consensus"] = (native.consensus_mm3(), level_mask(readers, 4, 0.5).sum())

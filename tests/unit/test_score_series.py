@@ -11,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.scores import reference_masks, score_structure
-from quorum.samples.own_masks import read_readers
+from quorum.samples.user_masks import read_readers
 
 SHAPE = (40, 50, 60)
 ORIGIN = np.array([-20.0, 15.0, -100.0])

@@ -33,7 +33,7 @@ from quorum.datasets.phantom.nodules import WALL_CONTACT_MM, fine_share, make_bo
 from quorum.datasets.phantom.patient import generator, slab_of
 from quorum.datasets.phantom.scanner import enlarge, noise_slices, render_slices
 from quorum.datasets.phantom.vessels import feeders
-from quorum.images.outlines import annotation_mask, outline_box
+from quorum.images.contours import annotation_mask, contour_box
 from quorum.samples.listing import read_rows
 
 TURNED, THICK, UNEVEN = "LIDC-IDRI-0262", "LIDC-IDRI-0001", "LIDC-IDRI-0002"
@@ -185,7 +185,7 @@ def test_latent_surface_is_on_the_readers_and_on_the_series_raster(files, inputs
             z_mm, [float(dataset.ImagePositionPatient[2]) for dataset in slices]
         )
         readers = outlines[nodule["sample_id"]]
-        box = outline_box([outline for reader in readers for outline in reader], z_mm)
+        box = contour_box([outline for reader in readers for outline in reader], z_mm)
         votes = np.mean([annotation_mask(reader, z_mm, box) for reader in readers], axis=0)
         placed = np.zeros((len(z_mm), AXIAL_PIXELS, AXIAL_PIXELS), bool)
         window = tuple(

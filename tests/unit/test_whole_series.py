@@ -11,10 +11,10 @@ from quorum.export.dicom_seg import headers_of, on_stored_slices
 from quorum.export.dicom_seg import make_seg as make_nodule_seg
 from quorum.export.masks import Subject
 from quorum.images.dicom_headers import header_rows
-from quorum.images.outlines import Outline
-from quorum.images.scans import Images
+from quorum.images.contours import Contour
+from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import draw_masks, even_geometry, read_series, to_axial
-from quorum.samples.reader_masks import draw_readers
+from quorum.samples.reader_masks import rasterize_readers
 from quorum.sources.local_files import read_index
 
 CENTER, RADIUS_MM = np.array([3.0, -12.0, 25.0]), 8.0
@@ -44,9 +44,9 @@ def write_ball(folder, orientation=AXIAL, step=(0, 0, 1.5), num_slices=31, first
     return paths, np.array(masks)
 
 
-def open_images(folder) -> Images:
+def open_images(folder) -> ScanIndex:
     """Return the images of a folder, without tables."""
-    return Images(files=read_index(folder)[0], root=folder)
+    return ScanIndex(files=read_index(folder)[0], root=folder)
 
 
 def check_ball(mask, geometry):
@@ -115,6 +115,6 @@ def test_outlines_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):
         if mask.any():
             (contour,) = find_contours(np.pad(mask, 1).astype(float), 0.01)
             rows, columns = np.rint(contour[:-1].T - 1).astype(int)
-            outlines.append(Outline(position[2], True, rows, columns))
-    native = draw_readers([outlines], scan.raster, margin_mm=2.0)
+            outlines.append(Contour(position[2], True, rows, columns))
+    native = rasterize_readers([outlines], scan.raster, margin_mm=2.0)
     check_ball(native.readers > 0, native.geometry)

@@ -1,4 +1,4 @@
-# The annotations of LIDC-IDRI's readers: series, outlines, nodules. No images yet.
+# The annotations of LIDC-IDRI's readers: series, contours, nodules. No images yet.
 
 
 rule list_series:
@@ -7,14 +7,26 @@ rule list_series:
         series="<results>/list_series/series.csv",
         slices="<results>/list_series/slices.parquet",
     localrule: True
+    log:
+        "<logs>/list_series/list_series.log",
+    benchmark:
+        "<benchmarks>/list_series/list_series.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        index=config["source"]["index"],
+        script=script("list_series"),
+        code=step_code("list_series"),
+        flags=as_flags(index=SOURCE.index),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --out-series {output.series:q}"
+        " --out-slices {output.slices:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule read_annotations:
-    """Read every reader's outlines and ratings, in pixel coordinates."""
+    """Read every reader's contours and ratings, in pixel coordinates."""
     input:
         series=rules.list_series.output.series,
         xml_annotations=branch(IS_XML, "<results>/read_xml/annotations.csv"),
@@ -23,14 +35,29 @@ rule read_annotations:
         annotations="<results>/read_annotations/annotations.csv",
         contours="<results>/read_annotations/contours.parquet",
     localrule: True
+    log:
+        "<logs>/read_annotations/read_annotations.log",
+    benchmark:
+        "<benchmarks>/read_annotations/read_annotations.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        source=config["read_annotations"]["source"],
+        script=script("read_annotations"),
+        code=step_code("read_annotations"),
+        optional=optional_inputs("xml_annotations", "xml_contours"),
+        flags=as_flags(source=CONFIG.read_annotations.source),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --series {input.series:q}"
+        " {params.optional}"
+        " --out-annotations {output.annotations:q}"
+        " --out-contours {output.contours:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule group_annotations:
-    """Group the annotations that outline the same nodule."""
+    """Group the annotations of the same nodule."""
     input:
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
@@ -38,12 +65,31 @@ rule group_annotations:
         contours=rules.read_annotations.output.contours,
         sessions=branch(IS_XML, "<results>/read_xml/sessions.csv"),
         points=branch(IS_XML, "<results>/read_xml/points.csv"),
-        overrides=local("config/overrides.csv"),
+        overrides=config_file("config/overrides.csv"),
     output:
         nodules="<results>/group_annotations/nodules.csv",
         decisions="<results>/group_annotations/decisions.csv",
     localrule: True
+    log:
+        "<logs>/group_annotations/group_annotations.log",
+    benchmark:
+        "<benchmarks>/group_annotations/group_annotations.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        method=config["group_annotations"]["method"],
+        script=script("group_annotations"),
+        code=step_code("group_annotations"),
+        optional=optional_inputs("sessions", "points"),
+        flags=as_flags(CONFIG.group_annotations),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " --annotations {input.annotations:q}"
+        " --contours {input.contours:q}"
+        " --overrides {input.overrides:q}"
+        " {params.optional}"
+        " --out-nodules {output.nodules:q}"
+        " --out-decisions {output.decisions:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

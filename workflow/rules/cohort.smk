@@ -8,20 +8,37 @@ rule select_nodules:
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
         files=branch(IS_LOCAL, "<results>/find_images/files.csv"),
-        splits=config["select_nodules"]["held_out_in"] or [],
+        splits=CONFIG.select_nodules.held_out_in or [],
     output:
         nodules="<results>/select_nodules/nodules.csv",
         attrition=report(
             "<results>/select_nodules/attrition.csv",
-            caption=caption("attrition"),
+            caption="../report/captions/attrition.rst",
             category="Cohort",
         ),
     priority: 1
     localrule: True
+    log:
+        "<logs>/select_nodules/select_nodules.log",
+    benchmark:
+        "<benchmarks>/select_nodules/select_nodules.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        criteria=json.dumps(config["select_nodules"], sort_keys=True),
+        script=script("select_nodules"),
+        code=step_code("select_nodules"),
+        optional=optional_inputs("files", "splits"),
+        flags=as_flags(CONFIG.select_nodules),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " {params.optional}"
+        " --out-nodules {output.nodules:q}"
+        " --out-attrition {output.attrition:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule compare_readers:
@@ -35,5 +52,21 @@ rule compare_readers:
         agreement="<results>/compare_readers/agreement.csv",
     localrule: True
     threads: 1
+    log:
+        "<logs>/compare_readers/compare_readers.log",
+    benchmark:
+        "<benchmarks>/compare_readers/compare_readers.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("compare_readers"),
+        code=step_code("compare_readers"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " --contours {input.contours:q}"
+        " --out-agreement {output.agreement:q}"
+        " --threads {threads}"
+        " > {log:q} 2>&1"

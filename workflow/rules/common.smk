@@ -1,359 +1,352 @@
-# Functions and constants that the rules share. No other rule file defines functions.
-import json
-import os
-import shutil
-import sys
-from pathlib import Path
-
-sys.path.insert(0, str(Path(workflow.basedir, "scripts")))
-
+# The constants and input functions that the rules share. No other file of rules defines functions.
+from quorum.config.experiment import experiment_paths
+from quorum.config.losses import LOSSES
+from quorum.config.network import NETWORKS
+from quorum.config.nnunet import NNUNET_VARIANTS
+from quorum.config.sweeps import EXPERIMENT_NAME
+from quorum.config.types import expand_path
 from quorum.core.code_digest import code_digest
-from quorum.core.config import (
-    EXPERIMENTS,
-    collection_of,
-    PLAN,
-    experiment_diff,
-    experiment_settings,
-    fill_in_path,
-    final_models,
-    has_auto,
-    is_streamed,
-    quoted,
-    seeds_of,
-    shards_at_once,
-)
-from quorum.core.files import listing_digest
+from quorum.core.files import listing_digest, sha256_file
 from quorum.evaluation.published_rows import nearest_experiments, published_files
-from quorum.core.plugs import DATA_SETS, NETWORKS, TASKS, loaded_by_name
-from quorum.core.schema import load_yaml
-from quorum.jobs.flags import read_config
-from quorum.jobs.steps import (
-    complete_rules,
-    folder_defaults,
-    grows,
-    joined,
-    not_recorded,
-    num_devices,
-    num_nodes,
-    open_config,
-    start_run,
+from quorum.jobs.hooks import one_line_errors
+from quorum.jobs.params import (
+    as_flags,
+    files_digest,
+    format_flags,
+    hardware_flags,
+    optional_inputs,
+    per_attempt,
+    project_file,
+    python,
+    script,
+    step_code,
+    untracked_flags,
 )
+from quorum.jobs.study import find_config_file, planned_network
+from quorum.networks import FeatureSourceConfig
+from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES
 
-if config["source"]["kind"] == "folder":
+# Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
+resolve = workflow.pathvars.apply
 
-    configfile: folder_defaults(config)
+# ---- The data set ----
+
+SOURCE = CONFIG.source
+SOURCE_MODULE = type(SOURCE).__module__
+# The rule that supplies the DICOM series, if the data set has any.
+SERIES_RULE = SOURCE.series_rule
+# The data set's entry in config/datasets.yaml, unless it is LIDC-IDRI's nodules or a local folder.
+COLLECTION = SOURCE.downloaded_collection
+IS_LOCAL = SERIES_RULE == "find_images"
+IS_XML = CONFIG.read_annotations.source == "xml"
+# Samples are cubes around places such as nodules; otherwise they are whole images.
+IS_CUT_OUT = CONFIG.make_samples.shape_vox is not None
 
 
-SOURCE, MARKS = open_config(config)
+def optional_path(path, key):
+    return str(expand_path(path, key)) if path else None
 
 
-def making(what):
-    """Return the experiments whose task makes something: `outlines`, `nodules` or `answers`."""
-    tasks = {name: experiment_settings(config, name)["task"] for name in config["experiments"]}
-    return [name for name, task in tasks.items() if what in TASKS.keys(task["name"], "MAKES")]
+with one_line_errors():
+    ROOT = optional_path(SOURCE.root, "source.root")
+    XML_FILES = optional_path(CONFIG.read_annotations.xml, "read_annotations.xml")
+    DIAGNOSES = optional_path(CONFIG.label_malignancy.diagnosis, "label_malignancy.diagnosis")
 
-
-# The configuration for pages that quote it.
-SETTINGS = json.dumps(quoted(config), sort_keys=True)
-SHARDS = [f"shard{number:02d}" for number in range(config["plan_shards"]["num_shards"])]
+SHARDS = [f"shard{number:02d}" for number in range(CONFIG.plan_shards.num_shards)]
 SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)
-IS_LOCAL, IS_XML = SOURCE["kind"] == "local", MARKS["source"] == "xml"
-# Samples are cut out around places, such as nodules; otherwise they are whole images.
-IS_CUT_OUT = bool(config["make_samples"]["shape_vox"])
-# What else the data set knows about its cohort and readers: its tables by name.
-COHORT = {
-    name: f"<results>/{path}" for name, path in DATA_SETS.keys(SOURCE["kind"], "COHORT").items()
-}
-PUBLISHED = published_files(SOURCE["kind"])
-# nnU-Net's inputs and schedule, by the name of its runs in every table.
-NNUNETS = {
-    "nnunet_small": ("cubes", "small"),
-    "nnunet": ("cubes", "own"),
-    "nnunet_native_small": ("native", "small"),
-    "nnunet_native": ("native", "own"),
-}
-# The index of one shard's image files, and their folder if one of our rules made it.
-IMAGE_FOLDER = [] if IS_LOCAL or not SOURCE["rule"] else f"<results>/{SOURCE['rule']}/{{shard}}"
-# The index of the series; public collections other than LIDC-IDRI have their own.
-COLLECTION = collection_of(config["source"])
-INDEX = f"<results>/list_{f'dataset/{COLLECTION}' if COLLECTION else 'series/series'}.csv"
-IMAGE_FILES = "<results>/find_images/files.csv" if IS_LOCAL else f"{IMAGE_FOLDER}.csv"
-OUTLINES = making("outlines")
-# The study of the detector that joins this one's final models in a reader for new scans.
-NEEDED = config["needs"].get(SOURCE["kind"])
-FINAL_MODELS = final_models(config)
+LISTING_TABLES = [f"<results>/{path}" for path in SOURCE.listing_tables.values()]
+COHORT_TABLES = {name: f"<results>/{path}" for name, path in SOURCE.cohort_tables.items()}
+PUBLISHED = [project_file(path) for path in published_files(SOURCE)]
 
-# Disk slots for one shard's images, held by the job that downloads them and by the jobs that use
-# them. A slot is briefly free between two jobs of a shard, so later jobs get a higher `priority`:
-# they become ready at that moment.
-IMAGES = int(is_streamed(SOURCE))
-workflow.register_resource("images", shards_at_once(config))
-# Concurrent downloads, over all rules, to spare the public bucket.
-workflow.register_resource("downloads", config["source"]["concurrent_shards"])
+if COLLECTION:
+    SERIES_INDEX = f"<results>/list_dataset/{COLLECTION}.csv"
+else:
+    SERIES_INDEX = "<results>/list_series/series.csv"
 
-# Rules run with the interpreter that runs Snakemake, even if its environment isn't activated. A
-# conda environment of `--sdm conda` still takes precedence.
-os.environ.update(PATH=f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', '')}")
-# Some shared file systems refuse HDF5's locks or wait for them forever. We don't need them: a
-# shard is written under a temporary name and renamed once complete.
-os.environ.setdefault("HDF5_USE_FILE_LOCKING", "FALSE")
-# By default, a thread that waits for the others keeps its core busy. If another program needs that
-# core, training takes three times as long.
-os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
-# By default, glibc hands every large array back to the system, which has to clear it for the next.
-os.environ.setdefault("MALLOC_MMAP_THRESHOLD_", str(32 << 20))
-os.environ.setdefault("MALLOC_TRIM_THRESHOLD_", str(256 << 20))
+# One shard's images, if a rule writes them, and the table that lists them.
+if SERIES_RULE in ("simulate_images", "download_images"):
+    IMAGE_FOLDER = f"<results>/{SERIES_RULE}/{{shard}}"
+    IMAGE_FILES = f"{IMAGE_FOLDER}.csv"
+else:
+    IMAGE_FOLDER = []
+    IMAGE_FILES = "<results>/find_images/files.csv"
 
-# Run the script named like the rule, with a flag for each name in the rule (see `command_of`).
-RUN = "{params.command} > {log} 2>&1"
+# A streamed shard takes one slot of the resource `images`, from its download until its samples are
+# made. The slot is briefly free between two of its jobs, so later jobs have a higher priority.
+IMAGE_SLOTS = 1 if SOURCE.is_streamed else 0
+if SERIES_RULE == "download_images":
+    workflow.register_resource("images", STUDY.shards_on_disk)
+    workflow.register_resource("downloads", SOURCE.concurrent_shards)
 
 
-def whole_path(path):
-    """Return a path for `params`, where Snakemake fills in wildcards but not path variables."""
-    return fill_in_path(config, path)
+def config_file(path):
+    """Return a file in config as an input that no storage provider replaces."""
+    return local(project_file(find_config_file(path).absolute()))
 
 
-def caption(name):
-    """Return the path of a caption for Snakemake's own report."""
-    return os.path.join(workflow.basedir, "workflow", "report", "captions", f"{name}.rst")
+def all_shards(pattern):
+    return expand(pattern, shard=SHARDS, allow_missing=True)
 
 
-def data_digests():
-    """Return digests of what samples depend on besides settings: the code and the listed files."""
-    folders = [] if SOURCE["rule"] else [SOURCE["root"], SOURCE.get("generated")]
-    return [
-        code_digest(DATA_SETS.module_name(SOURCE["kind"])),
-        *(listing_digest(folder) for folder in folders if folder),
-    ]
-
-
-def shard_plan(wildcards):
-    """Return one shard's samples; the checkpoint prevents reruns if they haven't changed."""
+def shard_assignment(wildcards):
+    """Return one shard's samples. Behind the checkpoint, an unchanged list reruns nothing."""
     checkpoints.plan_shards.get()
     return f"<results>/plan_shards/{wildcards.shard}.parquet"
 
 
-def cubes_width(wildcards):
-    """Return the width of the cubes [mm], or nothing if the images are kept: these are whole."""
-    if config["source"]["keep_dicom"]:
-        return ""
-    shape_vox, spacing_mm = (config["make_samples"][key] for key in ("shape_vox", "spacing_mm"))
-    return max(side * mm for side, mm in zip(shape_vox, spacing_mm))
-
-
 def unless_kept(path):
-    """Mark a large folder as temporary, unless the config keeps it."""
-    return path if config["source"]["keep_dicom"] else temp(path)
+    """Mark a folder of images as temporary, unless the study keeps it."""
+    return path if SOURCE.keep_dicom else temp(path)
 
 
-def all_shards(pattern):
-    """Return one path per shard."""
-    return expand(pattern, shard=SHARDS, allow_missing=True)
+def source_files_digest():
+    """Return digests that change when a file in the data set's own folders does."""
+    folders = [folder for folder in SOURCE.watched_folders() if not is_from_needed_study(folder)]
+    return [listing_digest(folder) for folder in folders]
 
 
-def all_runs(pattern, names=None):
-    """Return one path per run (experiment, fold, seed); by default of those that make outlines."""
+def volumes_digest():
+    """Return a digest of the list of volumes. If that is missing, the script says so."""
+    if not (ROOT and SOURCE.volumes):
+        return None
+    path = Path(ROOT, SOURCE.volumes)
+    return sha256_file(path) if path.is_file() else None
+
+
+# ---- Experiments and their runs ----
+
+
+def settings_of(experiment):
+    return STUDY.experiment(experiment).settings
+
+
+def is_encoder(experiment):
+    network = settings_of(experiment).network
+    return network.kind == "encoder" and isinstance(network, FeatureSourceConfig)
+
+
+EXPERIMENTS = CONFIG.experiment_names()
+SEGMENTATIONS = [name for name in EXPERIMENTS if settings_of(name).task.predicts_masks]
+OTHER_TASKS = [name for name in EXPERIMENTS if name not in SEGMENTATIONS]
+FINAL_MODELS = STUDY.final_models()
+ACCESS_LOG = resolve("<results>/freeze_plan/looks")
+# The best encoder is exported if there are several to choose from.
+ENCODERS = [name for name in EXPERIMENTS if is_encoder(name)]
+if len(ENCODERS) == 1:
+    ENCODERS = []
+
+# The inputs of write_report. An extension's rules add their own tables.
+REPORT_TABLES = []
+
+
+def all_runs(pattern, experiments=SEGMENTATIONS):
+    """Return one path per experiment, fold and seed, with `{run}` filled in."""
     runs = [
-        f"{name}/fold{fold}_seed{seed}"
-        for name in (OUTLINES if names is None else names)
-        for fold in config["run_folds"]
-        for seed in seeds_of(config, name)
+        f"{experiment}/fold{fold}_seed{seed}"
+        for experiment in experiments
+        for fold in CONFIG.run_folds
+        for seed in CONFIG.seeds_of(experiment)
     ]
     return expand(pattern, run=runs)
 
 
 def nnunet_runs(pattern):
-    """Return one path per fold of nnU-Net, if it is enabled."""
-    block = config["train_nnunet"]
-    names = [n for n, (i, s) in NNUNETS.items() if i in block["inputs"] and s in block["schedules"]]
-    return expand(pattern, run=expand("{name}/fold{k}_seed0", name=names, k=config["run_folds"]))
-
-
-def is_native(wildcards):
-    """Return whether nnU-Net trains on native images instead of cubes."""
-    return NNUNETS[wildcards.nnunet][0] == "native"
+    """Return one path per enabled variant of nnU-Net and fold."""
+    variants = CONFIG.train_nnunet.variants()
+    runs = expand("{variant}/fold{fold}_seed0", variant=variants, fold=CONFIG.run_folds)
+    return expand(pattern, run=runs)
 
 
 def scored_runs(pattern):
-    """Return one path per run, including nnU-Net's."""
+    """Return one path per run that predicts masks, including nnU-Net's."""
     return all_runs(pattern) + nnunet_runs(pattern)
 
 
-def predictions_of(wildcards):
-    """Return the path of a run's probabilities; nnU-Net writes its own."""
-    folder = "train_nnunet" if wildcards.experiment in NNUNETS else "predict_samples"
-    return f"<results>/{folder}/{wildcards.experiment}/{wildcards.run}.h5"
+def explanations(suffix):
+    """Return one path per run whose network gets heat maps."""
+    if not CONFIG.explain_predictions.methods:
+        return []
+    # A segmentation's heat maps are of crops, not of whole images.
+    experiments = list(SEGMENTATIONS) if IS_CUT_OUT else []
+    experiments += [name for name in EXPERIMENTS if settings_of(name).task.is_explainable]
+    networks = [name for name in experiments if settings_of(name).method == "network"]
+    return all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
 
 
-def models_of(wildcards):
-    """Return a run's model, or all models of an experiment for its ensemble and tables."""
-    if wildcards.get("run", "ensemble") != "ensemble":
-        return "<results>/train_model/{experiment}/{run}/model.pt"
-    return all_runs("<results>/train_model/{run}/model.pt", [wildcards.experiment])
+def experiment_files():
+    return [project_file(path) for path in experiment_paths().values()]
+
+
+def experiment_flag(wildcards):
+    experiment = STUDY.experiment(wildcards.experiment)
+    content = experiment.to_dict() | {"settings": experiment.settings.as_written()}
+    return format_flags(experiment=content)
+
+
+def plugins_code(wildcards):
+    """Return the digest of the plugins that an experiment uses. Others trigger no rerun."""
+    settings = settings_of(wildcards.experiment)
+    plugins = [type(settings.network), type(settings.task), type(settings.strategy)]
+    plugins += [LOSSES.get(name) for name in settings.losses]
+    return code_digest(*(plugin.__module__ for plugin in plugins))
+
+
+def plugin_modules(registry):
+    return [plugin.__module__ for plugin in registry.all().values()]
 
 
 def num_threads(wildcards):
     """Return the threads of an experiment's jobs.
 
-    Baselines and tiny images have little to share out. Short runs, on cubes or of a sweep, run
-    side by side.
+    Baselines and tiny images have little to share out. Short runs, on cubes or of a sweep, are
+    faster side by side.
     """
-    settings = experiment_settings(config, wildcards.experiment)
-    is_light = settings["method"] != "network" or DATA_SETS.keys(SOURCE["kind"], "IS_TINY")
-    is_short = (IS_CUT_OUT and settings["max_steps"] <= 400) or "~" in wildcards.experiment
+    experiment = STUDY.experiment(wildcards.experiment)
+    is_light = experiment.settings.method != "network" or SOURCE.is_tiny
+    is_short = experiment.is_sweep_point or (IS_CUT_OUT and experiment.settings.max_steps <= 400)
     return 1 if is_light or is_short else 2
 
 
-def settings_json(wildcards):
-    """Return the experiment's settings as JSON: the train_model block with its changes."""
-    return json.dumps(experiment_settings(config, wildcards.experiment), sort_keys=True)
+# ---- What a run needs ----
 
 
 def images_grid(wildcards):
-    """Return the table of the images' size and intensities, if the experiment has `auto` settings."""
-    is_open = has_auto(experiment_settings(config, wildcards.experiment))
-    return "<results>/check_samples/grid.csv" if is_open else []
-
-
-def diff_json(wildcards):
-    """Return the experiment's changes to the train_model block as JSON."""
-    return json.dumps(experiment_diff(wildcards.experiment), sort_keys=True)
+    """Return the table of the images' sizes and intensities, if a setting is `auto`."""
+    return "<results>/check_samples/grid.csv" if settings_of(wildcards.experiment).auto else []
 
 
 def position_slices(wildcards):
-    """Return the table of slices if the experiment uses the crop's position as an input."""
-    settings = experiment_settings(config, wildcards.experiment)
-    return "<results>/list_series/slices.parquet" if settings["inputs"] == "position" else []
+    """Return the table of slices, if the crop's position is an input of the network."""
+    uses_position = settings_of(wildcards.experiment).inputs == "position"
+    return "<results>/list_series/slices.parquet" if uses_position else []
 
 
 def starting_model(wildcards):
     """Return the model of the same fold and seed that a run starts from, if any."""
-    settings = experiment_settings(config, wildcards.experiment)
-    kind, _, name = (settings["start_from"]["weights"] or "").partition(":")
-    if kind != "experiment":
+    experiment = settings_of(wildcards.experiment).start_from.experiment
+    if experiment is None:
         return []
-    return f"<results>/train_model/{name}/fold{wildcards.fold}_seed{wildcards.seed}/model.pt"
+    return f"<results>/train_model/{experiment}/fold{wildcards.fold}_seed{wildcards.seed}/model.pt"
 
 
-def plugs_code(wildcards):
-    """Return the code digest of the experiment's network and task; others don't trigger a rerun."""
-    return code_digest(*loaded_by_name(experiment_settings(config, wildcards.experiment)))
+def models_of(wildcards):
+    """Return a run's model; for an ensemble or a whole experiment, all its models."""
+    if wildcards.get("run", "ensemble") == "ensemble":
+        return all_runs("<results>/train_model/{run}/model.pt", [wildcards.experiment])
+    return "<results>/train_model/{experiment}/{run}/model.pt"
 
 
-def frozen_plan(wildcards):
-    """Return the frozen analysis plan, which predictions on the test set need."""
-    return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
+def predictions_of(wildcards):
+    """Return a run's predicted probabilities. nnU-Net writes its own."""
+    rule_name = "train_nnunet" if wildcards.experiment in NNUNET_VARIANTS else "predict_samples"
+    return f"<results>/{rule_name}/{wildcards.experiment}/{wildcards.run}.h5"
 
 
-def planned_look(wildcards):
-    """Return the scores of the network in the analysis plan, which sees the test set first."""
-    planned, run = load_yaml(PLAN)["network"], getattr(wildcards, "run", None)
-    is_test = run == "ensemble" if run else opened_plan(wildcards)
-    if not is_test or planned not in OUTLINES or wildcards.experiment == planned:
+def masks_of_run(wildcards):
+    """Return a run's predicted masks, if that is its task."""
+    if not settings_of(wildcards.experiment).task.predicts_masks:
         return []
-    return f"<results>/score_predictions/{planned}/ensemble.csv"
+    return "<results>/predict_samples/{experiment}/fold{fold}_seed{seed}.h5"
 
 
-def opened_plan(wildcards):
-    """Return the frozen analysis plan if an experiment is to be scored on the test set.
-
-    Not if its task needs predicted outlines: these cover the held-out folds.
-    """
-    is_opened = config["compare_with_readers"]["opens_test_set"]
-    return "<results>/freeze_plan/plan.json" if is_opened and not outlines_seen(wildcards) else []
+def masks_for_scoring(wildcards):
+    """Return the masks of another experiment that a task is also scored on, if any."""
+    experiment = settings_of(wildcards.experiment).task.mask_experiment()
+    return all_runs("<results>/predict_samples/{run}.h5", [experiment]) if experiment else []
 
 
-def task_tables():
-    """Return one folder of tables per experiment that makes no outlines."""
-    names = [name for name in config["experiments"] if name not in OUTLINES]
-    return expand("<results>/score_experiment/{experiment}", experiment=names)
+def judge_models(wildcards):
+    """Return the models of the experiment that judges a task's outputs, if any."""
+    experiment = settings_of(wildcards.experiment).task.judge_experiment()
+    return all_runs("<results>/train_model/{run}/model.pt", [experiment]) if experiment else []
 
 
-def encoders():
-    """Return the experiments whose convolutions learn without labels, if there are several."""
-    names = []
-    for name in config["experiments"]:
-        network = NETWORKS.constants(experiment_settings(config, name)["network"]["name"])
-        if "IS_ENCODER" in network and "channels" in network["KEYS"]:
-            names.append(name)
-    return names if len(names) > 1 else []
-
-
-def attacked():
-    """Return one table per network of what it gives away, if one of them was trained privately."""
-    settings = {name: experiment_settings(config, name) for name in OUTLINES}
-    is_wanted = any(one["privacy"]["epsilon"] for one in settings.values())
-    names = [n for n, one in settings.items() if is_wanted and one["method"] == "network"]
-    return expand("<results>/infer_membership/{experiment}.csv", experiment=names)
-
-
-def painted_volumes():
-    """Return one folder of generated nodules per run that learned to make them."""
-    return all_runs("<results>/paint_nodules/{run}", making("nodules"))
-
-
-def explanations(suffix):
-    """Return one path per run of a network that can be explained, if any method is chosen."""
-    if not config["explain_predictions"]["methods"]:
-        return []
-    # The maps are of crops, not of whole images.
-    names = [*(OUTLINES if IS_CUT_OUT else []), *making("answers")]
-    names = [n for n in names if experiment_settings(config, n)["method"] == "network"]
-    return all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", names)
-
-
-def outlines(wildcards):
-    """Return a run's segmentations, if that is its task."""
-    is_drawn = wildcards.experiment in OUTLINES
-    return "<results>/predict_samples/{experiment}/fold{fold}_seed{seed}.h5" if is_drawn else []
-
-
-def outlines_seen(wildcards):
-    """Return the segmentations of another experiment that the task uses as input, if any."""
-    name = experiment_settings(config, wildcards.experiment)["task"].get("outlines")
-    return all_runs("<results>/predict_samples/{run}.h5", [name] if name else [])
-
-
-def judges(wildcards):
-    """Return the models of the experiment that judges what the network makes, if any."""
-    name = experiment_settings(config, wildcards.experiment)["task"].get("judge")
-    return all_runs("<results>/train_model/{run}/model.pt", [name] if name else [])
-
-
-def rater(wildcards):
+def rater_model(wildcards):
     """Return another study's model that rates nodules, if the task names one."""
-    return experiment_settings(config, wildcards.experiment)["task"].get("rater") or []
+    return settings_of(wildcards.experiment).task.rater_model() or []
+
+
+def is_native(wildcards):
+    """Return whether nnU-Net trains on the native images instead of our cubes."""
+    inputs, _ = NNUNET_VARIANTS[wildcards.nnunet]
+    return inputs == "native"
+
+
+def nnunet_flags(wildcards):
+    return format_flags(
+        nnunet=CONFIG.train_nnunet,
+        prediction=CONFIG.predict_samples,
+        root=ROOT,
+        num_folds=CONFIG.split_patients.num_folds,
+        consensus=CONFIG.consensus,
+        crop_vox=CONFIG.train_model.crop_vox if IS_CUT_OUT else None,
+        python=project_file(".venv-nnunet/bin/python"),
+    )
 
 
 def paper_runs(pattern):
-    """Return the runs to compare with papers: the config's, or for `reproduced` all named ones."""
+    """Return the runs to compare with papers: the study's, or for `reproduced` the closest ones."""
 
     def paths(wildcards):
-        is_all = wildcards.papers == "reproduced"
-        return all_runs(pattern, nearest_experiments(PUBLISHED) if is_all else OUTLINES)
+        if wildcards.papers == "reproduced":
+            return all_runs(pattern, nearest_experiments(PUBLISHED))
+        return all_runs(pattern)
 
     return paths
 
 
-def papers_table(wildcards):
-    """Return the comparison with papers: the one with all papers if requested or already made."""
-    reproduced = "<results>/compare_papers/reproduced.csv"
-    is_wanted = "reproduce_papers" in workflow.dag_settings.targets
-    if is_wanted or Path(whole_path(reproduced)).is_file():
-        return reproduced
-    return "<results>/compare_papers/papers.csv"
+# ---- The locked test set ----
 
 
-def reader_models(wildcards):
-    """Return the final models of the study that `make run` runs first, and of this one."""
-    return [*final_models(read_config(["--configfile", NEEDED])), *FINAL_MODELS]
+def frozen_plan(wildcards):
+    """Return the frozen analysis plan, without which no ensemble sees the test set."""
+    return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
 
 
-def remove_leftovers():
-    """Remove images left by a run that was killed after making samples but before cleaning up."""
-    if not IMAGE_FOLDER or config["source"]["keep_dicom"]:
-        return
-    for shard in SHARDS:
-        images = Path(whole_path(f"<results>/{SOURCE['rule']}/{shard}"))
-        if images.is_dir() and Path(whole_path(f"<results>/make_samples/{shard}.h5")).is_file():
-            shutil.rmtree(images)
+def frozen_plan_if_opened(wildcards):
+    """Return the frozen analysis plan if a task other than segmentation is scored on the test set.
+
+    One that needs predicted masks isn't: these cover only the held-out folds.
+    """
+    if CONFIG.compare_with_readers.opens_test_set and not masks_for_scoring(wildcards):
+        return "<results>/freeze_plan/plan.json"
+    return []
+
+
+def scores_of_planned_network(wildcards):
+    """Return the test scores of the analysis plan's network, which must see the test set first."""
+    if wildcards.get("run"):
+        is_on_test_set = wildcards.run == "ensemble"
+    else:
+        is_on_test_set = bool(frozen_plan_if_opened(wildcards))
+    if not is_on_test_set:
+        return []
+    planned = planned_network()
+    if planned not in SEGMENTATIONS or planned == wildcards.experiment:
+        return []
+    return f"<results>/score_predictions/{planned}/ensemble.csv"
+
+
+# ---- Outputs of the study that this one needs ----
+
+
+def is_from_needed_study(path):
+    return STUDY.needed is not None and Path(path).is_relative_to(STUDY.needed.config.results)
+
+
+def outputs_of_needed_study(paths):
+    return [str(path) for path in paths if is_from_needed_study(path)]
+
+
+def weights_of_needed_study(wildcards):
+    weights = settings_of(wildcards.experiment).start_from.weights
+    return outputs_of_needed_study([weights]) if weights else []
+
+
+def final_models_of_needed_study():
+    return STUDY.needed.final_models() if STUDY.needed else []
+
+
+def reports_of_needed_study():
+    """Return its report, which exists once all its scores do."""
+    return [str(STUDY.needed.config.results / "write_report")] if STUDY.needed else []

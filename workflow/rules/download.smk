@@ -4,8 +4,8 @@
 rule download_images:
     """Download and verify one shard of series."""
     input:
-        plan=shard_plan,
-        series=INDEX,
+        assignment=shard_assignment,
+        series=SERIES_INDEX,
         # A new estimate of peak disk space is no reason to download a shard again.
         shards=ancient("<results>/plan_shards/shards.csv"),
     output:
@@ -15,33 +15,59 @@ rule download_images:
     retries: 2
     resources:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
-        mem_mb=grows(1000),
-        runtime=grows(240),
+        mem_mb=per_attempt(1000),
+        runtime=per_attempt(240),
         # A shard's images stay on disk until its samples are made. Linking one shard's samples to the
         # next shard's images by a file would download that shard again whenever they are
         # remade, and `ancient` would hide missing files.
-        images=IMAGES,
+        images=IMAGE_SLOTS,
         # Limits concurrent downloads even when the images are kept.
         downloads=1,
+    log:
+        "<logs>/download_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/download_images/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        source="tcia" if SOURCE["kind"] == "tcia" else "idc",
-        endpoint=not_recorded(config["source"]["endpoint"] or "public"),
-        concurrent_shards=not_recorded(shards_at_once(config)),
-        disk_budget_gb=not_recorded(config["source"]["disk_budget_gb"] or "inf"),
-        partial=whole_path("<results>/.partial"),
+        script=script("download_images"),
+        code=step_code("download_images"),
+        flags=as_flags(source="tcia" if SOURCE.kind == "tcia" else "idc", partial=resolve("<results>/.partial")),
+        server=untracked_flags(endpoint=SOURCE.endpoint, concurrent_shards=STUDY.shards_on_disk, disk_budget_gb=SOURCE.disk_budget_gb),
     shell:
-        "{params.command} 2>&1 | tee {log}"
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --series {input.series:q}"
+        " --shards {input.shards:q}"
+        " --out-files {output.files:q}"
+        " --out-manifest {output.manifest:q}"
+        " --out-folder {output.folder:q}"
+        " {params.server}"
+        " {params.flags}"
+        " 2>&1 | tee {log:q}"
 
 
 rule list_dataset:
     """List the series of a registered collection with size, licence and location in the bucket."""
     input:
-        datasets=local("config/datasets.yaml"),
+        datasets=config_file("config/datasets.yaml"),
     output:
         series="<results>/list_dataset/{dataset}.csv",
     localrule: True
+    log:
+        "<logs>/list_dataset/{dataset}.log",
+    benchmark:
+        "<benchmarks>/list_dataset/{dataset}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        index=config["source"]["index"],
-        dataset="{dataset}",
+        script=script("list_dataset"),
+        code=step_code("list_dataset"),
+        flags=as_flags(index=SOURCE.index),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --datasets {input.datasets:q}"
+        " --out-series {output.series:q}"
+        " --dataset {wildcards.dataset}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

@@ -4,24 +4,36 @@
 rule freeze_plan:
     """Store the analysis plan and its digest before anything is predicted on the test set."""
     input:
-        plan=local("config/analysis_plan.yaml"),
+        analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         plan="<results>/freeze_plan/plan.json",
     localrule: True
+    log:
+        "<logs>/freeze_plan/freeze_plan.log",
+    benchmark:
+        "<benchmarks>/freeze_plan/freeze_plan.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        looks=whole_path("<results>/freeze_plan/looks"),
+        script=script("freeze_plan"),
+        code=step_code("freeze_plan"),
+        flags=as_flags(access_log=ACCESS_LOG),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --analysis-plan {input.analysis_plan:q}"
+        " --out-plan {output.plan:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule score_predictions:
     """Score model and readers on each sample, on the same grid and region."""
     input:
-        planned_look,
+        scores_of_planned_network,
         predictions=predictions_of,
         shards=SHARD_FILES,
         splits=rules.split_patients.output.splits,
-        agreement=COHORT.get("agreement", []),
+        agreement=COHORT_TABLES.get("agreement", []),
         frozen_plan=frozen_plan,
     output:
         scores="<results>/score_predictions/{experiment}/{run}.csv",
@@ -31,13 +43,30 @@ rule score_predictions:
         run=r"fold\d+_seed\d+|ensemble",
     resources:
         # Measured: 190 MB; 5 s for 113 real nodules.
-        mem_mb=grows(2000),
-        runtime=grows(30),
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(30),
+    log:
+        "<logs>/score_predictions/{experiment}/{run}.log",
+    benchmark:
+        "<benchmarks>/score_predictions/{experiment}/{run}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        consensus=config["consensus"],
-        looks=whole_path("<results>/freeze_plan/looks"),
+        script=script("score_predictions"),
+        code=step_code("score_predictions"),
+        optional=optional_inputs("agreement", "frozen_plan"),
+        flags=as_flags(consensus=CONFIG.consensus, access_log=ACCESS_LOG),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --predictions {input.predictions:q}"
+        " --shards {input.shards:q}"
+        " --splits {input.splits:q}"
+        " {params.optional}"
+        " --out-scores {output.scores:q}"
+        " --out-distributions {output.distributions:q}"
+        " --out-calibration {output.calibration:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule compare_experiments:
@@ -46,11 +75,11 @@ rule compare_experiments:
         scores=scored_runs("<results>/score_predictions/{run}.csv"),
         distributions=scored_runs("<results>/score_predictions/{run}.distributions.csv"),
         calibrations=scored_runs("<results>/score_predictions/{run}.calibration.csv"),
-        plan=local("config/analysis_plan.yaml"),
+        analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         summary=report(
             "<results>/compare_experiments/summary.csv",
-            caption=caption("summary"),
+            caption="../report/captions/summary.rst",
             category="Models",
         ),
         offsets="<results>/compare_experiments/offsets.csv",
@@ -62,11 +91,31 @@ rule compare_experiments:
     # The summary waits for it, and the report for the summary.
     priority: 1
     localrule: True
+    log:
+        "<logs>/compare_experiments/compare_experiments.log",
+    benchmark:
+        "<benchmarks>/compare_experiments/compare_experiments.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        resamples=config["compare_experiments"]["bootstrap_resamples"],
-        seed=config["compare_experiments"]["seed"],
+        script=script("compare_experiments"),
+        code=step_code("compare_experiments"),
+        flags=as_flags(CONFIG.compare_experiments),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --scores {input.scores:q}"
+        " --distributions {input.distributions:q}"
+        " --calibrations {input.calibrations:q}"
+        " --analysis-plan {input.analysis_plan:q}"
+        " --out-summary {output.summary:q}"
+        " --out-offsets {output.offsets:q}"
+        " --out-pairs {output.pairs:q}"
+        " --out-spread {output.spread:q}"
+        " --out-ranks {output.ranks:q}"
+        " --out-bland-altman {output.bland_altman:q}"
+        " --out-calibration {output.calibration:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule compare_with_readers:
@@ -74,8 +123,8 @@ rule compare_with_readers:
     input:
         scores=scored_runs("<results>/score_predictions/{run}.csv"),
         test_scores=branch(
-            config["compare_with_readers"]["opens_test_set"],
-            expand("<results>/score_predictions/{experiment}/ensemble.csv", experiment=OUTLINES),
+            CONFIG.compare_with_readers.opens_test_set,
+            expand("<results>/score_predictions/{experiment}/ensemble.csv", experiment=SEGMENTATIONS),
         ),
         samples=rules.check_samples.output.samples,
         splits=rules.split_patients.output.splits,
@@ -83,17 +132,36 @@ rule compare_with_readers:
     output:
         fifth_reader=report(
             "<results>/compare_with_readers/fifth_reader.csv",
-            caption=caption("fifth_reader"),
+            caption="../report/captions/fifth_reader.rst",
             category="Models",
         ),
         by_group="<results>/compare_with_readers/by_group.csv",
         results="<results>/compare_with_readers/results.csv",
         looks="<results>/compare_with_readers/looks.csv",
     localrule: True
+    log:
+        "<logs>/compare_with_readers/compare_with_readers.log",
+    benchmark:
+        "<benchmarks>/compare_with_readers/compare_with_readers.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        looks=whole_path("<results>/freeze_plan/looks"),
+        script=script("compare_with_readers"),
+        code=step_code("compare_with_readers"),
+        flags=as_flags(access_log=ACCESS_LOG),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --scores {input.scores:q}"
+        " --test-scores {input.test_scores:q}"
+        " --samples {input.samples:q}"
+        " --splits {input.splits:q}"
+        " --frozen-plan {input.frozen_plan:q}"
+        " --out-fifth-reader {output.fifth_reader:q}"
+        " --out-by-group {output.by_group:q}"
+        " --out-results {output.results:q}"
+        " --out-looks {output.looks:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule compare_papers:
@@ -108,53 +176,55 @@ rule compare_papers:
     wildcard_constraints:
         papers="papers|reproduced",
     localrule: True
+    log:
+        "<logs>/compare_papers/{papers}.log",
+    benchmark:
+        "<benchmarks>/compare_papers/{papers}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        consensus=config["consensus"],
-        resamples=config["compare_experiments"]["bootstrap_resamples"],
-        seed=config["compare_experiments"]["seed"],
+        script=script("compare_papers"),
+        code=step_code("compare_papers"),
+        flags=as_flags(CONFIG.compare_experiments, consensus=CONFIG.consensus),
     shell:
-        RUN
-
-
-rule infer_membership:
-    """Try to tell from a model which patients it was trained on."""
-    input:
-        plan=rules.plan_experiment.output.plan,
-        models=models_of,
-        splits=rules.split_patients.output.splits,
-        slices=position_slices,
-        shards=SHARD_FILES,
-    output:
-        membership="<results>/infer_membership/{experiment}.csv",
-    threads: num_threads
-    resources:
-        mem_mb=grows(3000),
-        runtime=grows(60),
-        gpu=0,
-    params:
-        plugs_code,
-        resamples=config["compare_experiments"]["bootstrap_resamples"],
-        seed=config["compare_experiments"]["seed"],
-    shell:
-        RUN
+        "python {params.script:q}"
+        " --published {input.published:q}"
+        " --scores {input.scores:q}"
+        " --distributions {input.distributions:q}"
+        " --splits {input.splits:q}"
+        " --out-papers {output.papers:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule measure_radiomics:
-    """Measure radiomic features of a shard's nodules, once per reader's outline."""
+    """Measure radiomic features of a shard's nodules, once per reader's mask."""
     input:
         rules.accept_samples.output.accepted,
         shard="<results>/make_samples/{shard}.h5",
     output:
         features="<results>/measure_radiomics/{shard}.parquet",
     resources:
-        mem_mb=grows(2000),
-        runtime=grows(120),
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(120),
+    log:
+        "<logs>/measure_radiomics/{shard}.log",
+    benchmark:
+        "<benchmarks>/measure_radiomics/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("measure_radiomics"),
+        code=step_code("measure_radiomics"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --shard {input.shard:q}"
+        " --out-features {output.features:q}"
+        " > {log:q} 2>&1"
 
 
 rule score_radiomics:
-    """Predict the ratings from radiomic features on which the readers' outlines agree."""
+    """Predict the ratings from radiomic features on which the readers' contours agree."""
     input:
         features=all_shards("<results>/measure_radiomics/{shard}.parquet"),
         shards=SHARD_FILES,
@@ -162,10 +232,23 @@ rule score_radiomics:
     output:
         tables=directory("<results>/score_radiomics"),
     resources:
-        mem_mb=grows(2000),
-        runtime=grows(20),
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(20),
+    log:
+        "<logs>/score_radiomics/score_radiomics.log",
+    benchmark:
+        "<benchmarks>/score_radiomics/score_radiomics.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        resamples=config["compare_experiments"]["bootstrap_resamples"],
-        seed=config["compare_experiments"]["seed"],
+        script=script("score_radiomics"),
+        code=step_code("score_radiomics"),
+        flags=as_flags(CONFIG.compare_experiments),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --features {input.features:q}"
+        " --shards {input.shards:q}"
+        " --splits {input.splits:q}"
+        " --out-tables {output.tables:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

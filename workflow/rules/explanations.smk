@@ -2,11 +2,11 @@
 
 
 rule explain_predictions:
-    """Compute activation maps for a few nodules, with a sanity check on random weights."""
+    """Compute heat maps for a few nodules, with a sanity check on random weights."""
     input:
-        plan=rules.plan_experiment.output.plan,
+        experiment=rules.plan_experiment.output.experiment,
         model=rules.train_model.output.model,
-        predictions=outlines,
+        predictions=masks_of_run,
         splits=rules.split_patients.output.splits,
         slices=position_slices,
         shards=SHARD_FILES,
@@ -18,10 +18,32 @@ rule explain_predictions:
     threads: 1
     resources:
         # Measured: 1.1 GB; 17 s of CPU for the tiny run.
-        mem_mb=grows(3000),
-        runtime=grows(30),
+        mem_mb=per_attempt(3000),
+        runtime=per_attempt(30),
+    log:
+        "<logs>/explain_predictions/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/explain_predictions/{experiment}/fold{fold}_seed{seed}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        plugs_code,
-        **config["explain_predictions"],
+        script=script("explain_predictions"),
+        code=step_code("explain_predictions"),
+        optional=optional_inputs("slices"),
+        plugins=plugins_code,
+        flags=as_flags(CONFIG.explain_predictions),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --model {input.model:q}"
+        " --predictions {input.predictions:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-maps {output.maps:q}"
+        " --out-sanity {output.sanity:q}"
+        " --out-tests {output.tests:q}"
+        " --out-evidence {output.evidence:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

@@ -4,10 +4,11 @@
 rule list_samples:
     """List the samples of the data set, with all that is needed to make them."""
     input:
+        outputs_of_needed_study(SOURCE.watched_folders()),
         tables=branch(
             COLLECTION,
-            INDEX,
-            [f"<results>/{path}" for path in DATA_SETS.keys(SOURCE["kind"], "TABLES").values()],
+            SERIES_INDEX,
+            LISTING_TABLES,
         ),
     output:
         samples="<results>/list_samples/samples.parquet",
@@ -16,33 +17,62 @@ rule list_samples:
         names="<results>/list_samples/names.csv",
     priority: 1
     # Images that are yet to come have no headers to read.
-    threads: 1 if SOURCE["rule"] else 2
+    threads: 1 if SERIES_RULE else 2
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
-        mem_mb=grows(2000),
-        runtime=grows(60),
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(60),
+    log:
+        "<logs>/list_samples/list_samples.log",
+    benchmark:
+        "<benchmarks>/list_samples/list_samples.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        *data_digests(),
-        source=json.dumps(SOURCE, sort_keys=True),
-        spacing_mm=config["make_samples"]["spacing_mm"],
-        max_megavoxels=config["make_samples"]["max_megavoxels"],
+        script=script("list_samples"),
+        code=step_code("list_samples", SOURCE_MODULE),
+        files=source_files_digest(),
+        flags=as_flags(CONFIG.make_samples, source=SOURCE),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --out-samples {output.samples:q}"
+        " --out-dropped {output.dropped:q}"
+        " --out-about {output.about:q}"
+        " --out-names {output.names:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 checkpoint plan_shards:
     """Assign samples to shards, by patient, and estimate disk space."""
     input:
         samples=rules.list_samples.output.samples,
-        series=branch(SOURCE["rule"], INDEX),
+        series=branch(SERIES_RULE, SERIES_INDEX),
     output:
         shards=all_shards("<results>/plan_shards/{shard}.parquet"),
         summary="<results>/plan_shards/shards.csv",
     localrule: True
+    log:
+        "<logs>/plan_shards/plan_shards.log",
+    benchmark:
+        "<benchmarks>/plan_shards/plan_shards.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        num_shards=config["plan_shards"]["num_shards"],
+        script=script("plan_shards"),
+        code=step_code("plan_shards"),
+        optional=optional_inputs("series"),
+        flags=as_flags(CONFIG.plan_shards),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --samples {input.samples:q}"
+        " {params.optional}"
+        " --out-shards {output.shards:q}"
+        " --out-summary {output.summary:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule split_patients:
@@ -52,7 +82,19 @@ rule split_patients:
     output:
         splits="<results>/split_patients/splits.csv",
     localrule: True
+    log:
+        "<logs>/split_patients/split_patients.log",
+    benchmark:
+        "<benchmarks>/split_patients/split_patients.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        **config["split_patients"],
+        script=script("split_patients"),
+        code=step_code("split_patients"),
+        flags=as_flags(CONFIG.split_patients),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --samples {input.samples:q}"
+        " --out-splits {output.splits:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

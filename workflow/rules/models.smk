@@ -6,22 +6,33 @@ rule plan_experiment:
     input:
         grid=images_grid,
     output:
-        plan="<results>/plan_experiment/{experiment}.yaml",
+        experiment="<results>/plan_experiment/{experiment}.yaml",
     localrule: True
+    log:
+        "<logs>/plan_experiment/{experiment}.log",
+    benchmark:
+        "<benchmarks>/plan_experiment/{experiment}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        settings=settings_json,
-        diff=diff_json,
-        consensus=config["consensus"],
-        experiment="{experiment}",
+        script=script("plan_experiment"),
+        code=step_code("plan_experiment"),
+        optional=optional_inputs("grid"),
+        flags=experiment_flag,
     shell:
-        RUN
+        "python {params.script:q}"
+        " {params.optional}"
+        " --out-experiment {output.experiment:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule train_model:
     """Train one run, and record its history and provenance."""
     input:
         rules.accept_samples.output.accepted,
-        plan=rules.plan_experiment.output.plan,
+        weights_of_needed_study,
+        experiment=rules.plan_experiment.output.experiment,
         splits=rules.split_patients.output.splits,
         slices=position_slices,
         start=starting_model,
@@ -39,26 +50,48 @@ rule train_model:
     threads: num_threads
     resources:
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
-        mem_mb=grows(3500),
-        runtime=grows(240),
+        mem_mb=per_attempt(3500),
+        runtime=per_attempt(240),
         gpu=0,
+    log:
+        "<logs>/train_model/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/train_model/{experiment}/fold{fold}_seed{seed}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        plugs_code,
-        num_folds=config["split_patients"]["num_folds"],
-        checkpoints=whole_path("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
-        devices=num_devices,
-        nodes=num_nodes,
-        fold="{fold}",
-        seed="{seed}",
+        script=script("train_model"),
+        code=step_code("train_model"),
+        optional=optional_inputs("slices", "start"),
+        plugins=plugins_code,
+        python=python,
+        hardware=hardware_flags,
+        checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
+        flags=as_flags(num_folds=CONFIG.split_patients.num_folds),
     # Only Python gets the SIGTERM: it writes a checkpoint, and tee keeps logging until it exits.
     shell:
-        "trap '' TERM; {params.command} --memory-mb {resources.mem_mb} 2>&1 | tee {log}"
+        "trap '' TERM; {params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-model {output.model:q}"
+        " --out-history {output.history:q}"
+        " --out-record {output.record:q}"
+        " --out-tensorboard {output.tensorboard:q}"
+        " --checkpoints {params.checkpoints:q}"
+        " --fold {wildcards.fold}"
+        " --seed {wildcards.seed}"
+        " --threads {threads}"
+        " {params.hardware}"
+        " {params.flags}"
+        " 2>&1 | tee {log:q}"
 
 
 rule predict_samples:
     """Predict the held-out fold with one run, or the test set with the ensemble of all runs."""
     input:
-        plan=rules.plan_experiment.output.plan,
+        experiment=rules.plan_experiment.output.experiment,
         models=models_of,
         splits=rules.split_patients.output.splits,
         slices=position_slices,
@@ -72,53 +105,105 @@ rule predict_samples:
     threads: num_threads
     resources:
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
-        mem_mb=grows(3000),
-        runtime=grows(120),
+        mem_mb=per_attempt(3000),
+        runtime=per_attempt(120),
         gpu=0,
+    log:
+        "<logs>/predict_samples/{experiment}/{run}.log",
+    benchmark:
+        "<benchmarks>/predict_samples/{experiment}/{run}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        plugs_code,
-        **config["predict_samples"],
+        script=script("predict_samples"),
+        code=step_code("predict_samples"),
+        optional=optional_inputs("slices", "frozen_plan"),
+        plugins=plugins_code,
+        python=python,
+        flags=as_flags(CONFIG.predict_samples),
     shell:
-        RUN
+        "{params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-predictions {output.predictions:q}"
+        " --out-gains {output.gains:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule score_experiment:
     """Score an experiment whose task isn't segmentation."""
     input:
-        planned_look,
-        plan=rules.plan_experiment.output.plan,
+        scores_of_planned_network,
+        experiment=rules.plan_experiment.output.experiment,
         models=models_of,
         splits=rules.split_patients.output.splits,
         slices=position_slices,
-        outlines=outlines_seen,
-        judges=judges,
-        rater=rater,
-        frozen_plan=opened_plan,
+        masks=masks_for_scoring,
+        judges=judge_models,
+        rater=rater_model,
+        frozen_plan=frozen_plan_if_opened,
         shards=SHARD_FILES,
     output:
         tables=directory("<results>/score_experiment/{experiment}"),
     threads: num_threads
     resources:
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
-        mem_mb=grows(4000),
-        runtime=grows(240),
+        mem_mb=per_attempt(4000),
+        runtime=per_attempt(240),
         gpu=0,
+    log:
+        "<logs>/score_experiment/{experiment}.log",
+    benchmark:
+        "<benchmarks>/score_experiment/{experiment}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        plugs_code,
-        looks=whole_path("<results>/freeze_plan/looks"),
-        resamples=config["compare_experiments"]["bootstrap_resamples"],
-        seed=config["compare_experiments"]["seed"],
+        script=script("score_experiment"),
+        code=step_code("score_experiment"),
+        optional=optional_inputs("slices", "rater", "frozen_plan"),
+        plugins=plugins_code,
+        python=python,
+        flags=as_flags(CONFIG.compare_experiments, access_log=ACCESS_LOG),
     shell:
-        RUN
+        "{params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --masks {input.masks:q}"
+        " --judges {input.judges:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-tables {output.tables:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule list_runs:
     """List all runs with settings, hardware and outcome, and the mean and spread per experiment."""
     input:
-        records=all_runs("<results>/train_model/{run}/record.json", config["experiments"]),
+        records=all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
     output:
         runs="<results>/list_runs/runs.csv",
         spread="<results>/list_runs/spread.csv",
     localrule: True
+    log:
+        "<logs>/list_runs/list_runs.log",
+    benchmark:
+        "<benchmarks>/list_runs/list_runs.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("list_runs"),
+        code=step_code("list_runs"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --records {input.records:q}"
+        " --out-runs {output.runs:q}"
+        " --out-spread {output.spread:q}"
+        " > {log:q} 2>&1"

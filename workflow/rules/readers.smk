@@ -2,9 +2,9 @@
 
 
 rule read_xml:
-    """Read the sessions, outlines and points of the original XML files."""
+    """Read the sessions, contours and points of the original XML files."""
     input:
-        xml=MARKS["xml"] or [],
+        xml=XML_FILES or [],
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
     output:
@@ -15,8 +15,28 @@ rule read_xml:
         files="<results>/read_xml/files.csv",
         remarks="<results>/read_xml/remarks.csv",
     localrule: True
+    log:
+        "<logs>/read_xml/read_xml.log",
+    benchmark:
+        "<benchmarks>/read_xml/read_xml.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("read_xml"),
+        code=step_code("read_xml"),
+        optional=optional_inputs("xml"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " {params.optional}"
+        " --out-annotations {output.annotations:q}"
+        " --out-contours {output.contours:q}"
+        " --out-points {output.points:q}"
+        " --out-sessions {output.sessions:q}"
+        " --out-files {output.files:q}"
+        " --out-remarks {output.remarks:q}"
+        " > {log:q} 2>&1"
 
 
 rule compare_sources:
@@ -28,8 +48,22 @@ rule compare_sources:
     output:
         matches="<results>/compare_sources/matches.csv",
     localrule: True
+    log:
+        "<logs>/compare_sources/compare_sources.log",
+    benchmark:
+        "<benchmarks>/compare_sources/compare_sources.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("compare_sources"),
+        code=step_code("compare_sources"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --annotations {input.annotations:q}"
+        " --contours {input.contours:q}"
+        " --remarks {input.remarks:q}"
+        " --out-matches {output.matches:q}"
+        " > {log:q} 2>&1"
 
 
 rule count_nodules:
@@ -37,30 +71,48 @@ rule count_nodules:
     input:
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
-        published=local("config/published/counts.yaml"),
-        overrides=local("config/overrides.csv"),
-        annotations=branch(MARKS["xml"], rules.read_xml.output.annotations),
-        contours=branch(MARKS["xml"], rules.read_xml.output.contours),
-        points=branch(MARKS["xml"], rules.read_xml.output.points),
-        sessions=branch(MARKS["xml"], rules.read_xml.output.sessions),
-        files=branch(MARKS["xml"], rules.read_xml.output.files),
-        matches=branch(MARKS["xml"], rules.compare_sources.output.matches),
+        published=config_file("config/published/counts.yaml"),
+        overrides=config_file("config/overrides.csv"),
+        annotations=branch(XML_FILES, rules.read_xml.output.annotations),
+        contours=branch(XML_FILES, rules.read_xml.output.contours),
+        points=branch(XML_FILES, rules.read_xml.output.points),
+        sessions=branch(XML_FILES, rules.read_xml.output.sessions),
+        files=branch(XML_FILES, rules.read_xml.output.files),
+        matches=branch(XML_FILES, rules.compare_sources.output.matches),
         pylidc_annotations=branch(not IS_XML, rules.read_annotations.output.annotations),
         pylidc_contours=branch(not IS_XML, rules.read_annotations.output.contours),
         pylidc_nodules=branch(
-            not IS_XML and config["group_annotations"]["method"] == "pylidc",
+            not IS_XML and CONFIG.group_annotations.method == "pylidc",
             rules.group_annotations.output.nodules,
         ),
     output:
         funnel="<results>/count_nodules/funnel.csv",
         four_readers="<results>/count_nodules/four_readers.csv",
     localrule: True
+    log:
+        "<logs>/count_nodules/count_nodules.log",
+    benchmark:
+        "<benchmarks>/count_nodules/count_nodules.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("count_nodules"),
+        code=step_code("count_nodules"),
+        optional=optional_inputs("annotations", "contours", "points", "sessions", "files", "matches", "pylidc_annotations", "pylidc_contours", "pylidc_nodules"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " --published {input.published:q}"
+        " --overrides {input.overrides:q}"
+        " {params.optional}"
+        " --out-funnel {output.funnel:q}"
+        " --out-four-readers {output.four_readers:q}"
+        " > {log:q} 2>&1"
 
 
 rule summarize_agreement:
-    """Summarise how well readers agree on outlines, detection, ratings and size."""
+    """Summarise how well readers agree on masks, detection, ratings and size."""
     input:
         nodules=rules.select_nodules.output.nodules,
         all_nodules=rules.group_annotations.output.nodules,
@@ -71,15 +123,33 @@ rule summarize_agreement:
     output:
         summary=report(
             "<results>/summarize_agreement/summary.csv",
-            caption=caption("agreement"),
+            caption="../report/captions/agreement.rst",
             category="Readers",
         ),
         extremes="<results>/summarize_agreement/extremes.csv",
     localrule: True
+    log:
+        "<logs>/summarize_agreement/summarize_agreement.log",
+    benchmark:
+        "<benchmarks>/summarize_agreement/summarize_agreement.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        **config["summarize_agreement"],
+        script=script("summarize_agreement"),
+        code=step_code("summarize_agreement"),
+        flags=as_flags(CONFIG.summarize_agreement),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --all-nodules {input.all_nodules:q}"
+        " --agreement {input.agreement:q}"
+        " --annotations {input.annotations:q}"
+        " --contours {input.contours:q}"
+        " --series {input.series:q}"
+        " --out-summary {output.summary:q}"
+        " --out-extremes {output.extremes:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule compare_ratings:
@@ -91,21 +161,51 @@ rule compare_ratings:
         cases="<results>/compare_ratings/cases.csv",
         summary="<results>/compare_ratings/summary.csv",
     localrule: True
+    log:
+        "<logs>/compare_ratings/compare_ratings.log",
+    benchmark:
+        "<benchmarks>/compare_ratings/compare_ratings.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        **config["summarize_agreement"],
+        script=script("compare_ratings"),
+        code=step_code("compare_ratings"),
+        flags=as_flags(CONFIG.summarize_agreement),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --annotations {input.annotations:q}"
+        " --nodules {input.nodules:q}"
+        " --out-cases {output.cases:q}"
+        " --out-summary {output.summary:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule label_malignancy:
     """Label nodules by suspicion of malignancy, with each rule found in the literature."""
     input:
         nodules=rules.select_nodules.output.nodules,
-        diagnosis=MARKS["diagnosis"] or [],
+        diagnosis=DIAGNOSES or [],
     output:
         labels="<results>/label_malignancy/labels.csv",
         counts="<results>/label_malignancy/label_counts.csv",
         diagnoses="<results>/label_malignancy/diagnoses.csv",
     localrule: True
+    log:
+        "<logs>/label_malignancy/label_malignancy.log",
+    benchmark:
+        "<benchmarks>/label_malignancy/label_malignancy.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("label_malignancy"),
+        code=step_code("label_malignancy"),
+        optional=optional_inputs("diagnosis"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " {params.optional}"
+        " --out-labels {output.labels:q}"
+        " --out-counts {output.counts:q}"
+        " --out-diagnoses {output.diagnoses:q}"
+        " > {log:q} 2>&1"

@@ -1,93 +1,98 @@
-# The HTML report.
-from quorum.report import HEADLINES, LOOK, NIIVUE, SECTIONS, templates_digest
+# The HTML report. It shows a section for each kind of table that it is given.
+
+REPORT_TABLES += [*rules.check_samples.output, *COHORT_TABLES.values()]
+REPORT_DOCUMENTS = []
+
+if EXPERIMENTS:
+    REPORT_TABLES += [
+        rules.split_patients.output.splits,
+        rules.list_runs.output.runs,
+        *all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
+        *expand("<results>/score_experiment/{experiment}", experiment=OTHER_TASKS),
+        *explanations("sanity.csv"),
+        *explanations("tests.csv"),
+        *explanations("evidence.csv"),
+    ]
+
+if SEGMENTATIONS:
+    REPORT_TABLES += [
+        *scored_runs("<results>/score_predictions/{run}.csv"),
+        *scored_runs("<results>/score_predictions/{run}.distributions.csv"),
+        *all_runs("<results>/predict_samples/{run}.gains.csv"),
+        *rules.compare_experiments.output,
+        *rules.compare_with_readers.output,
+    ]
+
+if SEGMENTATIONS and COHORT_TABLES:
+    REPORT_TABLES += rules.describe_splits.output
+    REPORT_DOCUMENTS += [*rules.write_cards.output, *rules.write_summary.output]
+
+if SEGMENTATIONS and PUBLISHED:
+    REPORT_TABLES.append("<results>/compare_papers/papers.csv")
+
+if XML_FILES:
+    REPORT_TABLES += [
+        rules.read_xml.output.sessions,
+        rules.compare_sources.output.matches,
+        rules.count_nodules.output.four_readers,
+    ]
+
+if ENCODERS:
+    REPORT_DOCUMENTS.append(rules.export_encoder.output.card)
+
+if "networks" in CONFIG.write_report.extras:
+    REPORT_TABLES.append(rules.compare_networks.output.networks)
+
+if "radiomics" in CONFIG.write_report.extras:
+    REPORT_TABLES.append(rules.score_radiomics.output.tables)
 
 
-report: caption("workflow")
+report: "../report/captions/workflow.rst"
 
 
 rule write_report:
     """Write the HTML report."""
     input:
-        tables=joined(
-            rules.check_samples.output,
-            COHORT.values(),
-            branch(
-                config["experiments"],
-                [
-                    rules.split_patients.output.splits,
-                    rules.list_runs.output.runs,
-                    *all_runs("<results>/train_model/{run}/history.csv", config["experiments"]),
-                    *task_tables(),
-                    *painted_volumes(),
-                    *attacked(),
-                    *explanations("sanity.csv"),
-                    *explanations("tests.csv"),
-                    *explanations("evidence.csv"),
-                ],
-            ),
-            branch(
-                OUTLINES,
-                [
-                    *scored_runs("<results>/score_predictions/{run}.csv"),
-                    *scored_runs("<results>/score_predictions/{run}.distributions.csv"),
-                    *all_runs("<results>/predict_samples/{run}.gains.csv"),
-                    *rules.compare_experiments.output,
-                    *rules.compare_with_readers.output,
-                ],
-            ),
-            branch(OUTLINES and COHORT, rules.describe_splits.output),
-            branch(OUTLINES and PUBLISHED, papers_table),
-            branch("perceptron" in config["experiments"], rules.learn_gates.output.gates),
-            branch(
-                MARKS["xml"],
-                [
-                    rules.read_xml.output.sessions,
-                    rules.compare_sources.output.matches,
-                    rules.count_nodules.output.four_readers,
-                ],
-            ),
-            # Not built by default; the report includes it if it exists.
-            branch(
-                Path(whole_path("<results>/compare_networks/networks.csv")).is_file(),
-                rules.compare_networks.output.networks,
-            ),
-            branch(
-                Path(whole_path("<results>/score_radiomics")).is_dir(),
-                rules.score_radiomics.output.tables,
-            ),
-        ),
+        tables=REPORT_TABLES,
         shards=SHARD_FILES,
         predictions=[
             *all_runs("<results>/predict_samples/{run}.h5"),
             *nnunet_runs("<results>/train_nnunet/{run}.h5"),
         ],
         explanations=explanations("h5"),
-        handed=joined(
-            branch(OUTLINES and COHORT, [*rules.write_cards.output, *rules.write_summary.output]),
-            branch(encoders(), rules.export_encoder.output.card),
-        ),
-        datasets=local("config/datasets.yaml"),
+        documents=REPORT_DOCUMENTS,
+        datasets=config_file("config/datasets.yaml"),
     output:
         report=report(
             directory("<results>/write_report"),
             patterns=["assets/figures/{figure}.svg"],
-            caption=caption("figures"),
+            caption="../report/captions/figures.rst",
             category="Figures",
             labels={"figure": "{figure}"},
         ),
     resources:
         # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
-        mem_mb=grows(2000),
-        runtime=grows(20),
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(20),
+    log:
+        "<logs>/write_report/write_report.log",
+    benchmark:
+        "<benchmarks>/write_report/write_report.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        code_digest(
-            *map(SECTIONS.module_name, SECTIONS.files()),
-            *map(HEADLINES.module_name, HEADLINES.files()),
-        ),
-        templates_digest(LOOK),
-        viewer=NIIVUE if NIIVUE.is_file() else "",
-        max_viewer_nodules=config["write_report"]["max_viewer_nodules"],
-        settings=SETTINGS,
-        benchmarks=whole_path("<benchmarks>"),
+        script=script("write_report"),
+        code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
+        templates=files_digest(REPORT_TEMPLATES),
+        flags=as_flags(CONFIG.write_report, study=STUDY.shareable_config(), viewer=NIIVUE if NIIVUE.is_file() else None, benchmarks=resolve("<benchmarks>")),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --shards {input.shards:q}"
+        " --predictions {input.predictions:q}"
+        " --explanations {input.explanations:q}"
+        " --documents {input.documents:q}"
+        " --datasets {input.datasets:q}"
+        " --out-report {output.report:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"

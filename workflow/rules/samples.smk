@@ -5,10 +5,10 @@ rule make_samples:
     """Make one shard's samples: images with their readers' masks and geometry."""
     input:
         folder=IMAGE_FOLDER,
-        plan=shard_plan,
+        assignment=shard_assignment,
         about=rules.list_samples.output.about,
-        findings=branch(SOURCE["rule"], rules.check_images.output.findings),
-        slices=branch(SOURCE["rule"], rules.check_images.output.slices),
+        findings=branch(SERIES_RULE, rules.check_images.output.findings),
+        slices=branch(SERIES_RULE, rules.check_images.output.slices),
     output:
         shard="<results>/make_samples/{shard}.h5",
         samples="<results>/make_samples/{shard}.samples.csv",
@@ -16,18 +16,33 @@ rule make_samples:
         dropped="<results>/make_samples/{shard}.dropped.csv",
     priority: 10
     resources:
-        images=IMAGES,
+        images=IMAGE_SLOTS,
         # One image at a time. Measured: 400 MB for 706 real cut-outs in one shard.
-        mem_mb=grows(3000),
+        mem_mb=per_attempt(3000),
         # Measured: 0.1 s of CPU per nodule for full series, 35 ms for cut-outs; half of it is gzip.
-        runtime=grows(120),
+        runtime=per_attempt(120),
+    log:
+        "<logs>/make_samples/{shard}.log",
+    benchmark:
+        "<benchmarks>/make_samples/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        code_digest(DATA_SETS.module_name(SOURCE["kind"])),
-        shape_vox=config["make_samples"]["shape_vox"],
-        staple_padding_vox=config["make_samples"]["staple_padding_vox"],
-        root=SOURCE["root"],
+        script=script("make_samples"),
+        code=step_code("make_samples", SOURCE_MODULE),
+        optional=optional_inputs("folder", "findings", "slices"),
+        flags=as_flags(CONFIG.make_samples, root=ROOT),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --about {input.about:q}"
+        " {params.optional}"
+        " --out-shard {output.shard:q}"
+        " --out-samples {output.samples:q}"
+        " --out-outlines {output.outlines:q}"
+        " --out-dropped {output.dropped:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule check_samples:
@@ -36,7 +51,7 @@ rule check_samples:
         listed=rules.list_samples.output.samples,
         left_out=rules.list_samples.output.dropped,
         about=rules.list_samples.output.about,
-        splits=branch(config["experiments"], rules.split_patients.output.splits),
+        splits=branch(EXPERIMENTS, rules.split_patients.output.splits),
         shards=SHARD_FILES,
         samples=all_shards("<results>/make_samples/{shard}.samples.csv"),
         outlines=all_shards("<results>/make_samples/{shard}.outlines.csv"),
@@ -44,7 +59,7 @@ rule check_samples:
     output:
         checks=report(
             "<results>/check_samples/checks.csv",
-            caption=caption("checks"),
+            caption="../report/captions/checks.rst",
             category="Data",
         ),
         volumes="<results>/check_samples/volumes.csv",
@@ -55,10 +70,35 @@ rule check_samples:
     priority: 15
     resources:
         # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
-        mem_mb=grows(1200),
-        runtime=grows(20),
+        mem_mb=per_attempt(1200),
+        runtime=per_attempt(20),
+    log:
+        "<logs>/check_samples/check_samples.log",
+    benchmark:
+        "<benchmarks>/check_samples/check_samples.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("check_samples"),
+        code=step_code("check_samples"),
+        optional=optional_inputs("splits"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --listed {input.listed:q}"
+        " --left-out {input.left_out:q}"
+        " --about {input.about:q}"
+        " --shards {input.shards:q}"
+        " --samples {input.samples:q}"
+        " --outlines {input.outlines:q}"
+        " --dropped {input.dropped:q}"
+        " {params.optional}"
+        " --out-checks {output.checks:q}"
+        " --out-volumes {output.volumes:q}"
+        " --out-samples {output.samples:q}"
+        " --out-outlines {output.outlines:q}"
+        " --out-dropped {output.dropped:q}"
+        " --out-grid {output.grid:q}"
+        " > {log:q} 2>&1"
 
 
 rule accept_samples:
@@ -69,5 +109,17 @@ rule accept_samples:
         accepted="<results>/accept_samples/accepted.csv",
     priority: 15
     localrule: True
+    log:
+        "<logs>/accept_samples/accept_samples.log",
+    benchmark:
+        "<benchmarks>/accept_samples/accept_samples.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("accept_samples"),
+        code=step_code("accept_samples"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --checks {input.checks:q}"
+        " --out-accepted {output.accepted:q}"
+        " > {log:q} 2>&1"

@@ -2,9 +2,9 @@
 
 
 rule simulate_images:
-    """Simulate one shard of phantom DICOM series from the real readers' outlines."""
+    """Simulate one shard of phantom DICOM series from the real readers' contours."""
     input:
-        plan=shard_plan,
+        assignment=shard_assignment,
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
     output:
@@ -14,24 +14,32 @@ rule simulate_images:
     priority: 1
     resources:
         # Measured: 415 MB, also with 465 slices; 0.5 s per series of 40 slices.
-        mem_mb=grows(1100),
-        runtime=grows(20),
+        mem_mb=per_attempt(1100),
+        runtime=per_attempt(20),
+    log:
+        "<logs>/simulate_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/simulate_images/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        **config["simulate_images"],
-        width_mm=cubes_width,
+        script=script("simulate_images"),
+        code=step_code("simulate_images"),
+        flags=as_flags(CONFIG.simulate_images, width_mm=STUDY.simulated_width_mm),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --series {input.series:q}"
+        " --slices {input.slices:q}"
+        " --out-files {output.files:q}"
+        " --out-folder {output.folder:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule find_images:
     """Index your own image files: DICOM in any layout, or volumes listed in a CSV file."""
     input:
-        # An edited list is read again; if it is missing, the script reports it.
-        [
-            path
-            for path in [Path(SOURCE["root"], config["source"]["volumes"] or "")]
-            if path.is_file()
-        ],
         series=rules.list_series.output.series,
     output:
         files="<results>/find_images/files.csv",
@@ -40,22 +48,36 @@ rule find_images:
     # but the threads wait in parallel. 236 MB for 1,064 files; a row takes under 1 kB.
     threads: 2
     resources:
-        mem_mb=grows(1500),
-        runtime=grows(60),
+        mem_mb=per_attempt(1500),
+        runtime=per_attempt(60),
+    log:
+        "<logs>/find_images/find_images.log",
+    benchmark:
+        "<benchmarks>/find_images/find_images.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        root=SOURCE["root"],
-        volumes=config["source"]["volumes"],
+        script=script("find_images"),
+        code=step_code("find_images"),
+        volumes=volumes_digest(),
+        flags=as_flags(root=ROOT, volumes=SOURCE.volumes),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --series {input.series:q}"
+        " --out-files {output.files:q}"
+        " --out-unused {output.unused:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule check_images:
     """Check the geometry and completeness of one shard's series: accept, repair or exclude them."""
     input:
         IMAGE_FOLDER,
-        plan=shard_plan,
+        assignment=shard_assignment,
         files=IMAGE_FILES,
-        series=INDEX,
+        series=SERIES_INDEX,
         slices=branch(COLLECTION, otherwise=rules.list_series.output.slices),
     output:
         findings="<results>/check_images/{shard}.csv",
@@ -65,14 +87,31 @@ rule check_images:
     # 4 ms of CPU per DICOM file; 399 series of volumes in 9 s and 341 MB. A compressed volume is
     # read in full: 0.4 GB for the largest series.
     resources:
-        images=IMAGES,
-        mem_mb=grows(1500),
-        runtime=grows(20),
+        images=IMAGE_SLOTS,
+        mem_mb=per_attempt(1500),
+        runtime=per_attempt(20),
+    log:
+        "<logs>/check_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/check_images/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     params:
-        **config["check_images"],
-        root=SOURCE["root"],
+        script=script("check_images"),
+        code=step_code("check_images"),
+        optional=optional_inputs("slices"),
+        flags=as_flags(CONFIG.check_images, root=ROOT),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --assignment {input.assignment:q}"
+        " --files {input.files:q}"
+        " --series {input.series:q}"
+        " {params.optional}"
+        " --out-findings {output.findings:q}"
+        " --out-slices {output.slices:q}"
+        " --out-headers {output.headers:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule summarize_series:
@@ -84,5 +123,19 @@ rule summarize_series:
     output:
         series="<results>/summarize_series/series.csv",
     localrule: True
+    log:
+        "<logs>/summarize_series/summarize_series.log",
+    benchmark:
+        "<benchmarks>/summarize_series/summarize_series.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("summarize_series"),
+        code=step_code("summarize_series"),
+        optional=optional_inputs("files", "series"),
     shell:
-        RUN
+        "python {params.script:q}"
+        " --findings {input.findings:q}"
+        " {params.optional}"
+        " --out-series {output.series:q}"
+        " > {log:q} 2>&1"

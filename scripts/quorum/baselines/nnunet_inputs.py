@@ -12,11 +12,11 @@ from quorum.baselines.nnunet_data import FLAT_MM
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table, read_tables
 from quorum.images.geometry import Axis, Geometry
-from quorum.images.outlines import outlines_by_annotation, pieces_of
+from quorum.images.contours import contours_by_annotation, pieces_of
 from quorum.images.resampling import apply_weights, axis_weights
 from quorum.images.scans import choose_scan, read_cube, scans_of
 from quorum.samples.consensus import consensus_mask, staple_probability
-from quorum.samples.reader_masks import draw_readers, padded_to, paste, readers_on_lattice
+from quorum.samples.reader_masks import rasterize_readers, crop_with_margin, paste, resample_readers
 from quorum.samples.series_masks import grid_of
 
 
@@ -46,7 +46,7 @@ def to_grid(probability, geometry: Geometry, grid: Geometry) -> np.ndarray:
 
     `geometry` is that of the probability. The outermost values are repeated beyond their centres.
     """
-    pairs = zip(geometry.axes, geometry.places_of(grid), grid.axes, strict=True)
+    pairs = zip(geometry.axes, geometry.positions_of(grid), grid.axes, strict=True)
     return apply_weights(probability, [axis_weights(a, p, t.spacing_mm) for a, p, t in pairs])
 
 
@@ -108,7 +108,7 @@ class NativeInputs(SampleInputs):
         rows = rows[rows["series_uid"].isin(set(map(str, cubes.series_uid)))]
         self.rows = dict(iter(rows.groupby("series_uid")))
         wanted = {name for ids in cubes.annotation_ids for name in str(ids).split(" ")}
-        self.outlines = outlines_by_annotation(read_table(contours, "contours"), wanted)
+        self.outlines = contours_by_annotation(read_table(contours, "contours"), wanted)
 
     def picture(self, k: int) -> Picture:
         """Return the image of nodule k on its series' own grid."""
@@ -145,9 +145,9 @@ class NativeInputs(SampleInputs):
         lattice, count = picture.geometry, int(self.samples.num_readers[k])
         names = self.nodules[str(self.samples.sample_id[k])]["annotation_ids"]
         own = [[o for piece in pieces_of(name) for o in self.outlines[piece]] for name in names]
-        drawn = draw_readers(own, scan.raster, margin_mm=max(lattice.spacing_mm))
+        drawn = rasterize_readers(own, scan.raster, margin_mm=max(lattice.spacing_mm))
         padding = int(self.samples.attributes["staple_padding_vox"])
-        block, start = padded_to(*readers_on_lattice(drawn, lattice), padding)
+        block, start = crop_with_margin(*resample_readers(drawn, lattice), padding)
         readers, staple = paste(block, start, lattice.shape), None
         if self.consensus == "staple":
             staple = paste(staple_probability(block, count), start, lattice.shape)

@@ -1,131 +1,232 @@
-"""Select the samples for training, validation and scoring of a run, by patient."""
+"""Select the samples that a run trains on, validates on and is scored on, by patient.
+
+The table `splits` puts each patient into one *part*: `test`, `fold0`, `fold1` and so on.
+"""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TypeAlias
 
 import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
 
+from quorum.config.training import ColumnValue, TrainingConfig
+from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
+from quorum.samples.shards import SampleSet
 
+TEST_PART = "test"
 # ASSUME: without a validation fold, 100 training samples are enough to choose a threshold (choice).
-MOST_VALIDATED = 100
+MAX_VALIDATION_SAMPLES = 100
+
+SampleFilter: TypeAlias = Callable[[SampleSet, list[int], str], list[int]]
+"""Given samples, some indices and the names of their parts, returns those that a task can use."""
 
 
-def run_parts(fold: int, num_folds: int, *, has_validation=True) -> dict:
-    """Return the parts of run `fold`; without validation, it also trains on the validation fold.
+@dataclass(frozen=True)
+class RunParts:
+    """The names of the parts that a run uses, such as `fold0`."""
 
-    The run after the last fold trains on all of them, for use on new images: nothing is left to
-    score it on.
+    train: list[str]
+    validate: list[str]
+    score: list[str]
+
+
+@dataclass(frozen=True)
+class RunSamples:
+    """The indices of the samples that a run uses. A final model has none to be scored on."""
+
+    train: list[int]
+    validate: list[int]
+    score: list[int]
+
+
+def fold_name(fold: int) -> str:
+    """Return the name of a fold in the table `splits`."""
+    return f"fold{fold}"
+
+
+def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunParts:
+    """Return the parts of a run: it is scored on its own fold, and validated on the next one.
+
+    Args:
+        fold: The run's fold, from 0. `num_folds` stands for the final model, which trains on all
+            folds for use on new images: nothing is left to score it on.
+        num_folds: The number of folds of the split.
+        has_validation: If not, the run also trains on the validation fold.
+
+    Raises:
+        InputError: If the fold doesn't exist, or there are too few folds.
     """
-    least = 3 if has_validation else 2
     if fold == num_folds:
-        everything = [f"fold{k}" for k in range(num_folds)]
-        return {"score": [], "validate": everything, "train": everything}
-    if num_folds < least or not 0 <= fold < num_folds:
+        all_folds = [fold_name(k) for k in range(num_folds)]
+        return RunParts(train=all_folds, validate=all_folds, score=[])
+    min_folds = 3 if has_validation else 2
+    if num_folds < min_folds or not 0 <= fold < num_folds:
         raise InputError(
             f"the fold is {fold} and the number of folds {num_folds}",
-            f"at least {least} folds, counted from 0; 2 are enough without a validation fold",
+            f"at least {min_folds} folds, counted from 0; 2 are enough without a validation fold",
             "correct run_folds, split_patients.num_folds or train_model.has_validation_fold",
         )
-    validated = (fold + 1) % num_folds
-    held_out = (fold, validated) if has_validation else (fold,)
-    return {
-        "score": [f"fold{fold}"],
-        "validate": [f"fold{validated}"],
-        "train": [f"fold{k}" for k in range(num_folds) if k not in held_out],
-    }
+    validation_fold = (fold + 1) % num_folds
+    held_out = (fold, validation_fold) if has_validation else (fold,)
+    return RunParts(
+        train=[fold_name(k) for k in range(num_folds) if k not in held_out],
+        validate=[fold_name(validation_fold)],
+        score=[fold_name(fold)],
+    )
 
 
-def samples_of(samples, splits, parts: list, *, is_training: bool = False) -> list:
-    """Return the indices of the samples whose patient is in one of the parts, sorted by id.
+def samples_of(
+    samples: SampleSet, splits: pd.DataFrame, parts: Sequence[str], *, is_training: bool = False
+) -> list[int]:
+    """Return the indices of the samples whose patient is in one of the parts.
 
-    The order doesn't depend on how samples are distributed over shards. Samples with a column
-    `only_trained` are never scored.
+    They are sorted by id, so the order doesn't depend on how samples are distributed over shards.
+
+    Args:
+        samples: All samples.
+        splits: Table `splits`.
+        parts: Such as `["fold0", "fold1"]`.
+        is_training: Whether to include samples with `only_trained`, which are never scored.
+
+    Raises:
+        InputError: If a patient isn't in the split, or the parts have no sample.
     """
     part_of = dict(zip(splits["patient_id"], splits["part"], strict=True))
-    lost = sorted(set(map(str, samples.patient_id)) - set(part_of))
-    if lost:
+    patient_ids = [str(patient_id) for patient_id in samples.patient_id]
+    if unknown := sorted(set(patient_ids) - set(part_of)):
         raise InputError(
-            f"the patient {lost[0]} ({len(lost)} in all) is in the shards but not in the split",
+            f"the patient {unknown[0]} ({len(unknown)} in all) is in the shards but not in the "
+            "split",
             "a split of the same cohort",
             "recreate the split with split_patients",
         )
-    chosen = [k for k, name in enumerate(samples.patient_id) if part_of[str(name)] in parts]
+    indices = [k for k, patient_id in enumerate(patient_ids) if part_of[patient_id] in parts]
     if "only_trained" in samples.columns and not is_training:
-        chosen = [k for k in chosen if not samples.only_trained[k]]
-    if not chosen:
+        indices = [k for k in indices if not samples.columns["only_trained"][k]]
+    if not indices:
         raise InputError(
             f"{' and '.join(parts)} have no samples",
             "at least one sample in every fold that a run uses",
             "use fewer folds, or more patients",
         )
-    return sorted(chosen, key=lambda k: str(samples.sample_id[k]))
+    return sorted(indices, key=lambda k: str(samples.sample_id[k]))
 
 
-def run_samples(samples, splits, settings: dict, *, fold: int, num_folds: int, seed: int, select):
-    """Return the samples of each part of a run by its name: train, validate, score.
+def run_samples(
+    samples: SampleSet,
+    splits: pd.DataFrame,
+    settings: TrainingConfig,
+    *,
+    fold: int,
+    num_folds: int,
+    seed: int,
+    select: SampleFilter,
+) -> RunSamples:
+    """Return the samples of a run. Without a validation fold, some training samples validate it.
 
-    Without a validation fold, a run is validated on some training samples. `select` is that of the
-    run's task. The samples get a column `site`, if the split has sites.
+    Args:
+        samples: All samples. They get a column `site`, if the split has sites.
+        splits: Table `splits`.
+        settings: The experiment's settings, which may restrict the training samples.
+        fold: See `run_parts`.
+        num_folds: The number of folds of the split.
+        seed: Draws the patients if `settings.training_patients` is set.
+        select: The filter of the run's task.
+
+    Raises:
+        InputError: If a part has no sample.
     """
-    if splits["site"].notna().any():
-        site_of = dict(zip(splits["patient_id"], splits["site"].fillna("unknown"), strict=True))
-        sites = [site_of.get(str(patient)) for patient in samples.patient_id]
-        samples.columns["site"] = np.array(sites, str)
-    has_validation, found = settings["has_validation_fold"] and fold < num_folds, {}
-    for name, folds in run_parts(fold, num_folds, has_validation=has_validation).items():
-        if not folds:
-            continue
-        is_training, where = name == "train", " and ".join(folds)
-        chosen = samples_of(samples, splits, folds, is_training=is_training)
+    _add_sites(samples, splits)
+    has_validation = settings.has_validation_fold and fold < num_folds
+    parts = run_parts(fold, num_folds, has_validation=has_validation)
+
+    def usable(names: list[str], indices: list[int]) -> list[int]:
+        return select(samples, indices, " and ".join(names))
+
+    score = usable(parts.score, samples_of(samples, splits, parts.score)) if parts.score else []
+
+    validate = samples_of(samples, splits, parts.validate)
+    if has_validation:
         # A run that knows some sites only is also validated there.
-        if is_training or (name == "validate" and has_validation):
-            chosen = with_values(samples, chosen, settings["training_samples"])
-        chosen = select(samples, chosen, where)
-        if is_training:
-            order = patient_order([samples.patient_id[k] for k in chosen], seed)
-            is_used = among_first(order, settings["training_patients"])
-            chosen = [k for k, is_one in zip(chosen, is_used, strict=True) if is_one]
-            chosen = select(samples, chosen, where)  # few patients may lack a class
-        found[name] = chosen
+        validate = with_values(samples, validate, settings.training_samples)
+    validate = usable(parts.validate, validate)
+
+    train = samples_of(samples, splits, parts.train, is_training=True)
+    train = usable(parts.train, with_values(samples, train, settings.training_samples))
+    train = _draw_patients(samples, train, settings.training_patients, seed)
+    # Again, because few patients may lack a class.
+    train = usable(parts.train, train)
+
     if not has_validation:
-        known = set(found["train"])
-        seen = [k for k in found["validate"] if k in known] or found["train"]
-        found["validate"] = seen[:MOST_VALIDATED]
-    for name, chosen in found.items():
-        LOG.info("%s: %d samples", name, len(chosen))
-    return found
+        trained = set(train)
+        trained_in_validation_fold = [k for k in validate if k in trained]
+        validate = (trained_in_validation_fold or train)[:MAX_VALIDATION_SAMPLES]
+    for name, indices in (("score", score), ("validate", validate), ("train", train)):
+        if indices:
+            LOG.info("%s: %d samples", name, len(indices))
+    return RunSamples(train=train, validate=validate, score=score)
 
 
-def with_values(samples, chosen: list, wanted: dict) -> list:
-    """Return the chosen samples whose columns have the wanted values, one or several for each."""
-    known = [key for key, column in samples.columns.items() if column.ndim == 1]
-    for name, values in wanted.items():
-        check_name(name, known, "column of single values", "correct train_model.training_samples")
-        column = samples.columns[name].astype(str)
-        kept = {str(value) for value in (values if isinstance(values, list) else [values])}
-        found = np.unique(column).tolist()
-        for value in sorted(kept):
-            check_name(value, found, name, "correct train_model.training_samples")
-        chosen = [k for k in chosen if column[k] in kept]
-    if not chosen:
-        raise InputError(
-            f"no training sample is left with {wanted}", "at least one", "use fewer folds"
-        )
-    return chosen
+def with_values(
+    samples: SampleSet,
+    indices: list[int],
+    wanted: Mapping[str, ColumnValue | tuple[ColumnValue, ...]],
+) -> list[int]:
+    """Return those of the indices whose samples have the wanted value, or one of them, by column.
 
-
-def patient_order(patients, seed: int) -> np.ndarray:
-    """Return each sample's patient as a number from 0, in a random order: int (n,)."""
-    names, owner = np.unique(np.asarray(patients, str), return_inverse=True)
-    return np.random.default_rng(seed).permutation(len(names))[owner]
-
-
-def among_first(order, amount) -> np.ndarray:
-    """Return which samples are of the first patients in an order: bool (n,).
-
-    `amount` is a number of patients, a fraction up to 1, or None for all of them. More patients
-    include fewer.
+    Raises:
+        InputError: If a column or a value is unknown, or no sample is left.
     """
-    total = int(order.max()) + 1
+    fix = "correct train_model.training_samples"
+    scalar_columns = [name for name, column in samples.columns.items() if column.ndim == 1]
+    for name, values in wanted.items():
+        check_name(name, scalar_columns, "column of single values", fix)
+        column = samples.columns[name].astype(str)
+        accepted = {str(value) for value in values} if isinstance(values, tuple) else {str(values)}
+        for value in sorted(accepted):
+            check_name(value, np.unique(column).tolist(), name, fix)
+        indices = [k for k in indices if column[k] in accepted]
+    if not indices:
+        what = f"no training sample is left with {dict(wanted)}"
+        raise InputError(what, "at least one", "use fewer folds")
+    return indices
+
+
+def patient_order(patient_ids: ArrayLike, seed: int) -> IntArray:
+    """Put the patients in a random order, and return the rank of each sample's patient: (n,)."""
+    patients, patient_of_sample = np.unique(np.asarray(patient_ids, str), return_inverse=True)
+    return np.random.default_rng(seed).permutation(len(patients))[patient_of_sample]
+
+
+def among_first(order: IntArray, amount: float | None) -> BoolArray:
+    """Return which samples belong to the first patients, so that more patients include fewer.
+
+    Args:
+        order: The result of `patient_order`, (n,).
+        amount: A number of patients, a share of them up to 1, or None for all.
+    """
     if amount is None:
         return np.ones(len(order), bool)
-    return order < (amount if amount > 1 else max(1, round(amount * total)))
+    if amount > 1:
+        return order < amount
+    num_patients = int(order.max()) + 1
+    return order < max(1, round(amount * num_patients))
+
+
+def _add_sites(samples: SampleSet, splits: pd.DataFrame) -> None:
+    if splits["site"].isna().all():
+        return
+    site_of = dict(zip(splits["patient_id"], splits["site"].fillna("unknown"), strict=True))
+    sites = [site_of.get(str(patient_id)) for patient_id in samples.patient_id]
+    samples.columns["site"] = np.array(sites, str)
+
+
+def _draw_patients(
+    samples: SampleSet, indices: list[int], amount: float | None, seed: int
+) -> list[int]:
+    order = patient_order([samples.patient_id[k] for k in indices], seed)
+    return [k for k, is_drawn in zip(indices, among_first(order, amount), strict=True) if is_drawn]

@@ -1,14 +1,163 @@
-"""The block `train_model.network`. Each network is a plugin."""
+"""The block `train_model.network`. Each network is a plugin; `quorum.networks` shows an example."""
 
+from __future__ import annotations
+
+from abc import abstractmethod
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, ClassVar, Literal, Self, TypeAlias
+
+from pydantic import model_validator
+
+from quorum.config.types import Shape
+from quorum.core.depth_axis import accept_depth_axis
+from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 
+if TYPE_CHECKING:
+    from torch import nn
+
+Dimensions: TypeAlias = Literal[2, 3]
+
+NetworkKind: TypeAlias = Literal["segmenter", "classifier", "encoder", "detector", "generator"]
+"""What a network returns for inputs of the shape (batch, channel, z, y, x).
+
+- `segmenter`: logits (batch, num_outputs, z, y, x). With deep supervision it returns a list of
+  them in training, the final ones first.
+- `classifier`: logits (batch, num_outputs).
+- `encoder`: a code and reconstructed pixels; see `quorum.networks.SelfSupervised`.
+- `detector`: a map of logits that a nodule is centred there, with one channel per stage.
+- `generator`: an image (batch, num_outputs, z, y, x).
+"""
+
 
 class NetworkConfig(Settings):
-    """An architecture. Each network subclasses this, with settings of its own."""
+    """An architecture. Each network subclasses this, with settings of its own.
+
+    A subclass sets `source` and implements `make_module`. If it halves the image, it also
+    implements `total_stride`.
+
+    Attributes:
+        source: The publication of the architecture.
+        kind: What the network returns.
+        supported_dimensions: The values that `dimensions` may have.
+        required_inputs: The only value of `train_model.inputs` that it supports, if any.
+        allows_one_voxel: Whether a crop may shrink to one voxel on the deepest level. Instance
+            normalisation fails there.
+        unused_parameters: Glob patterns of a library's parameters that never get a gradient.
+    """
+
+    source: ClassVar[str]
+    kind: ClassVar[NetworkKind] = "segmenter"
+    supported_dimensions: ClassVar[tuple[Dimensions, ...]] = (2, 3)
+    required_inputs: ClassVar[str | None] = None
+    allows_one_voxel: ClassVar[bool] = False
+    unused_parameters: ClassVar[tuple[str, ...]] = ()
 
     name: str
     """The network: a module of `quorum.networks`, or of an extension."""
+    dimensions: Dimensions = 3
+    """Number of spatial dimensions. Unless it is given, a crop of one slice makes it 2."""
+
+    @abstractmethod
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
+        """Return the layers, in `dimensions` dimensions. Import torch in here; call `build`."""
+
+    def total_stride(self) -> int | Shape:
+        """Return by how much the deepest level is coarser than the input: once, or per axis.
+
+        Raises:
+            InputError: If settings that describe the levels contradict each other.
+        """
+        return 1
+
+    @property
+    def num_sampled_masks(self) -> int:
+        """The number of masks that `quorum.networks.SamplesMasks.sample` draws; 0 for none."""
+        return 0
+
+    def build(self, num_inputs: int, num_outputs: int) -> nn.Module:
+        """Return the network, initialised from torch's global random generator.
+
+        It takes (batch, num_inputs, z, y, x), with z = 1 in 2D. `kind` says what it returns.
+        """
+        network = self.make_module(num_inputs, num_outputs)
+        if self.dimensions == 2:
+            accept_depth_axis(network)
+        return network
+
+    def for_crop(self, crop_vox: Sequence[int]) -> Self:
+        """Return these settings with the `dimensions` of a crop (z, y, x), unless they are given.
+
+        Raises:
+            InputError: If the network doesn't support them.
+        """
+        if "dimensions" in self.model_fields_set:
+            return self
+        return self.replace(dimensions=2 if crop_vox[0] == 1 else 3)
+
+    def crop_divisors(self) -> Shape:
+        """Return what the sides (z, y, x) of a crop must be multiples of.
+
+        Raises:
+            InputError: If settings that describe the levels contradict each other.
+        """
+        stride = self.total_stride()
+        z, y, x = (stride, stride, stride) if isinstance(stride, int) else stride
+        return (z, y, x) if self.dimensions == 3 else (1, y, x)
+
+    def check_crop(self, crop_vox: Sequence[int]) -> None:
+        """Check that the network can take crops of this size (z, y, x); in 2D, z is 1.
+
+        Raises:
+            InputError: If it can't, or if its settings contradict each other.
+        """
+        crop = list(crop_vox)
+        divisors = list(self.crop_divisors())
+        if self.dimensions == 2 and crop[0] != 1:
+            raise InputError(
+                f"the network {self.name} has 2 dimensions, but the crop is {crop}",
+                "a crop of one slice, (1, y, x)",
+                "correct crop_vox, or remove network.dimensions",
+            )
+        sides = zip(crop, divisors, strict=True)
+        if any(side % divisor or side < divisor for side, divisor in sides):
+            raise InputError(
+                f"a crop of {crop} voxels can't be halved often enough for {self.name}",
+                f"multiples of {divisors} (z, y, x)",
+                "change crop_vox, or give the network fewer levels",
+            )
+        if crop == divisors and not self.allows_one_voxel:
+            raise InputError(
+                f"a crop of {crop} voxels shrinks to one voxel on the deepest level of "
+                f"{self.name}, where normalisation needs several",
+                f"at least twice {divisors} (z, y, x) along one axis",
+                "increase crop_vox or training_crop_vox, or use fewer levels",
+            )
+
+    def check_inputs(self, inputs: str) -> None:
+        """Check that the network supports this value of `train_model.inputs`.
+
+        Raises:
+            InputError: If it doesn't.
+        """
+        if self.required_inputs not in (None, inputs):
+            raise InputError(
+                f"the network {self.name} doesn't support inputs: {inputs}",
+                f"inputs: {self.required_inputs}",
+                "change train_model.inputs in the experiment",
+            )
+
+    @model_validator(mode="after")
+    def _check_dimensions(self) -> Self:
+        if self.dimensions not in self.supported_dimensions:
+            supported = " or ".join(map(str, self.supported_dimensions))
+            raise InputError(
+                f"the network {self.name} doesn't support {self.dimensions} dimensions",
+                f"{supported} dimensions",
+                "choose another network or other samples",
+            )
+        return self
 
 
 NETWORKS: ConfigRegistry[NetworkConfig] = ConfigRegistry("network", "networks")

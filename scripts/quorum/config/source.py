@@ -1,13 +1,54 @@
-"""The block `source`: which data set a study uses. Each data set is a plugin."""
+"""The block `source`: which data set a study uses. Each data set is a plugin.
 
-from pydantic import Field, PositiveFloat, PositiveInt
+To add a data set, put a module into `quorum/datasets` or into an extension's `datasets`. It
+registers a subclass of `SourceConfig` that has a `citation` and implements `list_samples` and
+`read_sample`. `quorum.datasets.skin` is a short example.
+"""
 
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
+
+from pydantic import Field, JsonValue, PositiveFloat, PositiveInt
+
+from quorum.config.samples import SamplesConfig
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
+from quorum.core.yaml_files import Block
+
+if TYPE_CHECKING:
+    from quorum.samples.context import ReadContext
+    from quorum.samples.fields import SampleField
+    from quorum.samples.sample import ImageSize, ListedSample, Sample
+
+SeriesRule: TypeAlias = Literal["simulate_images", "find_images", "download_images"]
+"""A rule that supplies DICOM series."""
+
+INDEX_TABLE = "index"
+"""The name under which `list_samples` gets the index of a collection that is downloaded."""
 
 
 class SourceConfig(Settings):
     """Where the images come from. Each data set subclasses this, with settings of its own."""
+
+    citation: ClassVar[str] = ""
+    """What to cite, and the licence."""
+    sample_noun: ClassVar[str] = "image"
+    """What reports call a sample."""
+    owner_noun: ClassVar[str] = "patient"
+    """What reports call that which samples belong to, and by which they are split."""
+    public_collection: ClassVar[str | None] = None
+    """The entry of config/datasets.yaml that is downloaded if there is no `root`."""
+    listing_tables: ClassVar[Mapping[str, str]] = {}
+    """The tables that `list_samples` reads: by name, their paths below the results folder."""
+    cohort_tables: ClassVar[Mapping[str, str]] = {}
+    """Likewise, what else is known of the cohort and its readers, for evaluation and report."""
+    is_tiny: ClassVar[bool] = False
+    """Whether the images are so small that a second thread has nothing to do."""
+    is_lidc_nodules: ClassVar[bool] = False
+    """Whether the samples are LIDC-IDRI's nodules, each cut out of its series."""
 
     kind: str
     """The data set: a module of `quorum.datasets`, or of an extension.
@@ -33,6 +74,118 @@ class SourceConfig(Settings):
     """Number of shards that are downloaded, and kept on the disk, at a time."""
     disk_budget_gb: PositiveFloat | None = None
     """Most disk space that a download may take [GB]; empty for all free space."""
+
+    # What the workflow asks. Every dry run does, so these import nothing slow.
+
+    @property
+    def root_folder(self) -> Path | None:
+        """The `root` with `~` and environment variables filled in; None without one.
+
+        Raises:
+            InputError: If it doesn't exist.
+        """
+        return expand_path(self.root, "source.root") if self.root else None
+
+    def require_root(self) -> Path:
+        """Return `root_folder`, for a data set that can't do without one.
+
+        Raises:
+            InputError: If `root` is empty, or doesn't exist.
+        """
+        folder = self.root_folder
+        if folder is None:
+            raise InputError(
+                f"source.kind is {self.kind} but source.root is empty",
+                "the folder of your image files",
+                "set it: --config 'source={root: /path/to/folder}'",
+            )
+        return folder
+
+    @property
+    def downloaded_collection(self) -> str | None:
+        """The entry of config/datasets.yaml that the rule list_dataset indexes, if any.
+
+        None for LIDC-IDRI's nodules, whose index is that of the rule list_series.
+        """
+        return None if self.root else self.public_collection
+
+    @property
+    def series_rule(self) -> SeriesRule | None:
+        """The rule that supplies the DICOM series; None if the data set reads its files itself."""
+        return "download_images" if self.downloaded_collection else None
+
+    @property
+    def is_streamed(self) -> bool:
+        """Whether a shard's downloads are deleted once its samples are made, to save disk space."""
+        return self.series_rule == "download_images" and not self.keep_dicom
+
+    def watched_folders(self) -> list[Path]:
+        """Return the folders in which a new or changed file has the samples listed again."""
+        root = self.root_folder
+        if root is None or self.series_rule is not None:
+            return []
+        return [root]
+
+    def study_defaults(self) -> Block:
+        """Return the settings of a study that suit the user's files, as in a configuration file.
+
+        They replace the defaults of `StudyConfig`, and what the user sets replaces them. A data
+        set that overrides this may import slow things.
+        """
+        return {}
+
+    # What the steps ask. A data set imports what is slow inside these methods.
+
+    def list_samples(self, tables: Mapping[str, Path]) -> "list[ListedSample]":
+        """Return all samples, with unique ids, including those that are known to be unusable.
+
+        Args:
+            tables: The files of `listing_tables` by name, or `INDEX_TABLE` if a collection is
+                downloaded.
+
+        Raises:
+            InputError: If the files aren't those of this data set.
+        """
+        raise NotImplementedError
+
+    def read_sample(self, listed: "ListedSample", context: "ReadContext") -> "Sample":
+        """Return a sample's arrays and labels. Whole images stay on their own grid.
+
+        Raises:
+            Dropped: To leave this sample out. It is counted, and the others are still made.
+        """
+        raise NotImplementedError
+
+    def measure(self, listed: "ListedSample") -> "ImageSize":
+        """Return an image's size and spacing, from its header if possible.
+
+        The voxel size of the samples is chosen from these, unless the study sets it.
+
+        Raises:
+            Dropped: To leave this sample out.
+            InputError: If the data set can't measure its images.
+        """
+        raise InputError(
+            f"the data set {self.kind} can't choose a voxel size from its images",
+            "make_samples.spacing_mm, along z, y, x",
+            "set it, for example: --config 'make_samples={spacing_mm: [1, 1, 1]}'",
+        )
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the names of what readers segmented, in the order of the masks, if it has any."""
+        return ()
+
+    def sample_fields(self) -> "tuple[SampleField, ...]":
+        """Return a field for each value in the samples' `labels`."""
+        return ()
+
+    def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
+        """Return what else a shard's HDF5 attributes should say of how its samples were made."""
+        return {}
+
+    def private_files(self, listed: "ListedSample") -> list[str]:
+        """Return the files of a sample that `is_private`. No table may name them."""
+        return []
 
 
 DATASETS: ConfigRegistry[SourceConfig] = ConfigRegistry("data set", "datasets", key="kind")

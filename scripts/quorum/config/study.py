@@ -38,6 +38,25 @@ from quorum.config.types import Consensus
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings, unique
 
+DEFAULT_NETWORK = {
+    "name": "unet3d",
+    "channels": [8, 16, 32, 64],
+    "strides": [2, 2, 2],
+    "num_res_units": 0,
+    "norm": "batch",
+    "dropout": 0.0,
+}
+"""A study's network unless it names another: narrow and plain, for a first run on a CPU."""
+
+
+def _with_default_network(block: object) -> object:
+    if not isinstance(block, dict):
+        return block
+    network = block.get("network", {})
+    if not isinstance(network, dict) or network.get("name") not in (None, DEFAULT_NETWORK["name"]):
+        return block
+    return block | {"network": DEFAULT_NETWORK | network}
+
 
 class PathVariables(Settings):
     """The output folders. Rules and the other folders refer to them as `<results>` and so on."""
@@ -88,7 +107,9 @@ class StudyConfig(Settings):
     simulate_images: SimulationConfig = SimulationConfig()
     check_images: ImageChecksConfig = ImageChecksConfig()
     make_samples: SamplesConfig = SamplesConfig()
-    train_model: TrainingConfig = Field(default_factory=TrainingConfig)
+    train_model: Annotated[TrainingConfig, BeforeValidator(_with_default_network)] = Field(
+        default_factory=lambda: TrainingConfig.model_validate({"network": DEFAULT_NETWORK})
+    )
     train_nnunet: NnUNetConfig = NnUNetConfig()
     predict_samples: PredictionConfig = PredictionConfig()
     explain_predictions: ExplanationConfig = ExplanationConfig()
@@ -124,7 +145,8 @@ class StudyConfig(Settings):
     needs: dict[str, str] = {}
     """The configuration file of a study whose models this one needs, by this one's `source.kind`.
 
-    If both have final models, these are collected for reading new scans.
+    Its rules join the DAG, so its outputs can be inputs here. If both studies have final models,
+    these are collected for reading new scans.
     """
     extensions: dict[str, JsonValue] = {}
     """Settings of the extensions' rules, one block per rule. Each extension validates its own."""

@@ -1,14 +1,53 @@
 """The block `train_model.task`. Each task is a plugin."""
 
+from abc import abstractmethod
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar
+
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 
+if TYPE_CHECKING:
+    from quorum.training.run_spec import RunSpec
+    from quorum.training.task import Task
+
 
 class TaskConfig(Settings):
-    """What a network learns. Each task subclasses this, with settings of its own."""
+    """What a network learns. Each task subclasses this, with settings of its own.
+
+    The workflow reads this class in every dry run, so its module imports neither torch nor pandas.
+    `make_task` imports the code that trains and scores.
+    """
 
     name: str
     """The task: a module of `quorum.tasks`, or of an extension."""
+
+    source: ClassVar[str]
+    """The publication of its method."""
+    predicts_masks: ClassVar[bool] = False
+    """Whether predict_samples and score_predictions score it, instead of score_experiment."""
+    is_explainable: ClassVar[bool] = False
+    """Whether explain_predictions can make heat maps of its predictions."""
+
+    @abstractmethod
+    def make_task(self, spec: "RunSpec") -> "Task":
+        """Return the task that trains and scores a run's network.
+
+        Raises:
+            InputError: If the task doesn't support the run's other settings.
+        """
+
+    def mask_experiment(self) -> str | None:
+        """Return the experiment of the same study whose predicted masks scoring needs, if any."""
+        return None
+
+    def judge_experiment(self) -> str | None:
+        """Return the experiment of the same study whose models judge the outputs, if any."""
+        return None
+
+    def rater_model(self) -> Path | None:
+        """Return the file of another study's rating model that scoring needs, if any."""
+        return None
 
 
 TASKS: ConfigRegistry[TaskConfig] = ConfigRegistry("task", "tasks")

@@ -16,7 +16,9 @@ from pydantic import (
     model_validator,
 )
 
+from quorum.config.losses import LOSSES
 from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Axis, Shape, Shift
 from quorum.core.settings import Settings, unique
@@ -89,37 +91,6 @@ class ElasticConfig(Settings):
     """Distance between control points [voxels]."""
 
 
-class FederatedConfig(Settings):
-    """Train at each site of `split_patients.site` on its own samples, exchanging only weights."""
-
-    rounds: NonNegativeInt = 0
-    """Number of times that the sites exchange weights; 0 to train on all samples together.
-
-    Source: McMahan 2017, arXiv 1602.05629.
-    """
-    proximal: NonNegativeFloat = 0.0
-    """Weight of the pull towards the global model, for unlike sites; 0 for none.
-
-    Source: FedProx (Li 2020, arXiv 1812.06127).
-    """
-    in_turn: bool = False
-    """Whether each site continues from the weights of the one before, instead of averaging.
-
-    Source: Chang 2018, doi 10.1093/jamia/ocy017.
-    """
-
-
-class PrivacyConfig(Settings):
-    """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
-
-    epsilon: PositiveFloat | None = None
-    """The privacy budget; lower is more private; empty for none."""
-    delta: float = Field(default=0.0001, gt=0, lt=1)
-    """Probability that the budget doesn't hold; less than one over the number of samples."""
-    max_norm: PositiveFloat = 1.0
-    """Norm to which each sample's gradient is clipped."""
-
-
 class OptimizerConfig(Settings):
     """The optimizer."""
 
@@ -164,6 +135,10 @@ class SpeedConfig(Settings):
     `auto`: on a GPU, if at least 2000 steps are left, `is_deterministic` is off, and a compiled
     step is measured to be faster.
     """
+
+
+def _parse_strategy(block: object) -> StrategyConfig | None:
+    return None if block is None else STRATEGIES.parse(block)
 
 
 class TrainingConfig(Settings):
@@ -249,10 +224,10 @@ class TrainingConfig(Settings):
 
     The held-out fold is still scored as a whole.
     """
-    federated: FederatedConfig = FederatedConfig()
-    """Training across sites."""
-    privacy: PrivacyConfig = PrivacyConfig()
-    """Differential privacy."""
+    strategy: Annotated[SerializeAsAny[StrategyConfig] | None, BeforeValidator(_parse_strategy)] = (
+        None
+    )
+    """An extension's way to train, with its own settings; empty for ordinary training."""
     checkpoint_every_steps: PositiveInt = 100
     """Steps between checkpoints. A killed run resumes from the last one."""
     patience_validations: PositiveInt | None = None
@@ -295,19 +270,27 @@ class TrainingConfig(Settings):
     auto: tuple[str, ...] = ()
     """Which of `AUTO_KEYS` were given as `auto`. They hold defaults until they are chosen."""
 
+    @property
+    def train_crop_vox(self) -> tuple[int, int, int]:
+        """The size of the crops in training, whether or not `training_crop_vox` is set."""
+        return self.training_crop_vox or self.crop_vox
+
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
         """Return these settings with some of them changed, as by an experiment's file.
 
-        Nested blocks merge. Naming another network or task starts from that one's own defaults.
+        Nested blocks merge. Naming another network, task or strategy starts from its own defaults.
 
         Raises:
             InputError: If a changed setting is wrong.
         """
         content = self.as_written()
-        for key, current_name in (("network", self.network.name), ("task", self.task.name)):
+        plugins = {"network": self.network, "task": self.task, "strategy": self.strategy}
+        for key, plugin in plugins.items():
+            if plugin is None:
+                continue
             block = changes.get(key)
-            is_same = not isinstance(block, Mapping) or block.get("name") in (None, current_name)
-            content[key] = {"name": current_name, **content.get(key, {})} if is_same else {}
+            is_same = not isinstance(block, Mapping) or block.get("name") in (None, plugin.name)
+            content[key] = {"name": plugin.name, **content.get(key, {})} if is_same else {}
         return TrainingConfig.parse(merge(content, changes), origin)
 
     def as_written(self) -> Block:
@@ -336,6 +319,13 @@ class TrainingConfig(Settings):
     @classmethod
     def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
         return _DEFAULT_LOSSES | losses
+
+    @field_validator("losses")
+    @classmethod
+    def _check_loss_names(cls, losses: dict[str, float]) -> dict[str, float]:
+        for name in losses:
+            LOSSES.get(name)
+        return losses
 
     @model_validator(mode="after")
     def _require_a_loss(self) -> Self:

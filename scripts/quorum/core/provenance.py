@@ -49,7 +49,7 @@ class Provenance(TypedDict, total=False):
     config_digest: str
     """Digest of `flags`."""
     flags: dict[str, JsonValue]
-    """The step's arguments, except files, outputs and the number of threads."""
+    """The step's arguments, except files, outputs, threads and hardware."""
     input_sha256: dict[str, str]
     """SHA-256 of each input file, by `<argument>:<file name>`."""
     versions: dict[str, str | None]
@@ -104,8 +104,8 @@ class _Call:
         flags: dict[str, JsonValue] = {}
         input_sha256: dict[str, str] = {}
         for name, value in sorted(self.arguments.items()):
-            # A cluster's profile sets the threads, and they don't change the result.
-            if name.startswith("out_") or name == "threads":
+            # A cluster's profile sets threads and hardware, and they don't change the result.
+            if name.startswith("out_") or name in ("threads", "hardware"):
                 continue
             if files := _existing_files(value):
                 input_sha256 |= _hash_files(name, files)

@@ -12,7 +12,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.datasets import CT, folder
-from quorum.images.dicom_files import STACKS
+from quorum.images.dicom_files import STACK_MODALITIES
 
 SOURCE = "a public collection of the Imaging Data Commons; see config/datasets.yaml"
 # An empty `patient` trusts the files: a shard may hold one patient with several examinations.
@@ -49,7 +49,7 @@ def list_index(path, name_of=None) -> pd.DataFrame:
     `name_of` maps the index to names of samples that have several series, or to missing values.
     """
     series = read_table(path, "dataset_series")
-    is_image = series["modality"].isin(STACKS)
+    is_image = series["modality"].isin(STACK_MODALITIES)
     masks = series[~is_image].groupby("study_uid")["series_uid"].agg(list).to_dict()
     images = series[is_image]
     images = images.assign(sample_id=images["series_uid"] if name_of is None else name_of(images))

@@ -29,7 +29,7 @@ from quorum.datasets.layouts import (
 )
 from quorum.images.dicom_pixels import PADDING_BELOW_HU
 from quorum.images.image_files import as_itk, read_header, read_image
-from quorum.images.scans import Images
+from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import draw_masks, even_geometry, read_series, to_axial
 from quorum.samples.from_files import MAX_LABELS, in_units, read_channels, read_readers, usable
 from quorum.samples.sample import BOXES, TEXT, Field, Sample
@@ -214,7 +214,7 @@ def read_sample(source: dict, row: dict, images=None) -> Sample:
         is_known, is_outlined = np.isfinite(image).all(axis=0), readers.any(axis=0)
         num_lost = np.count_nonzero(is_outlined & ~is_known)
         if is_known.any() and num_lost > MOST_LOST * np.count_nonzero(is_outlined):
-            raise Dropped("outlines without image", f"{num_lost} outlined voxels have no value")
+            raise Dropped("contours without image", f"{num_lost} outlined voxels have no value")
         coverage &= is_known & (image >= lowest).all(axis=0)
         bits = [bit for bit, path in enumerate(case.masks) if path]
     image = in_units(image, coverage, case.is_ct)
@@ -233,7 +233,7 @@ def series_of(source: dict, case: Case, images, channel: int = 0):
     if not (images and uid in images):
         same = {"images_uid": uid, "series_uid": uid, "kind": "dicom", "data_kind": case.data_kind}
         files = pd.DataFrame({"path": case.files[channel], **same})
-        images = Images(files=files, root=source["root"])
+        images = ScanIndex(files=files, root=source["root"])
     return images.scan(uid)
 
 

@@ -27,7 +27,7 @@ from quorum.datasets.lidc.pylidc_grouping import group_series
 from quorum.images import volume_files
 from quorum.images.geometry import Geometry, near_boxes
 from quorum.images.lungs import read_lungs
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 from quorum.samples.sample import Sample
 from quorum.sources import archives
 from quorum.sources.any_series import open_series
@@ -155,7 +155,7 @@ def find_marked(scan, series_uid: str, grid: Geometry) -> dict:
     if contours.empty:
         return {"nodules": np.zeros((0, 6)), "marked_by": np.zeros(0), "texture": np.zeros(0)}
     slice_z_mm = slices.loc[slices["series_uid"] == series_uid, "z_mm"].to_numpy(float)
-    outlines = dict(sorted(outlines_by_annotation(contours).items()))
+    outlines = dict(sorted(contours_by_annotation(contours).items()))
     points = [voxel_points(own, slice_z_mm) for own in outlines.values()]
     thickness_mm, pixel_mm = scans.loc[series_uid, ["slice_thickness_mm", "pixel_spacing_mm"]]
     groups, _ = group_series(points, thickness_mm)

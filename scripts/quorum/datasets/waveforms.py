@@ -14,8 +14,8 @@ from pydicom.data import get_testdata_file
 
 from quorum.core.errors import Dropped, InputError
 from quorum.datasets.layouts import plain_name
-from quorum.images.dicom_files import read_whole
-from quorum.images.limits import UNREADABLE, BadFile
+from quorum.images.dicom_files import read_dicom
+from quorum.images.limits import PARSE_ERRORS, BadFile
 from quorum.samples.sample import TEXT, Field, Sample
 
 SOURCE = "pydicom's and PyWavelets' examples, MIT; Addison 2005 (10.1088/0967-3334/26/5/R01)"
@@ -85,12 +85,12 @@ def read_recording(path: str) -> tuple:
     if Path(path).stat().st_size > MAX_BYTES:
         raise Dropped("too large", f"{path} has more than {MAX_BYTES} bytes")
     try:
-        file = read_whole(path)
+        file = read_dicom(path)
         first, values = file.WaveformSequence[0], file.waveform_array(0)
         channels = [one.ChannelSourceSequence[0] for one in first.ChannelDefinitionSequence]
         names = [str(channel.CodeMeaning) for channel in channels]
         rate_hz, patient = float(first.SamplingFrequency), str(file.get("PatientID") or "unnamed")
-    except (BadFile, *UNREADABLE) as error:
+    except (BadFile, *PARSE_ERRORS) as error:
         raise Dropped("not a DICOM waveform", f"{path}: {error}") from error
     if not (names and rate_hz >= 2 * FREQUENCIES_HZ[0] and np.isfinite(values).all()):
         detail = f"{path}: {len(names)} channels at {rate_hz:g} Hz"

@@ -6,7 +6,7 @@ from scipy.optimize import linear_sum_assignment
 
 from quorum.evaluation.scores import HIT_IOU
 from quorum.samples.consensus import consensus_mask
-from quorum.samples.own_masks import TOUCHING
+from quorum.samples.user_masks import TOUCHING
 
 
 def score_lesions(findings: list, bits, num_readers: int, consensus="majority") -> dict:

@@ -16,7 +16,7 @@ import pandas as pd
 from quorum.core.bootstrap import bootstrap_mean, interval
 from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.ratings import SCALES
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 
 NOMINAL = ("internal_structure", "calcification")
 FLAGGED = ("spiculation", "lobulation")
@@ -140,7 +140,7 @@ def extreme_outlines(nodules, agreement, contours, series) -> pd.DataFrame:
     spacing_of = dict(zip(series["series_uid"], series["pixel_spacing_mm"], strict=True))
     nodules = nodules.set_index("sample_id", drop=False)
     wanted = nodules.loc[[*most, *least], "annotation_ids"].explode()
-    outlines = outlines_by_annotation(contours, set(wanted))
+    outlines = contours_by_annotation(contours, set(wanted))
     rows = []
     for kind, chosen in (("most", most), ("least", least)):
         for rank, sample_id in enumerate(chosen, 1):

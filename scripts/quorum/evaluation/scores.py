@@ -6,7 +6,7 @@ from quorum.cohort.split import run_parts
 from quorum.core.errors import InputError
 from quorum.evaluation.measures import FARTHEST, MEASURES, NAN, Outline, Pair
 from quorum.images.geometry import tight_box
-from quorum.samples.consensus import consensus_mask, others_mask
+from quorum.samples.consensus import consensus_mask, leave_one_out_mask
 
 MODEL, CONSENSUS, LATENT = "model", "consensus", "latent"
 # ASSUME: a nodule is hit if the IoU with the reference is at least 0.1 (the overlap at which
@@ -26,7 +26,7 @@ def reference_masks(
     numbers = range(num_readers) if numbers is None else numbers
     masks |= {f"reader{k + 1}": (readers >> k & 1) > 0 for k in numbers}
     if num_readers > 1:
-        masks |= {f"others{k + 1}": others_mask(readers, num_readers, k) for k in numbers}
+        masks |= {f"others{k + 1}": leave_one_out_mask(readers, num_readers, k) for k in numbers}
     if latent is not None:
         masks[LATENT] = np.asarray(latent) > 0
     return masks

@@ -1,0 +1,1 @@
+"""Medical images as arrays with geometry: reading, checking and resampling them."""

@@ -17,7 +17,7 @@ from pydicom.filereader import read_dataset
 
 from quorum.images.jpeg_decoder import register_jpeg_decoder
 from quorum.images.limits import (
-    UNREADABLE,
+    PARSE_ERRORS,
     BadFile,
     check_bounds,
     check_inflated_size,
@@ -228,7 +228,7 @@ def marked_series(header: Dataset) -> str:
             return str(header.ReferencedSeriesSequence[0].SeriesInstanceUID)
         study = header.ReferencedFrameOfReferenceSequence[0].RTReferencedStudySequence[0]
         return str(study.RTReferencedSeriesSequence[0].SeriesInstanceUID)
-    except UNREADABLE:
+    except PARSE_ERRORS:
         return str(header.get("SeriesInstanceUID"))
 
 

@@ -12,7 +12,7 @@ from pydicom.pixels import get_decoder, iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian as DEFLATED
 
 from quorum.core.errors import InputError, reading
-from quorum.images.dicom_files import open_header, read_headers, read_whole
+from quorum.images.dicom_files import open_header, read_headers, read_dicom
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, unreadable
 
@@ -83,7 +83,7 @@ def read_stored(path: Path, entries: list):
         # Only a file with a preamble and without deflation can be read frame by frame.
         is_plain = header.preamble and header.file_meta.TransferSyntaxUID != DEFLATED
         frames = None if pd.isna(entries[0].frame_index) else [int(e.frame_index) for e in entries]
-        found = iter_pixels(path if is_plain else read_whole(path), indices=frames, raw=True)
+        found = iter_pixels(path if is_plain else read_dicom(path), indices=frames, raw=True)
         for entry, stored in zip(entries, found, strict=True):
             if stored.shape != (header.Rows, header.Columns):
                 raise ValueError(f"its pixels have the shape {stored.shape}")
@@ -98,7 +98,7 @@ def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
     """
     header, geometry = read_picture_header(path)
     with unreadable():
-        data = read_whole(path)
+        data = read_dicom(path)
         stored = pixel_array(data, raw=header.samples_per_pixel == 1)
     if stored.ndim == 3:
         return np.moveaxis(stored, -1, 0)[:, None], geometry

@@ -6,31 +6,59 @@ in mm, as in DICOM (x to the patient's left, y to the back, z to the head). As i
 of a direction are the unit vectors of the axes x, y, z.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import TypeAlias, TypeVar
 
 import numpy as np
+from numpy.typing import ArrayLike, NDArray
 
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
+
+Range: TypeAlias = tuple[int, int]
+"""The indices start <= index < stop along one axis."""
+Box: TypeAlias = Sequence[Range]
+"""The ranges of z, y and x."""
+Flips: TypeAlias = Sequence[bool]
+"""Whether each of the axes z, y and x is reversed."""
 
 # ASSUME: a gap of more than 1.5 median spacings is a hole in the series; the slices next to it only
 # extend half a median spacing into it.
 HOLE_FACTOR = 1.5
-MAX_DIRECTION_DEVIATION = 1e-4  # between unit vectors: 0.01 mm over 100 mm
-AXIS_NAMES = "zyx"
+
+# Between unit vectors: 0.01 mm over 100 mm.
+_MAX_DIRECTION_DEVIATION = 1e-4
+# Positions this close differ only by rounding.
+_TOLERANCE_MM = 1e-6
+_AXIS_NAMES = "zyx"
+_Item = TypeVar("_Item")
+_Scalar = TypeVar("_Scalar", bound=np.generic)
 
 
 @dataclass(frozen=True, eq=False)
 class Axis:
-    """The voxels of an array along one axis."""
+    """The voxels of an array along one axis.
 
-    centers_mm: np.ndarray  # (n,), ascending, measured along the axis from the geometry's origin
-    lower_mm: np.ndarray  # (n,), where each voxel starts
-    upper_mm: np.ndarray  # (n,), where it ends
-    spacing_mm: float  # median distance between centres; for a single voxel, its extent
+    Attributes:
+        centers_mm: (n,), ascending, measured along the axis from the geometry's origin.
+        lower_mm: (n,), where each voxel starts.
+        upper_mm: (n,), where each voxel ends.
+        spacing_mm: The median distance between centres; for a single voxel, its extent.
+    """
+
+    centers_mm: FloatArray
+    lower_mm: FloatArray
+    upper_mm: FloatArray
+    spacing_mm: float
 
     @classmethod
     def regular(cls, length: int, spacing_mm: float, *, first_mm: float = 0.0) -> "Axis":
-        """Return `length` equally spaced voxels, the first one centred on `first_mm`."""
+        """Return `length` equally spaced voxels, the first one centred on `first_mm`.
+
+        Raises:
+            InputError: If the spacing isn't positive.
+        """
         if not spacing_mm > 0:
             raise InputError(
                 f"the voxel spacing is {spacing_mm} mm",
@@ -41,11 +69,16 @@ class Axis:
         return cls(centers, centers - spacing_mm / 2, centers + spacing_mm / 2, float(spacing_mm))
 
     @classmethod
-    def uneven(cls, centers_mm, spacing_mm: float | None = None) -> "Axis":
-        """Return voxels with these ascending centres; each extends half-way to its neighbours.
+    def uneven(cls, centers_mm: ArrayLike, spacing_mm: float | None = None) -> "Axis":
+        """Return voxels with these centres; each extends half-way to its neighbours.
 
-        At both ends, and into a hole, it extends half the spacing (`spacing_mm`, by default the
-        median distance).
+        Args:
+            centers_mm: (n,), ascending.
+            spacing_mm: At both ends, and into a hole, a voxel extends by half of this. By default
+                it is the median distance.
+
+        Raises:
+            InputError: If the centres don't ascend, or there is no positive spacing.
         """
         centers = np.asarray(centers_mm, float)
         steps = np.diff(centers)
@@ -63,18 +96,19 @@ class Axis:
         return cls(centers, lower, upper, float(spacing_mm))
 
     @property
-    def extents_mm(self) -> np.ndarray:
-        """Return the length of each voxel: float64 (n,)."""
+    def extents_mm(self) -> FloatArray:
+        """The length of each voxel, (n,)."""
         return self.upper_mm - self.lower_mm
 
-    def __len__(self):
-        """Return the number of voxels."""
+    def __len__(self) -> int:
         return len(self.centers_mm)
 
     def part(self, start: int, stop: int) -> "Axis":
         """Return the voxels start <= index < stop, at the same positions."""
-        ends = self.centers_mm, self.lower_mm, self.upper_mm
-        return Axis(*(places[start:stop] for places in ends), self.spacing_mm)
+        kept = slice(start, stop)
+        return Axis(
+            self.centers_mm[kept], self.lower_mm[kept], self.upper_mm[kept], self.spacing_mm
+        )
 
     def continued(self, first: int, length: int) -> "Axis":
         """Return `length` regular voxels from index `first` on, which may lie beyond the ends."""
@@ -83,181 +117,232 @@ class Axis:
 
     def flipped(self) -> "Axis":
         """Return the voxels in reverse order, measured backwards from the last one's centre."""
-        ends = self.centers_mm, self.upper_mm, self.lower_mm
-        return Axis(*(self.centers_mm[-1] - places[::-1] for places in ends), self.spacing_mm)
+        last_mm = self.centers_mm[-1]
+        return Axis(
+            centers_mm=last_mm - self.centers_mm[::-1],
+            lower_mm=last_mm - self.upper_mm[::-1],
+            upper_mm=last_mm - self.lower_mm[::-1],
+            spacing_mm=self.spacing_mm,
+        )
 
-    def reach(self, low_mm: float, high_mm: float) -> tuple[int, int]:
-        """Return the half-open range of voxels whose centre lies in [low_mm, high_mm]."""
-        start = int(np.searchsorted(self.centers_mm, low_mm - 1e-6, side="left"))
-        stop = int(np.searchsorted(self.centers_mm, high_mm + 1e-6, side="right"))
+    def index_range(self, low_mm: float, high_mm: float) -> Range:
+        """Return the range of the voxels whose centre lies in [low_mm, high_mm]."""
+        start = int(np.searchsorted(self.centers_mm, low_mm - _TOLERANCE_MM, side="left"))
+        stop = int(np.searchsorted(self.centers_mm, high_mm + _TOLERANCE_MM, side="right"))
         return start, max(start, stop)
 
-    def nearest(self, places_mm) -> np.ndarray:
+    def nearest(self, positions_mm: ArrayLike) -> IntArray:
         """Return the index of the voxel whose centre is nearest to each position."""
-        return nearest_index(places_mm, self.centers_mm)
+        return nearest_index(positions_mm, self.centers_mm)
 
-    def holds(self, places_mm) -> np.ndarray:
+    def contains(self, positions_mm: ArrayLike) -> BoolArray:
         """Return for each position whether it lies within a voxel (excluding its upper end)."""
-        places = np.asarray(places_mm, float)
-        index = np.searchsorted(self.lower_mm, places + 1e-6, side="right") - 1
+        positions = np.asarray(positions_mm, float)
+        index = np.searchsorted(self.lower_mm, positions + _TOLERANCE_MM, side="right") - 1
         index = np.clip(index, 0, len(self) - 1)
-        return (places >= self.lower_mm[index] - 1e-6) & (places < self.upper_mm[index] - 1e-6)
+        is_above_start: BoolArray = positions >= self.lower_mm[index] - _TOLERANCE_MM
+        is_below_end: BoolArray = positions < self.upper_mm[index] - _TOLERANCE_MM
+        return is_above_start & is_below_end
+
+    def index_to_mm(self, index: float) -> float:
+        """Return the position of a fractional index; beyond the ends, it is extrapolated."""
+        last = len(self) - 1
+        inside = min(max(index, 0), last)
+        position_mm = np.interp(inside, np.arange(last + 1), self.centers_mm)
+        return float(position_mm + (index - inside) * self.spacing_mm)
+
+    def mm_to_index(self, position_mm: float) -> float:
+        """Return the fractional index of a position: the inverse of `index_to_mm`."""
+        inside_mm = min(max(position_mm, self.centers_mm[0]), self.centers_mm[-1])
+        index = np.interp(inside_mm, self.centers_mm, np.arange(len(self)))
+        return float(index + (position_mm - inside_mm) / self.spacing_mm)
 
 
 @dataclass(frozen=True, eq=False)
 class Geometry:
-    """Position, spacing and direction of an array in the patient."""
+    """Position, spacing and direction of an array in the patient.
 
-    axes: tuple  # of Axis: z, y, x
-    origin_lps_mm: np.ndarray  # (3,), origin of the axes: x, y, z
-    direction: np.ndarray  # (3, 3), columns are the unit vectors of the axes x, y, z
+    Attributes:
+        axes: The array's axes z, y and x.
+        origin_lps_mm: (3,), the point (x, y, z) from which the axes measure.
+        direction: (3, 3); its columns are the unit vectors of the axes x, y and z.
+
+    Example:
+        >>> geometry = Geometry.regular((10, 512, 512), spacing_mm=(2.5, 0.5, 0.5))
+        >>> geometry.index_to_lps((2, 0, 100)).tolist()
+        [50.0, 0.0, 5.0]
+    """
+
+    axes: tuple[Axis, Axis, Axis]
+    origin_lps_mm: FloatArray
+    direction: FloatArray
 
     @classmethod
-    def regular(cls, shape, spacing_mm, origin_lps_mm=(0, 0, 0), direction=None) -> "Geometry":
-        """Return a regular grid's geometry: `shape` and one spacing each for z, y, x."""
-        axes = tuple(Axis.regular(int(n), by) for n, by in zip(shape, spacing_mm, strict=True))
-        direction = np.eye(3) if direction is None else direction
+    def regular(
+        cls,
+        shape: Iterable[int],
+        spacing_mm: Iterable[float],
+        origin_lps_mm: ArrayLike = (0, 0, 0),
+        direction: FloatArray | None = None,
+    ) -> "Geometry":
+        """Return the geometry of a regular grid.
+
+        Args:
+            shape: The number of voxels along z, y and x.
+            spacing_mm: Their distance along z, y and x.
+            origin_lps_mm: The centre (x, y, z) of the first voxel.
+            direction: By default, the axes are those of LPS.
+        """
+        axes = _triple(
+            Axis.regular(int(length), step_mm)
+            for length, step_mm in zip(shape, spacing_mm, strict=True)
+        )
+        if direction is None:
+            direction = np.eye(3)
         return cls(axes, np.asarray(origin_lps_mm, float), direction)
 
     @property
-    def shape(self) -> tuple:
-        """Return (slices, rows, columns)."""
-        return tuple(len(axis) for axis in self.axes)
+    def shape(self) -> tuple[int, int, int]:
+        """The numbers of slices, rows and columns."""
+        return _triple(len(axis) for axis in self.axes)
 
     @property
-    def spacing_mm(self) -> tuple:
-        """Return the median spacing of z, y, x."""
-        return tuple(axis.spacing_mm for axis in self.axes)
+    def spacing_mm(self) -> tuple[float, float, float]:
+        """The median spacing along z, y and x."""
+        return _triple(axis.spacing_mm for axis in self.axes)
 
     @property
-    def orientation(self) -> tuple:
-        """Return DICOM's ImageOrientationPatient: directions of a row, then of a column."""
+    def orientation(self) -> tuple[float, ...]:
+        """DICOM's ImageOrientationPatient: the direction of a row, then that of a column."""
         return tuple(self.direction[:, :2].T.ravel().tolist())
 
-    def vector(self, axis: int) -> np.ndarray:
+    def vector(self, axis: int) -> FloatArray:
         """Return the unit vector of array axis 0 (z), 1 (y) or 2 (x), in LPS."""
         return self.direction[:, 2 - axis]
 
-    def to_lps_mm(self, zyx_mm) -> np.ndarray:
+    def to_lps_mm(self, zyx_mm: ArrayLike) -> FloatArray:
         """Return the LPS point (x, y, z) of positions measured along the axes (z, y, x)."""
-        return self.origin_lps_mm + self.direction @ np.asarray(zyx_mm, float)[::-1]
+        xyz_mm: FloatArray = np.asarray(zyx_mm, float)[::-1]
+        return self.origin_lps_mm + self.direction @ xyz_mm
 
-    def along_axes_mm(self, lps_mm) -> np.ndarray:
+    def along_axes_mm(self, lps_mm: ArrayLike) -> FloatArray:
         """Return the positions along (z, y, x) of an LPS point: the inverse of `to_lps_mm`."""
-        return (self.direction.T @ (np.asarray(lps_mm, float) - self.origin_lps_mm))[::-1]
+        offset_mm: FloatArray = np.asarray(lps_mm, float) - self.origin_lps_mm
+        return (self.direction.T @ offset_mm)[::-1]
 
-    def index_to_lps(self, index_zyx) -> np.ndarray:
+    def index_to_lps(self, index_zyx: Iterable[float]) -> FloatArray:
         """Return the LPS point of an index (may be fractional; extrapolated beyond the ends)."""
-        places = [to_place(axis, value) for axis, value in zip(self.axes, index_zyx, strict=True)]
-        return self.to_lps_mm(places)
+        pairs = zip(self.axes, index_zyx, strict=True)
+        return self.to_lps_mm([axis.index_to_mm(index) for axis, index in pairs])
 
-    def lps_to_index(self, lps_mm) -> np.ndarray:
+    def lps_to_index(self, lps_mm: ArrayLike) -> FloatArray:
         """Return the fractional index (z, y, x) of an LPS point: the inverse of `index_to_lps`."""
         pairs = zip(self.axes, self.along_axes_mm(lps_mm), strict=True)
-        return np.array([to_index(axis, place) for axis, place in pairs])
+        return np.array([axis.mm_to_index(position_mm) for axis, position_mm in pairs])
 
-    def part(self, box) -> "Geometry":
-        """Return the geometry of a box ((start, stop) of z, y, x), at the same position."""
-        axes = tuple(axis.part(*ends) for axis, ends in zip(self.axes, box, strict=True))
+    def part(self, box: Box) -> "Geometry":
+        """Return the geometry of a box of the array, at the same position."""
+        pairs = zip(self.axes, box, strict=True)
+        axes = _triple(axis.part(start, stop) for axis, (start, stop) in pairs)
         return Geometry(axes, self.origin_lps_mm, self.direction)
 
-    def continued(self, first, shape) -> "Geometry":
+    def continued(self, first: Iterable[int], shape: Iterable[int]) -> "Geometry":
         """Return a regular grid's geometry from index `first` (z, y, x) on, with a new shape."""
         parts = zip(self.axes, first, shape, strict=True)
-        axes = tuple(axis.continued(start, length) for axis, start, length in parts)
+        axes = _triple(axis.continued(start, length) for axis, start, length in parts)
         return Geometry(axes, self.origin_lps_mm, self.direction)
 
-    def canonical_flips(self) -> tuple:
-        """Return which axes of an axial array to reverse, to run towards +z, +y, +x of LPS."""
+    def canonical_flips(self) -> tuple[bool, bool, bool]:
+        """Return which axes of an axial array to reverse, to run towards +z, +y, +x of LPS.
+
+        Raises:
+            InputError: If the array isn't axial.
+        """
         flips = []
-        for axis in range(3):
+        for axis, name in enumerate(_AXIS_NAMES):
             vector = self.vector(axis)
             if np.argmax(np.abs(vector)) != 2 - axis:
                 raise InputError(
-                    f"array axis {AXIS_NAMES[axis]} runs along {np.round(vector, 3).tolist()}",
+                    f"array axis {name} runs along {np.round(vector, 3).tolist()}",
                     "an axial series (slices along z, rows along y, columns along x)",
                     "reformat the series to axial slices",
                 )
             flips.append(bool(vector[2 - axis] < 0))
-        return tuple(flips)
+        return _triple(flips)
 
-    def flipped(self, flips) -> "Geometry":
-        """Return the geometry of the array with these axes (z, y, x) reversed."""
-        axes, origin, direction = list(self.axes), self.origin_lps_mm, self.direction.copy()
+    def flipped(self, flips: Flips) -> "Geometry":
+        """Return the geometry of the array with these axes reversed; see `flip_array`."""
+        axes = list(self.axes)
+        origin = self.origin_lps_mm
+        direction = self.direction.copy()
         for axis, is_flipped in enumerate(flips):
             if is_flipped:
                 origin = origin + self.vector(axis) * self.axes[axis].centers_mm[-1]
                 direction[:, 2 - axis] *= -1
                 axes[axis] = self.axes[axis].flipped()
-        return Geometry(tuple(axes), origin, direction)
+        return Geometry(_triple(axes), origin, direction)
 
     def canonical(self) -> "Geometry":
         """Return the geometry with all axes towards +z, +y, +x."""
         return self.flipped(self.canonical_flips())
 
-    def places_of(self, grid: "Geometry") -> tuple:
-        """Return the positions of a parallel grid's voxels along this geometry's axes z, y, x."""
+    def positions_of(self, grid: "Geometry") -> tuple[FloatArray, FloatArray, FloatArray]:
+        """Return the positions of a parallel grid's voxels along this geometry's axes z, y, x.
+
+        Raises:
+            InputError: If the grid isn't parallel.
+        """
         deviation = np.abs(grid.direction - self.direction).max()
-        if deviation > MAX_DIRECTION_DEVIATION:
+        if deviation > _MAX_DIRECTION_DEVIATION:
             raise InputError(
                 f"a grid's axes deviate from the series' by {deviation:.4f}",
                 "a grid parallel to the series",
                 "build it with quorum.images.geometry.cube_geometry from the same series",
             )
-        shift = self.along_axes_mm(grid.origin_lps_mm)
-        return tuple(axis.centers_mm + by for axis, by in zip(grid.axes, shift, strict=True))
+        pairs = zip(grid.axes, self.along_axes_mm(grid.origin_lps_mm), strict=True)
+        return _triple(axis.centers_mm + shift_mm for axis, shift_mm in pairs)
 
 
-def to_place(axis: Axis, index: float) -> float:
-    """Return the position of a fractional index, extrapolated with the axis' spacing."""
-    last = len(axis) - 1
-    inside = min(max(index, 0), last)
-    place = np.interp(inside, np.arange(last + 1), axis.centers_mm)
-    return float(place + (index - inside) * axis.spacing_mm)
-
-
-def to_index(axis: Axis, place: float) -> float:
-    """Return the fractional index of a position: the inverse of `to_place`."""
-    inside = min(max(place, axis.centers_mm[0]), axis.centers_mm[-1])
-    index = np.interp(inside, axis.centers_mm, np.arange(len(axis)))
-    return float(index + (place - inside) / axis.spacing_mm)
-
-
-def nearest_index(places, ascending) -> np.ndarray:
-    """Return the index of the nearest ascending value for each place; the lower one on a tie."""
-    places, ascending = np.asarray(places, float), np.asarray(ascending)
+def nearest_index(values: ArrayLike, ascending: ArrayLike) -> IntArray:
+    """Return for each value the index of the nearest one in `ascending`; the lower on a tie."""
+    values = np.asarray(values, float)
+    ascending = np.asarray(ascending)
     last = len(ascending) - 1
-    right = np.clip(np.searchsorted(ascending, places), min(1, last), last)
+    right = np.clip(np.searchsorted(ascending, values), min(1, last), last)
     left = np.maximum(right - 1, 0)
-    return np.where(places - ascending[left] <= ascending[right] - places, left, right)
+    return np.where(values - ascending[left] <= ascending[right] - values, left, right)
 
 
-def tight_box(*masks, margin: int = 1) -> tuple:
-    """Return slices of the box around all masks, extended by a margin within the array."""
-    mask, box = np.logical_or.reduce(masks), []
-    for axis in range(mask.ndim):
-        others = tuple(other for other in range(mask.ndim) if other != axis)
-        index = np.flatnonzero(mask.any(axis=others))
-        first, last = (index[0], index[-1]) if len(index) else (0, 0)
-        box.append(slice(max(int(first) - margin, 0), int(last) + 1 + margin))
+def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
+    """Return the slices of the box around all masks, extended by a margin within the array."""
+    union = np.logical_or.reduce(masks)
+    box = []
+    for axis in range(union.ndim):
+        other_axes = tuple(other for other in range(union.ndim) if other != axis)
+        filled = np.flatnonzero(union.any(axis=other_axes)).tolist() or [0]
+        box.append(slice(max(filled[0] - margin, 0), filled[-1] + 1 + margin))
     return tuple(box)
 
 
-def near_boxes(boxes, shape_vox, margin_vox: int) -> np.ndarray:
-    """Return the voxels in or near any of the boxes (n, 6), z0 y0 x0 z1 y1 x1: bool (z, y, x)."""
-    found = np.zeros(shape_vox, bool)
+def near_boxes(boxes: ArrayLike, shape_vox: Sequence[int], margin_vox: int) -> BoolArray:
+    """Return the mask (z, y, x) of the voxels in or near any box; a box is z0 y0 x0 z1 y1 x1."""
+    is_near = np.zeros(shape_vox, bool)
     for low, high in np.reshape(boxes, (-1, 2, 3)):
-        ends = np.rint([low - margin_vox, high + margin_vox]).astype(int)
-        found[tuple(slice(max(a, 0), max(b, 0)) for a, b in ends.T)] = True
-    return found
+        starts = np.rint(low - margin_vox).astype(int).clip(min=0)
+        stops = np.rint(high + margin_vox).astype(int).clip(min=0)
+        is_near[tuple(map(slice, starts, stops))] = True
+    return is_near
 
 
-def flip_array(array: np.ndarray, flips) -> np.ndarray:
-    """Return a view of the array (.., z, y, x) with these axes (z, y, x) reversed."""
-    return array[..., *(slice(None, None, -1 if is_flipped else 1) for is_flipped in flips)]
+def flip_array(array: NDArray[_Scalar], flips: Flips) -> NDArray[_Scalar]:
+    """Return a view of an array (.., z, y, x) with these axes reversed."""
+    axes = tuple(axis for axis, is_flipped in enumerate(flips, start=-len(flips)) if is_flipped)
+    return np.flip(array, axes)
 
 
-def cube_geometry(series: Geometry, center_lps_mm, *, shape, spacing_mm: float) -> Geometry:
+def cube_geometry(
+    series: Geometry, center_lps_mm: ArrayLike, *, shape: Sequence[int], spacing_mm: float
+) -> Geometry:
     """Return the grid of a cube centred on a point, along the series' axes, but canonical."""
     direction = series.canonical().direction
     corner_mm = [(length - 1) * spacing_mm / 2 for length in shape]
@@ -265,21 +350,29 @@ def cube_geometry(series: Geometry, center_lps_mm, *, shape, spacing_mm: float) 
     return Geometry.regular(shape, (spacing_mm,) * 3, origin, direction)
 
 
-def whole_geometry(series: Geometry, spacing_mm: float, least=(1, 1, 1)) -> Geometry:
-    """Return a grid over a whole series, of at least `least` voxels; see `cube_geometry`."""
+def whole_geometry(
+    series: Geometry, spacing_mm: float, min_shape: Sequence[int] = (1, 1, 1)
+) -> Geometry:
+    """Return a grid over a whole series, centred on it; see `cube_geometry`."""
     series = series.canonical()
-    ends = [(axis.lower_mm[0], axis.upper_mm[-1]) for axis in series.axes]
-    middle = series.to_lps_mm([(low + high) / 2 for low, high in ends])
-    shape = np.maximum([int(np.ceil((high - low) / spacing_mm)) for low, high in ends], least)
-    return cube_geometry(series, middle, shape=tuple(shape), spacing_mm=spacing_mm)
+    ends_mm = [(axis.lower_mm[0], axis.upper_mm[-1]) for axis in series.axes]
+    center = series.to_lps_mm([(low + high) / 2 for low, high in ends_mm])
+    needed_shape = [int(np.ceil((high - low) / spacing_mm)) for low, high in ends_mm]
+    shape = np.maximum(needed_shape, min_shape).tolist()
+    return cube_geometry(series, center, shape=shape, spacing_mm=spacing_mm)
 
 
-def require_geometry(array: np.ndarray, geometry) -> None:
+def require_geometry(array: Array, geometry: object) -> None:
     """Raise an InputError unless `geometry` is a Geometry of the array's shape."""
     if not isinstance(geometry, Geometry) or geometry.shape != np.shape(array):
-        place = getattr(geometry, "shape", geometry)
+        given = getattr(geometry, "shape", geometry)
         raise InputError(
-            f"an array of shape {np.shape(array)} has the geometry {place}",
+            f"an array of shape {np.shape(array)} has the geometry {given}",
             "a quorum.images.geometry.Geometry of the array's shape",
             "pass the geometry that was read with it",
         )
+
+
+def _triple(items: Iterable[_Item]) -> tuple[_Item, _Item, _Item]:
+    z, y, x = items
+    return z, y, x

@@ -3,10 +3,17 @@
 cube = Wz . image . Wy^T . Wx^T, with one small dense matrix per axis over only the voxels needed.
 """
 
-import numpy as np
+from collections.abc import Sequence
+from typing import NamedTuple
 
+import numpy as np
+import scipy  # Loads its parts on first use.
+from numpy.typing import ArrayLike, NDArray
+
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import HOLE_FACTOR, Axis, Geometry, nearest_index, require_geometry
 
+# The three rules, in words. They are stored with the samples.
 # ASSUME: a triangular kernel as wide as the coarser grid's spacing: linear interpolation where the
 # series is coarser than the cube, and an anti-aliasing filter where it is finer (Wolberg, Digital
 # Image Warping, 1990, section 6.4); on an identical grid, the source is unchanged.
@@ -16,7 +23,7 @@ IMAGE_KERNEL = (
     "their true positions; rounded to whole HU, halves up"
 )
 MASK_RULE = (
-    "outlines drawn on the series' raster (outline points outside), interpolated with the image's "
+    "contours drawn on the series' raster (contour points outside), interpolated with the image's "
     "kernel; of these voxels the N highest are inside, N = native volume / voxel volume, rounded, "
     "at least 1; equal values by distance to the mask's centroid, then by index"
 )
@@ -24,129 +31,77 @@ COVERAGE_RULE = (
     "a voxel is covered when its centre lies in a slice (half the spacing to both sides), in a "
     "pixel (half a pixel to both sides), and that pixel is not padding"
 )
-ROUNDING_HU = 1e-6  # far above the error of the sums, so halves round up on every machine
+
+# Far above the error of the sums, so halves round up on every machine.
+ROUNDING_HU = 1e-6
+# A smaller sum of weights is zero, but for rounding.
+_MIN_WEIGHT = 1e-9
 
 
-def axis_weights(axis: Axis, places_mm, spacing_mm: float) -> np.ndarray:
-    """Return the weight of every voxel of `axis` for every position on a grid of this spacing.
+class ResampledImage(NamedTuple):
+    """An image on a grid, and where it shows something.
 
-    float64 (places, voxels); each row sums to 1. Beyond the ends, only the last voxel counts.
+    Attributes:
+        image: (z, y, x) [HU]. Uncovered voxels repeat the nearest covered one; 0 if there is none.
+        coverage: (z, y, x), 1 where the scan covers the voxel, by `COVERAGE_RULE`.
     """
-    places = np.asarray(places_mm, float)
-    linear = linear_weights(axis, places)
-    if axis.spacing_mm >= spacing_mm * (1 - 1e-6):
-        return linear
-    distance = np.abs(places[:, None] - axis.centers_mm[None, :])
-    tent = np.clip(1 - distance / spacing_mm, 0, None) * axis.extents_mm
-    total = tent.sum(axis=1, keepdims=True)
-    return np.where(total > 1e-9, tent / np.where(total > 1e-9, total, 1), linear)
+
+    image: NDArray[np.int16]
+    coverage: NDArray[np.uint8]
 
 
-def linear_weights(axis: Axis, places) -> np.ndarray:
-    """Return weights for linear interpolation between true positions; in gaps, the nearest."""
-    if len(axis) == 1:
-        return np.ones((len(places), 1))
-    weights, rows = np.zeros((len(places), len(axis))), np.arange(len(places))
-    left = np.clip(np.searchsorted(axis.centers_mm, places, side="right") - 1, 0, len(axis) - 2)
-    step = axis.centers_mm[left + 1] - axis.centers_mm[left]
-    part = np.clip((places - axis.centers_mm[left]) / step, 0, 1)
-    part = np.where(step > HOLE_FACTOR * axis.spacing_mm, np.round(part), part)
-    # Positions that match up to rounding take the source value.
-    part = np.where(np.abs(part - np.round(part)) < 1e-7, np.round(part), part)
-    weights[rows, left] = 1 - part
-    weights[rows, left + 1] += part
-    return weights
+def resample_image(
+    hu: Array, is_padding: BoolArray, geometry: Geometry, grid: Geometry
+) -> ResampledImage:
+    """Return a CT image on a parallel grid, by `IMAGE_KERNEL`.
 
-
-def apply_weights(array: np.ndarray, weights) -> np.ndarray:
-    """Return Wz . array . Wy^T . Wx^T in float64: (z, y, x) on the requested grid."""
-    weights_z, weights_y, weights_x = weights
-    array = np.asarray(array, dtype=np.float64)
-    # Columns first, in one product; then rows; slices last: (z, y, x) -> (Z, Y, X).
-    array = array @ weights_x.T
-    array = weights_y @ array
-    slices, rows, columns = array.shape
-    array = weights_z @ array.reshape(slices, rows * columns)
-    return array.reshape(-1, rows, columns)
-
-
-def resample_image(hu, is_padding, geometry: Geometry, grid: Geometry):
-    """Return an image on a parallel grid, int16 [HU], and which voxels the scan covers, uint8.
-
-    `geometry` is in canonical orientation. Padding, where the scanner measured nothing, is never
-    blended into neighbours. Uncovered voxels repeat the nearest covered one; 0 if nothing is
-    covered.
+    Args:
+        hu: (z, y, x).
+        is_padding: Where the scanner measured nothing. It is never blended into neighbours.
+        geometry: That of both arrays, in canonical orientation.
+        grid: Where to resample them.
     """
     require_geometry(hu, geometry)
     require_geometry(is_padding, geometry)
-    places = geometry.places_of(grid)
-    pairs = list(zip(geometry.axes, places, grid.axes, strict=True))
-    weights = [axis_weights(axis, place, target.spacing_mm) for axis, place, target in pairs]
-    inside = [axis.holds(place) for axis, place, _ in pairs]
-    coverage = inside[0][:, None, None] & inside[1][:, None] & inside[2]
+    weights = grid_weights(geometry, grid)
+    axes_and_positions = list(zip(geometry.axes, geometry.positions_of(grid), strict=True))
+    is_inside = [axis.contains(positions) for axis, positions in axes_and_positions]
+    coverage = is_inside[0][:, None, None] & is_inside[1][:, None] & is_inside[2]
+
     if is_padding.any():
-        share = apply_weights(~is_padding, weights)
+        measured_share = apply_weights(~is_padding, weights)
+        is_measured = measured_share > _MIN_WEIGHT
         image = apply_weights(np.where(is_padding, 0, hu), weights)
-        image /= np.where(share > 1e-9, share, 1)
-        nearest = np.ix_(*[axis.nearest(place) for axis, place, _ in pairs])
-        coverage = coverage & ~is_padding[nearest] & (share > 1e-9)
-        image = fill_uncovered(image, coverage)
+        image /= np.where(is_measured, measured_share, 1)
+        nearest = np.ix_(*[axis.nearest(positions) for axis, positions in axes_and_positions])
+        coverage = coverage & ~is_padding[nearest] & is_measured
+        image = _fill_uncovered_voxels(image, coverage)
     else:
-        image = apply_weights(hu, weights)
-        image = take_nearest(image, inside)
+        image = _fill_uncovered_planes(apply_weights(hu, weights), is_inside)
+
     limits = np.iinfo(np.int16)
     image = np.clip(np.floor(image + 0.5 + ROUNDING_HU), limits.min, limits.max)
-    return image.astype(np.int16), coverage.astype(np.uint8)
+    return ResampledImage(image.astype(np.int16), coverage.astype(np.uint8))
 
 
-def resample_all(array, geometry: Geometry, grid: Geometry) -> np.ndarray:
-    """Return a whole image (.., z, y, x) on a parallel grid, with the image's kernel: float32."""
-    from scipy import sparse
+def resample_all(array: ArrayLike, geometry: Geometry, grid: Geometry) -> NDArray[np.float32]:
+    """Return a whole image (.., z, y, x) on a parallel grid, with the image's kernel.
 
-    array = np.asarray(array, np.float32)
-    pairs = zip(geometry.axes, geometry.places_of(grid), grid.axes, strict=True)
-    for axis, (own, places, target) in enumerate(pairs, -3):
-        weights = axis_weights(own, places, target.spacing_mm)
-        if weights.shape[0] == weights.shape[1] and (weights == np.eye(len(weights))).all():
+    Unlike `resample_image`, it knows no padding, doesn't round, and suits large arrays.
+    """
+    resampled: NDArray[np.float32] = np.asarray(array, np.float32)
+    for axis, weights in enumerate(grid_weights(geometry, grid), start=-3):
+        if np.array_equal(weights, np.eye(len(weights))):
             continue
-        lines = np.moveaxis(array, axis, 0)
-        found = sparse.csr_array(weights.astype(np.float32)) @ lines.reshape(len(lines), -1)
-        array = np.moveaxis(found.reshape(-1, *lines.shape[1:]), 0, axis)
-    return array
+        lines = np.moveaxis(resampled, axis, 0)
+        matrix = scipy.sparse.csr_array(weights.astype(np.float32))
+        new_lines = matrix @ lines.reshape(len(lines), -1)
+        resampled = np.moveaxis(new_lines.reshape(-1, *lines.shape[1:]), 0, axis)
+    return resampled
 
 
-def take_nearest(image, inside) -> np.ndarray:
-    """Return the image with uncovered planes, rows and columns copied from the nearest covered."""
-    for axis, is_inside in enumerate(inside):
-        known = np.flatnonzero(is_inside)
-        if len(known) == 0:
-            return np.zeros_like(image)
-        if len(known) < len(is_inside):
-            nearest = nearest_index(np.arange(len(is_inside)), known)
-            image = np.take(image, known[nearest], axis=axis)
-    return image
-
-
-def fill_uncovered(image, coverage) -> np.ndarray:
-    """Return the image with every uncovered voxel copied from the nearest covered one."""
-    if coverage.all():
-        return image
-    if not coverage.any():
-        return np.zeros_like(image)
-    from scipy import ndimage
-
-    nearest = ndimage.distance_transform_edt(~coverage, return_distances=False, return_indices=True)
-    return image[tuple(nearest)]
-
-
-def voxel_volumes_mm3(geometry: Geometry) -> np.ndarray:
-    """Return each slice's voxel volume, float64 (z, 1, 1), to multiply with a mask."""
-    axis_z, axis_y, axis_x = geometry.axes
-    return (axis_z.extents_mm * axis_y.spacing_mm * axis_x.spacing_mm)[:, None, None]
-
-
-def resample_mask(mask, geometry: Geometry, grid: Geometry) -> np.ndarray:
-    """Return a mask on a parallel grid by MASK_RULE, which preserves its volume: bool (z, y, x).
+def resample_mask(mask: Array, geometry: Geometry, grid: Geometry) -> BoolArray:
+    """Return a mask (z, y, x) on a parallel grid by `MASK_RULE`, which preserves its volume.
 
     It needs an empty border one kernel wide, because its ends are repeated. Anything outside the
     grid is lost.
@@ -154,24 +109,107 @@ def resample_mask(mask, geometry: Geometry, grid: Geometry) -> np.ndarray:
     require_geometry(mask, geometry)
     if not mask.any():
         return np.zeros(grid.shape, bool)
-    pairs = zip(geometry.axes, geometry.places_of(grid), grid.axes, strict=True)
-    weights = [axis_weights(axis, place, target.spacing_mm) for axis, place, target in pairs]
-    share = apply_weights(mask, weights)
-    volume = float((mask * voxel_volumes_mm3(geometry)).sum())
+    share = apply_weights(mask, grid_weights(geometry, grid))
+    volume_mm3 = float((mask * voxel_volumes_mm3(geometry)).sum())
     # Halves are rounded up, despite rounding errors.
-    count = int(volume / float(np.prod(grid.spacing_mm)) + 0.5 + 1e-9)
+    count = int(volume_mm3 / float(np.prod(grid.spacing_mm)) + 0.5 + 1e-9)
     return highest_voxels(share, max(1, count))
 
 
-def highest_voxels(share: np.ndarray, count: int) -> np.ndarray:
+def voxel_volumes_mm3(geometry: Geometry) -> FloatArray:
+    """Return each slice's voxel volume, (z, 1, 1), to multiply with a mask."""
+    axis_z, axis_y, axis_x = geometry.axes
+    return (axis_z.extents_mm * axis_y.spacing_mm * axis_x.spacing_mm)[:, None, None]
+
+
+def highest_voxels(share: FloatArray, count: int) -> BoolArray:
     """Return the mask of the `count` highest voxels; ties by distance to the centroid, index."""
     share = np.round(share, 9)
     index = np.flatnonzero(share.ravel() > 0)
     values = share.ravel()[index]
-    places = np.stack(np.unravel_index(index, share.shape))
-    centroid = (places * values).sum(axis=1, keepdims=True) / values.sum()
-    distance = np.round(((places - centroid) ** 2).sum(axis=0), 6)
-    order = np.lexsort((index, distance, -values))
+    coordinates = np.stack(np.unravel_index(index, share.shape))
+    centroid = (coordinates * values).sum(axis=1, keepdims=True) / values.sum()
+    squared_distance = np.round(((coordinates - centroid) ** 2).sum(axis=0), 6)
+    order = np.lexsort((index, squared_distance, -values))
     mask = np.zeros(share.shape, bool)
     mask.ravel()[index[order[:count]]] = True
     return mask
+
+
+def grid_weights(geometry: Geometry, grid: Geometry) -> list[FloatArray]:
+    """Return the `axis_weights` of z, y and x that take an array to a parallel grid."""
+    triples = zip(geometry.axes, geometry.positions_of(grid), grid.spacing_mm, strict=True)
+    return [axis_weights(axis, positions, spacing_mm) for axis, positions, spacing_mm in triples]
+
+
+def axis_weights(axis: Axis, positions_mm: ArrayLike, spacing_mm: float) -> FloatArray:
+    """Return the weight of every voxel of `axis` for every position on a grid of this spacing.
+
+    Returns:
+        (positions, voxels); each row sums to 1. Beyond the ends, only the last voxel counts.
+    """
+    positions = np.asarray(positions_mm, float)
+    linear = _linear_weights(axis, positions)
+    if axis.spacing_mm >= spacing_mm * (1 - 1e-6):
+        return linear
+    distance_mm = np.abs(positions[:, None] - axis.centers_mm[None, :])
+    triangle = np.clip(1 - distance_mm / spacing_mm, 0, None) * axis.extents_mm
+    total = triangle.sum(axis=1, keepdims=True)
+    reaches_a_voxel = total > _MIN_WEIGHT
+    return np.where(reaches_a_voxel, triangle / np.where(reaches_a_voxel, total, 1), linear)
+
+
+def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
+    """Return Wz . array . Wy^T . Wx^T in float64: (z, y, x) on the requested grid."""
+    weights_z, weights_y, weights_x = weights
+    resampled: FloatArray = np.asarray(array, dtype=np.float64)
+    # Columns first, in one product; then rows; slices last.
+    resampled = resampled @ weights_x.T
+    resampled = weights_y @ resampled
+    num_slices, num_rows, num_columns = resampled.shape
+    resampled = weights_z @ resampled.reshape(num_slices, num_rows * num_columns)
+    return resampled.reshape(-1, num_rows, num_columns)
+
+
+def _linear_weights(axis: Axis, positions_mm: FloatArray) -> FloatArray:
+    """Return weights for linear interpolation between true positions; in holes, the nearest."""
+    if len(axis) == 1:
+        return np.ones((len(positions_mm), 1))
+    left = np.searchsorted(axis.centers_mm, positions_mm, side="right") - 1
+    left = np.clip(left, 0, len(axis) - 2)
+    step_mm = axis.centers_mm[left + 1] - axis.centers_mm[left]
+    fraction = np.clip((positions_mm - axis.centers_mm[left]) / step_mm, 0, 1)
+
+    is_in_hole = step_mm > HOLE_FACTOR * axis.spacing_mm
+    is_on_voxel = np.abs(fraction - np.round(fraction)) < 1e-7
+    fraction = np.where(is_in_hole | is_on_voxel, np.round(fraction), fraction)
+
+    weights = np.zeros((len(positions_mm), len(axis)))
+    rows = np.arange(len(positions_mm))
+    weights[rows, left] = 1 - fraction
+    weights[rows, left + 1] += fraction
+    return weights
+
+
+def _fill_uncovered_planes(image: FloatArray, is_inside: Sequence[BoolArray]) -> FloatArray:
+    """Copy uncovered slices, rows and columns from the nearest covered ones."""
+    for axis, is_covered in enumerate(is_inside):
+        covered = np.flatnonzero(is_covered)
+        if len(covered) == 0:
+            return np.zeros_like(image)
+        if len(covered) < len(is_covered):
+            nearest = nearest_index(np.arange(len(is_covered)), covered)
+            image = np.take(image, covered[nearest], axis=axis)
+    return image
+
+
+def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray:
+    """Copy every uncovered voxel from the nearest covered one."""
+    if coverage.all():
+        return image
+    if not coverage.any():
+        return np.zeros_like(image)
+    nearest = scipy.ndimage.distance_transform_edt(
+        ~coverage, return_distances=False, return_indices=True
+    )
+    return np.asarray(image[tuple(nearest)])

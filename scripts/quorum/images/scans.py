@@ -1,266 +1,432 @@
 """A series as a scan to read boxes from: DICOM slices, or a volume file."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike, NDArray
 
+from quorum.config.samples import ImageChecksConfig
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped
-from quorum.images.geometry import Axis, Geometry, flip_array
-from quorum.images.resampling import resample_image
+from quorum.images.findings import Decision
+from quorum.images.geometry import Axis, Box, Geometry, Range, flip_array
+from quorum.images.resampling import ResampledImage, resample_image
 
-SLAB_VOX = 24  # large grids are read in slabs, so that memory stays small
-OUTSIDE_HU = -3024  # padding, as many scanners write it
+DataKind: TypeAlias = Literal["scan", "cut_out", "phantom"]
+"""What images show: a patient's whole series, a part cut out of one, or a simulation."""
+
+# Padding, as many scanners write it.
+OUTSIDE_HU = -3024
+
+# Large grids are read in slabs, so that memory stays small.
+_SLAB_VOX = 24
 
 
 @dataclass(frozen=True, eq=False)
 class Raster:
-    """A series' geometry, and the position of its array in the full series; used for outlines."""
+    """A series' geometry, and where its array lies among the pixels that readers drew on.
 
-    geometry: Geometry  # of the array as stored, but with slices in ascending z
-    row0: int = 0  # of the array's first voxel in the full series; if tilted, in its first slice
+    A *position* is measured along the slices' normal. It differs from z if they are tilted.
+
+    Attributes:
+        geometry: That of the array as stored, but with slices in ascending z.
+        row0: Row of the array's first voxel in the full series; if tilted, in its first slice.
+        column0: Its column.
+        lean: How far the slices of a tilted series move in plane, per mm of position (LPS).
+    """
+
+    geometry: Geometry
+    row0: int = 0
     column0: int = 0
-    lean: tuple = (0.0, 0.0, 0.0)  # how far slices of a tilted series move in plane per mm (LPS)
+    lean: tuple[float, ...] = (0.0, 0.0, 0.0)
 
     @property
     def rise(self) -> float:
-        """Return how much z (LPS) grows per mm along the slices' normal."""
-        return self.geometry.vector(0)[2] + self.lean[2]
+        """How much z (LPS) grows per mm of position."""
+        return float(self.geometry.vector(0)[2] + self.lean[2])
 
-    def z_of_place(self, places_mm):
-        """Return the z (LPS) of slices at a position along their normal."""
-        return self.geometry.origin_lps_mm[2] + self.rise * np.asarray(places_mm, float)
+    def position_to_z(self, positions_mm: ArrayLike) -> FloatArray:
+        """Return the z (LPS) of slices at these positions."""
+        origin_z_mm = float(self.geometry.origin_lps_mm[2])
+        return origin_z_mm + self.rise * np.asarray(positions_mm, np.float64)
 
-    def place_of_z(self, z_mm):
-        """Return the position of slices along their normal for a z (LPS)."""
-        return (np.asarray(z_mm, float) - self.geometry.origin_lps_mm[2]) / self.rise
+    def z_to_position(self, z_mm: ArrayLike) -> FloatArray:
+        """Return the positions of slices at these z (LPS)."""
+        origin_z_mm = float(self.geometry.origin_lps_mm[2])
+        return (np.asarray(z_mm, np.float64) - origin_z_mm) / self.rise
 
-    def shifts_px(self, places_mm) -> np.ndarray:
+    def shifts_px(self, positions_mm: ArrayLike) -> FloatArray:
         """Return by how many rows and columns slices at these positions are shifted: (.., 2)."""
-        axes, spacing = self.geometry.direction[:, 1::-1], self.geometry.spacing_mm[1:]
-        per_mm = np.array(self.lean) @ axes / spacing
-        return np.multiply.outer(np.asarray(places_mm, float), per_mm)
+        down_and_right = self.geometry.direction[:, 1::-1]
+        shift_px_per_mm = np.array(self.lean) @ down_and_right / self.geometry.spacing_mm[1:]
+        return np.multiply.outer(np.asarray(positions_mm, float), shift_px_per_mm)
 
-    def part(self, axis_z: Axis, row_range, column_range) -> Geometry:
+    def part(self, axis_z: Axis, row_range: Range, column_range: Range) -> Geometry:
         """Return the geometry of these slices, and of ranges of the full series' pixels."""
         _, axis_y, axis_x = self.geometry.axes
-        (row, row_stop), (column, column_stop) = row_range, column_range
-        axis_y = axis_y.continued(row - self.row0, row_stop - row)
-        axis_x = axis_x.continued(column - self.column0, column_stop - column)
-        axes = (axis_z, axis_y, axis_x)
-        return Geometry(axes, self.geometry.origin_lps_mm, self.geometry.direction)
+        first_row, stop_row = row_range
+        first_column, stop_column = column_range
+        axis_y = axis_y.continued(first_row - self.row0, stop_row - first_row)
+        axis_x = axis_x.continued(first_column - self.column0, stop_column - first_column)
+        return replace(self.geometry, axes=(axis_z, axis_y, axis_x))
 
-    def center_lps_mm(self, row, column, z_mm) -> np.ndarray:
+    def center_lps_mm(self, row: float, column: float, z_mm: float) -> FloatArray:
         """Return the LPS point of a pixel in the full series (may be fractional) at this z."""
-        place = float(self.place_of_z(z_mm))
-        index = np.add((row, column), self.shifts_px(place)) - (self.row0, self.column0)
-        pairs = zip(self.geometry.axes[1:], index, strict=True)
-        in_plane = (k * axis.spacing_mm + axis.centers_mm[0] for axis, k in pairs)
-        return self.geometry.to_lps_mm([place, *in_plane])
+        _, axis_y, axis_x = self.geometry.axes
+        position_mm = float(self.z_to_position(z_mm))
+        down_px, right_px = self.shifts_px(position_mm)
+        y_mm = (row + down_px - self.row0) * axis_y.spacing_mm + axis_y.centers_mm[0]
+        x_mm = (column + right_px - self.column0) * axis_x.spacing_mm + axis_x.centers_mm[0]
+        return self.geometry.to_lps_mm([position_mm, y_mm, x_mm])
 
 
 @dataclass(frozen=True, eq=False)
 class Scan:
-    """Images of one series: all its DICOM slices, or one volume file."""
+    """The images of one series: all its DICOM slices, or one volume file.
 
-    raster: Raster
-    rows: object  # DataFrame, rows of the table series_slices: one per slice, or one for the volume
-    is_top_down: bool  # whether the volume file is stored from the highest slice down
-    root: str  # folder that paths are relative to
-    repairs: str | None = None  # what its check found
-    voxels: np.ndarray | None = None  # of a CT in memory: int16 [HU]
-
-    def in_memory(self) -> "Scan":
-        """Return a CT with all its voxels, so that each file is decoded only once."""
-        depth, high, wide = shape = self.raster.geometry.shape
-        voxels, step = np.empty(shape, np.int16), SLAB_VOX if len(self.rows) > 1 else depth
-        for first in range(0, depth, step):
-            hu, is_padding = self.read([(first, min(first + step, depth)), (0, high), (0, wide)])
-            hu[is_padding] = OUTSIDE_HU
-            voxels[first : first + step] = np.rint(hu, out=hu).clip(max=2**15 - 1, out=hu)
-        return replace(self, voxels=voxels)
-
-    @property
-    def first(self):
-        """Return the first row of the table."""
-        return self.rows.iloc[0]
-
-    def read(self, box):
-        """Return HU and padding of a box ((start, stop) of z, y, x; as stored, lowest z first)."""
-        (z0, z1), rows, columns = box
-        if self.voxels is not None:
-            hu = self.voxels[z0:z1, slice(*rows), slice(*columns)]
-            return hu, hu == OUTSIDE_HU
-        if self.first["kind"] == "dicom":
-            from quorum.images.dicom_pixels import read_slices_hu, read_straight_hu
-
-            slices = self.rows.iloc[z0:z1]
-            if any(self.raster.lean):
-                return read_straight_hu(slices, self.raster, (rows, columns), root=self.root)
-            return read_slices_hu(slices, row_range=rows, column_range=columns, root=self.root)
-        from quorum.images.volume_files import read_volume_hu
-
-        if self.is_top_down:
-            count = len(self.raster.geometry.axes[0])
-            z0, z1 = count - z1, count - z0
-        hu, padding = read_volume_hu(self.first, [(z0, z1), rows, columns], self.root)
-        flips = (self.is_top_down, False, False)
-        return flip_array(hu, flips), flip_array(padding, flips)
-
-
-class Images:
-    """The checked series of a shard, or of any folder.
-
-    `slices` and `findings` are tables of check_images, `files` is the table of that name; series
-    that check_images didn't check are checked when they are opened. Paths are relative to `root`.
+    Attributes:
+        raster: Where its voxels are.
+        rows: Its rows of the table `series_slices`: one per slice, or one for the volume.
+        is_top_down: Whether the volume file is stored from the highest slice down.
+        root: The folder that the table's paths are relative to.
+        repairs: What its check remarked or repaired, if anything.
+        voxels: (z, y, x) [HU], once a CT is `in_memory`. Padding is `OUTSIDE_HU`.
+        decision: What its check decided.
     """
 
-    def __init__(self, slices=None, findings=None, root: str = "", files=None):
-        self.root, self.reasons, self.rows, self.repairs = str(root), {}, {}, {}
-        self.files = {} if files is None else dict(iter(files.groupby("series_uid")))
-        if slices is not None:
-            self.rows = dict(iter(slices.groupby("series_uid")))
-        for row in findings.itertuples(index=False) if findings is not None else ():
-            self.repairs[row.series_uid] = row.reason if pd.notna(row.reason) else None
-            if row.decision == "excluded":
-                self.reasons[row.series_uid] = ("series excluded", str(row.reason))
-            for name in row.uncovered_nodules:
-                detail = "its outlines lie outside the image data"
-                self.reasons[name] = ("outlines without image", detail)
+    raster: Raster
+    rows: pd.DataFrame
+    is_top_down: bool
+    root: str
+    repairs: str | None = None
+    voxels: NDArray[np.int16] | None = None
+    decision: Decision = "accepted"
+
+    @property
+    def geometry(self) -> Geometry:
+        """The geometry of the array as stored, but with slices in ascending z."""
+        return self.raster.geometry
+
+    @property
+    def first_row(self) -> pd.Series:
+        """The first of `rows`."""
+        return self.rows.iloc[0]
+
+    @property
+    def series_uid(self) -> str:
+        """The UID of the series that the images stand for; of a lone volume, its file's name."""
+        return str(self.first_row["series_uid"])
+
+    @property
+    def images_uid(self) -> str:
+        """The UID in the files. A phantom's differs from that of the series it imitates."""
+        return str(self.first_row["images_uid"])
+
+    @property
+    def data_kind(self) -> DataKind:
+        """What the images show."""
+        data_kind: DataKind = self.first_row["data_kind"]
+        return data_kind
+
+    @property
+    def is_phantom(self) -> bool:
+        """Whether the images are simulated."""
+        return self.data_kind == "phantom"
+
+    @property
+    def is_dicom(self) -> bool:
+        """Whether the images are DICOM slices, and not a volume file."""
+        return bool(self.first_row["kind"] == "dicom")
+
+    @property
+    def latent_path(self) -> str | None:
+        """The file with a phantom's true surfaces, if there is one."""
+        path = self.first_row["latent"]
+        return path if isinstance(path, str) else None
+
+    def in_memory(self) -> "Scan":
+        """Return this CT with all its `voxels`, so that each file is decoded only once."""
+        shape = self.geometry.shape
+        voxels = np.empty(shape, np.int16)
+        slab_vox = _SLAB_VOX if len(self.rows) > 1 else shape[0]
+        for box in _slabs(shape, slab_vox):
+            hu, is_padding = self.read(box)
+            hu[is_padding] = OUTSIDE_HU
+            np.rint(hu, out=hu)
+            voxels[slice(*box[0])] = hu.clip(max=np.iinfo(np.int16).max, out=hu)
+        return replace(self, voxels=voxels)
+
+    def read(self, box: Box) -> tuple[Array, BoolArray]:
+        """Return the values (z, y, x) in a box of `geometry`, and where they are padding.
+
+        Raises:
+            InputError: If a file has changed or vanished since it was checked.
+        """
+        if self.voxels is not None:
+            hu = self.voxels[tuple(slice(start, stop) for start, stop in box)]
+            return hu, hu == OUTSIDE_HU
+        if self.is_dicom:
+            return self._read_slices(box)
+        return self._read_volume(box)
+
+    # Each format's library is imported only if it is needed: they take long.
+
+    def _read_slices(self, box: Box) -> tuple[Array, BoolArray]:
+        from quorum.images.dicom_pixels import read_slices_hu, read_upright_hu
+
+        (start, stop), row_range, column_range = box
+        slices = self.rows.iloc[start:stop]
+        if not any(self.raster.lean):
+            return read_slices_hu(
+                slices, row_range=row_range, column_range=column_range, root=self.root
+            )
+        return read_upright_hu(
+            slices,
+            first_px=(row_range[0] + self.raster.row0, column_range[0] + self.raster.column0),
+            shape=(row_range[1] - row_range[0], column_range[1] - column_range[0]),
+            root=self.root,
+        )
+
+    def _read_volume(self, box: Box) -> tuple[Array, BoolArray]:
+        from quorum.images.volume_files import read_volume_hu
+
+        flips = (self.is_top_down, False, False)
+        stored_box = _flip_box(box, flips, self.geometry.shape)
+        hu, is_padding = read_volume_hu(self.first_row, stored_box, self.root)
+        return flip_array(hu, flips), flip_array(is_padding, flips)
+
+
+class ScanIndex:
+    """The series of a shard, or of any folder, to be opened as scans.
+
+    Args:
+        slices: Table `series_slices` of check_images.
+        findings: Table `findings` of check_images.
+        root: The folder that the tables' paths are relative to.
+        files: Table `files`, for series that check_images didn't see. They are checked when they
+            are opened.
+    """
+
+    def __init__(
+        self,
+        slices: pd.DataFrame | None = None,
+        findings: pd.DataFrame | None = None,
+        root: str | Path = "",
+        files: pd.DataFrame | None = None,
+    ) -> None:
+        self.root = str(root)
+        self._slices = _by_series(slices)
+        self._files = _by_series(files)
+        self._checks: dict[str, _CheckResult] = {}
+        self._uncovered_samples: set[str] = set()
+        if findings is not None:
+            for finding in findings.itertuples(index=False):
+                reason = finding.reason if pd.notna(finding.reason) else None
+                self._checks[finding.series_uid] = _CheckResult(finding.decision, reason)
+                self._uncovered_samples.update(finding.uncovered_nodules)
 
     def __contains__(self, series_uid: str) -> bool:
         """Return whether anything is known of a series."""
-        return any(series_uid in known for known in (self.rows, self.reasons, self.files))
+        is_listed = series_uid in self._slices or series_uid in self._files
+        return is_listed or self._result_of(series_uid).decision == "excluded"
 
-    def scans(self, series_uid: str, sample_id: str = "") -> list:
+    def scans(self, series_uid: str, sample_id: str = "") -> list[Scan]:
         """Return a series' scans: one for its DICOM slices, one per volume file.
 
-        Raises Dropped with the reason if the series, or this sample in it, can't be used.
+        Raises:
+            Dropped: If the series, or this sample in it, can't be used.
         """
-        if series_uid not in self.rows and series_uid in self.files:
-            self.check(series_uid)
-        for name in (series_uid, sample_id):
-            if name in self.reasons:
-                raise Dropped(*self.reasons[name])
-        if series_uid not in self.rows:
+        if series_uid not in self._slices and series_uid in self._files:
+            self._check(series_uid)
+        result = self._result_of(series_uid)
+        if result.decision == "excluded":
+            raise Dropped("series excluded", str(result.reason))
+        if sample_id in self._uncovered_samples:
+            raise Dropped("contours without image", "its contours lie outside the image data")
+        if series_uid not in self._slices:
             raise Dropped("no images", "no file of its series was found")
-        return scans_of(self.rows[series_uid], self.root)
+        return [
+            replace(scan, decision=result.decision, repairs=result.reason)
+            for scan in scans_of(self._slices[series_uid], self.root)
+        ]
 
     def scan(self, series_uid: str) -> Scan:
-        """Return a series' only scan; raises Dropped like `scans`."""
-        return replace(self.scans(series_uid)[0], repairs=self.repairs.get(series_uid))
+        """Return a series' only scan; raises `Dropped` like `scans`."""
+        return self.scans(series_uid)[0]
 
-    def check(self, series_uid: str):
-        """Check a series that check_images didn't."""
+    def _result_of(self, series_uid: str) -> "_CheckResult":
+        return self._checks.get(series_uid, _CheckResult("accepted", None))
+
+    def _check(self, series_uid: str) -> None:
         from quorum.images.series_checks import check_dicom
 
-        files = self.files[series_uid]
-        finding, rows = check_dicom(files[files["kind"] == "dicom"], None, self.root)
-        if finding["decision"] == "excluded":
-            self.reasons[series_uid] = ("series excluded", finding["reason"])
-        else:
-            self.rows[series_uid], self.repairs[series_uid] = pd.DataFrame(rows), finding["reason"]
+        files = self._files[series_uid]
+        dicom_files = files[files["kind"] == "dicom"]
+        finding, slices = check_dicom(dicom_files, None, self.root, ImageChecksConfig())
+        self._checks[series_uid] = _CheckResult(finding.decision, finding.reason)
+        if finding.decision != "excluded":
+            self._slices[series_uid] = pd.DataFrame(slices)
 
 
-def read_cube(scan: Scan, cube: Geometry):
-    """Return the image and its coverage on the cube's grid; only the voxels needed are read."""
-    flips = scan.raster.geometry.canonical_flips()
-    geometry = scan.raster.geometry.flipped(flips)
-    box, stored = [], []
-    pairs = zip(geometry.axes, geometry.places_of(cube), cube.axes, flips, strict=True)
-    for axis, places, target, is_flipped in pairs:
-        reach = max(axis.spacing_mm, target.spacing_mm)
-        start, stop = axis.reach(places[0] - reach, places[-1] + reach)
-        if start >= stop:
-            return np.zeros(cube.shape, np.int16), np.zeros(cube.shape, np.uint8)
-        box.append((start, stop))
-        stored.append((len(axis) - stop, len(axis) - start) if is_flipped else (start, stop))
-    hu, is_padding = scan.read(stored)
-    part = geometry.part(box)
-    return resample_image(flip_array(hu, flips), flip_array(is_padding, flips), part, cube)
-
-
-def read_grid(scan: Scan, grid: Geometry) -> tuple:
-    """Return image, int16 [HU], and coverage, uint8, on a large grid, read in slabs of slices."""
-    depth, high, wide = grid.shape
-    slabs = [(first, min(first + SLAB_VOX, depth)) for first in range(0, depth, SLAB_VOX)]
-    parts = [read_cube(scan, grid.part((slab, (0, high), (0, wide)))) for slab in slabs]
-    return tuple(np.concatenate(arrays) for arrays in zip(*parts, strict=True))
-
-
-def scans_of(rows, root: str) -> list:
-    """Return the scans in a series' rows of series_slices: DICOM slices, and each volume file."""
+def scans_of(rows: pd.DataFrame, root: str | Path) -> list[Scan]:
+    """Return the scans in a series' rows of `series_slices`: DICOM slices, and each volume file."""
+    scans = []
     slices = rows[rows["kind"] == "dicom"].sort_values("slice_index", kind="stable")
+    if len(slices):
+        scans.append(_dicom_scan(slices, str(root)))
     volumes = rows[rows["kind"] == "volume"].sort_values("path", kind="stable")
-    parts = [slices, *(volumes.iloc[k : k + 1] for k in range(len(volumes)))]
-    return [scan_of(part, root) for part in parts if len(part)]
+    for index in range(len(volumes)):
+        scans.append(_volume_scan(volumes.iloc[[index]], str(root)))
+    return scans
 
 
-def scan_of(rows, root: str) -> Scan:
-    """Return the scan of a series' DICOM slices, in ascending z, or of one volume file."""
-    first = rows.iloc[0]
-    positions = np.array(rows["position_lps_mm"].tolist(), float)
-    normal, is_top_down = np.asarray(first["slice_direction"], float), False
-    if first["kind"] == "dicom":
-        centers = (positions - positions[0]) @ normal
-        lower, upper = (rows[f"slice_{end}_mm"].to_numpy(float) for end in ("lower", "upper"))
-        axis_z = Axis(centers, centers - lower, centers + upper, float(first["slice_spacing_mm"]))
-    else:
-        axis_z = Axis.regular(int(first["num_slices"]), float(first["slice_spacing_mm"]))
-        is_top_down = bool(normal[2] < 0)
-    axis_y = Axis.regular(int(first["num_rows"]), float(first["row_spacing_mm"]))
-    axis_x = Axis.regular(int(first["num_columns"]), float(first["column_spacing_mm"]))
-    direction = np.column_stack([*np.reshape(first["orientation"], (2, 3)), normal])
-    geometry = Geometry((axis_z, axis_y, axis_x), positions[0], direction)
-    geometry = geometry.flipped((is_top_down, False, False))
-    raster = Raster(geometry, int(first["row0"]), int(first["column0"]))
-    if isinstance(first["shift_px"], list | np.ndarray):
-        raster = straight_raster(geometry, positions, np.array(rows["shift_px"].tolist()))
-    return Scan(raster, rows, is_top_down, root)
+def choose_scan(scans: Sequence[Scan], nodule: Mapping[str, Any]) -> Scan:
+    """Return the scan that contains a nodule's centre, and most of the box around its contours.
 
+    Args:
+        scans: Those of the nodule's series.
+        nodule: Its row of the table `nodules`.
 
-def straight_raster(geometry: Geometry, positions, shifts_px) -> Raster:
-    """Return the upright grid for all slices of a tilted series, given their first pixels."""
-    axis_z, *axes = geometry.axes
-    first, last = (np.floor(shifts_px.min(0)).astype(int), np.ceil(shifts_px.max(0)).astype(int))
-    axes = [axis.continued(low, len(axis) + high - low)
-            for axis, low, high in zip(axes, first, last, strict=True)]  # fmt: skip
-    height = axis_z.centers_mm[-1] - axis_z.centers_mm[0]
-    lean = (positions[-1] - positions[0]) / height - geometry.vector(0)
-    whole = Geometry((axis_z, *axes), geometry.origin_lps_mm, geometry.direction)
-    return Raster(whole, int(first[0]), int(first[1]), tuple(lean))
-
-
-def choose_scan(scans: list, nodule) -> Scan:
-    """Return the scan with the nodule's centre and most of its box; raises Dropped without one."""
-    shares = [share_within(scan.raster, nodule) for scan in scans]
+    Raises:
+        Dropped: If none contains the centre.
+    """
+    shares = [_scanned_share(scan.raster, nodule) for scan in scans]
     if not any(shares):
         detail = f"none of the series' {len(scans)} scans or cut-outs contains the nodule's centre"
         raise Dropped("outside the images", detail)
     return scans[int(np.argmax(shares))]
 
 
-def share_within(raster: Raster, nodule) -> float:
-    """Return the scanned share of the nodule's outline box; 0 if its centre is outside."""
-    share = 1.0
+def read_cube(scan: Scan, cube: Geometry) -> ResampledImage:
+    """Return a CT on a small, canonical grid; only the voxels needed are read."""
+    flips = scan.geometry.canonical_flips()
+    geometry = scan.geometry.flipped(flips)
+    box = []
+    triples = zip(geometry.axes, geometry.positions_of(cube), cube.spacing_mm, strict=True)
+    for axis, positions_mm, cube_spacing_mm in triples:
+        kernel_mm = max(axis.spacing_mm, cube_spacing_mm)
+        box.append(axis.index_range(positions_mm[0] - kernel_mm, positions_mm[-1] + kernel_mm))
+    if any(start >= stop for start, stop in box):
+        return ResampledImage(np.zeros(cube.shape, np.int16), np.zeros(cube.shape, np.uint8))
+    hu, is_padding = scan.read(_flip_box(box, flips, geometry.shape))
+    return resample_image(
+        flip_array(hu, flips), flip_array(is_padding, flips), geometry.part(box), cube
+    )
+
+
+def read_grid(scan: Scan, grid: Geometry) -> ResampledImage:
+    """Return a CT on a large, canonical grid, read in slabs of slices."""
+    slabs = [read_cube(scan, grid.part(box)) for box in _slabs(grid.shape, _SLAB_VOX)]
+    return ResampledImage(
+        image=np.concatenate([slab.image for slab in slabs]),
+        coverage=np.concatenate([slab.coverage for slab in slabs]),
+    )
+
+
+class _CheckResult(NamedTuple):
+    decision: Decision
+    reason: str | None
+
+
+def _by_series(table: pd.DataFrame | None) -> dict[str, pd.DataFrame]:
+    if table is None:
+        return {}
+    return {str(series_uid): rows for series_uid, rows in table.groupby("series_uid")}
+
+
+def _slabs(shape: Sequence[int], slab_vox: int) -> list[Box]:
+    num_slices, num_rows, num_columns = shape
+    return [
+        [(start, min(start + slab_vox, num_slices)), (0, num_rows), (0, num_columns)]
+        for start in range(0, num_slices, slab_vox)
+    ]
+
+
+def _flip_box(box: Box, flips: Sequence[bool], shape: Sequence[int]) -> Box:
+    """Return where a box lies in the array with these axes reversed."""
+    return [
+        (length - stop, length - start) if is_flipped else (start, stop)
+        for (start, stop), is_flipped, length in zip(box, flips, shape, strict=True)
+    ]
+
+
+def _dicom_scan(slices: pd.DataFrame, root: str) -> Scan:
+    first = slices.iloc[0]
+    corners_lps_mm = np.array(slices["position_lps_mm"].tolist(), float)
+    centers_mm = (corners_lps_mm - corners_lps_mm[0]) @ np.asarray(first["slice_direction"], float)
+    axis_z = Axis(
+        centers_mm=centers_mm,
+        lower_mm=centers_mm - slices["slice_lower_mm"].to_numpy(float),
+        upper_mm=centers_mm + slices["slice_upper_mm"].to_numpy(float),
+        spacing_mm=float(first["slice_spacing_mm"]),
+    )
+    geometry = _stored_geometry(first, axis_z)
+    is_tilted = isinstance(first["shift_px"], list | np.ndarray)
+    if is_tilted:
+        raster = _upright_raster(geometry, corners_lps_mm, np.array(slices["shift_px"].tolist()))
+    else:
+        raster = Raster(geometry, int(first["row0"]), int(first["column0"]))
+    return Scan(raster, slices, is_top_down=False, root=root)
+
+
+def _volume_scan(rows: pd.DataFrame, root: str) -> Scan:
+    volume = rows.iloc[0]
+    axis_z = Axis.regular(int(volume["num_slices"]), float(volume["slice_spacing_mm"]))
+    is_top_down = bool(volume["slice_direction"][2] < 0)
+    geometry = _stored_geometry(volume, axis_z).flipped((is_top_down, False, False))
+    raster = Raster(geometry, int(volume["row0"]), int(volume["column0"]))
+    return Scan(raster, rows, is_top_down=is_top_down, root=root)
+
+
+def _stored_geometry(row: pd.Series, axis_z: Axis) -> Geometry:
+    axis_y = Axis.regular(int(row["num_rows"]), float(row["row_spacing_mm"]))
+    axis_x = Axis.regular(int(row["num_columns"]), float(row["column_spacing_mm"]))
+    right, down = np.reshape(row["orientation"], (2, 3))
+    direction = np.column_stack([right, down, np.asarray(row["slice_direction"], float)])
+    return Geometry((axis_z, axis_y, axis_x), np.array(row["position_lps_mm"], float), direction)
+
+
+def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: Array) -> Raster:
+    """Return the upright grid that holds all slices of a tilted series."""
+    axis_z, axis_y, axis_x = geometry.axes
+    first_row, first_column = np.floor(shifts_px.min(axis=0)).astype(int).tolist()
+    last_row, last_column = np.ceil(shifts_px.max(axis=0)).astype(int).tolist()
+    axis_y = axis_y.continued(first_row, len(axis_y) + last_row - first_row)
+    axis_x = axis_x.continued(first_column, len(axis_x) + last_column - first_column)
+    height_mm = axis_z.centers_mm[-1] - axis_z.centers_mm[0]
+    lean = (corners_lps_mm[-1] - corners_lps_mm[0]) / height_mm - geometry.vector(0)
+    upright = replace(geometry, axes=(axis_z, axis_y, axis_x))
+    return Raster(upright, first_row, first_column, tuple(lean))
+
+
+def _scanned_share(raster: Raster, nodule: Mapping[str, Any]) -> float:
+    """Return the scanned share of the box around a nodule's contours; 0 without its centre."""
     axis_z, axis_y, axis_x = raster.geometry.axes
-    places = [float(raster.place_of_z(nodule[name])) for name in ("min_z_mm", "max_z_mm")]
-    middle = raster.place_of_z(nodule["center_z_mm"])
-    half = axis_z.spacing_mm / 2
-    spans = [(axis_z, min(places) - half, max(places) + half, float(middle))]
-    down, right = raster.shifts_px(middle)
-    for axis, start, name in (
-        (axis_y, raster.row0 - down, "row"),
-        (axis_x, raster.column0 - right, "column"),
-    ):
-        low, high, middle = (
-            axis.centers_mm[0] + (float(nodule[key]) - start) * axis.spacing_mm
-            for key in (f"min_{name}", f"max_{name}", f"center_{name}_px")
-        )
-        spans.append((axis, low - axis.spacing_mm / 2, high + axis.spacing_mm / 2, middle))
-    for axis, low, high, middle in spans:
-        if not axis.lower_mm[0] <= middle <= axis.upper_mm[-1]:
-            return 0.0
-        common = min(high, axis.upper_mm[-1]) - max(low, axis.lower_mm[0])
-        share *= max(0.0, common) / (high - low)
-    return share
+    positions_mm = raster.z_to_position(
+        [nodule["min_z_mm"], nodule["center_z_mm"], nodule["max_z_mm"]]
+    )
+    down_px, right_px = raster.shifts_px(positions_mm[1])
+    rows = np.array([nodule["min_row"], nodule["center_row_px"], nodule["max_row"]], float)
+    columns = np.array(
+        [nodule["min_column"], nodule["center_column_px"], nodule["max_column"]], float
+    )
+    y_mm = axis_y.centers_mm[0] + (rows - (raster.row0 - down_px)) * axis_y.spacing_mm
+    x_mm = axis_x.centers_mm[0] + (columns - (raster.column0 - right_px)) * axis_x.spacing_mm
+    return (
+        _share_on_axis(axis_z, *positions_mm)
+        * _share_on_axis(axis_y, *y_mm)
+        * _share_on_axis(axis_x, *x_mm)
+    )
+
+
+def _share_on_axis(axis: Axis, first_mm: float, center_mm: float, last_mm: float) -> float:
+    if not axis.lower_mm[0] <= center_mm <= axis.upper_mm[-1]:
+        return 0.0
+    low_mm = min(first_mm, last_mm) - axis.spacing_mm / 2
+    high_mm = max(first_mm, last_mm) + axis.spacing_mm / 2
+    common_mm = min(high_mm, axis.upper_mm[-1]) - max(low_mm, axis.lower_mm[0])
+    return float(max(0.0, common_mm) / (high_mm - low_mm))

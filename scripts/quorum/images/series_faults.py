@@ -4,7 +4,7 @@ from statistics import mode
 
 import numpy as np
 
-from quorum.images.dicom_files import STACKS
+from quorum.images.dicom_files import STACK_MODALITIES
 from quorum.images.dicom_pixels import missing_decoder
 from quorum.images.geometry import Geometry
 from quorum.images.series_geometry import (
@@ -56,7 +56,7 @@ def why_unusable(headers: list, images_uid: str, data_kind: str, *, is_chest: bo
         return f"another series: {other.path} belongs to {other.series_uid[:70]}"
     if any(h.is_phantom != (data_kind == "phantom") for h in headers):
         return f"phantom: its files are not marked as {data_kind}"
-    modalities = ("CT",) if is_chest else STACKS
+    modalities = ("CT",) if is_chest else STACK_MODALITIES
     other = next((h for h in headers if h.modality not in modalities), None)
     if other:
         expected = " or ".join(modalities)

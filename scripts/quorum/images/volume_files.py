@@ -14,7 +14,7 @@ import SimpleITK as sitk
 from quorum.core.errors import reading
 from quorum.images.dicom_pixels import PADDING_BELOW_HU, local_path
 from quorum.images.geometry import Geometry
-from quorum.images.limits import FETCH_AGAIN, UNREADABLE, BadFile, unreadable
+from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
 
 NIFTI = (".nii.gz", ".nii")
 SUFFIXES = (".mhd", ".mha", *NIFTI, ".nrrd")
@@ -100,7 +100,7 @@ def read_voxels(path: Path, box=None) -> tuple[np.ndarray, Geometry]:
                 reader.SetExtractIndex([int(start) for start, _ in box[::-1]])
                 reader.SetExtractSize(shape[::-1])
             array = sitk.GetArrayFromImage(reader.Execute())
-    except (*UNREADABLE, MemoryError) as error:
+    except (*PARSE_ERRORS, MemoryError) as error:
         raise BadFile("truncated", itk_message(error)) from error
     if reader.GetNumberOfComponents() > 1:
         array = np.moveaxis(array, -1, 0)

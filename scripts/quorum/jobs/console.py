@@ -1,131 +1,169 @@
-"""What `make run` prints: the running steps, updated in place, and at the end any error."""
+"""What `quorum train` prints: the running steps, and at the end the outcome or the error."""
 
 import csv
 import re
-import shutil
 import sys
 import time
 from collections import defaultdict
 from pathlib import Path
 
-from quorum.jobs.run_log import Job, Status, in_words
+from rich.live import Live
+from rich.text import Text
 
-# Without a terminal, a long step is reported again after this time [s].
-REMIND_EVERY_S = 600.0
-# Tables in the results folder.
-SAMPLES, LEFT_OUT = "check_samples/samples.csv", "check_samples/dropped.csv"
-NAMES = "list_samples/names.csv"
-KILLED = "exit status 137"
-# Snakemake's own files: its notes in this folder, its cache at home.
-DENIED = re.compile(r"^(?:Permission|OS)Error: \[Errno (?:1|13|30)\] (.+): '(.+)'$", re.M)
+from quorum.jobs.status import Job, RunStatus, format_duration
+
+# Without a terminal, a long step is announced again after this time [s].
+_REMIND_EVERY_S = 600.0
+_MAX_NAMED_JOBS = 5
+_KILLED = "exit status 137"
+# Snakemake writes its metadata into the working directory, and its cache into the home folder.
+_PERMISSION_DENIED = re.compile(
+    r"^(?:Permission|OS)Error: \[Errno (?:1|13|30)\] (.+): '(.+)'$", re.MULTILINE
+)
 
 
-class Console:
-    """Show a run: updated in place on a terminal, otherwise one line per rule as it starts."""
+class TerminalProgress:
+    """Shows the running steps in place."""
 
-    def __init__(self):
-        self.is_terminal = sys.stdout.isatty()
-        self.height, self.told, self.last_s = 0, set(), time.time()
+    def __init__(self) -> None:
+        self._live = Live(auto_refresh=False, transient=True)
+        self._live.start()
 
-    def show(self, status: Status):
-        """Show what has changed; a run without steps is still being planned."""
-        if not status.plan:
-            if self.is_terminal:
-                self.draw(["planning the run"])
-            return
+    def show(self, status: RunStatus) -> None:
+        """Replace what was shown before."""
+        if status.num_jobs:
+            lines = [status.progress_line(time.time()), *status.running_lines()]
+        else:
+            lines = ["planning the run"]
+        self._live.update(Text("\n".join(lines), no_wrap=True, overflow="ellipsis"), refresh=True)
+
+    def close(self) -> None:
+        """Clear the display."""
+        self._live.stop()
+
+
+class LogProgress:
+    """Prints one line per rule as it starts, for output that goes to a file or a pipe."""
+
+    def __init__(self) -> None:
+        self._announced_rules = {"all"}
+        self._last_line_s = time.time()
+
+    def show(self, status: RunStatus) -> None:
+        """Announce the rules that have started since the last call."""
         now_s = time.time()
-        progress = status.progress(now_s)
-        if self.is_terminal:
-            self.draw([progress, *status.running_lines()])
-            return
-        begun = dict.fromkeys(job.rule for job in status.jobs.values())  # in the order they began
-        new = [rule for rule in begun if rule not in self.told | {"all"}]
-        if not new and now_s - self.last_s > REMIND_EVERY_S:
-            new = list(dict.fromkeys(job.rule for job in status.of_state("running")))
-        for rule in new:
-            print(f"{progress}: {status.sentences[rule]} ({rule})", flush=True)
-            self.last_s = now_s
-        self.told |= set(new)
+        jobs = [job for job in status.jobs.values() if job.rule not in self._announced_rules]
+        if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
+            jobs = status.jobs_in("running")
+        for rule in dict.fromkeys(job.rule for job in jobs):
+            description = status.descriptions[rule]
+            print(f"{status.progress_line(now_s)}: {description} ({rule})", flush=True)
+            self._announced_rules.add(rule)
+            self._last_line_s = now_s
 
-    def end(self, status: Status):
-        """Replace the steps by how many were done, if there were any."""
-        duration = in_words(time.time() - status.start_s)
-        line = f"{len(status.of_state('done'))} of {status.num_steps} steps done in {duration}"
-        self.draw([line] if status.plan else [])
-
-    def draw(self, lines: list):
-        """Overwrite the lines printed before; no line wraps or scrolls."""
-        width, height = shutil.get_terminal_size()
-        lines = [line[: width - 1] for line in lines[: height - 1]]
-        back = f"\x1b[{self.height}F\x1b[J" if self.height else ""
-        print(back + "".join(f"{line}\n" for line in lines), end="", flush=True)
-        self.height = len(lines)
+    def close(self) -> None:
+        """Do nothing: the lines stay."""
 
 
-def samples_told(results: Path) -> list:
-    """Return how many samples are used, and which tables say what was left out and who is who."""
-    used, left_out, names = (num_rows(results / path) for path in (SAMPLES, LEFT_OUT, NAMES))
-    if used is None or left_out is None:
-        return []
-    where = f"; {left_out} left out: see {results / LEFT_OUT}" if left_out else ""
-    lines = [f"{used} of {used + left_out} cases used{where}"]
-    if repaired := num_rows(results / SAMPLES, "repairs"):
-        lines.append(f"{repaired} used after repairs: see column repairs in {results / SAMPLES}")
-    if names:
-        lines.append(f"patients have pseudonyms; who is who: {results / NAMES} (don't share it)")
+def open_progress() -> TerminalProgress | LogProgress:
+    """Return the display that suits standard output."""
+    return TerminalProgress() if sys.stdout.isatty() else LogProgress()
+
+
+def closing_line(status: RunStatus) -> str:
+    """Return how many steps a run did, and in what time."""
+    duration = format_duration(time.time() - status.started_s)
+    return f"{len(status.jobs_in('done'))} of {status.num_jobs} steps done in {duration}"
+
+
+def outcome_lines(results: Path) -> list[str]:
+    """Return how many cases are used, where those left out are listed, and where the report is."""
+    lines = _case_lines(results)
+    report = results / "write_report" / "index.html"
+    if report.is_file():
+        lines.append(f"report: {report.resolve()}")
     return lines
 
 
-def num_rows(path: Path, filled: str = "") -> int | None:
-    """Return the number of rows of a CSV table, or of those with a column `filled`; or None."""
-    if not path.is_file():
-        return None
-    with open(path, newline="", encoding="utf-8") as stream:
-        return sum(1 for row in csv.DictReader(stream) if not filled or row.get(filled))
+def error_lines(status: RunStatus, output: str) -> list[str]:
+    """Return what to print after a failed run, with the most helpful line last.
 
-
-def last_words(status: Status, output: str) -> list:
-    """Return what to print after a failed run, with the most helpful line last."""
+    Args:
+        status: The run's last status.
+        output: All that Snakemake printed.
+    """
     if "No space left on device" in output:
         return [
             "error: the disk filled up; expected space for the results; to fix it, free some space "
             "and run again: finished steps are kept."
         ]
-    if errors := failures(status, output):
-        return errors
-    if errors := re.findall(r"^error: .*", output, re.M):
-        return errors[-1:]
-    if denied := DENIED.findall(output):
-        reason, path = denied[-1]
+    if lines := failed_job_lines(status, output):
+        return lines
+    if own_errors := re.findall(r"^error: .*", output, re.MULTILINE):
+        return own_errors[-1:]
+    if denials := _PERMISSION_DENIED.findall(output):
+        reason, path = denials[-1]
         return [
             f"error: {path} can't be written ({reason}); expected permission to do so; to fix it, "
             "change its permissions, copy this project to a folder of your own, or for a cache set "
             "XDG_CACHE_HOME to one."
         ]
-    return output.rpartition("Building DAG of jobs...\n")[2].splitlines()
+    return without_preamble(output).splitlines()
 
 
-def failures(status: Status, output: str = "") -> list:
-    """Return each error of the failed jobs once, after a line with the jobs' names and a log."""
+def failed_job_lines(status: RunStatus, output: str = "") -> list[str]:
+    """Return each error of the failed jobs once, after a line with these jobs and one's log."""
     jobs_by_error = defaultdict(list)
-    for job in status.of_state("failed"):
-        jobs_by_error[error_of(job, output)].append(job)
+    for job in status.jobs_in("failed"):
+        jobs_by_error[_error_of(job, output)].append(job)
     lines = []
     for error, jobs in jobs_by_error.items():
-        names = ", ".join(str(job) for job in jobs[:5]) + (", ..." if len(jobs) > 5 else "")
-        lines += [f"failed: {names} ({jobs[0].log})", error]
+        names = [str(job) for job in jobs[:_MAX_NAMED_JOBS]]
+        if len(jobs) > _MAX_NAMED_JOBS:
+            names.append("...")
+        lines += [f"failed: {', '.join(names)} ({jobs[0].log})", error]
     return lines
 
 
-def error_of(job: Job, output: str) -> str:
-    """Return the error in a failed job's log, or how the job ended."""
-    lines = job.last_lines()
-    if errors := [line for line in lines if line.startswith("error: ")]:
+def without_preamble(output: str) -> str:
+    """Return Snakemake's output from where it has built the DAG."""
+    return output.rpartition("Building DAG of jobs...\n")[2]
+
+
+def _case_lines(results: Path) -> list[str]:
+    samples_table = results / "check_samples" / "samples.csv"
+    dropped_table = results / "check_samples" / "dropped.csv"
+    names_table = results / "list_samples" / "names.csv"
+    if not (samples_table.is_file() and dropped_table.is_file()):
+        return []
+
+    samples = _read_rows(samples_table)
+    num_dropped = len(_read_rows(dropped_table))
+    line = f"{len(samples)} of {len(samples) + num_dropped} cases used"
+    if num_dropped:
+        line += f"; {num_dropped} left out: see {dropped_table}"
+    lines = [line]
+    if num_repaired := sum(1 for sample in samples if sample.get("repairs")):
+        lines.append(f"{num_repaired} used after repairs: see column repairs in {samples_table}")
+    if names_table.is_file() and _read_rows(names_table):
+        lines.append(f"patients have pseudonyms; who is who: {names_table} (don't share it)")
+    return lines
+
+
+def _read_rows(path: Path) -> list[dict[str, str]]:
+    with open(path, newline="", encoding="utf-8") as stream:
+        return list(csv.DictReader(stream))
+
+
+def _error_of(job: Job, output: str) -> str:
+    """Return the error line in a failed job's log, or else say how the job ended."""
+    log_lines = job.log_tail()
+    if errors := [line for line in log_lines if line.startswith("error: ")]:
         return errors[-1]
-    if KILLED in output:
+    if _KILLED in output:
         return (
             f"error: {job} was killed, probably because memory ran out; expected enough memory; "
             "to fix it, close other programs, or run fewer steps at a time with --cores 1."
         )
-    last = f"with {lines[-1]!r}" if lines else "without a message"
-    return f"error: {job} ended {last}; expected a result; to fix it, read its log: {job.log}."
+    ending = f"with {log_lines[-1]!r}" if log_lines else "without a message"
+    return f"error: {job} ended {ending}; expected a result; to fix it, read its log: {job.log}."

@@ -1,11 +1,55 @@
-"""3D U-Net with strided convolutions for pooling and residual units (MONAI's UNet).
+"""U-Net with strided convolutions and residual units: MONAI's UNet."""
 
-Each axis (z, y, x) can have its own stride.
-"""
+from typing import TYPE_CHECKING, Literal
 
-SOURCE = "Ronneberger 2015 (arXiv 1505.04597); Kerfoot 2018 (10.1007/978-3-030-12029-0_40)"
-# With norm `batch`, it learns more from few steps.
-KEYS = {"channels": [8, 16, 32, 64], "strides": [2, 2, 2], "num_res_units": 2, "dropout": 0.0,
-        "norm": "instance"}  # fmt: skip
-DIVISOR = "strides"
-MONAI = "UNet"
+from pydantic import NonNegativeInt
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.types import Shape
+from quorum.networks.blocks.settings import (
+    Dropout,
+    Stride,
+    UNetChannels,
+    check_strides,
+    multiply_strides,
+    strides_in,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class UNetConfig(NetworkConfig):
+    """U-Net with strided convolutions and residual units, in 2D or 3D."""
+
+    source = "Ronneberger 2015 (arXiv 1505.04597); Kerfoot 2018 (10.1007/978-3-030-12029-0_40)"
+
+    channels: UNetChannels = (8, 16, 32, 64)
+    """Channels of each level, from the finest to the coarsest."""
+    strides: tuple[Stride, ...] = (2, 2, 2)
+    """Strides between the levels, each a number or one per axis (z, y, x); or `auto`."""
+    num_res_units: NonNegativeInt = 2
+    """Convolutions in each residual unit; 0 for plain convolutions."""
+    dropout: Dropout = 0.0
+    """Probability of dropout."""
+    norm: Literal["instance", "batch"] = "instance"
+    """The normalisation. With `batch`, the network learns more from few steps."""
+
+    def total_stride(self) -> Shape:
+        check_strides(self.name, self.channels, self.strides, between_levels=True)
+        return multiply_strides(self.strides)
+
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from monai.networks.nets import UNet
+
+        return UNet(
+            spatial_dims=self.dimensions,
+            in_channels=num_inputs,
+            out_channels=num_outputs,
+            channels=self.channels,
+            strides=strides_in(self.dimensions, self.strides),
+            num_res_units=self.num_res_units,
+            dropout=self.dropout,
+            norm=self.norm,
+        )

@@ -94,7 +94,7 @@ def limits_of(scan, about: dict, lungs: Lungs) -> list:
 
 def header_of(scan, names: list, index: int = 0) -> pydicom.Dataset:
     """Return some attributes of a scan's slice; none if it isn't DICOM."""
-    if scan.first["kind"] != "dicom":
+    if scan.first_row["kind"] != "dicom":
         return pydicom.Dataset()
     path = local_path(scan.root, scan.rows["path"].iloc[index])
     return pydicom.dcmread(path, stop_before_pixels=True, specific_tags=names)

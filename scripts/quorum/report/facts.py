@@ -12,7 +12,7 @@ from quorum.report.inputs import tables_by_schema
 from quorum.report.tables import plain, records
 from quorum.report.words import KINDS, told
 from quorum.samples.consensus import TIE_RULE
-from quorum.sources.register import read_register
+from quorum.sources.catalog import read_catalog
 
 # The register's name for the collection with the outlines.
 MARKED = "lidc_idri"
@@ -52,7 +52,7 @@ def read_facts(args) -> dict:
         "groups": [row for row in groups if row["experiment"] == shown],
         "tie_rule": TIE_RULE,
         "versions": runs[0].get("made_by", {}).get("versions", {}),
-        "dataset": read_register(args.datasets)[MARKED],
+        "dataset": read_catalog(args.datasets)[MARKED],
     }
 
 

@@ -18,7 +18,7 @@ from quorum.prediction.prediction_files import Predictions
 from quorum.report.svg import MARKS
 from quorum.report.words import WORDS, count_words, plural
 from quorum.samples.shards import PIXEL, SampleSet, open_shards
-from quorum.sources.register import read_register
+from quorum.sources.catalog import read_catalog
 
 NUM_TONES = 6  # colours for outlines in pictures
 
@@ -189,7 +189,7 @@ def read_inputs(args) -> Inputs:
         samples=open_shards(args.shards) if args.shards else None,
         predictions=[Predictions(path) for path in args.predictions],
         explanations=[Explanations(path) for path in args.explanations],
-        datasets=read_register(args.datasets) if args.datasets else {},
+        datasets=read_catalog(args.datasets) if args.datasets else {},
         links=find_links(args.handed, args.out_report),
         benchmarks=args.benchmarks,
         viewer_bundle=args.viewer,

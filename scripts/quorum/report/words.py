@@ -3,7 +3,7 @@
 import functools
 import re
 
-from quorum.cohort.split import MOST_VALIDATED
+from quorum.cohort.split import MAX_VALIDATION_SAMPLES
 from quorum.core.schema import read_yaml
 from quorum.evaluation.comparison import split_measure
 from quorum.evaluation.measures import MEASURES as declared
@@ -86,5 +86,5 @@ def told(macro: str, settings: dict) -> str:
 def recipe():
     """Return the macros that describe how a network was trained."""
     templates = open_templates(TEMPLATES, is_html=False)
-    templates.globals["most_validated"] = MOST_VALIDATED
+    templates.globals["most_validated"] = MAX_VALIDATION_SAMPLES
     return templates.get_template("recipe.j2").module

@@ -4,7 +4,7 @@ from itertools import combinations
 
 import numpy as np
 
-from quorum.samples.consensus import numbers_of
+from quorum.samples.consensus import reader_indices
 
 PATTERNS = np.arange(256)
 VOTES = np.array([int(pattern).bit_count() for pattern in PATTERNS])
@@ -24,7 +24,7 @@ def reader_agreement(readers, reader_bits: int, voxel_mm3: float) -> dict:
         size = counts[one].sum() + counts[other].sum()
         return 2 * counts[one & other].sum() / size if size else np.nan
 
-    own = [PATTERNS >> reader & 1 > 0 for reader in numbers_of(reader_bits)]
+    own = [PATTERNS >> reader & 1 > 0 for reader in reader_indices(reader_bits)]
     pairs = [dice(one, other) for one, other in combinations(own, 2)]
     # Half of the others are a majority, as in quorum.samples.consensus.
     beside = [dice(one, 2 * (VOTES - one) >= num_readers - 1) for one in own if num_readers > 1]

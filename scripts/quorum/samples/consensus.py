@@ -27,7 +27,7 @@ def dice(mask_a: np.ndarray, mask_b: np.ndarray) -> float:
     return 2.0 * np.count_nonzero(mask_a & mask_b) / total if total else float("nan")
 
 
-def numbers_of(reader_bits) -> list:
+def reader_indices(reader_bits) -> list:
     """Return the readers in a byte, from 0; some samples may lack the first one's outline."""
     return [number for number in range(8) if int(reader_bits) >> number & 1]
 
@@ -87,7 +87,7 @@ def consensus_mask(readers, num_readers: int, staple, consensus) -> np.ndarray:
         ) from None
 
 
-def others_mask(readers, num_readers: int, left_out: int) -> np.ndarray:
+def leave_one_out_mask(readers, num_readers: int, left_out: int) -> np.ndarray:
     """Return the majority of at least 2 readers except one, counted from 0: bool."""
     others = np.asarray(readers, dtype=np.uint8) & np.uint8(0xFF & ~(1 << left_out))
     return level_mask(others, num_readers - 1, MAJORITY_LEVEL)

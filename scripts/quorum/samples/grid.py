@@ -6,7 +6,7 @@ import numpy as np
 
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import resample_all
-from quorum.samples.consensus import numbers_of
+from quorum.samples.consensus import reader_indices
 from quorum.samples.sample import BOXES, Field, Sample
 
 # ASSUME: an axis with three times the spacing of the others and a third of their voxels has thick
@@ -102,7 +102,7 @@ def to_grid(sample: Sample, spacing_mm, fields=()) -> Sample:
         image = np.rint(image)
     if sample.readers is not None:
         readers = np.zeros((len(sample.readers), *shape), np.uint8)
-        for bit in numbers_of(np.bitwise_or.reduce(sample.readers, axis=None)):
+        for bit in reader_indices(np.bitwise_or.reduce(sample.readers, axis=None)):
             share = resample_all(sample.readers >> bit & 1, own, grid)
             readers |= (share >= HALF).astype(np.uint8) << bit
     if sample.coverage is not None:
@@ -126,7 +126,7 @@ def marked_places(readers) -> np.ndarray:
     return np.hstack([low, low + 1]).astype(float)
 
 
-def bright_range(sample: Sample) -> tuple:
+def intensity_window(sample: Sample) -> tuple:
     """Return the range of intensities inside the outlines, or else of the whole image."""
     if sample.image.dtype == np.uint8:
         return 0.0, 255.0

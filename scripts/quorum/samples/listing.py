@@ -1,33 +1,107 @@
-"""The list of a data set's samples, as a table that jobs on any node can read.
+"""The list of a data set's samples, as a table `listed_samples` that jobs on any node can read.
 
-What every sample has is a column; all else that `read_sample` needs is JSON in the column `recipe`.
+What the split and the shards need has a column each. All else is JSON in the column `recipe`.
 """
 
-import hmac
+import dataclasses
 import json
-import re
-from base64 import b32encode
-from collections import Counter
-from itertools import chain
+from collections.abc import Iterable, Mapping
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import Dropped
-from quorum.core.table_schemas import column_names
-from quorum.core.tables import read_table, write_table
+from quorum.core.tables import Row, read_table, write_table
+from quorum.samples.sample import DropReason, ListedSample, Place
 
-TABLE = "listed_samples"
-# Where a sample lies in its series, if it isn't all of it.
-PLACE = ("center_z_mm", "min_z_mm", "max_z_mm", "min_row", "max_row", "min_column", "max_column")
-# Words around a path or a file's name, and UIDs.
-CLUES = re.compile(r"[^:;,(]*(?:/|\.[A-Za-z]\w{1,4}(?=$|[:;,)]))[^:;,)]*|\d+(?:\.\d+){5,}")
-COLUMNS = ("sample_id", "patient_id", "class", "strata", "published_part", "images")
+_TABLE = "listed_samples"
 
 
-def plain(value):
-    """Return a path, or a value of NumPy or pandas, as JSON knows it."""
+def write_listing(samples: Iterable[ListedSample], path: Path) -> None:
+    """Write samples as the table `listed_samples`."""
+    write_table([_to_row(sample) for sample in samples], path, _TABLE)
+
+
+def read_listing(path: Path) -> list[ListedSample]:
+    """Return the samples of a table `listed_samples`, in its order.
+
+    Raises:
+        InputError: If the table is missing or damaged.
+    """
+    table = read_table(path, _TABLE)
+    table = table.astype(object).where(table.notna(), None)
+    return [_from_row(row) for row in table.to_dict("records")]
+
+
+def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame | None]:
+    """Return where the samples lie in each series that they need, sorted by the series' UIDs.
+
+    Returns:
+        For each series a table with `sample_id` and the fields of `Place`, or None if its samples
+        are all of it.
+    """
+    rows_by_series: dict[str, list[Row]] = {}
+    for sample in samples:
+        for series_uid in sample.series_uids:
+            rows_by_series.setdefault(series_uid, [])
+        if sample.place is not None:
+            row: Row = {"sample_id": sample.sample_id, **sample.place._asdict()}
+            rows_by_series[sample.series_uids[0]].append(row)
+
+    column_types = dict.fromkeys(Place._fields, float)
+    return {
+        series_uid: pd.DataFrame(rows).astype(column_types) if rows else None
+        for series_uid, rows in sorted(rows_by_series.items())
+    }
+
+
+def _to_row(sample: ListedSample) -> Row:
+    details = {
+        "recipe": sample.recipe,
+        "mask_uids": sample.mask_uids,
+        "place": sample.place,
+        "covariates": dict(sample.covariates),
+        "dropped": sample.dropped,
+        "is_unsegmented": sample.is_unsegmented,
+        "is_private": sample.is_private,
+        "is_listed_later": sample.is_listed_later,
+    }
+    return {
+        "sample_id": sample.sample_id,
+        "patient_id": sample.patient_id,
+        "class": sample.category,
+        "strata": sample.strata,
+        "published_part": sample.published_part,
+        "images": [str(series_uid) for series_uid in sample.series_uids],
+        "recipe": json.dumps(details, default=_to_json_value),
+    }
+
+
+def _from_row(row: Mapping[Any, Any]) -> ListedSample:
+    details = json.loads(row["recipe"])
+    return ListedSample(
+        sample_id=row["sample_id"],
+        patient_id=row["patient_id"],
+        recipe=details["recipe"],
+        category=row["class"],
+        strata=row["strata"],
+        published_part=row["published_part"],
+        series_uids=tuple(row["images"]),
+        mask_uids=tuple(details["mask_uids"]),
+        place=Place(*details["place"]) if details["place"] else None,
+        covariates=details["covariates"],
+        dropped=DropReason(*details["dropped"]) if details["dropped"] else None,
+        is_unsegmented=details["is_unsegmented"],
+        is_private=details["is_private"],
+        is_listed_later=details["is_listed_later"],
+    )
+
+
+def _to_json_value(value: object) -> object:
+    """Convert what `json` can't write by itself: dataclasses, paths, and NumPy's and pandas' values."""
+    if dataclasses.is_dataclass(value):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, np.ndarray | np.generic):
         return value.tolist()
     if value is pd.NA:
@@ -35,66 +109,3 @@ def plain(value):
     if isinstance(value, Path):
         return str(value)
     raise TypeError(f"{type(value).__name__} can't be written as JSON")
-
-
-def write_rows(rows: list, path, made_by: dict):
-    """Write samples, one dict each, as the table `listed_samples`."""
-    table = []
-    for row in rows:
-        recipe = {key: value for key, value in row.items() if key not in COLUMNS}
-        table.append({
-            **{key: row.get(key) for key in COLUMNS},
-            "images": [str(name) for name in row.get("images") or ()],
-            "recipe": json.dumps(recipe, default=plain),
-        })  # fmt: skip
-    write_table(pd.DataFrame(table, columns=column_names(TABLE)), path, TABLE, made_by)
-
-
-def read_rows(path) -> list:
-    """Return the samples of a table `listed_samples` as `write_rows` got them."""
-    table = read_table(path, TABLE)
-    table = table.astype(object).where(table.notna(), None)
-    table["images"] = [list(names) for names in table["images"]]
-    return [{**json.loads(row.pop("recipe")), **row} for row in table.to_dict("records")]
-
-
-def hide_names(rows: list, key: bytes) -> list:
-    """Give patients of hospital files (`is_private`) pseudonyms, in place; return who is who.
-
-    With one key, a patient has the same pseudonym in every study, so that a network that has seen
-    them is still recognised. Without it, nobody can tell whose a pseudonym is.
-    """
-    counts, names = Counter(), []
-    for row in rows:
-        if row["is_private"]:
-            digest = hmac.digest(key, str(row["patient_id"]).encode(), "sha256")
-            who = f"P{b32encode(digest)[:10].decode()}"
-            counts[who] += 1
-            own = {"sample_id": f"{who}-{counts[who]}", "patient_id": who}
-            names.append(own | {f"original_{name}": row[name] for name in own})
-            row |= own
-    return names
-
-
-def dropped_row(row: dict, dropped: Dropped, root: str) -> dict:
-    """Return a sample's row of `dropped_samples`, without its folder and its patient's names."""
-    detail = dropped.detail.replace(f"{root}/", "")
-    if row.get("is_private"):
-        case = row["case"]
-        files = [*chain(*case["files"]), *case["images"], *(path for path, *_ in case["masks"])]
-        for path in files:
-            detail = detail.replace(path.removeprefix(f"{root}/"), "its file")
-        detail = CLUES.sub("its file", detail)
-    ids = {name: row[name] for name in ("sample_id", "patient_id")}
-    return {**ids, "reason": dropped.reason, "detail": detail}
-
-
-def places_by_series(rows: list) -> dict:
-    """Return each series that samples need, with their places in it; None if they are all of it."""
-    found = {uid: [] for row in rows for uid in row["images"]}
-    for row in rows:
-        if "center_z_mm" in row:
-            found[row["images"][0]].append({key: row[key] for key in ("sample_id", *PLACE)})
-    types = dict.fromkeys(PLACE, float)
-    found = dict(sorted(found.items()))
-    return {k: pd.DataFrame(own).astype(types) if own else None for k, own in found.items()}

@@ -7,7 +7,7 @@ import scipy  # loads its parts on first use
 
 from quorum.core.errors import Dropped
 from quorum.images.geometry import Axis, Geometry, flip_array, tight_box
-from quorum.images.outlines import MAX_Z_DEVIATION_MM, annotation_mask, outline_box
+from quorum.images.contours import MAX_Z_DEVIATION_MM, annotation_mask, contour_box
 from quorum.images.resampling import resample_mask, voxel_volumes_mm3
 from quorum.images.scans import Raster
 from quorum.samples.consensus import MAJORITY_LEVEL, level_mask
@@ -35,12 +35,12 @@ class NativeMasks:
         return float((mask * voxel_volumes_mm3(self.geometry)).sum())
 
 
-def draw_readers(outlines: list, raster: Raster, *, margin_mm: float) -> NativeMasks:
+def rasterize_readers(outlines: list, raster: Raster, *, margin_mm: float) -> NativeMasks:
     """Rasterise readers' outlines on the series' grid, with an empty border of `margin_mm`."""
     every = [outline for reader in outlines for outline in reader]
     axis_z = outlined_slices(raster, np.unique([outline.z_mm for outline in every]), margin_mm)
-    z_mm = raster.z_of_place(axis_z.centers_mm)
-    _, *in_plane = outline_box(every, z_mm)
+    z_mm = raster.position_to_z(axis_z.centers_mm)
+    _, *in_plane = contour_box(every, z_mm)
     pads = [int(np.ceil(margin_mm / step)) + 1 for step in raster.geometry.spacing_mm[1:]]
     shifts = raster.shifts_px(axis_z.centers_mm)
     pads = np.array(pads) + np.ceil(np.abs(shifts).max(axis=0)).astype(int)
@@ -64,17 +64,17 @@ def outlined_slices(raster: Raster, z_mm: np.ndarray, margin_mm: float) -> Axis:
     slices can't be drawn without moving it, and raises Dropped.
     """
     axis = raster.geometry.axes[0]
-    places = raster.place_of_z(z_mm)
+    places = raster.z_to_position(z_mm)
     deviation = np.abs(axis.centers_mm[axis.nearest(places)] - places)
     is_missing = deviation > MAX_Z_DEVIATION_MM
-    is_between = is_missing & axis.holds(places)
+    is_between = is_missing & axis.contains(places)
     if is_between.any():
         worst = int(np.flatnonzero(is_between)[0])
         detail = f"z = {z_mm[worst]} mm lies {deviation[worst]:.2f} mm from a slice"
         raise Dropped("outline between slices", f"{detail}; check that this series was outlined")
     reach = max(margin_mm, axis.spacing_mm) + 1e-6
     low, high = places.min() - reach, places.max() + reach
-    centers = np.concatenate([axis.part(*axis.reach(low, high)).centers_mm, places[is_missing]])
+    centers = np.concatenate([axis.part(*axis.index_range(low, high)).centers_mm, places[is_missing]])
     centers = np.unique(np.round(centers, 6))
     num_below = np.ceil(max(0, centers[0] - low) / axis.spacing_mm)
     num_above = np.ceil(max(0, high - centers[-1]) / axis.spacing_mm)
@@ -83,12 +83,12 @@ def outlined_slices(raster: Raster, z_mm: np.ndarray, margin_mm: float) -> Axis:
     return Axis.uneven(np.concatenate([below, centers, above]), axis.spacing_mm)
 
 
-def readers_on_lattice(native: NativeMasks, cube: Geometry):
+def resample_readers(native: NativeMasks, cube: Geometry):
     """Return the readers' bits on the cube's grid, extended beyond it, and where they begin."""
     flips = native.geometry.canonical_flips()
     geometry = native.geometry.flipped(flips)
     bits = flip_array(native.readers, flips)
-    places, spacing = cube.places_of(geometry), np.array(cube.spacing_mm)
+    places, spacing = cube.positions_of(geometry), np.array(cube.spacing_mm)
     start = np.ceil([along[0] for along in places] / spacing - 1e-6).astype(int)
     last = np.floor([along[-1] for along in places] / spacing + 1e-6).astype(int)
     grid = cube.continued(start, np.maximum(last - start + 1, 1))
@@ -99,7 +99,7 @@ def readers_on_lattice(native: NativeMasks, cube: Geometry):
     return readers, start
 
 
-def padded_to(array, start, padding: int):
+def crop_with_margin(array, start, padding: int):
     """Return the array cropped to its non-zero box and padded, and its new first index."""
     if not array.any():
         return array, start

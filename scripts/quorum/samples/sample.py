@@ -1,95 +1,168 @@
-"""A sample: an image, its readers' masks, and the values that the data set knows of it."""
+"""A sample as a data set lists it, and as it reads it.
 
+Data sets import this module in dry runs, so it imports nothing slow.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, TypeVar, cast, get_args
+
+from pydantic import TypeAdapter
 
 from quorum.core.errors import InputError
 
-# phantom: simulated; scan: a full real image; cut_out: cut out around the readers' annotations;
-# pasted: real nodules in lungs where they didn't grow.
-DATA_KINDS = ("phantom", "pasted", "cut_out", "scan")
-GRID = "z y x"  # the shape of an array with one value per voxel
-BOXES = (None, 6)  # any number of boxes: z0 y0 x0 z1 y1 x1, half-open, in voxels
-TEXT = "text"
+if TYPE_CHECKING:
+    from numpy.typing import ArrayLike
+
+    from quorum.core.arrays import Array, ReaderBits
+    from quorum.images.geometry import Geometry
+
+DataKind: TypeAlias = Literal["phantom", "pasted", "cut_out", "scan"]
+"""Simulated; real nodules pasted into other lungs; cut out around annotations; a whole real image."""
+DATA_KINDS: tuple[DataKind, ...] = get_args(DataKind)
+
+MAX_READERS = 8
+"""Each reader has one bit of a uint8."""
+
+Covariate: TypeAlias = str | float | bool | None
+
+_Recipe = TypeVar("_Recipe")
 
 
-class Field(NamedTuple):
-    """A value that every sample has, stored as a dataset of the shard.
+class ImageSize(NamedTuple):
+    """An image's number of voxels and their spacing, along z, y and x."""
 
-    `shape` is GRID for an array, BOXES for boxes, otherwise that of one sample's value: () for a
-    number or text. `dtype` is numpy's name or TEXT.
-    """
-
-    name: str
-    dtype: str | None = "float64"
-    shape: Any = ()
-    unit: str = ""
-    meaning: str = ""
-
-    @property
-    def is_array(self) -> bool:
-        """Whether it is an array on the sample's grid; all other fields are columns."""
-        return isinstance(self.shape, str)
+    shape_vox: tuple[int, ...]
+    spacing_mm: tuple[float, ...]
 
 
-# Fields of every shard; data sets add their own.
-FIELDS = (
-    Field("image", None, f"channel {GRID}", "", "uncovered voxels repeat the nearest covered one"),
-    Field("readers", "uint8", f"structure {GRID}", "", "bit k set: inside reader k + 1's outline"),
-    Field("coverage", "uint8", GRID, "", "1 where the image has data"),
-    Field("size_vox", "int32", (3,), "voxel", "z y x: the part of the arrays that is the sample"),
-    Field("coverage_box", "int16", (6,), "voxel", "z0 y0 x0 z1 y1 x1, half-open, of the covered"),
-    Field("origin_lps_mm", "float64", (3,), "mm", "centre of voxel (0, 0, 0): x y z in LPS"),
-    Field("direction", "float64", (9,), "", "ITK's direction matrix, row by row: columns are axes"),
-    Field("sha256", "uint8", (32,), "", "digest of the sample's arrays"),
-    Field("num_readers", "uint8", (), "", "number of readers who outlined it"),
-    Field("reader_bits", "uint8", (), "", "bit k set: reader k + 1 is one of them"),
-    Field("sample_id", TEXT, (), "", "stable name; for a nodule, its sample_id"),
-    Field("patient_id", TEXT, (), "", "PatientID"),
-    Field("data_kind", TEXT, (), "", "phantom, scan, cut_out or pasted"),
-)
+class DropReason(NamedTuple):
+    """Why a sample can't be made: the arguments of `quorum.core.errors.Dropped`."""
+
+    reason: str
+    detail: str
 
 
-@dataclass
-class Sample:
-    """An image with its annotations; arrays are (channel, z, y, x), with z = 1 in 2D."""
+class Place(NamedTuple):
+    """Where a sample lies in its series. Rows and columns are those of the series' slices."""
+
+    center_z_mm: float
+    min_z_mm: float
+    max_z_mm: float
+    min_row: float
+    max_row: float
+    min_column: float
+    max_column: float
+
+
+@dataclass(frozen=True)
+class ListedSample:
+    """What is known of a sample before its image is read: a row of the table `listed_samples`."""
 
     sample_id: str
     patient_id: str
-    image: Any  # integer or float (channel, z, y, x)
-    # uint8 (structure, z, y, x), bit k is reader k + 1; default: one structure, not annotated
-    readers: Any = None
-    num_readers: int = 0
-    coverage: Any = None  # bool or uint8 (z, y, x): where the image has data; default: everywhere
-    geometry: Any = None  # as from `read_image`; default: a photograph with a pixel spacing of 1
-    data_kind: str = "scan"  # one of DATA_KINDS
-    # The data set's own fields by name: a class, boxes, an age, further arrays.
-    labels: dict = field(default_factory=dict)
-    reader_bits: int = 0  # bit k: reader k + 1 outlined it; by default, the first num_readers did
-    repairs: str | None = None  # of its series, such as gaps or copies of slices
+    """All samples of a patient are in the same shard, and in the same part of the split."""
+    recipe: object = None
+    """What else `read_sample` needs, such as a path: a dataclass of plain values.
 
-    def __post_init__(self):
-        """Number the readers, unless the data set did."""
-        self.reader_bits = self.reader_bits or (1 << self.num_readers) - 1
+    Another machine may make the sample, so this travels as JSON. Read it with `recipe_as`.
+    """
+    category: str | None = None
+    """Its class, or several separated by |. In tables, this is the column `class`."""
+    strata: str | None = None
+    """What the split is balanced by, separated by |; None for the class."""
+    published_part: str | None = None
+    """Its part of a published split. `test` and folds (`fold0`, ...) are kept."""
+    series_uids: tuple[str, ...] = ()
+    """The DICOM series that it needs. In tables, this is the column `images`."""
+    mask_uids: tuple[str, ...] = ()
+    """The series of DICOM SEG or RTSTRUCT to download with them."""
+    place: Place | None = None
+    """Where it lies in its first series; None if it is all of it."""
+    covariates: Mapping[str, Covariate] = field(default_factory=dict)
+    """Other values, to compare subgroups by or to form sites."""
+    dropped: DropReason | None = None
+    """Why it can't be made, if that is already known."""
+    is_unsegmented: bool = False
+    """Whether it is known to have no mask. If none has one, the grid suits a classifier."""
+    is_private: bool = False
+    """Whether its ids are a hospital's. They are then replaced by pseudonyms."""
+    is_listed_later: bool = False
+    """Whether only an index knows it so far. It is listed again from the downloaded files."""
+
+    def recipe_as(self, recipe_type: type[_Recipe]) -> _Recipe:
+        """Return the recipe as the class that the data set listed it with."""
+        if type(self.recipe) is recipe_type:
+            return self.recipe
+        return cast(_Recipe, _type_adapter(cast(type, recipe_type)).validate_python(self.recipe))
+
+
+@dataclass(frozen=True, eq=False)
+class Sample:
+    """An image with its readers' masks and its labels. In 2D, z has the length 1."""
+
+    sample_id: str
+    patient_id: str
+    image: Array
+    """Integers or floats, (channel, z, y, x)."""
+    readers: ReaderBits | None = None
+    """The readers' masks, (structure, z, y, x); None if nobody segmented it."""
+    num_readers: int = 0
+    coverage: Array | None = None
+    """Where the image has data: bool or uint8, (z, y, x); None for everywhere."""
+    geometry: Geometry | None = None
+    """None for a photograph, whose pixels have no physical size."""
+    data_kind: DataKind = "scan"
+    labels: Mapping[str, ArrayLike] = field(default_factory=dict)
+    """A value for each of the data set's fields: a class, boxes, an age, further arrays."""
+    reader_bits: int = 0
+    """Bit k is set if reader k + 1 segmented it. By default, the first `num_readers` did."""
+    repairs: str | None = None
+    """What was repaired in its series, such as gaps or copies of slices."""
+
+    def __post_init__(self) -> None:
+        if not self.reader_bits:
+            object.__setattr__(self, "reader_bits", (1 << self.num_readers) - 1)
 
     @property
-    def shape_vox(self) -> tuple:
-        """The image's size, (z, y, x)."""
+    def shape_vox(self) -> tuple[int, ...]:
+        """The image's size along z, y, x."""
         return tuple(self.image.shape[1:])
 
     @property
-    def spacing_mm(self) -> tuple:
-        """Voxel spacing along z, y, x; 1 if pixels have no physical size."""
-        return (1.0, 1.0, 1.0) if self.geometry is None else tuple(self.geometry.spacing_mm)
+    def spacing_mm(self) -> tuple[float, ...]:
+        """The voxels' spacing along z, y, x; 1 if pixels have no physical size."""
+        if self.geometry is None:
+            return (1.0, 1.0, 1.0)
+        return tuple(self.geometry.spacing_mm)
 
 
-def common_kind(kinds, paths) -> str:
-    """Return the data_kind for tables made from these samples; `empty` without any."""
-    found = set(kinds)
-    if "phantom" in found and len(found) > 1:
+def common_kind(kinds: Iterable[str], paths: Iterable[str | Path]) -> DataKind | Literal["empty"]:
+    """Return the least real of some samples' kinds, which labels all that is made from them.
+
+    Args:
+        kinds: Each sample's `data_kind`.
+        paths: Their shards, for the error message.
+
+    Raises:
+        InputError: If phantoms are mixed with real images.
+    """
+    distinct_kinds = set(kinds)
+    if not distinct_kinds:
+        return "empty"
+    if "phantom" in distinct_kinds and len(distinct_kinds) > 1:
         raise InputError(
             f"the shards {', '.join(map(str, paths))} mix phantoms with real images",
             "only one of the two",
             "keep the results of each source in a separate folder",
         )
-    return next(kind for kind in DATA_KINDS if kind in found) if found else "empty"
+    return next(kind for kind in DATA_KINDS if kind in distinct_kinds)
+
+
+@functools.cache
+def _type_adapter(recipe_type: type) -> TypeAdapter[Any]:
+    return TypeAdapter(recipe_type)

@@ -8,7 +8,7 @@ from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.resampling import resample_mask
 from quorum.images.scans import Scan, scans_of
-from quorum.samples.reader_masks import padded_to, paste
+from quorum.samples.reader_masks import crop_with_margin, paste
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,10 +50,10 @@ def to_series(mask, cube: Geometry, series: Geometry) -> SeriesMask:
         return SeriesMask(np.zeros((1, 1, 1), bool), (0, 0, 0))
     # The kernel is as wide as the coarser grid's spacing, so this leaves an empty border.
     padding = int(np.ceil(max(canonical.spacing_mm) / cube.spacing_mm[0])) + 2
-    block, start = padded_to(mask, np.zeros(3, int), padding)
+    block, start = crop_with_margin(mask, np.zeros(3, int), padding)
     geometry = cube.continued(start, block.shape)
-    pairs = zip(canonical.axes, canonical.places_of(geometry), strict=True)
-    box = [axis.reach(places[0], places[-1]) for axis, places in pairs]
+    pairs = zip(canonical.axes, canonical.positions_of(geometry), strict=True)
+    box = [axis.index_range(places[0], places[-1]) for axis, places in pairs]
     found = resample_mask(block, geometry, canonical.part(box))
     places = zip(box, canonical.axes, flips, strict=True)
     starts = [len(axis) - b if is_flipped else a for (a, b), axis, is_flipped in places]

@@ -1,132 +1,181 @@
-"""Write a shard: the arrays sample by sample, the small columns at the end."""
+"""Write a shard: the arrays sample by sample, and the small columns at the end."""
 
 import hashlib
 import io
 import json
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Self
 
 import h5py
 import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
 
+from quorum.core.arrays import Array
 from quorum.core.errors import InputError
+from quorum.core.provenance import current_provenance
 from quorum.images.geometry import Geometry, flip_array, tight_box
-from quorum.samples.sample import BOXES, DATA_KINDS, FIELDS, GRID, TEXT, Sample, common_kind
-from quorum.samples.shards import MAX_READERS, SCHEMA, SCHEMA_VERSION
+from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
+from quorum.samples.sample import DATA_KINDS, MAX_READERS, Sample, common_kind
+from quorum.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit
 
-ATTRIBUTES = ("spacing_mm", "made_by")
-# ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole and stay in one
-# chunk. Crops are read from larger ones: chunks of 24^3 voxels made that 20 times as fast, a little
-# more than 16^3 or 32^3 (tests/bench/bench_shards.py).
-WHOLE_VOX, CHUNK_VOX = 1 << 18, 24**3
+if TYPE_CHECKING:
+    from _typeshed import ReadableBuffer
 
-
-class ShardFile(io.FileIO):
-    """The file that HDF5 writes through; it keeps the first error, for example of a full disk.
-
-    HDF5 itself would continue for a long time, then crash the process.
-    """
-
-    error = None
-
-    def write(self, content) -> int:
-        """Write the content, or keep the error."""
-        content = memoryview(content).cast("B")
-        done = len(content) if self.error else 0
-        try:
-            while done < len(content):
-                done += super().write(content[done:])
-        except OSError as error:
-            self.error = error
-        return len(content)
-
-    def truncate(self, size=None) -> int:
-        """Change the file's length, or keep the error."""
-        try:
-            return super().truncate(size)
-        except OSError as error:
-            self.error = self.error or error
-            return size or 0
-
-    def check(self):
-        """Raise the first error, if there was one."""
-        if self.error:
-            raise self.error
+# ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole and stay in one chunk.
+MAX_SINGLE_CHUNK_VOX = 64**3
+# Crops are read from larger samples. Chunks of 24^3 voxels made that 20 times as fast, a little
+# faster than 16^3 or 32^3 (tests/bench/bench_shards.py).
+_CHUNK_VOX = 24**3
+_GZIP_LEVEL = 4
 
 
 class ShardWriter:
-    """Writes the samples of a shard, one after the other; use it as a context manager.
+    """Writes the samples of a shard, one after the other. Use it as a context manager.
 
-    Samples can have any size. They are written to disk at once, so memory use does not grow. `path`
-    is a temporary name; `quorum.core.files.write_whole` renames it when everything is written.
+    Each sample goes to the disk at once, so memory doesn't grow. The shard records the provenance
+    of the running step.
 
-    `attributes` has at least ATTRIBUTES; `made_by` is a dict and stored as JSON. With `shape_vox`,
-    all samples get this size: smaller ones are centred in it. Samples carry the data set's own
-    `fields` in `labels`; one named like a common field replaces it.
+    Args:
+        path: The file. Make it a temporary one with `quorum.core.files.write_whole`.
+        spacing_mm: The spacing that all samples have, along z, y, x.
+        shape_vox: The size of samples that are cut out; smaller ones are centred in it. None for
+            samples of any size.
+        structures: The names of what readers segmented. Only shards of whole images have them.
+        fields: The fields of the samples' `labels`. One named like a common field replaces it.
+        attributes: Further HDF5 attributes.
     """
 
-    def __init__(self, path, attributes: dict, fields=()):
-        if not set(ATTRIBUTES) <= set(attributes):
-            raise ValueError(f"attributes {sorted(attributes)} lack some of {ATTRIBUTES}")
-        self.shape_vox = tuple(map(int, attributes.get("shape_vox", ()))) or None
-        self.spacing_mm = tuple(float(step) for step in attributes["spacing_mm"])
-        self.fields = {field.name: field for field in (*FIELDS, *fields)}
-        self.labels = set(self.fields) - {field.name for field in FIELDS}
-        self.columns = {name: [] for name, field in self.fields.items() if not field.is_array}
-        self.path, self.content = path, ShardFile(path, "w+")
-        self.file = h5py.File(self.content, "w", libver=("earliest", "v110"))
-        self.file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, axis_order=GRID)
-        for name, value in attributes.items():
-            is_json = name == "made_by"
-            self.file.attrs[name] = json.dumps(value, sort_keys=True) if is_json else value
+    def __init__(
+        self,
+        path: str | Path,
+        *,
+        spacing_mm: Iterable[float],
+        shape_vox: Iterable[int] | None = None,
+        structures: Sequence[str] = (),
+        fields: Iterable[SampleField] = (),
+        attributes: Mapping[str, object] | None = None,
+    ) -> None:
+        self._path = path
+        self._spacing_mm = tuple(float(step) for step in spacing_mm)
+        self._shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
+        self._fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
+        self._label_names = set(self._fields) - {field.name for field in COMMON_FIELDS}
+        self._columns: dict[str, list[ArrayLike]] = {
+            field.name: [] for field in self._fields.values() if not field.is_array
+        }
 
-    def add(self, sample: Sample):
-        """Append one sample, with axes towards +z, +y, +x."""
-        if set(sample.labels) != self.labels:
-            wrong = sorted(set(sample.labels) ^ self.labels)
-            raise wrong_sample(sample, f"missing or unknown labels {wrong}", self.labels)
-        most = self.shape_vox or np.shape(sample.image)[1:]
-        if np.ndim(sample.image) != 4 or np.any(np.greater(sample.shape_vox, most)):
-            raise wrong_sample(sample, f"an image of {np.shape(sample.image)}", most)
-        if sample.data_kind not in DATA_KINDS:
-            raise wrong_sample(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
-        if not 0 <= sample.num_readers <= MAX_READERS:
-            raise wrong_sample(sample, f"{sample.num_readers} readers", f"0 to {MAX_READERS}")
+        self._stream = _ErrorKeepingFile(path, "w+")
+        self._file = h5py.File(self._stream, "w", libver=("earliest", "v110"))
+        self._file.attrs.update(
+            schema=SCHEMA,
+            schema_version=SCHEMA_VERSION,
+            axis_order=GRID,
+            spacing_mm=self._spacing_mm,
+            made_by=json.dumps(current_provenance(), sort_keys=True),
+        )
+        if structures:
+            self._file.attrs["structures"] = list(structures)
+        self._file.attrs.update(attributes or {})
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        with self._stream, self._file:
+            if error_type is None:
+                self._finish()
+        if error_type is None:
+            self._stream.raise_kept_error()
+
+    def set_length_unit(self, unit: LengthUnit) -> None:
+        """Record what lengths are in, if not in mm."""
+        self._file.attrs["length_unit"] = unit
+
+    def add(self, sample: Sample) -> None:
+        """Append a sample, flipped so that its axes point towards +z, +y and +x.
+
+        Raises:
+            InputError: If its labels, size, spacing or number of readers don't fit the shard.
+            OSError: If the disk is full.
+        """
+        self._require_fit(sample)
         geometry = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
-        if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
-            raise wrong_sample(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
-        values = self.values_of(sample, geometry)
-        for name, field in self.fields.items():
-            if field.is_array:
-                self.append(sample, field, values[name])
-            else:
-                self.columns[name].append(values[name])
-        self.content.check()
+        if not np.allclose(geometry.spacing_mm, self._spacing_mm, rtol=1e-3):
+            raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self._spacing_mm)
 
-    def values_of(self, sample: Sample, geometry: Geometry) -> dict:
-        """Return a sample's value for every field of the shard, by name."""
-        own, flips = sample.shape_vox, geometry.canonical_flips()
-        coverage = np.ones(own, np.uint8) if sample.coverage is None else sample.coverage
-        readers = np.zeros((1, *own), np.uint8) if sample.readers is None else sample.readers
-        values = {**sample.labels, "image": sample.image, "readers": readers}
-        values["coverage"] = np.asarray(coverage, np.uint8)
-        size_vox = self.shape_vox or own
-        before = np.subtract(size_vox, own) // 2
-        for name, field in self.fields.items():
-            if field.is_array:
-                array = np.asarray(values[name])
-                if array.shape[-3:] != own:
-                    raise wrong_sample(sample, f"{name} of {array.shape}", own)
-                mode = "edge" if name == "image" else "constant"
-                values[name] = in_middle(flip_array(array, flips), size_vox, mode)
-            elif field.shape == BOXES:
-                values[name] = flip_boxes(values[name], flips, own) + np.tile(before, 2)
-        geometry = geometry.flipped(flips)
+        arrays = self._stored_arrays(sample, geometry)
+        for name, array in arrays.items():
+            self._append_array(sample, self._fields[name], array)
+        values = self._column_values(sample, geometry, arrays)
+        for name, column in self._columns.items():
+            column.append(values[name])
+        self._stream.raise_kept_error()
+
+    def _require_fit(self, sample: Sample) -> None:
+        if wrong_labels := sorted(set(sample.labels) ^ self._label_names):
+            raise _misfit(sample, f"missing or unknown labels {wrong_labels}", self._label_names)
+        size_vox = self._stored_size(sample)
+        if sample.image.ndim != 4 or np.any(np.greater(sample.shape_vox, size_vox)):
+            raise _misfit(sample, f"an image of {sample.image.shape}", size_vox)
+        if sample.data_kind not in DATA_KINDS:
+            raise _misfit(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
+        if not 0 <= sample.num_readers <= MAX_READERS:
+            raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {MAX_READERS}")
+
+    def _stored_size(self, sample: Sample) -> tuple[int, ...]:
+        return self._shape_vox or sample.shape_vox
+
+    def _stored_arrays(self, sample: Sample, geometry: Geometry) -> dict[str, Array]:
+        """Return a sample's arrays by name, flipped and centred."""
+        readers = sample.readers
+        if readers is None:
+            readers = np.zeros((1, *sample.shape_vox), np.uint8)
+        coverage = sample.coverage
+        if coverage is None:
+            coverage = np.ones(sample.shape_vox, np.uint8)
+        values = {
+            **sample.labels,
+            "image": sample.image,
+            "readers": readers,
+            "coverage": np.asarray(coverage, np.uint8),
+        }
+
+        flips = geometry.canonical_flips()
+        arrays = {}
+        for name, field in self._fields.items():
+            if not field.is_array:
+                continue
+            array = np.asarray(values[name])
+            if array.shape[-3:] != sample.shape_vox:
+                raise _misfit(sample, f"{name} of {array.shape}", sample.shape_vox)
+            arrays[name] = _pad_around(
+                flip_array(array, flips), self._stored_size(sample), repeats_edge=name == "image"
+            )
+        return arrays
+
+    def _column_values(
+        self, sample: Sample, geometry: Geometry, arrays: dict[str, Array]
+    ) -> dict[str, ArrayLike]:
+        """Return a sample's value for each column, with positions that match its stored arrays."""
+        flips = geometry.canonical_flips()
+        size_vox = self._stored_size(sample)
+        offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
+
+        labels = dict(sample.labels)
+        for name, field in self._fields.items():
+            if field.shape == BOXES:
+                boxes = _flip_boxes(labels[name], flips, sample.shape_vox)
+                labels[name] = boxes + np.tile(offset_vox, 2)
+
+        stored_geometry = geometry.flipped(flips)
         return {
-            **values,
+            **labels,
             "size_vox": size_vox,
-            "coverage_box": covered_box(values["coverage"]),
-            "sha256": digest_of(values[name] for name, one in self.fields.items() if one.is_array),
-            "origin_lps_mm": geometry.index_to_lps(-before),
-            "direction": np.ravel(geometry.direction),
+            "coverage_box": _covered_box(arrays["coverage"]),
+            "sha256": _sha256(arrays.values()),
+            "origin_lps_mm": stored_geometry.index_to_lps(-offset_vox),
+            "direction": np.ravel(stored_geometry.direction),
             "num_readers": sample.num_readers,
             "reader_bits": sample.reader_bits,
             "sample_id": sample.sample_id,
@@ -134,117 +183,149 @@ class ShardWriter:
             "data_kind": sample.data_kind,
         }
 
-    def append(self, sample: Sample, field, array):
-        """Append a sample's array to its dataset, which the first creates and larger ones widen."""
-        if field.name not in self.file:
-            self.make_arrays(field, array.shape, field.dtype or array.dtype)
-        dataset, own = self.file[field.name], array.shape[-3:]
-        count, *lead = dataset.shape[:-3]
-        if array.shape[:-3] != tuple(lead) or not np.can_cast(array.dtype, dataset.dtype):
-            found = f"{field.name} of {array.shape}, {array.dtype}"
-            raise wrong_sample(sample, found, f"{tuple(lead)} of any size, {dataset.dtype}")
-        dataset.resize((count + 1, *lead, *np.maximum(dataset.shape[-3:], own)))
-        dataset[count, ..., *map(slice, own)] = array
+    def _append_array(self, sample: Sample, field: SampleField, array: Array) -> None:
+        """Append to a dataset. The first sample creates it, and larger ones widen it."""
+        if field.name not in self._file:
+            self._create_array_dataset(field, array.shape, field.dtype or array.dtype)
+        dataset = self._file[field.name]
+        num_samples = dataset.shape[0]
+        leading_axes = dataset.shape[1:-3]
+        if array.shape[:-3] != leading_axes or not np.can_cast(array.dtype, dataset.dtype):
+            actual = f"{field.name} of {array.shape}, {array.dtype}"
+            raise _misfit(sample, actual, f"{leading_axes} of any size, {dataset.dtype}")
+        size_vox = array.shape[-3:]
+        dataset.resize((num_samples + 1, *leading_axes, *np.maximum(dataset.shape[-3:], size_vox)))
+        dataset[num_samples, ..., *map(slice, size_vox)] = array
 
-    def make_arrays(self, field, shape, dtype):
-        """Create an empty dataset for arrays of any size, in chunks that suit the first one."""
-        *lead, z, y, x = shape
-        dataset = self.file.create_dataset(
+    def _create_array_dataset(
+        self, field: SampleField, shape: tuple[int, ...], dtype: DTypeLike
+    ) -> None:
+        """Create an empty dataset for arrays of any size, in chunks that suit those of `shape`."""
+        leading_axes = shape[:-3]
+        dataset = self._file.create_dataset(
             field.name,
             shape=(0, *shape),
-            maxshape=(None, *lead, None, None, None),
-            chunks=(1, *lead, *chunk_of((z, y, x))),
+            maxshape=(None, *leading_axes, None, None, None),
+            chunks=(1, *leading_axes, *_chunk_shape(shape[-3:])),
             dtype=dtype,
             compression="gzip",
-            compression_opts=4,
+            compression_opts=_GZIP_LEVEL,
             shuffle=True,
         )
         dataset.attrs.update(unit=field.unit, meaning=field.meaning)
 
-    def finish(self):
-        """Write the small columns, and create arrays that are still missing."""
-        self.file.attrs["data_kind"] = common_kind(self.columns["data_kind"], [self.path])
-        shape_vox = self.shape_vox or np.max([(1, 1, 1), *self.columns["size_vox"]], axis=0)
-        self.file.attrs["shape_vox"] = shape_vox
-        for field in self.fields.values():
-            if not field.is_array:
-                values = stacked(self.columns[field.name], field)
-                dataset = self.file.create_dataset(field.name, data=values)
+    def _finish(self) -> None:
+        """Write the small columns and, in an empty shard, the arrays' datasets."""
+        kinds = map(str, self._columns["data_kind"])
+        self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
+        sizes_vox = np.array([(1, 1, 1), *self._columns["size_vox"]])
+        shape_vox = self._shape_vox or tuple(sizes_vox.max(axis=0))
+        self._file.attrs["shape_vox"] = shape_vox
+
+        for field in self._fields.values():
+            if not isinstance(field.shape, str):
+                column = _stack_column(self._columns[field.name], field.dtype, field.shape)
+                dataset = self._file.create_dataset(field.name, data=column)
                 dataset.attrs.update(unit=field.unit, meaning=field.meaning)
-            elif field.name not in self.file:
-                lead = [1] * (len(field.shape.split()) - len(shape_vox))
-                self.make_arrays(field, (*lead, *shape_vox), field.dtype or "int16")
-
-    def __enter__(self):
-        """Return the writer."""
-        return self
-
-    def __exit__(self, kind, *_):
-        """Write the small columns, unless an error occurred, and close the file."""
-        with self.content, self.file:
-            if kind is None:
-                self.finish()
-        if kind is None:
-            self.content.check()
+            elif field.name not in self._file:
+                leading_axes = [1 for _ in field.shape.removesuffix(GRID).split()]
+                shape = (*leading_axes, *shape_vox)
+                self._create_array_dataset(field, shape, field.dtype or "int16")
 
 
-def wrong_sample(sample: Sample, found: str, expected) -> InputError:
-    """Return the error for a sample that doesn't fit its shard."""
-    return InputError(
-        f"the sample {sample.sample_id} has {found}", f"{expected}", "correct its data set's file"
-    )
+class _ErrorKeepingFile(io.FileIO):
+    """A file that keeps its first error, such as that of a full disk, instead of raising it.
+
+    If HDF5 saw the error, it would go on for a long time, and then crash the process.
+    """
+
+    _error: OSError | None = None
+
+    def write(self, content: "ReadableBuffer", /) -> int:
+        content_bytes = memoryview(content).cast("B")
+        num_written = 0
+        try:
+            while self._error is None and num_written < len(content_bytes):
+                num_written += super().write(content_bytes[num_written:])
+        except OSError as error:
+            self._error = error
+        return len(content_bytes)
+
+    def truncate(self, size: int | None = None, /) -> int:
+        try:
+            return super().truncate(size)
+        except OSError as error:
+            self._error = self._error or error
+            return size or 0
+
+    def raise_kept_error(self) -> None:
+        if self._error:
+            raise self._error
 
 
-def flip_boxes(boxes, flips, shape_vox) -> np.ndarray:
-    """Return boxes (n, 6) in an array that was flipped along some axes."""
-    low, high = np.reshape(boxes, (-1, 2, 3)).swapaxes(0, 1)
-    turned = np.subtract(shape_vox, high), np.subtract(shape_vox, low)
-    return np.hstack([np.where(flips, turned[0], low), np.where(flips, turned[1], high)])
+def _misfit(sample: Sample, actual: str, expected: object) -> InputError:
+    what = f"the sample {sample.sample_id} has {actual}"
+    return InputError(what, str(expected), "correct its data set's file")
 
 
-def covered_box(coverage) -> np.ndarray:
-    """Return z0 y0 x0 z1 y1 x1, half-open, of the covered region: int16 (6,); zeros if none."""
-    box = tight_box(coverage, margin=0) if coverage.any() else [slice(0, 0)] * 3
+def _flip_boxes(boxes: ArrayLike, flips: ArrayLike, shape_vox: tuple[int, ...]) -> Array:
+    """Return where boxes (n, 6) lie once their array is flipped along some axes."""
+    corners = np.reshape(boxes, (-1, 6))
+    start = corners[:, :3]
+    stop = corners[:, 3:]
+    flipped_start = np.where(flips, np.subtract(shape_vox, stop), start)
+    flipped_stop = np.where(flips, np.subtract(shape_vox, start), stop)
+    return np.hstack([flipped_start, flipped_stop])
+
+
+def _covered_box(coverage: Array) -> NDArray[np.int16]:
+    if not coverage.any():
+        return np.zeros(6, np.int16)
+    box = tight_box(coverage, margin=0)
     return np.array([side.start for side in box] + [side.stop for side in box], np.int16)
 
 
-def digest_of(arrays) -> np.ndarray:
-    """Return the SHA-256 of arrays' values: uint8 (32,)."""
-    total = hashlib.sha256()
+def _sha256(arrays: Iterable[Array]) -> NDArray[np.uint8]:
+    digest = hashlib.sha256()
     for array in arrays:
-        total.update(np.ascontiguousarray(array))
-    return np.frombuffer(total.digest(), np.uint8)
+        digest.update(np.ascontiguousarray(array).data)
+    return np.frombuffer(digest.digest(), np.uint8)
 
 
-def chunk_of(shape_vox) -> tuple:
-    """Return the size of the chunks that suit samples like this one, (z, y, x)."""
-    if np.prod(shape_vox) <= WHOLE_VOX:
-        return tuple(shape_vox)
-    chunk, left = [1, 1, 1], CHUNK_VOX
+def _chunk_shape(shape_vox: tuple[int, ...]) -> tuple[int, ...]:
+    if np.prod(shape_vox) <= MAX_SINGLE_CHUNK_VOX:
+        return shape_vox
+    chunk = [1, 1, 1]
+    remaining_vox = float(_CHUNK_VOX)
     # From the shortest side on, so that thin volumes get wider chunks.
-    for num_sides, axis in zip((3, 2, 1), np.argsort(shape_vox), strict=True):
-        chunk[axis] = min(int(shape_vox[axis]), round(left ** (1 / num_sides)))
-        left /= chunk[axis]
+    for num_open_sides, axis in zip((3, 2, 1), np.argsort(shape_vox), strict=True):
+        chunk[axis] = min(int(shape_vox[axis]), round(remaining_vox ** (1 / num_open_sides)))
+        remaining_vox /= chunk[axis]
     return tuple(chunk)
 
 
-def in_middle(array, shape_vox, mode: str) -> np.ndarray:
-    """Return an array (.., z, y, x) at the centre of a larger grid."""
-    if array.shape[-3:] == tuple(shape_vox):
+def _pad_around(array: Array, shape_vox: tuple[int, ...], *, repeats_edge: bool) -> Array:
+    """Return an array (..., z, y, x) in the middle of a larger one, which is otherwise 0."""
+    if array.shape[-3:] == shape_vox:
         return array
-    spare = np.subtract(shape_vox, array.shape[-3:])
-    widths = zip(spare // 2, spare - spare // 2, strict=True)
-    return np.pad(array, [(0, 0)] * (array.ndim - 3) + list(widths), mode=mode)
+    widths = [(0, 0)] * (array.ndim - 3)
+    for spare in np.subtract(shape_vox, array.shape[-3:]):
+        widths.append((spare // 2, spare - spare // 2))
+    return np.pad(array, widths, mode="edge" if repeats_edge else "constant")
 
 
-def stacked(values: list, field) -> np.ndarray:
-    """Return a column's values as one array, padded with nan if lengths differ (boxes)."""
-    if field.dtype == TEXT:
+def _stack_column(
+    values: list[ArrayLike], dtype: str | None, shape: tuple[int | None, ...]
+) -> Array:
+    """Return a column as one array. Values that differ in length are filled with nan."""
+    if dtype == TEXT:
         return np.array([str(value) for value in values], h5py.string_dtype("utf-8"))
-    if None in field.shape:
-        longest = max(map(len, values), default=0)
-        rows = np.full((len(values), longest, *field.shape[1:]), np.nan)
-        for row, value in zip(rows, values, strict=True):
-            row[: len(value)] = value
-        return rows
-    return np.array(values, field.dtype).reshape(len(values), *field.shape)
+    fixed_axes = [length for length in shape if length is not None]
+    if None not in shape:
+        return np.array(values, dtype).reshape(len(values), *fixed_axes)
+    arrays = [np.asarray(value) for value in values]
+    longest = max(map(len, arrays), default=0)
+    column = np.full((len(arrays), longest, *fixed_axes), np.nan)
+    for row, array in zip(column, arrays, strict=True):
+        row[: len(array)] = array
+    return column

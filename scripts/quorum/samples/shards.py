@@ -1,83 +1,177 @@
-"""Read shards, HDF5 files of samples, as one sequence; files are opened on first use.
+"""Read shards, the HDF5 files of samples, as one sequence.
 
     samples = open_shards(["results/make_samples/shard00.h5", ...])
-    samples.sample_id[0], samples.image(0), samples.readers(0), samples.coverage(0)
+    samples.sample_id[0], samples.image(0), samples.readers(0), samples.columns["diameter_mm"][0]
 
-Every dataset with unit and meaning, and how to read it with plain h5py: workflow/schemas/shard.md.
+workflow/schemas/shard.md lists every dataset, and shows how to read it with plain h5py.
 """
 
 import math
 import os
+from collections.abc import Iterable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import h5py
 import numpy as np
+from numpy.typing import ArrayLike, NDArray
 
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
+from quorum.images.geometry import Geometry
 from quorum.samples.consensus import consensus_mask
-from quorum.samples.sample import FIELDS, common_kind
+from quorum.samples.fields import COMMON_FIELDS
+from quorum.samples.sample import common_kind
 
-SCHEMA, SCHEMA_VERSION = "quorum-shard", 4
-ARRAY_NDIM = 4  # of datasets with one array per sample: (sample, .., z, y, x)
-NAMES = ("sample_id", "patient_id")  # exports name their files after them
-MAX_READERS = 8  # one bit each in a uint8
-NODULE = "nodule"  # the structure of samples that are cut out around a place
-MM, PIXEL = "mm", "pixel"  # units of length; photographs have no physical size
-# Size limit for reading untrusted shards: one sample's array, or a whole column.
-MAX_BYTES = 4 << 30
+if TYPE_CHECKING:
+    import pandas as pd
+
+SCHEMA = "quorum-shard"
+SCHEMA_VERSION = 4
+
+NODULE = "nodule"
+"""The structure of samples that are cut out around a place."""
+
+LengthUnit: TypeAlias = Literal["mm", "pixel"]
+MM: LengthUnit = "mm"
+PIXEL: LengthUnit = "pixel"
+"""The unit of length in photographs, which have no physical size."""
+
+# A dataset with one array per sample has at least the axes (sample, z, y, x).
+_MIN_ARRAY_AXES = 4
+# Exports name their files after these columns.
+_ID_COLUMNS = ("sample_id", "patient_id")
+# Shards are untrusted. This limits one sample's array, and a whole column.
+_MAX_BYTES = 4 << 30
+
+_Datasets: TypeAlias = dict[str, h5py.Dataset]
+
+
+def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
+    """Return the samples of one or several shards, in the order of the paths.
+
+    Raises:
+        InputError: If a shard is damaged, if the shards differ in spacing or fields, or if they
+            mix phantoms with real images.
+    """
+    return SampleSet([paths] if isinstance(paths, str | Path) else paths)
 
 
 class SampleSet:
-    """The samples of several shards as one sequence; arrays are read one sample at a time.
+    """The samples of several shards as one sequence. Arrays are read one sample at a time.
 
-    All have the size of the largest sample, `shape_vox` (z, y, x). Smaller ones are in its middle:
-    around them, the image repeats their edge, and everything else is 0. Boxes and origins are
-    converted accordingly.
+    All samples have the size of the largest, `shape_vox`. A smaller one lies in the middle: around
+    it, the image repeats its edge, and all other arrays are 0. Boxes and origins are converted to
+    match.
 
-    Small columns are loaded at once (`columns`) and are attributes: `samples.sample_id`,
-    `samples.num_readers`, and any others in the shards. `arrays` has the shape of each dataset with
-    one array per sample. `attributes` are those of the first shard, and image_unit (HU for CT).
-    `index_of` finds a sample by its name.
+    Each process opens the files on first use, so a set can be pickled, forked and sent to workers.
 
-    Each process opens the files itself on first use, so a set can be pickled, forked, and passed to
-    workers.
+    Attributes:
+        paths: The shards.
+        columns: Each small field by name, with one row per sample. Those that all shards have are
+            also properties, such as `sample_id`.
+        arrays: The shape of one sample's array, by the name of its field.
+        attributes: The HDF5 attributes of the first shard.
+        index_of: Each sample's index, by its `sample_id`.
+        shape_vox: The samples' common size along z, y, x.
+        spacing_zyx_mm: The voxels' spacing.
+        length_unit: What lengths "in mm" are really in.
+        image_unit: "HU" for CT, otherwise empty.
+        data_kind: See `quorum.samples.sample.common_kind`.
     """
 
-    def __init__(self, paths):
+    def __init__(self, paths: Iterable[str | Path]) -> None:
         self.paths = [str(path) for path in paths]
         if not self.paths:
             raise InputError("no shard was given", "at least one .h5 file", "pass the shards")
-        self._files, self._pid = {}, None
-        parts = [self._read_columns(path) for path in self.paths]
-        self.attributes = parts[0][0]
-        counts = [len(columns["sample_id"]) for *_, columns in parts]
-        # An empty shard has neither the length of boxes etc. nor a kind of data.
-        filled = [part for part, count in zip(parts, counts, strict=True) if count] or parts[:1]
-        kinds = np.concatenate([columns["data_kind"] for *_, columns in filled])
+        self._open_shards: dict[str, _Datasets] = {}
+        self._opened_by_pid: int | None = None
+
+        headers = [_read_header(self._datasets(path), path) for path in self.paths]
+        # An empty shard knows neither the lengths of boxes nor the kind of data.
+        filled = [header for header in headers if header.num_samples] or headers[:1]
+        kinds = np.concatenate([header.columns["data_kind"] for header in filled])
         self.data_kind = common_kind(kinds, self.paths)
-        self._check_alike("spacing_mm", [part[0]["spacing_mm"].tolist() for part in parts])
-        self._check_alike("arrays", [arrays for _, arrays, _ in filled])
-        self._check_alike("columns", [sorted(columns) for *_, columns in filled])
-        self.spacing_zyx_mm = tuple(float(step) for step in self.attributes["spacing_mm"])
-        self.length_unit = filled[0][0].get("length_unit", MM)
-        shapes_vox = [attributes["shape_vox"] for attributes, *_ in filled]
-        self.shape_vox = tuple(np.max(shapes_vox, axis=0).tolist())
-        self.arrays = {name: (*lead, *self.shape_vox) for name, lead in filled[0][1].items()}
-        self.columns = {n: joined([part[-1][n] for part in filled]) for n in filled[0][-1]}
-        self.shard_of = np.repeat(np.arange(len(parts)), counts)
-        self.row_of = np.concatenate([np.arange(count) for count in counts])
+        self._require_same("spacing_mm", [header.spacing_mm for header in headers])
+        self._require_same("arrays", [header.leading_axes for header in filled])
+        self._require_same("columns", [sorted(header.columns) for header in filled])
+
+        self.attributes = headers[0].attributes
+        self.image_unit = headers[0].image_unit
+        self.length_unit: LengthUnit = filled[0].attributes.get("length_unit", MM)
+        spacing_z, spacing_y, spacing_x = headers[0].spacing_mm
+        self.spacing_zyx_mm = (spacing_z, spacing_y, spacing_x)
+        shapes_vox = [header.attributes["shape_vox"] for header in filled]
+        depth, height, width = (int(side) for side in np.max(shapes_vox, axis=0))
+        self.shape_vox = (depth, height, width)
+
+        self.arrays: dict[str, tuple[int, ...]] = {
+            name: (*axes, *self.shape_vox) for name, axes in filled[0].leading_axes.items()
+        }
+        self.columns: dict[str, Array] = {
+            name: _join_column([header.columns[name] for header in filled])
+            for name in filled[0].columns
+        }
         self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
-        self._centre()
+
+        counts = [header.num_samples for header in headers]
+        self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
+        self._rows = np.concatenate([np.arange(count) for count in counts])
+        self._offsets_vox = (np.array(self.shape_vox) - self.size_vox) // 2
+        if self._offsets_vox.any():
+            self._move_positions_by_offsets()
         self.close()
 
-    def __getattr__(self, name):
-        """Return a column of this name."""
-        try:
-            return self.__dict__["columns"][name]
-        except KeyError:
-            raise AttributeError(f"the shards have no column {name!r}") from None
+    def __len__(self) -> int:
+        return len(self._rows)
+
+    def __getstate__(self) -> dict[str, object]:
+        return {**self.__dict__, "_open_shards": {}, "_opened_by_pid": None}
+
+    @property
+    def sample_id(self) -> Array:
+        """Each sample's name: str (n,)."""
+        return self.columns["sample_id"]
+
+    @property
+    def patient_id(self) -> Array:
+        """Each sample's patient: str (n,)."""
+        return self.columns["patient_id"]
+
+    @property
+    def num_readers(self) -> NDArray[np.uint8]:
+        """How many readers segmented each sample: (n,)."""
+        return self.columns["num_readers"]
+
+    @property
+    def reader_bits(self) -> NDArray[np.uint8]:
+        """Which readers did: (n,), bit k for reader k + 1."""
+        return self.columns["reader_bits"]
+
+    @property
+    def size_vox(self) -> IntArray:
+        """Each sample's own size along z, y, x: (n, 3)."""
+        return self.columns["size_vox"]
+
+    @property
+    def coverage_box(self) -> IntArray:
+        """The box in which each image has data: (n, 6), z0 y0 x0 z1 y1 x1, half-open."""
+        return self.columns["coverage_box"]
+
+    @property
+    def origin_lps_mm(self) -> FloatArray:
+        """The centre of each sample's first voxel: (n, 3), x y z in LPS."""
+        return self.columns["origin_lps_mm"]
+
+    @property
+    def direction(self) -> FloatArray:
+        """Each sample's direction matrix as in ITK, row by row: (n, 9)."""
+        return self.columns["direction"]
 
     @property
     def is_whole(self) -> bool:
@@ -85,203 +179,287 @@ class SampleSet:
         return "structures" in self.attributes
 
     @property
-    def structures(self) -> list:
-        """The names of what readers outlined, in the order of the masks."""
+    def is_hu(self) -> bool:
+        """Whether the images are CT, in Hounsfield units."""
+        return self.image_unit == "HU"
+
+    @property
+    def structures(self) -> list[str]:
+        """The names of what readers segmented, in the order of the masks."""
         return [str(name) for name in self.attributes.get("structures", [NODULE])]
 
     @property
     def spacing_mm(self) -> float:
-        """The edge length of a voxel; an InputError if voxels are not cubic."""
+        """The edge length of a voxel.
+
+        Raises:
+            InputError: If the voxels aren't cubes.
+        """
         if len(set(self.spacing_zyx_mm)) > 1:
             raise InputError(
-                f"the shards have voxels of {self.spacing_zyx_mm} mm", "cubic voxels",
+                f"the shards have voxels of {self.spacing_zyx_mm} mm",
+                "cubic voxels",
                 "recreate them with one spacing",
-            )  # fmt: skip
+            )
         return self.spacing_zyx_mm[0]
 
-    def _check_alike(self, name, values):
-        """Refuse to combine shards with different grids or datasets."""
-        other = next((value for value in values if value != values[0]), None)
-        if other is not None:
-            raise InputError(
-                f"the shards {', '.join(self.paths)} differ in {name}: {values[0]} and {other}",
-                "shards of one data set, spacing and shape",
-                "recreate all of them with the same configuration",
-            )
+    def image(self, index: int) -> Array:
+        """Return a sample's image: (channel, z, y, x); for CT, int16 [HU]."""
+        return self.array("image", index)
 
-    def _read_columns(self, path):
-        """Return one shard's attributes, its arrays' axes before z, y, x, and its small columns."""
-        shard = self._shard(path)
-        with readable(path):
-            arrays = {n: shard[n].shape[1:-3] for n in shard if shard[n].ndim >= ARRAY_NDIM}
-            columns = {}
-            for name in (name for name in shard if name not in arrays):
-                is_text = h5py.check_string_dtype(shard[name].dtype)
-                columns[name] = (shard[name].asstr() if is_text else shard[name])[()]
-            unit = shard["image"].attrs.get("unit", "")
-            return {**shard["image"].file.attrs, "image_unit": unit}, arrays, columns
+    def readers(self, index: int) -> ReaderBits:
+        """Return the readers' masks of a sample: (structure, z, y, x)."""
+        return self.array("readers", index)
 
-    def _centre(self):
-        """Convert positions in the samples' own arrays to those in the common size."""
-        self._before = (np.array(self.shape_vox) - self.columns["size_vox"]) // 2
-        if not self._before.any():
-            return
-        shard = self._shard(self.paths[0])
-        for name, column in self.columns.items():
-            if column.shape[1:][-1:] == (6,) and shard[name].attrs["unit"] == "voxel":
-                corners = np.tile(self._before, 2).reshape(len(self), *[1] * (column.ndim - 2), 6)
-                self.columns[name] = column + corners.astype(column.dtype)
-        shift_mm = self._before[:, ::-1] * self.spacing_zyx_mm[::-1]
-        moved = np.einsum("nij,nj->ni", self.direction.reshape(-1, 3, 3), shift_mm)
-        self.columns["origin_lps_mm"] = self.origin_lps_mm - moved
+    def coverage(self, index: int) -> NDArray[np.uint8]:
+        """Return where a sample's image has data: (z, y, x), 0 or 1."""
+        return self.array("coverage", index)
 
-    def _shard(self, path) -> dict:
-        """Return this process's datasets by name; open files save as much time as a crop takes."""
-        if self._pid != os.getpid():
-            self._files, self._pid = {}, os.getpid()
-        if path not in self._files:
-            self._files[path] = open_shard(path)
-        return self._files[path]
+    def consensus(self, index: int, rule: Consensus | str) -> BoolArray:
+        """Return a sample's reference mask by a rule of `consensus_mask`: (structure, z, y, x)."""
+        staple = self.array("staple", index) if rule == "staple" else None
+        num_readers = max(int(self.num_readers[index]), 1)
+        masks = [consensus_mask(bits, num_readers, staple, rule) for bits in self.readers(index)]
+        return np.stack(masks)
 
-    def array(self, name: str, index: int) -> np.ndarray:
-        """Return a sample's array from any dataset in `arrays`; KeyError for others."""
+    def geometry(self, index: int) -> Geometry:
+        """Return where a sample's arrays lie in the patient."""
+        direction = self.direction[index].reshape(3, 3)
+        origin_lps_mm = self.origin_lps_mm[index]
+        return Geometry.regular(self.shape_vox, self.spacing_zyx_mm, origin_lps_mm, direction)
+
+    def array(self, name: str, index: int) -> Array:
+        """Return one of a sample's `arrays`, whole.
+
+        Raises:
+            KeyError: If the shards have no array of this name.
+        """
         return self.crop(name, index, (0, 0, 0), self.shape_vox)
 
-    def crop(self, name: str, index: int, start, stop, within=None) -> np.ndarray:
-        """Return a box of a sample's array, from `start` to before `stop` (z, y, x).
+    def crop(
+        self,
+        name: str,
+        index: int,
+        start: ArrayLike,
+        stop: ArrayLike,
+        within: ArrayLike | None = None,
+    ) -> Array:
+        """Return a box of one of a sample's `arrays`. Only the chunks that it touches are read.
 
-        It can reach beyond the sample: an image then repeats the edge of the box `within`, its
-        first corner and the one past its last, by default the sample's own. Only the needed chunks
-        are read.
+        Args:
+            name: The array.
+            index: The sample.
+            start: The box's first voxel, (z, y, x). It may lie outside the sample.
+            stop: The voxel after its last.
+            within: The part of the sample to use, z0 y0 x0 z1 y1 x1; by default all of it. Beyond
+                it, the image repeats its edge, and other arrays are 0.
+
+        Raises:
+            KeyError: If the shards have no array of this name.
         """
         if name not in self.arrays:
             raise KeyError(f"the shards have no array {name!r}")
-        before, edges = self._before[index], ((0, 0, 0), self.size_vox[index])
-        ends = np.stack([start, stop]) - before
-        if within is not None:
-            edges = np.reshape(within, (2, 3)) - before
-        places = [np.arange(*pair) for pair in ends.T]
-        # Voxels beyond an edge are nearest to the one on it.
-        known = [np.clip(one, a, b - 1) for one, a, b in zip(places, *edges, strict=True)]
-        path = self.paths[self.shard_of[index]]
-        with readable(path):
-            window = (slice(one[0], one[-1] + 1) for one in known)
-            found = self._shard(path)[name][int(self.row_of[index]), ..., *window]
-        if (ends[0] >= edges[0]).all() and (ends[1] <= edges[1]).all():
-            return found
-        found = found[..., *np.ix_(*(one - one[0] for one in known))]
+        # From here on, indices are those of the stored array.
+        offset = self._offsets_vox[index]
+        box_start = np.asarray(start) - offset
+        box_stop = np.asarray(stop) - offset
+        if within is None:
+            valid_start = np.zeros(3, int)
+            valid_stop = self.size_vox[index]
+        else:
+            valid_start, valid_stop = np.reshape(within, (2, 3)) - offset
+
+        if (box_start >= valid_start).all() and (box_stop <= valid_stop).all():
+            return self._read(name, index, map(slice, box_start, box_stop))
+
+        wanted = [np.arange(box_start[axis], box_stop[axis]) for axis in range(3)]
+        nearest = [
+            np.clip(wanted[axis], valid_start[axis], valid_stop[axis] - 1) for axis in range(3)
+        ]
+        window = [slice(indices[0], indices[-1] + 1) for indices in nearest]
+        in_window = np.ix_(*(indices - indices[0] for indices in nearest))
+        values: Array = self._read(name, index, window)[..., *in_window]
         if name != "image":
-            z, y, x = np.meshgrid(*map(np.equal, places, known), indexing="ij", sparse=True)
-            found *= z & y & x
-        return found
+            is_valid = map(np.equal, wanted, nearest)
+            valid_z, valid_y, valid_x = np.meshgrid(*is_valid, indexing="ij", sparse=True)
+            values *= valid_z & valid_y & valid_x
+        return values
 
-    def all_arrays(self, name: str, indices) -> np.ndarray:
-        """Return an array of many small samples; whole shards are read, which takes less time."""
+    def all_arrays(self, name: str, indices: Sequence[int] | IntArray) -> Array:
+        """Return an array of many small samples, stacked. Reading whole shards takes less time."""
         if (self.size_vox != self.shape_vox).any():
-            return np.stack([self.array(name, index) for index in indices])
-        numbers, rows, whole = self.shard_of[indices], self.row_of[indices], {}
-        for number in np.unique(numbers):
-            with readable(self.paths[number]):
-                whole[number] = self._shard(self.paths[number])[name][()]
-        return np.stack([whole[number][row] for number, row in zip(numbers, rows, strict=True)])
+            return np.stack([self.array(name, int(index)) for index in indices])
+        shard_numbers = self._shard_numbers[indices]
+        whole_datasets = {}
+        for number in np.unique(shard_numbers):
+            path = self.paths[number]
+            with _reading_shard(path):
+                whole_datasets[number] = self._datasets(path)[name][()]
+        places = zip(shard_numbers, self._rows[indices], strict=True)
+        return np.stack([whole_datasets[number][row] for number, row in places])
 
-    def image(self, index: int) -> np.ndarray:
-        """Return a sample's image: (channel, z, y, x); for CT int16 [HU]."""
-        return self.array("image", index)
-
-    def readers(self, index: int) -> np.ndarray:
-        """Return the readers' masks: uint8 (structure, z, y, x), bit k is reader k + 1."""
-        return self.array("readers", index)
-
-    def coverage(self, index: int) -> np.ndarray:
-        """Return where the image has data: uint8 (z, y, x), 0 or 1."""
-        return self.array("coverage", index)
-
-    def consensus(self, index: int, rule) -> np.ndarray:
-        """Return the mask by the configuration's `consensus`: bool (structure, z, y, x)."""
-        staple = self.array("staple", index) if str(rule) == "staple" else None
-        count = max(int(self.num_readers[index]), 1)
-        return np.stack([consensus_mask(one, count, staple, rule) for one in self.readers(index)])
-
-    def table(self):
-        """Return the scalar columns as a DataFrame, one row per sample, and its shard's path."""
+    def table(self) -> "pd.DataFrame":
+        """Return one row per sample: the columns that hold one value each, and its `shard`."""
         import pandas as pd
 
-        frame = pd.DataFrame({n: v for n, v in self.columns.items() if np.ndim(v) == 1})
-        return frame.assign(shard=[self.paths[k] for k in self.shard_of])
+        scalars = {name: column for name, column in self.columns.items() if column.ndim == 1}
+        shard_paths = [self.paths[number] for number in self._shard_numbers]
+        return pd.DataFrame(scalars).assign(shard=shard_paths)
 
-    def close(self):
-        """Close this process's files; they reopen on next use."""
-        if self._pid == os.getpid():
-            for datasets in self._files.values():
+    def close(self) -> None:
+        """Close this process's files. They are opened again when needed."""
+        if self._opened_by_pid == os.getpid():
+            for datasets in self._open_shards.values():
                 datasets["image"].file.close()
-        self._files, self._pid = {}, None
+        self._open_shards = {}
+        self._opened_by_pid = None
 
-    def __len__(self):
-        """Return the number of samples."""
-        return len(self.row_of)
+    def _read(self, name: str, index: int, window: Iterable[slice]) -> Array:
+        path = self.paths[self._shard_numbers[index]]
+        with _reading_shard(path):
+            values: Array = self._datasets(path)[name][int(self._rows[index]), ..., *window]
+        return values
 
-    def __getstate__(self):
-        """Return the state without open files."""
-        return {**self.__dict__, "_files": {}, "_pid": None}
+    def _datasets(self, path: str) -> _Datasets:
+        # Opening a file takes as long as reading a crop, so files stay open.
+        if self._opened_by_pid != os.getpid():
+            self._open_shards = {}
+            self._opened_by_pid = os.getpid()
+        if path not in self._open_shards:
+            self._open_shards[path] = _open_shard(path)
+        return self._open_shards[path]
+
+    def _require_same(self, what: str, values: Sequence[object]) -> None:
+        for value in values:
+            if value != values[0]:
+                raise InputError(
+                    f"the shards {', '.join(self.paths)} differ in {what}: {values[0]} and {value}",
+                    "shards of one data set, spacing and shape",
+                    "recreate all of them with the same configuration",
+                )
+
+    def _move_positions_by_offsets(self) -> None:
+        """Convert boxes and origins from the samples' own arrays to those of the common size."""
+        datasets = self._datasets(self.paths[0])
+        box_offsets = np.tile(self._offsets_vox, 2)
+        for name, column in self.columns.items():
+            has_six_values = column.ndim > 1 and column.shape[-1] == 6
+            if has_six_values and datasets[name].attrs["unit"] == "voxel":
+                inner_axes = tuple(range(1, column.ndim - 1))
+                offsets = np.expand_dims(box_offsets, inner_axes)
+                self.columns[name] = column + offsets.astype(column.dtype)
+
+        offsets_xyz_mm = self._offsets_vox[:, ::-1] * self.spacing_zyx_mm[::-1]
+        offsets_lps_mm = np.einsum("nij,nj->ni", self.direction.reshape(-1, 3, 3), offsets_xyz_mm)
+        self.columns["origin_lps_mm"] = self.origin_lps_mm - offsets_lps_mm
 
 
-def joined(parts: list) -> np.ndarray:
-    """Return several shards' values of a column as one; shorter rows (boxes) end in nan."""
-    longest = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
-    for k, part in enumerate(parts):
-        spare = longest - part.shape[1:]
-        if spare.any():
-            widths = [(0, 0), *((0, int(more)) for more in spare)]
-            parts[k] = np.pad(part, widths, constant_values=np.nan)
-    return np.concatenate(parts)
+@dataclass(frozen=True)
+class _ShardHeader:
+    """All of a shard except its arrays."""
+
+    attributes: dict[str, Any]
+    image_unit: str
+    leading_axes: dict[str, tuple[int, ...]]
+    """The lengths of each array's axes before z, y, x."""
+    columns: dict[str, Array]
+
+    @property
+    def num_samples(self) -> int:
+        return len(self.columns["sample_id"])
+
+    @property
+    def spacing_mm(self) -> list[float]:
+        return [float(step) for step in self.attributes["spacing_mm"]]
 
 
-def open_shards(paths) -> SampleSet:
-    """Return the samples of one or several shards, in the order of the paths.
+def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
+    leading_axes = {}
+    columns = {}
+    with _reading_shard(path):
+        for name, dataset in datasets.items():
+            if dataset.ndim >= _MIN_ARRAY_AXES:
+                leading_axes[name] = dataset.shape[1:-3]
+            elif h5py.check_string_dtype(dataset.dtype):
+                columns[name] = dataset.asstr()[()]
+            else:
+                columns[name] = dataset[()]
+        image = datasets["image"]
+        image_unit = str(image.attrs.get("unit", ""))
+        return _ShardHeader(dict(image.file.attrs), image_unit, leading_axes, columns)
 
-    Shards that differ in spacing or shape, or mix phantoms with real images, are refused.
-    """
-    return SampleSet([paths] if isinstance(paths, str | Path) else paths)
+
+def _join_column(parts: list[Array]) -> Array:
+    """Concatenate a column of several shards. Shorter rows, as of boxes, are filled with nan."""
+    longest_row = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
+    padded_parts = []
+    for part in parts:
+        missing = longest_row - part.shape[1:]
+        if missing.any():
+            widths = [(0, 0), *((0, int(count)) for count in missing)]
+            padded_parts.append(np.pad(part, widths, constant_values=np.nan))
+        else:
+            padded_parts.append(part)
+    return np.concatenate(padded_parts)
 
 
-def open_shard(path) -> dict:
-    """Return a shard's datasets by name, after checking them; HDF5 would follow links anywhere."""
+def _open_shard(path: str) -> _Datasets:
     file = open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
-    with readable(path):
-        own = {n: file[n] for n in file if isinstance(file.get(n, getlink=True), h5py.HardLink)}
-        count, shape_vox = getattr(own["sample_id"], "shape", None), tuple(file.attrs["shape_vox"])
-        wrong = {field.name: "missing" for field in FIELDS if field.name not in own}
-        wrong |= {n: fault for n in file if (fault := fault_of(own.get(n), count, shape_vox))}
-        if not wrong and (own["size_vox"][()] > shape_vox).any():
-            wrong["size_vox"] = "is more than the arrays have"
-        for name in () if wrong else NAMES:
-            if not all(map(is_file_name, own[name].asstr()[()])):
-                wrong[name] = "has names that no file can have"
-    if wrong:
+    with _reading_shard(path):
+        # HDF5 would follow other links to any file.
+        datasets = {
+            name: file[name]
+            for name in file
+            if isinstance(file.get(name, getlink=True), h5py.HardLink)
+        }
+        faults = _layout_faults(file, datasets) or _content_faults(file, datasets)
+    if faults:
         file.close()
         raise InputError(
-            f"{path} is not a valid shard: {wrong}",
+            f"{path} is not a valid shard: {faults}",
             "datasets of equal length, inside the file",
             "copy it from its source again, or recreate it",
         )
-    return own
+    return datasets
 
 
-def fault_of(dataset, count: tuple, shape_vox: tuple) -> str | None:
-    """Return what is wrong with a dataset; `count` is the shape of the samples' ids."""
+def _layout_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+    """Return what is wrong with each dataset, by name, without reading any of them."""
+    ids_shape = getattr(datasets["sample_id"], "shape", None)
+    shape_vox = tuple(file.attrs["shape_vox"])
+    faults = {field.name: "missing" for field in COMMON_FIELDS if field.name not in datasets}
+    for name in file:
+        if fault := _dataset_fault(datasets.get(name), ids_shape, shape_vox):
+            faults[name] = fault
+    return faults
+
+
+def _dataset_fault(
+    dataset: h5py.Dataset | None, ids_shape: tuple[int, ...] | None, shape_vox: tuple[int, ...]
+) -> str | None:
     if not isinstance(dataset, h5py.Dataset) or dataset.is_virtual or dataset.external:
         return "lies outside the file"
-    if not dataset.shape or dataset.shape[:1] != count:
+    if not dataset.shape or dataset.shape[:1] != ids_shape:
         return "has another length"
-    is_array = dataset.ndim >= ARRAY_NDIM
+    is_array = dataset.ndim >= _MIN_ARRAY_AXES
     if is_array and dataset.shape[-3:] != shape_vox:
         return "has another size"
-    num_values = math.prod(dataset.shape[is_array:])
-    return "is too large" if num_values * dataset.dtype.itemsize > MAX_BYTES else None
+    shape_read_at_once = dataset.shape[1:] if is_array else dataset.shape
+    if math.prod(shape_read_at_once) * dataset.dtype.itemsize > _MAX_BYTES:
+        return "is too large"
+    return None
 
 
-def readable(path):
-    """Turn errors while reading a shard into an InputError that names it."""
+def _content_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+    if (datasets["size_vox"][()] > file.attrs["shape_vox"]).any():
+        return {"size_vox": "is more than the arrays have"}
+    return {
+        name: "has names that no file can have"
+        for name in _ID_COLUMNS
+        if not all(map(is_file_name, datasets[name].asstr()[()]))
+    }
+
+
+def _reading_shard(path: str) -> AbstractContextManager[None]:
     expected = "a complete HDF5 file made by make_samples"
     return reading(f"the shard {path}", expected, "remove it and run again", (OSError, KeyError))

@@ -1,0 +1,1 @@
+"""Where images come from: public archives, and the user's own folders."""

@@ -14,7 +14,7 @@ from quorum.core.logs import LOG
 from quorum.sources.manifest import FileRecord, check_listing, doubled_instance, inspect_or_remove
 from quorum.sources.nbia import fetch_archive
 from quorum.sources.s3 import list_files
-from quorum.sources.transfers import Client, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, StoredFile, TransferError
 
 # Pauses before another attempt, doubled each time, plus up to as much again at random [s].
 FIRST_PAUSE_S = 0.5
@@ -27,7 +27,7 @@ class Download:
 
     def __init__(self, args):
         self.args, self.shard = args, args.partial / args.out_folder.name
-        self.client = Client(args.stall_s, args.workers + SERIES_AT_ONCE)
+        self.client = HttpClient(args.stall_s, args.workers + SERIES_AT_ONCE)
         self.series = ThreadPoolExecutor(SERIES_AT_ONCE)
         self.files = ThreadPoolExecutor(args.workers)
         self.num_fetched = 0

@@ -19,8 +19,8 @@ from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_foreign_csv
 from quorum.images.dicom_files import (
-    MASKS,
-    STACKS,
+    MASK_MODALITIES,
+    STACK_MODALITIES,
     is_phantom,
     marked_series,
     read_identity,
@@ -111,9 +111,9 @@ def identify_file(root: Path, name: str, known: set | None):
     modality = str(header.get("Modality", "none"))
     if known is not None and is_phantom(header):
         return Unused(name, "phantom", "phantoms are never used as patient data")
-    if known is None and modality in (*STACKS, "none") and not header.get("Rows"):
+    if known is None and modality in (*STACK_MODALITIES, "none") and not header.get("Rows"):
         return Unused(name, "unreadable", "no image: it may have been cut off in its header")
-    if modality != "CT" if known is not None else not (modality in MASKS or header.get("Rows")):
+    if modality != "CT" if known is not None else not (modality in MASK_MODALITIES or header.get("Rows")):
         return Unused(name, "other modality", modality)
     if known is not None and series_uid not in known:
         return Unused(name, "other series", series_uid)
@@ -121,7 +121,7 @@ def identify_file(root: Path, name: str, known: set | None):
         return Unused(name, "unreadable", f"its SOPInstanceUID is {instance_uid!r}")
     about = {column: str(header.get(keyword) or "") or None for column, keyword in SAID.items()}
     about["data_kind"] = "phantom" if is_phantom(header) else "scan"
-    if modality in MASKS:
+    if modality in MASK_MODALITIES:
         about |= {"kind": "mask", "images_uid": series_uid}
         about["structures"] = json.dumps(structure_names(header))
         series_uid = marked_series(header)

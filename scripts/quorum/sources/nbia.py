@@ -17,7 +17,7 @@ import zlib
 from pathlib import Path
 
 from quorum.images.limits import checked_file_name
-from quorum.sources.transfers import Client, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, StoredFile, TransferError
 
 PUBLIC_ENDPOINT = "https://services.cancerimagingarchive.net/nbia-api/services/v4"
 HASHES = "md5hashes.csv"
@@ -27,7 +27,7 @@ ALLOWANCE_BYTES = 16 << 20
 MAX_MEMBERS = 20_000
 
 
-def fetch_archive(client: Client, endpoint: str, row, folder: Path) -> list[StoredFile]:
+def fetch_archive(client: HttpClient, endpoint: str, row, folder: Path) -> list[StoredFile]:
     """Download a series' zip and unpack its DICOM files; return what they should be."""
     there = {path.name: path.stat().st_size for path in folder.glob("*.dcm")}
     # A killed job may have completed them.

@@ -6,14 +6,14 @@ from xml.etree import ElementTree
 
 from quorum.core.errors import InputError
 from quorum.images.limits import checked_file_name
-from quorum.sources.transfers import Client, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, StoredFile, TransferError
 
 FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]{1,99}")
 MD5 = re.compile(r"[0-9a-f]{32}")  # the ETag of an object stored in parts isn't an MD5
 MAX_PAGE_BYTES = 4 << 20  # a page lists 1,000 objects
 
 
-def list_files(client: Client, endpoint: str, row) -> list[StoredFile]:
+def list_files(client: HttpClient, endpoint: str, row) -> list[StoredFile]:
     """Return the files of a series, sorted by name; `endpoint` is empty for the public server."""
     place, found, page = bucket_url(endpoint, row), [], {}
     while page is not None and len(found) <= row.num_instances:  # never endless

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 import numpy as np
 import torch
 
-from quorum.samples.consensus import numbers_of
+from quorum.samples.consensus import reader_indices
 from quorum.training.augmentation import draw_displacement
 from quorum.training.store import Store, StreamedStore, read_each
 
@@ -17,7 +17,7 @@ from quorum.training.store import Store, StreamedStore, read_each
 ORDER, CROPS, NOISE, DROPOUT, ELASTIC, MARKS = range(6)
 AXES = ("z", "y", "x")
 # By `reader_bits` and a number from 0: which reader that is, of those who outlined a sample.
-NTH_READER = np.array([(numbers_of(bits) + [0] * 8)[:8] for bits in range(256)])
+NTH_READER = np.array([(reader_indices(bits) + [0] * 8)[:8] for bits in range(256)])
 # ASSUME: number of steps that each worker process reads ahead.
 READ_AHEAD = 4
 

@@ -1,152 +1,163 @@
-"""The record of a run: settings, hardware, results, and sources of non-determinism."""
+"""The record of a run, `record.json`. This module imports no torch, so that reports can read it."""
 
-import ctypes
 import json
-import platform
-import re
-import shutil
-import subprocess
-import sys
 from pathlib import Path
-from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
+from typing import Literal, TypeAlias
 
-import torch
+from pydantic import ConfigDict, JsonValue
 
+from quorum.core.errors import reading
 from quorum.core.files import write_text
+from quorum.core.settings import Settings
+from quorum.training.run_spec import RunSpec
 
-# ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
-GIT_S = 60.0
-POWERCAP = Path("/sys/class/powercap")
-MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024  # getrusage(2)
-MICROJOULE = 1e-6
-MILLIJOULE = 1e-3
+HistoryRow: TypeAlias = dict[str, float]
+"""One step in the table `history`: step, epoch, losses, learning rate, time, validation."""
 
 
-def hardware(*, uses_gpu: bool) -> dict:
-    """Return this process's hardware, processor time and peak memory, with its children's."""
-    cpus = Path("/proc/cpuinfo").read_text() if sys.platform == "linux" else ""
-    named = re.search(r"^model name\s*: *(.*\S)", cpus, re.M)
-    has_gpu = uses_gpu and torch.cuda.is_available()
-    own, children = getrusage(RUSAGE_SELF), getrusage(RUSAGE_CHILDREN)
-    return {
-        "cpu_s": round(sum(usage.ru_utime + usage.ru_stime for usage in (own, children)), 1),
-        "processor": named[1] if named else platform.processor() or platform.machine(),
-        "gpu": torch.cuda.get_device_name(0) if has_gpu else None,
-        "gpu_peak_memory_mb": torch.cuda.max_memory_allocated() // 10**6 if has_gpu else None,
-        "threads": torch.get_num_threads(),
-        "peak_memory_mb": own.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
-        "peak_memory_children_mb": children.ru_maxrss * MAXRSS_UNIT_BYTES // 10**6,
-    }
+class CalibrationSummary(Settings):
+    """What a task chose on the validation fold, as far as the table `runs` shows it."""
+
+    # A Dice is undefined if no sample has a mask.
+    model_config = ConfigDict(allow_inf_nan=True)
+
+    validation_dice: float | None = None
+    """Mean Dice with these choices."""
+    threshold: float | None = None
+    """Probability from which a voxel belongs to the mask."""
+    postprocess: str | None = None
+    """The steps of post-processing, joined by `+`."""
+    temperature: float | None = None
+    """What the logits are divided by."""
+    is_flipped: bool | None = None
+    """Whether predictions are averaged over flips."""
+    gain_flips: float | None = None
+    """Dice with flips minus Dice without."""
+    gain_postprocess: float | None = None
+    """Dice with post-processing minus Dice without."""
+    details: dict[str, JsonValue] = {}
+    """Whatever else the task wants on record."""
 
 
-def git_state(folder) -> dict | None:
-    """Return a folder's commit, and whether files differ from it; None without git."""
-    words = ["git", "-C", folder, "status", "--porcelain=v2", "--branch", "--untracked-files=no"]
-    try:
-        text = subprocess.check_output(words, stderr=subprocess.DEVNULL, text=True, timeout=GIT_S)
-    except (OSError, subprocess.SubprocessError):
-        return None
-    commit, *others = text.splitlines()  # `# branch.oid <commit>`, other headers, changed files
-    return {"commit": commit.split()[-1], "is_changed": any(line[0] != "#" for line in others)}
+class CompileTrial(Settings):
+    """The result of timing a few steps with and without `torch.compile`."""
+
+    is_faster: bool = False
+    """Whether compiling was measured to pay off."""
+    plain_step_s: float | None = None
+    """Median time of a step without compiling [s]; empty if it wasn't measured."""
+    compiled_step_s: float | None = None
+    """The same with compiling [s]."""
 
 
-def not_deterministic(settings: dict) -> str:
-    """Return what may differ between two machines or two runs."""
-    if settings["method"] != "network":
-        return "nothing"
-    where = "between machines, thread counts and releases of torch"
-    if settings["is_deterministic"]:
-        return f"the weights' last digits {where}"
-    return f"the weights' last digits {where}, and on a GPU between two runs"
+class SpeedRecord(Settings):
+    """What the block `speed` came to on the run's machine."""
+
+    device: str
+    """`cpu` or `cuda`."""
+    precision: Literal["fp32", "bf16"]
+    """The precision."""
+    is_channels_last: bool
+    """Whether the memory layout was channels-last."""
+    is_compiled: bool
+    """Whether the network was compiled."""
+    compiling: CompileTrial | None = None
+    """The measurement behind `is_compiled: auto`."""
 
 
-def write_record(path, plan: dict, *, notes: dict, made_by: dict):
-    """Write record.json; `notes` has the results of the run, `made_by` its provenance."""
-    record = {
-        **notes,
-        "plan": plan,
-        "hardware": hardware(uses_gpu=bool(notes.get("num_gpus"))),
-        "git": git_state(Path(__file__).resolve().parent),
-        "not_deterministic": not_deterministic(plan["settings"]),
-        "made_by": made_by,
-    }
-    write_text(path, json.dumps(record, indent=1, sort_keys=True) + "\n")
+class TrainingStatistics(Settings):
+    """How a training went. A baseline has only `num_parameters`."""
+
+    num_parameters: int
+    """Number of fitted parameters."""
+    num_steps: int = 0
+    """Number of optimizer steps."""
+    best_step: int | None = None
+    """The step whose weights were kept."""
+    num_gpus: int = 0
+    """Number of GPUs."""
+    speed: SpeedRecord | None = None
+    """The settings for speed that were used."""
+    training_s: float | None = None
+    """Time in the steps themselves [s]."""
+    earlier_sessions_s: float = 0.0
+    """Time of the interrupted jobs before the last one, up to their last checkpoints [s]."""
+    energy_j: float | None = None
+    """Energy used [J]; empty if the hardware has no counter."""
+    data_sha256: str | None = None
+    """Digest of the training and validation samples."""
+    strategy: dict[str, JsonValue] = {}
+    """What the experiment's strategy wants on record."""
 
 
-class Board:
-    """Writes the history, with that of a resumed run, as TensorBoard files, if given a folder."""
+class HardwareUsage(Settings):
+    """The machine that a run used, and how much of it."""
 
-    def __init__(self, folder, history: list):
-        self.logger = None
-        if folder is not None:
-            from lightning_fabric.loggers import TensorBoardLogger
-
-            shutil.rmtree(folder, ignore_errors=True)
-            self.logger = TensorBoardLogger(folder, name="", version="")
-            for row in history:
-                self.add(row)
-
-    def add(self, row: dict):
-        """Write one row, except values that aren't curves."""
-        if self.logger:
-            curves = {k: v for k, v in row.items() if k not in ("step", "epoch", "duration_s")}
-            self.logger.log_metrics(curves, row["step"])
-
-    def close(self):
-        """Write remaining data, and take the machine's name out of the files' names."""
-        if self.logger:
-            self.logger.finalize("success")
-            for number, path in enumerate(sorted(Path(self.logger.log_dir).glob("events.*"))):
-                path.rename(path.with_name(f"events.out.tfevents.{number}"))
+    processor: str
+    """Name of the processor."""
+    threads: int
+    """Number of threads."""
+    cpu_s: float
+    """Processor time, with that of child processes [s]."""
+    peak_memory_mb: int
+    """Peak memory of the process [MB]."""
+    peak_memory_children_mb: int
+    """Peak memory of its largest child process [MB]."""
+    gpu: str | None = None
+    """Name of the GPU, if one was used."""
+    gpu_peak_memory_mb: int | None = None
+    """Peak memory on the GPU [MB]."""
 
 
-class EnergyMeter:
-    """Joules since the last reading, from NVML and RAPL; None if the hardware has no counter."""
+class GitState(Settings):
+    """The state of the clone that a run's code came from."""
 
-    def __init__(self, device: str, folder: Path = POWERCAP):
-        self.device, self.folder = device, folder
-        self.last = self.counters()
-
-    def counters(self) -> dict:
-        """Return the joules of each counter, and where it wraps around, by name."""
-        found = {}
-        for domain in sorted(self.folder.glob("intel-rapl:*")):
-            # A package includes its cores, so nested domains would be counted twice.
-            if domain.name.count(":") != 1:
-                continue
-            try:
-                count = int((domain / "energy_uj").read_text())
-                highest = int((domain / "max_energy_range_uj").read_text())
-            except (OSError, ValueError):
-                continue
-            found[domain.name] = (count * MICROJOULE, highest * MICROJOULE)
-        if self.device == "cuda":
-            found |= gpu_counters()
-        return found
-
-    def spent_j(self):
-        """Return the joules since the last call (or the start), or None if unknown."""
-        last, self.last = self.last, self.counters()
-        both = [name for name in self.last if name in last]
-        # A counter that is lower than before has wrapped around once.
-        steps = [(self.last[name][0] - last[name][0]) % self.last[name][1] for name in both]
-        return sum(steps) if steps else None
+    commit: str
+    """The checked-out commit."""
+    is_changed: bool
+    """Whether tracked files differ from it."""
 
 
-def gpu_counters() -> dict:
-    """Return the joules of every GPU from NVML; empty if it is missing."""
-    try:
-        library = ctypes.CDLL("libnvidia-ml.so.1")
-    except OSError:
-        return {}
-    found, count = {}, ctypes.c_uint()
-    if library.nvmlInit_v2() or library.nvmlDeviceGetCount_v2(ctypes.byref(count)):
-        return {}
-    for number in range(count.value):
-        handle, total = ctypes.c_void_p(), ctypes.c_ulonglong()
-        if library.nvmlDeviceGetHandleByIndex_v2(number, ctypes.byref(handle)):
-            continue
-        if not library.nvmlDeviceGetTotalEnergyConsumption(handle, ctypes.byref(total)):
-            found[f"gpu{number}"] = (total.value * MILLIJOULE, float(2**64) * MILLIJOULE)
-    library.nvmlShutdown()
-    return found
+class RunRecord(Settings):
+    """Everything about a run except its weights and its history."""
+
+    run: RunSpec
+    """Experiment, fold, seed and kind of data."""
+    training: TrainingStatistics
+    """How the training went."""
+    calibration: CalibrationSummary = CalibrationSummary()
+    """What was chosen on the validation fold."""
+    num_patients: int
+    """Number of training patients."""
+    duration_s: float
+    """Time of the last job [s]."""
+    hardware: HardwareUsage
+    """The machine of the last job."""
+    git: GitState | None = None
+    """The state of the code; empty outside a clone."""
+    not_deterministic: str
+    """What may differ between two machines or two runs."""
+    made_by: dict[str, JsonValue]
+    """The step's `quorum.core.provenance.Provenance`."""
+
+    @property
+    def total_duration_s(self) -> float:
+        """Time of all jobs of the run [s], the interrupted ones up to their last checkpoints."""
+        return self.duration_s + self.training.earlier_sessions_s
+
+    def save(self, path: Path) -> None:
+        """Write the record as JSON."""
+        write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
+
+
+def load_record(path: str | Path) -> RunRecord:
+    """Read a run's `record.json`.
+
+    Raises:
+        InputError: If the file is missing or no record.
+    """
+    origin = f"the record {path}"
+    expected = "the record.json that train_model writes next to model.pt"
+    with reading(origin, expected, "train the run again"):
+        content = json.loads(Path(path).read_text(encoding="utf-8"))
+    return RunRecord.parse(content, origin)

@@ -1,72 +1,114 @@
-"""The interface between the training loop and its tasks, with defaults for most tasks.
+"""The interface between the training loop and what it learns, with defaults for most tasks."""
 
-A task is a file or folder of `quorum.tasks` with a class `Task` derived from this one. In the order
-of a run, it builds the network, draws and cuts batches, computes the loss, validates the network
-and calibrates the model. Tasks with other update steps (adversarial networks, contrastive
-divergence) override `step`.
-"""
+import copy
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, Self, TypeAlias, TypeVar
 
 import torch
+from pydantic import ConfigDict
+from torch import Tensor, nn
+from torch.optim import Optimizer
 
-from quorum.networks import build_network, count_inputs
+from quorum.config.training import TrainingConfig
+from quorum.core.settings import Settings
 from quorum.networks.blocks.joined import NUM_FEATURES, join_columns, join_encoder
-from quorum.training.added_inputs import widths_of
-from quorum.training.batches import draw_batch
-from quorum.training.crops import read_crops, training_crop
-from quorum.training.precision import choose_speed
+from quorum.samples.shards import SampleSet
+from quorum.training.added_inputs import NUM_POSITION_CHANNELS, clinical_widths
+from quorum.training.batches import BatchKey, Draw, Sampler, random_draw, sample_by_epoch
+from quorum.training.crops import read_crops
+from quorum.training.optimizers import build_optimizer
+from quorum.training.precision import Predict, choose_speed
+from quorum.training.records import CalibrationSummary
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import DEFAULT_ARRAYS, Store, Stores
 
-# Of the iteration that brings a matrix's singular values close to 1 (Jordan 2024).
-NEWTON_SCHULZ, NUM_ITERATIONS = (3.4445, -4.775, 2.0315), 5
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from quorum.training.loop import Trainer
+
+Metrics: TypeAlias = dict[str, float]
+"""Numbers for the history, by name."""
 
 
-class Muon(torch.optim.AdamW):
-    """AdamW, but kernels take orthogonalised steps of the same length: they learn in fewer steps.
+class Monitor(NamedTuple):
+    """The result of `Task.validate` that selects the best weights."""
 
-    torch.optim.Muon takes no convolutions, and computes in bf16, which many CPUs only emulate.
-    Source: Jordan 2024, kellerjordan.github.io/posts/muon; Liu 2025 (arXiv 2502.16982).
+    metric: str
+    mode: Literal["min", "max"]
+
+
+class Calibration(Settings):
+    """What a task fits after training, such as a threshold. It is saved with the weights.
+
+    A task subclasses this. Fields hold plain values, tensors, or other `Calibration`s.
     """
 
-    @torch.no_grad()
-    def step(self):
-        """Update the kernels, and leave the other weights to AdamW."""
-        (group,), (a, b, c) = self.param_groups, NEWTON_SCHULZ
-        for weight in group["params"]:
-            if weight.grad is None or weight.shape[2:].numel() == 1:
-                continue
-            if not (state := self.state[weight]):
-                state.update(step=torch.zeros(()), exp_avg=torch.zeros_like(weight))
-            mean = state["exp_avg"].lerp_(weight.grad, 1 - group["betas"][0])
-            step = weight.grad.lerp(mean, group["betas"][0]).flatten(1)
-            step = step / step.norm().clamp(min=1e-12)
-            for _ in range(NUM_ITERATIONS):
-                square = step @ step.T
-                step = a * step + (b * square + c * square @ square) @ step
-            step = 0.2 * max(step.shape) ** 0.5 * step.view(weight.shape)
-            weight -= group["lr"] * (step + group["weight_decay"] * weight)
-            weight.grad = None
-        super().step()
+    model_config = ConfigDict(arbitrary_types_allowed=True, allow_inf_nan=True)
+
+    def summary(self) -> CalibrationSummary:
+        """Return what the run's record says of it."""
+        return CalibrationSummary()
 
 
-class Task:
-    """A task, configured by a plan; a trained model is one too.
+BatchT = TypeVar("BatchT")
+CalibrationT = TypeVar("CalibrationT", bound=Calibration)
 
-    ARRAYS and COLUMNS are the shard datasets that it needs besides store.COMMON. BEST is the result
-    of `validate` that selects the best weights, and whether `max` or `min` is best.
+
+class Task(Generic[BatchT, CalibrationT]):
+    """What a network learns: its batches, its loss, and how it is validated and scored.
+
+    A subclass names the types of its batch and of its calibration, and overrides at least
+    `make_batch`, `loss` and `validate`. The methods below are in the order of a run. A task with
+    another kind of update, such as an adversarial one, overrides `training_step`.
+
+    Attributes:
+        run: The run that the task belongs to.
+        arrays: The shards' arrays that its stores hold.
+        columns: The shards' columns that they hold besides `store.COMMON_COLUMNS`.
+        monitor: The metric that selects the best weights.
+        sampler: Chooses the samples of each batch. A strategy may replace it.
     """
 
-    ARRAYS, COLUMNS = ("image", "readers", "coverage"), ()
-    BEST = ("loss", "min")
+    arrays: tuple[str, ...] = DEFAULT_ARRAYS
+    columns: tuple[str, ...] = ()
+    monitor: Monitor = Monitor("loss", "min")
 
-    def __init__(self, plan: dict):
-        self.plan, self.settings = plan, plan["settings"]
+    def __init__(self, run: RunSpec) -> None:
+        self.run = run
+        self.sampler: Sampler = sample_by_epoch
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return the samples that the task can use; it may add columns. `where` is for messages."""
+    @property
+    def settings(self) -> TrainingConfig:
+        """The settings of the run's experiment."""
+        return self.run.settings
+
+    def with_settings(self, **changes: object) -> Self:
+        """Return a shallow copy of the task with some settings replaced."""
+        task = copy.copy(self)
+        task.run = self.run.with_settings(**changes)
+        return task
+
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return those of the samples that the task can use.
+
+        It may add columns to `samples` and name them in `self.columns`, and replace `self.run` by
+        one that knows its `classes`.
+
+        Args:
+            samples: All samples of the study.
+            indices: Those of one part of the split.
+            where: The name of that part, for error messages.
+        """
         return indices
 
     def num_image_channels(self) -> int:
-        """Return the number of input channels for the image and its position."""
-        return count_inputs(self.settings["inputs"], self.plan.get("num_channels", 1))
+        """Return the number of input channels for the image and, if it is used, its position."""
+        if self.settings.inputs == "coverage":
+            return 1
+        if self.settings.inputs == "position":
+            return self.run.num_channels + NUM_POSITION_CHANNELS
+        return self.run.num_channels
 
     def num_inputs(self) -> int:
         """Return the number of the network's input channels, without clinical data."""
@@ -76,89 +118,113 @@ class Task:
         """Return the number of the network's output channels."""
         return 1
 
-    def build(self, seed: int, device: str = "cpu"):
-        """Return the plan's network, initialised from the seed and laid out for a device."""
-        torch.manual_seed(seed)
-        block = self.settings["network"]
-        dimensions = block.get("dimensions", 3)
-        layout = choose_speed(self.settings["speed"], device).layout(dimensions)
-        network = self.build_joined(block)
-        if clinical := self.plan.get("clinical"):
-            widths, first = list(widths_of(clinical).values()), self.num_image_channels()
-            join_columns(network, widths, self.num_outputs(), first=first)
-        if dimensions == 3 and any(isinstance(one, torch.nn.Conv2d) for one in network.modules()):
-            return network  # convolutions over slices don't have the layout of volumes
-        return network.to(memory_format=layout)
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the run's network on the CPU, initialised from a seed.
 
-    def build_joined(self, block: dict):
-        """Return a block's network, with an encoder's features as inputs if the plan has one."""
-        encoder, count = self.plan.get("encoder"), self.num_inputs()
-        if not encoder:
-            return build_network(block, count, self.num_outputs())
-        network = build_network(block, count + NUM_FEATURES, self.num_outputs())
-        return join_encoder(network, encoder, self.plan.get("num_channels", 1), count)
-
-    def optimizers(self, network) -> list:
-        """Return the optimizers; a group's optional `rate_factor` multiplies its learning rate."""
-        block = self.settings["optimizer"]
-        options = {"lr": block["learning_rate"], "weight_decay": block["weight_decay"]}
-        if block["name"] == "sgd":
-            options |= {"momentum": block["momentum"], "nesterov": block["momentum"] > 0}
-            return [torch.optim.SGD(network.parameters(), **options)]
-        kind = Muon if block["name"] == "muon" else torch.optim.AdamW
-        return [kind(network.parameters(), **options)]
-
-    def draw(self, store, *, seed: int, number: int, ranks: tuple):
-        """Return the draw of batch `number` on rank `ranks[0]` of `ranks[1]`: a pure function."""
-        crop_vox = training_crop(self.settings)
-        return draw_batch(store, self.settings, crop_vox, seed=seed, number=number, ranks=ranks)
-
-    def read(self, store, draw) -> tuple:
-        """Return a store with what `cut` needs, and the draw for it; workers do this early."""
-        return read_crops(store, draw, training_crop(self.settings))
-
-    def cut(self, store, draw):
-        """Return the batch of a draw, on the store's device, as expected by `loss`."""
-        raise NotImplementedError
-
-    def loss(self, run, batch):
-        """Return the loss of a batch; `run.predict` returns the network's float32 output."""
-        raise NotImplementedError
-
-    def step(self, run, batches) -> dict:
-        """Do one update with the accumulated batches; return numbers for the history.
-
-        `run.backward` adds gradients, `run.update` steps an optimizer. Each batch, from `cut`, is
-        created when needed. The numbers are `loss`, and its parts as `loss_<name>`.
+        Args:
+            seed: Seed of the initial weights.
+            device: The type of device whose fastest memory layout it gets, `cpu` or `cuda`.
         """
-        losses = [run.backward(self.loss(run, batch)) for batch in batches]
-        run.update(run.optimizers[0])
+        torch.manual_seed(seed)
+        network = self._build_with_encoder()
+        if self.run.clinical:
+            widths = list(clinical_widths(self.run.clinical).values())
+            join_columns(network, widths, self.num_outputs(), first=self.num_image_channels())
+
+        dimensions = self.settings.network.dimensions
+        has_2d_layers = any(isinstance(module, nn.Conv2d) for module in network.modules())
+        if dimensions == 3 and has_2d_layers:
+            # Convolutions over slices don't have the layout of volumes.
+            return network
+        memory_format = choose_speed(self.settings.speed, device).memory_format(dimensions)
+        network.to(memory_format=memory_format)  # type: ignore[call-overload]
+        return network
+
+    def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
+        """Return the optimizers. A group's optional `rate_factor` multiplies its learning rate."""
+        return [build_optimizer(self.settings.optimizer, network.parameters())]
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return which samples a batch has, and how each is cropped and augmented.
+
+        The result must depend only on the arguments, or a resumed run would differ.
+        """
+        samples = self.sampler(store, self.settings.batch_size, key)
+        return random_draw(store, samples, self.settings, key)
+
+    def read_batch(self, store: Store, draw: Draw) -> tuple[Store, Draw]:
+        """Return a store with all that `make_batch` needs, and the draw that refers to it.
+
+        If the samples are streamed, worker processes do this ahead of the step.
+        """
+        return read_crops(store, draw, self.settings.train_crop_vox)
+
+    def make_batch(self, store: Store, draw: Draw) -> BatchT:
+        """Return the batch of a draw, on the store's device."""
+        raise NotImplementedError
+
+    def loss(self, trainer: "Trainer", batch: BatchT) -> Tensor:
+        """Return the loss of a batch, a scalar. `trainer.predict` runs the network."""
+        raise NotImplementedError
+
+    def training_step(self, trainer: "Trainer", batches: Iterable[BatchT]) -> Metrics:
+        """Update the weights once, with the gradients of all batches.
+
+        Args:
+            trainer: Its `backward` adds a loss's gradients, and its `update` steps an optimizer.
+            batches: The step's `accumulate_batches` batches; each is made when it is needed.
+
+        Returns:
+            `loss`, and optionally its parts as `loss_<name>`.
+        """
+        losses = [trainer.backward(self.loss(trainer, batch)) for batch in batches]
+        trainer.update(trainer.optimizers[0])
         return {"loss": sum(losses) / len(losses)}
 
-    def validate(self, predict, store) -> dict:
-        """Return measures on the validation fold; `predict` maps inputs to float32 output."""
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return metrics on the validation samples, among them that of `monitor`."""
         raise NotImplementedError
 
-    def finish(self, network, stores: tuple) -> dict:
-        """Change the best weights, for tasks that need more; return more content of the model."""
-        return {}
+    def finish(self, network: nn.Module, predict: Predict, stores: Stores) -> CalibrationT:
+        """Return the calibration of the best weights. Override this to change them first."""
+        return self.calibrate(predict, stores)
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return the model's content besides its weights, and notes for the record."""
-        return {}, {}
+    def calibration_type(self) -> type[Calibration]:
+        """Return the class of what `calibrate` returns. A model's file is validated against it."""
+        return Calibration
 
-    def score(self, predict, store, model: dict):
-        """Return a DataFrame with the rows of each sample in a model's held-out fold."""
+    def calibrate(self, predict: Predict, stores: Stores) -> CalibrationT:
+        """Return what the model needs besides its weights; by default, nothing."""
+        return self.calibration_type()()  # type: ignore[return-value]
+
+    def score(self, predict: Predict, store: Store, calibration: CalibrationT) -> "pd.DataFrame":
+        """Return the task's rows, with `sample_id`, for the samples of a held-out fold."""
         raise NotImplementedError
 
-    def explained(self, scores) -> dict:
-        """Return the positive samples of `score`, each with the network's output to explain."""
+    def outputs_to_explain(self, scores: "pd.DataFrame") -> dict[str, int]:
+        """Return the positive samples among the rows of `score`, each with the output to explain."""
         raise NotImplementedError
 
-    def summarize(self, scores, *, resamples: int, seed: int) -> dict:
-        """Return tables by schema name, computed from the scores of all runs.
+    def summarize(
+        self, scores: "pd.DataFrame", *, resamples: int, seed: int
+    ) -> dict[str, "pd.DataFrame"]:
+        """Return the task's result tables by the names of their schemas.
 
-        The scores are the rows of `score` with experiment, fold, seed, data_kind, sample_id and
-        patient_id; `resamples` and `seed` are for the bootstrap over patients.
+        Args:
+            scores: The rows of `score` of all runs, with experiment, fold, seed, data_kind and
+                patient_id.
+            resamples: Number of bootstrap resamples of the patients.
+            seed: Seed of the bootstrap.
         """
-        return {f"{self.settings['task']['name']}_scores": scores}
+        return {f"{self.settings.task.name}_scores": scores}
+
+    def _build_with_encoder(self) -> nn.Module:
+        num_inputs = self.num_inputs()
+        if self.run.encoder is None:
+            return self.settings.network.build(num_inputs, self.num_outputs())
+        network = self.settings.network.build(num_inputs + NUM_FEATURES, self.num_outputs())
+        return join_encoder(network, self.run.encoder, self.run.num_channels, num_inputs)
+
+
+AnyTask: TypeAlias = Task[Any, Any]
+"""A task with any kind of batch and calibration: what the training loop works with."""

@@ -22,7 +22,7 @@ from quorum.core.model_files import DAMAGED, PARTS, READER
 from quorum.core.plugs import NETWORKS
 from quorum.networks import complete_network
 from quorum.networks.blocks.joined import BESIDE
-from quorum.sources.transfers import Client, TransferError
+from quorum.sources.transfers import HttpClient, TransferError
 
 # ASSUME: no network here has weights of more than 2 GB (ResNet-200 in 3D: 0.5 GB).
 MAX_BYTES = 2 << 30
@@ -148,7 +148,7 @@ def find_file(place: str, digest: str | None) -> Path:
             fix = "download the file and set start_from.weights to its path"
             with write_whole(path, is_shared=True) as temporary:
                 with reading("start_from.weights", "a file of weights", fix, TransferError):
-                    Client(STALL_S).fetch(place, temporary, limit=MAX_BYTES)
+                    HttpClient(STALL_S).fetch(place, temporary, limit=MAX_BYTES)
                 check_file(temporary, digest, place)
     elif place.startswith("package:"):
         package, _, inner = place.removeprefix("package:").partition("/")

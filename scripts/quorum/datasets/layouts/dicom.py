@@ -12,9 +12,9 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.datasets.layouts import Case, folders_in, patient_of
-from quorum.images.dicom_files import MASKS, STACKS, read_identity
+from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_identity
 from quorum.images.limits import BadFile
-from quorum.samples.shards import MAX_READERS
+from quorum.samples.sample import MAX_READERS
 from quorum.sources.local_files import read_index, walk
 
 WORDS = "DICOM files: series (CT, MR, PT) with DICOM SEG or RTSTRUCT, or a folder per class"
@@ -68,7 +68,7 @@ def list_cases(root: Path, source: dict) -> list:
     patterns = name_structures(outlines, source.get("structures"), root)
     number_of = number_readers(outlines, patterns, source.get("reader"))
     classes, cases = has_classes(root), []
-    is_stack = images["modality"].isin(STACKS)
+    is_stack = images["modality"].isin(STACK_MODALITIES)
     for uid, own in images[is_stack].groupby("series_uid", sort=False):
         drawn = drawn_on.pop(uid, [])
         known = describe(own.iloc[0], source, classes) | {"files": (own["path"].tolist(),)}
@@ -140,7 +140,7 @@ def has_classes(root: Path) -> bool:
             is_tried = num_read[place] < NUM_OF_SERIES and isinstance(name, str)
             if header := identify(folder / name) if is_tried else None:
                 num_read[place] += 1
-                if header.get("Modality") in MASKS:
+                if header.get("Modality") in MASK_MODALITIES:
                     return False
                 found.add((header.get("PatientID"), header.get("StudyInstanceUID")))
             if len({patient for patient, _ in found}) > 1 or len(found) > NUM_OF_SERIES:

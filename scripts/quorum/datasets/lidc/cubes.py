@@ -5,18 +5,18 @@ import numpy as np
 from quorum.core.errors import Dropped
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.images.geometry import Axis, Geometry, cube_geometry, to_place
-from quorum.images.outlines import Outline
+from quorum.images.contours import Contour
 from quorum.images.scans import Scan, read_cube
 from quorum.samples.consensus import staple_probability
 from quorum.samples.reader_masks import (
     NativeMasks,
-    draw_readers,
-    padded_to,
+    rasterize_readers,
+    crop_with_margin,
     paste,
-    readers_on_lattice,
+    resample_readers,
 )
 from quorum.samples.sample import GRID, TEXT, Field, Sample
-from quorum.samples.shards import MAX_READERS
+from quorum.samples.sample import MAX_READERS
 
 # Additional fields of a nodule's cube.
 FIELDS = (
@@ -40,7 +40,7 @@ LATENT = Field("latent", "uint8", GRID, "", "phantoms only: 1 inside the true su
 def make_cube(nodule, outlines: list, scan: Scan, *, shape, spacing_mm: float, padding_vox: int):
     """Return a nodule's Sample, given its row of the table nodules.
 
-    `outlines` has a list of Outline per reader, in the order of its annotation_ids, `shape` the
+    `outlines` has a list of Contour per reader, in the order of its annotation_ids, `shape` the
     cube's voxels along z, y, x; STAPLE sees the readers' box with `padding_vox`. Raises Dropped if
     the scan has no data in the cube, or no outline encloses a voxel.
     """
@@ -48,10 +48,10 @@ def make_cube(nodule, outlines: list, scan: Scan, *, shape, spacing_mm: float, p
     places = (nodule[f"center_{name}"] for name in ("row_px", "column_px", "z_mm"))
     center = raster.center_lps_mm(*places)
     cube = cube_geometry(raster.geometry, center, shape=shape, spacing_mm=spacing_mm)
-    native = draw_readers(outlines, raster, margin_mm=spacing_mm)
+    native = rasterize_readers(outlines, raster, margin_mm=spacing_mm)
     if not native.readers.any():
         raise Dropped("no voxel inside", "no reader's outline encloses a voxel")
-    block, start = padded_to(*readers_on_lattice(native, cube), padding_vox)
+    block, start = crop_with_margin(*resample_readers(native, cube), padding_vox)
     readers = paste(block, start, shape)
     image, coverage = read_cube(scan, cube)
     if not coverage.any():
@@ -62,12 +62,12 @@ def make_cube(nodule, outlines: list, scan: Scan, *, shape, spacing_mm: float, p
         "is_truncated": np.count_nonzero(readers) < np.count_nonzero(block),
         "center_lps_mm": center,
         "native_spacing_mm": np.array(raster.geometry.spacing_mm),
-        "images_uid": str(scan.first["images_uid"]),
+        "images_uid": str(scan.first_row["images_uid"]),
         **reader_labels(nodule, native),
     }
-    if isinstance(scan.first["latent"], str):
+    if isinstance(scan.first_row["latent"], str):
         labels["latent"] = latent_mask(scan, cube, str(nodule["sample_id"]))
-    ids, kind = (str(nodule["sample_id"]), str(nodule["patient_id"])), str(scan.first["data_kind"])
+    ids, kind = (str(nodule["sample_id"]), str(nodule["patient_id"])), str(scan.first_row["data_kind"])
     arrays = image[None], readers[None], native.num_readers, coverage
     return Sample(*ids, *arrays, cube, kind, labels)
 
@@ -105,23 +105,23 @@ def latent_mask(scan: Scan, cube: Geometry, sample_id: str) -> np.ndarray:
     """Return a phantom's true surface on the cube's grid: uint8 (z, y, x)."""
     from quorum.datasets.phantom.latent import read_latent
 
-    latent, z_mm = read_latent(scan.first["latent"], sample_id)
+    latent, z_mm = read_latent(scan.first_row["latent"], sample_id)
     spacing = scan.raster.geometry.spacing_mm
     pad = np.ceil(np.divide(cube.spacing_mm, spacing)).astype(int) + 1
     mask = np.pad(latent.mask, [(width, width) for width in pad])
     first = latent.start_zyx - pad
     slices, *in_plane = zip(first, first + mask.shape, strict=True)
-    known = Axis.uneven(scan.raster.place_of_z(z_mm), spacing[0])
+    known = Axis.uneven(scan.raster.z_to_position(z_mm), spacing[0])
     axis_z = Axis.uneven([to_place(known, index) for index in range(*slices)], spacing[0])
     native = NativeMasks(mask.astype(np.uint8), 1, scan.raster.part(axis_z, *in_plane))
-    block, start = readers_on_lattice(native, cube)
+    block, start = resample_readers(native, cube)
     return paste(block, start, cube.shape)
 
 
 def outlines_of(row: dict) -> list:
-    """Return a nodule's outlines, one list of Outline per reader, from its row of the list."""
+    """Return a nodule's outlines, one list of Contour per reader, from its row of the list."""
     return [
-        [Outline(z_mm, is_inclusion, np.asarray(rows), np.asarray(columns))
+        [Contour(z_mm, is_inclusion, np.asarray(rows), np.asarray(columns))
          for z_mm, is_inclusion, rows, columns in own]
         for own in row["outlines"]
     ]  # fmt: skip

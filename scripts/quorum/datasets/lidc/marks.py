@@ -1,112 +1,207 @@
-"""Readers' marks of one series: their points, the gaps between them in mm, shared voxels."""
+"""The geometry of readers' marks: their points, the gaps between them, and shared voxels."""
 
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
+import pandas as pd
+import scipy  # loads its parts on first use
 
-from quorum.datasets.lidc.pylidc_grouping import distances
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.images.contours import Contour, contours_by_annotation, slice_masks
 from quorum.images.geometry import nearest_index
-from quorum.images.outlines import outlines_by_annotation, slice_masks
 
-ROW_STRIDE, SLICE_STRIDE = 1 << 14, 1 << 28
+# A voxel's slice, row and column are packed into one integer. No image has 16,384 rows or columns.
+_ROW_STRIDE = 1 << 14
+_SLICE_STRIDE = 1 << 28
+
+Links: TypeAlias = dict[tuple[int, int], float]
+"""The gap [mm] between linked marks, by their two indices, the smaller one first."""
+
+
+@dataclass(frozen=True)
+class AnnotationTables:
+    """The four tables of these names, which together say what was drawn where."""
+
+    annotations: pd.DataFrame
+    contours: pd.DataFrame
+    slices: pd.DataFrame
+    series: pd.DataFrame
 
 
 class Mark(NamedTuple):
-    """One reader's mark in one series."""
+    """One reader's contours of one nodule.
+
+    Attributes:
+        annotation_id: Its id in the table `annotations`.
+        session: The reader, as a reading session of the series, from 1.
+        points_mm: All points, (points, 3): row and column times the pixel spacing, and z.
+        contours: The contours.
+    """
 
     annotation_id: str
-    session: int  # the reader: a reading session of the series, from 1
-    points_mm: np.ndarray  # float (points, 3): row and column times the pixel spacing, and z
-    outlines: list  # of quorum.images.outlines.Outline
+    session: int
+    points_mm: FloatArray
+    contours: list[Contour]
+
+
+class MarkedSeries(NamedTuple):
+    """The marks of one series, and their positions in the table `annotations`."""
+
+    patient_id: str
+    series_uid: str
+    table_rows: IntArray
+    marks: list[Mark]
 
 
 class Overlap(NamedTuple):
-    """Voxels shared by two marks: IoU, and the fraction of the first that the second covers."""
+    """The voxels that two marks share: over their union, and over the first mark's."""
 
     iou: float
-    held: float
+    share_of_first: float
 
 
-def z_by_series(slices) -> dict:
-    """Return z of each series' slices, ascending: float (slices,) [mm]."""
-    return {uid: z.to_numpy(float) for uid, z in slices.groupby("series_uid")["z_mm"]}
+class EnclosedPixels(NamedTuple):
+    """The pixels inside one reader's contours; each array is (pixels,)."""
+
+    z_mm: FloatArray
+    rows: IntArray
+    columns: IntArray
 
 
-def marks_by_series(annotations, contours, series):
-    """Yield (patient, UID) of each annotated series, its rows in the table, and their Marks."""
-    outlines = outlines_by_annotation(contours, annotations["annotation_id"])
-    pixel_mm = series.set_index("series_uid")["pixel_spacing_mm"].to_dict()
-    ids, sessions = (annotations[key].to_numpy(object) for key in ("annotation_id", "session"))
-    by_series = annotations.groupby(["patient_id", "series_uid"]).indices
-    for names, rows in sorted(by_series.items()):
-        size = pixel_mm[names[1]]
-        yield names, rows, [make_mark(ids[k], sessions[k], outlines[ids[k]], size) for k in rows]
+def z_by_series(slices: pd.DataFrame) -> dict[str, FloatArray]:
+    """Return the ascending z [mm] of each series' slices, from the table `slices`."""
+    return {uid: z_mm.to_numpy(float) for uid, z_mm in slices.groupby("series_uid")["z_mm"]}
 
 
-def make_mark(annotation_id: str, session: int, outlines: list, pixel_spacing_mm: float) -> Mark:
-    """Return a Mark with its outlines' points in mm."""
-    points_mm = outline_points(outlines) * (pixel_spacing_mm, pixel_spacing_mm, 1)
-    return Mark(annotation_id, session, points_mm, outlines)
+def marks_by_series(tables: AnnotationTables) -> Iterator[MarkedSeries]:
+    """Yield the marks of each annotated series, sorted by patient and series."""
+    annotations = tables.annotations
+    contours_of = contours_by_annotation(tables.contours, annotations["annotation_id"])
+    pixel_mm = tables.series.set_index("series_uid")["pixel_spacing_mm"].to_dict()
+    ids = annotations["annotation_id"].to_numpy(object)
+    sessions = annotations["session"].to_numpy(object)
+    rows_by_series = annotations.groupby(["patient_id", "series_uid"]).indices
+    for (patient_id, uid), rows in sorted(rows_by_series.items()):
+        marks = [make_mark(ids[k], sessions[k], contours_of[ids[k]], pixel_mm[uid]) for k in rows]
+        yield MarkedSeries(patient_id, uid, rows, marks)
 
 
-def outline_points(outlines: list) -> np.ndarray:
-    """Return row, column and z [mm] of all points of a reader's outlines: float (points, 3)."""
-    parts = [(one.rows, one.columns, np.full(len(one.rows), one.z_mm)) for one in outlines]
-    return np.hstack(parts).T
+def make_mark(
+    annotation_id: str, session: int, contours: list[Contour], pixel_spacing_mm: float
+) -> Mark:
+    """Return a mark, with the points of its contours converted to mm."""
+    points_mm = contour_points(contours) * (pixel_spacing_mm, pixel_spacing_mm, 1)
+    return Mark(annotation_id, session, points_mm, contours)
 
 
-def voxel_points(outlines: list, slice_z_mm: np.ndarray) -> np.ndarray:
-    """Return the points as voxel indices: row, column, nearest slice."""
-    points = outline_points(outlines)
+def contour_points(contours: Sequence[Contour]) -> FloatArray:
+    """Return all points of the contours, (points, 3): row, column and z [mm]."""
+    points = [
+        (contour.rows, contour.columns, np.full(len(contour.rows), contour.z_mm))
+        for contour in contours
+    ]
+    return np.hstack(points).T
+
+
+def voxel_points(contours: Sequence[Contour], slice_z_mm: FloatArray) -> FloatArray:
+    """Return all points of the contours, (points, 3): row, column and the nearest slice."""
+    points = contour_points(contours)
     points[:, 2] = nearest_index(points[:, 2], slice_z_mm)
     return points
 
 
-def pixel_ranges(outlines: list) -> list:
-    """Return the half-open ranges of rows and of columns that contain all points of outlines."""
-    rows, columns, _ = outline_points(outlines).astype(int).T.tolist()
-    return [(min(values), max(values) + 1) for values in (rows, columns)]
+def pixel_ranges(contours: Sequence[Contour]) -> tuple[tuple[int, int], tuple[int, int]]:
+    """Return the half-open ranges of rows and of columns that contain all points."""
+    rows = np.concatenate([contour.rows for contour in contours])
+    columns = np.concatenate([contour.columns for contour in contours])
+    return (int(rows.min()), int(rows.max()) + 1), (int(columns.min()), int(columns.max()) + 1)
 
 
-def outlined_pixels(outlines: list) -> tuple:
-    """Return z [mm], row and column of the pixels that one reader's outlines enclose."""
-    ranges = pixel_ranges(outlines)
-    masks = slice_masks(outlines, *ranges)
-    found = [np.argwhere(mask) for mask in masks.values()]
-    z_mm = np.repeat(list(masks), [len(pixels) for pixels in found])
-    rows, columns = (np.concatenate(found) + [low for low, _ in ranges]).T
-    return z_mm, rows, columns
+def enclosed_pixels(contours: Sequence[Contour]) -> EnclosedPixels:
+    """Return the pixels that one reader's contours enclose."""
+    row_range, column_range = pixel_ranges(contours)
+    masks = slice_masks(contours, row_range, column_range)
+    pixels_per_slice = [np.argwhere(mask) for mask in masks.values()]
+    z_mm = np.repeat(list(masks), [len(pixels) for pixels in pixels_per_slice])
+    rows, columns = np.concatenate(pixels_per_slice).T
+    return EnclosedPixels(z_mm, rows + row_range[0], columns + column_range[0])
 
 
-def mark_voxels(mark: Mark, slice_z_mm: np.ndarray) -> np.ndarray:
-    """Return a mark's enclosed voxels as sorted codes; if there are none, its outlines' points."""
-    z_mm, rows, columns = outlined_pixels(mark.outlines)
+def mark_voxels(mark: Mark, slice_z_mm: FloatArray) -> IntArray:
+    """Return a mark's voxels as sorted codes, (voxels,). If it encloses none, its points count."""
+    z_mm, rows, columns = enclosed_pixels(mark.contours)
     if not len(rows):
-        rows, columns, z_mm = outline_points(mark.outlines).T
-    codes = nearest_index(z_mm, slice_z_mm) * SLICE_STRIDE + rows * ROW_STRIDE + columns
-    return np.unique(codes.astype(np.int64))
+        rows, columns, z_mm = contour_points(mark.contours).T
+    codes = nearest_index(z_mm, slice_z_mm) * _SLICE_STRIDE + rows * _ROW_STRIDE + columns
+    return np.unique(np.asarray(codes, np.int64))
 
 
-def measure_overlap(first: np.ndarray, second: np.ndarray) -> Overlap:
-    """Return the overlap of two marks, given their voxels from `mark_voxels`."""
-    shared = len(np.intersect1d(first, second, assume_unique=True))
-    return Overlap(shared / (len(first) + len(second) - shared), shared / len(first))
+def measure_overlap(first: IntArray, second: IntArray) -> Overlap:
+    """Return the overlap of two marks, given their `mark_voxels`."""
+    num_shared = len(np.intersect1d(first, second, assume_unique=True))
+    num_in_either = len(first) + len(second) - num_shared
+    return Overlap(iou=num_shared / num_in_either, share_of_first=num_shared / len(first))
 
 
-def linked_pairs(marks: list, reach_mm: float, slice_z_mm: np.ndarray) -> dict:
-    """Return the pairs of a series' marks that share a voxel or are within reach of each other.
+def find_links(marks: Sequence[Mark], reach_mm: float, slice_z_mm: FloatArray) -> Links:
+    """Return the pairs of a series' marks that are within reach of each other, or share a voxel.
 
-    By their indices, smaller first: the gap in mm between the outlines' points (0 if one mark is
-    inside the other, farther than the reach from its outline).
+    The gap is that between the contours' points. It is 0 if one mark lies so deep inside the other
+    that their contours are out of reach.
     """
     if len(marks) < 2:
         return {}
     points = [mark.points_mm for mark in marks]
-    gap_mm = distances(points, reach_mm)
-    pairs = {(i, j): float(gap_mm[i, j]) for i, j in np.argwhere(np.isfinite(gap_mm)).tolist()}
-    low, high = (np.array([getattr(p, end)(axis=0) for p in points]) for end in ("min", "max"))
-    do_boxes_meet = np.triu((low[:, None] <= high).all(-1) & (low <= high[:, None]).all(-1), k=1)
-    others = [pair for pair in map(tuple, np.argwhere(do_boxes_meet)) if pair not in pairs]
-    voxels = {k: mark_voxels(marks[k], slice_z_mm) for k in {k for pair in others for k in pair}}
-    inside = [(i, j) for i, j in others if measure_overlap(voxels[i], voxels[j]).iou > 0]
-    return pairs | dict.fromkeys(inside, 0.0)
+    gaps_mm = nearest_distances(points, reach_mm)
+    links = {(i, j): float(gaps_mm[i, j]) for i, j in np.argwhere(np.isfinite(gaps_mm)).tolist()}
+
+    low, high = _bounding_boxes(points)
+    do_boxes_meet = (low[:, None] <= high).all(-1) & (low <= high[:, None]).all(-1)
+    for i, j in np.argwhere(np.triu(do_boxes_meet, k=1)).tolist():
+        if (i, j) in links:
+            continue
+        first = mark_voxels(marks[i], slice_z_mm)
+        second = mark_voxels(marks[j], slice_z_mm)
+        if measure_overlap(first, second).iou > 0:
+            links[i, j] = 0.0
+    return links
+
+
+def nearest_distances(clouds: Sequence[FloatArray], reach: float) -> FloatArray:
+    """Return the smallest distance between each two clouds of points.
+
+    Args:
+        clouds: The points of each annotation, (points, 3).
+        reach: Pairs whose bounding boxes are farther apart are never measured.
+
+    Returns:
+        Distances above the diagonal, (clouds, clouds). The rest, and those over `reach`, are inf.
+    """
+    low, high = _bounding_boxes(clouds)
+    box_gaps = np.maximum(low[:, None] - high[None], low[None] - high[:, None]).clip(min=0)
+    is_near = np.triu((box_gaps**2).sum(axis=-1) <= reach**2, k=1)
+    # The tree's limit is exclusive, but a pair exactly at `reach` must be found too.
+    limit = np.nextafter(reach, np.inf)
+    distances = np.full(is_near.shape, np.inf)
+    trees = {}
+    for i, j in np.argwhere(is_near):
+        small, large = sorted((i, j), key=lambda k: len(clouds[k]))
+        is_in_reach = (clouds[small] >= low[large] - reach) & (clouds[small] <= high[large] + reach)
+        candidates = clouds[small][is_in_reach.all(axis=1)]
+        if not len(candidates):
+            continue
+        if large not in trees:
+            trees[large] = scipy.spatial.cKDTree(
+                clouds[large], balanced_tree=False, compact_nodes=False
+            )
+        to_nearest, _ = trees[large].query(candidates, distance_upper_bound=limit)
+        distances[i, j] = to_nearest.min()
+    return distances
+
+
+def _bounding_boxes(clouds: Sequence[FloatArray]) -> tuple[FloatArray, FloatArray]:
+    low = np.array([points.min(axis=0) for points in clouds])
+    high = np.array([points.max(axis=0) for points in clouds])
+    return low, high

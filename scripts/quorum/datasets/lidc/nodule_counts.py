@@ -9,7 +9,7 @@ import pandas as pd
 from scipy.sparse.csgraph import connected_components
 
 from quorum.core.table_schemas import column_names
-from quorum.images.outlines import pieces_of
+from quorum.images.contours import pieces_of
 
 FOUR = 4
 MAX_THICKNESS_MM = 2.5

@@ -10,12 +10,12 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.cubes import FIELDS, LATENT, make_cube, outlines_of
 from quorum.datasets.lidc.ratings import MIDDLE, RATINGS
-from quorum.images.outlines import outlines_by_annotation
+from quorum.images.contours import contours_by_annotation
 from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
 from quorum.images.scans import choose_scan
 from quorum.samples.consensus import STAPLE_RULE, TIE_RULE
 from quorum.samples.sample import Sample
-from quorum.samples.shards import MAX_READERS
+from quorum.samples.sample import MAX_READERS
 
 SOURCE = "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
 KEYS = {}
@@ -46,7 +46,7 @@ def list_samples(source: dict, tables: dict) -> pd.DataFrame:
     nodules = read_table(tables["nodules"], "nodules")
     series = read_table(tables["series"], "series").set_index("series_uid")
     wanted = {name for ids in nodules["annotation_ids"] for name in ids}
-    outlines = outlines_by_annotation(read_table(tables["contours"], "contours"), wanted)
+    outlines = contours_by_annotation(read_table(tables["contours"], "contours"), wanted)
     scans = series.loc[nodules["series_uid"], ["manufacturer", "slice_thickness_mm"]]
     own = nodules[["diameter_mm", *(f"{name}_median" for name in RATINGS)]]
     about = pd.concat([own.reset_index(drop=True), scans.reset_index(drop=True)], axis=1)

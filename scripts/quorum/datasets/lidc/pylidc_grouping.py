@@ -1,73 +1,77 @@
-"""Group the annotations that outline the same nodule by exactly pylidc's rule, but faster.
+"""Group the annotations of the same nodule by exactly pylidc's rule, but faster.
 
 pylidc's `Scan.cluster_annotations` measures the smallest distance between two annotations' points
 (inclusions and exclusions) in voxel indices: row, column, index of the nearest slice. It merges
 annotations whose distance is within a tolerance, which starts at the slice thickness in mm and
 shrinks by a factor of 0.9, down to 0.1, while any group of the series has more than four. So it
 compares indices with millimetres; we reproduce this quirk, and the report mentions it.
+
+Source: pylidc 0.2.3 (Hancock & Magnan 2016, doi 10.1117/1.JMI.3.4.044504).
 """
+
+from collections.abc import Sequence
 
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.core.files import sha256_text
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.datasets.lidc.marks import (
+    AnnotationTables,
+    marks_by_series,
+    nearest_distances,
+    voxel_points,
+    z_by_series,
+)
+from quorum.datasets.lidc.nodule_table import Grouping
+from quorum.datasets.lidc.ratings import NUM_READERS
 
-# ASSUME: voxel indices are compared with a tolerance in mm, as pylidc 0.2.3 does (FACTS: 2651
+# ASSUME: voxel indices are compared with a tolerance in mm, as pylidc 0.2.3 does (measured: 2651
 # groups, 897 of exactly four)
-SHRINK = 0.9
-MIN_TOLERANCE = 0.1
-MAX_READERS = 4
+_SHRINK_FACTOR = 0.9
+_MIN_TOLERANCE = 0.1
 
 
-def group_series(points: list, tolerance: float) -> tuple:
-    """Return the group of each annotation of one series, and whether none has more than four.
+def group_like_pylidc(tables: AnnotationTables, *, is_in_mm: bool = False) -> Grouping:
+    """Group the annotations of all series.
 
-    `points` has each annotation's points as voxel indices, int (points, 3): row, column, slice. The
-    first `tolerance`, the slice thickness in mm, is compared with distances in voxel indices.
+    If a series keeps a group of more than four, all of its annotations are unresolved.
+
+    Args:
+        tables: The annotations and their geometry.
+        is_in_mm: Measure distances in mm, as if pylidc didn't mix the units.
     """
-    distance = distances(points, tolerance)
+    thickness_mm = tables.series.set_index("series_uid")["slice_thickness_mm"].to_dict()
+    slice_z_mm = z_by_series(tables.slices)
+    labels = np.zeros(len(tables.annotations), int)
+    is_unresolved = np.zeros(len(tables.annotations), bool)
+    for series in marks_by_series(tables):
+        uid = series.series_uid
+        if is_in_mm:
+            points = [mark.points_mm for mark in series.marks]
+        else:
+            points = [voxel_points(mark.contours, slice_z_mm[uid]) for mark in series.marks]
+        series_labels, is_resolved = group_series(points, thickness_mm[uid])
+        labels[series.table_rows] = series_labels
+        is_unresolved[series.table_rows] = not is_resolved
+    return Grouping(tables.annotations, labels, is_unresolved)
+
+
+def group_series(points: Sequence[FloatArray], tolerance: float) -> tuple[IntArray, bool]:
+    """Group the annotations of one series.
+
+    Args:
+        points: Each annotation's points as voxel indices, (points, 3): row, column, slice.
+        tolerance: The first tolerance: the slice thickness [mm].
+
+    Returns:
+        Each annotation's group, (annotations,), and whether no group has more than four.
+    """
+    distances = nearest_distances(points, tolerance)
     while True:
-        labels = scipy.sparse.csgraph.connected_components(distance <= tolerance, directed=False)[1]
-        if np.bincount(labels).max() <= MAX_READERS:
+        is_linked = distances <= tolerance
+        _, labels = scipy.sparse.csgraph.connected_components(is_linked, directed=False)
+        if np.bincount(labels).max() <= NUM_READERS:
             return labels, True
-        if tolerance * SHRINK < MIN_TOLERANCE:
+        if tolerance * _SHRINK_FACTOR < _MIN_TOLERANCE:
             return labels, False
-        tolerance *= SHRINK
-
-
-def distances(points: list, reach: float) -> np.ndarray:
-    """Return the smallest distance between two annotations' points: (annotations, annotations).
-
-    Only the half above the diagonal is set, the rest and all distances over `reach` are infinite.
-    Pairs whose bounding boxes are farther apart are never measured.
-    """
-    low = np.array([p.min(axis=0) for p in points])
-    high = np.array([p.max(axis=0) for p in points])
-    gap = np.maximum(low[:, None] - high[None], low[None] - high[:, None]).clip(min=0)
-    is_near = np.triu((gap**2).sum(axis=-1) <= reach**2, k=1)
-    found, trees = np.full(is_near.shape, np.inf), {}
-    for i, j in np.argwhere(is_near):
-        small, large = (i, j) if len(points[i]) <= len(points[j]) else (j, i)
-        candidates = points[small]
-        within = (candidates >= low[large] - reach) & (candidates <= high[large] + reach)
-        candidates = candidates[within.all(axis=1)]
-        if not len(candidates):
-            continue
-        if large not in trees:
-            options = {"balanced_tree": False, "compact_nodes": False}
-            trees[large] = scipy.spatial.cKDTree(points[large], **options)
-        # The limit is exclusive, but a pair exactly at `reach` must be found too.
-        bound = np.nextafter(reach, np.inf)
-        found[i, j] = trees[large].query(candidates, distance_upper_bound=bound)[0].min()
-    return found
-
-
-def sort_ids(annotation_ids) -> list:
-    """Return annotation ids in order: numerically if all are digits, otherwise as text."""
-    ids = [str(annotation_id) for annotation_id in annotation_ids]
-    return sorted(ids, key=int) if all(name.isdigit() for name in ids) else sorted(ids)
-
-
-def sample_id(series_uid: str, annotation_ids) -> str:
-    """Return a nodule's stable id: 8 hex of its series' SHA-256, and 8 of its annotation ids'."""
-    return f"{sha256_text(series_uid)[-8:]}-{sha256_text(' '.join(sort_ids(annotation_ids)))[:8]}"
+        tolerance *= _SHRINK_FACTOR

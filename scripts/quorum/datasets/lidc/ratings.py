@@ -1,66 +1,106 @@
-"""The nine ratings of a nodule, with their scales.
+"""The nine ratings of a nodule, their scales, and labels derived from them.
 
-The rules derive the suspicion of malignancy from the readers' ratings, as in the literature; it is
-not pathology.
+The labels stand for the readers' suspicion of malignancy, as in the literature. It is not
+pathology.
 
 Source: Armato et al. 2011 (doi 10.1118/1.3528204) and the LIDC-IDRI XML schema.
 """
 
-from functools import partial
+import math
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Final, Literal, TypeAlias
 
 import numpy as np
+from numpy.typing import ArrayLike
+
+from quorum.core.arrays import FloatArray
+
+NUM_READERS = 4
+"""Radiologists who read each scan."""
 
 # ASSUME: lobulation and spiculation are used as stored, although about 100 of the first 399 cases
 # have inverted scales, because it isn't known which ones (TCIA's LIDC-IDRI page)
-RATINGS = (
-    "subtlety", "internal_structure", "calcification", "sphericity", "margin", "lobulation",
-    "spiculation", "texture", "malignancy",
-)  # fmt: skip
-SCALES = dict.fromkeys(RATINGS, (1, 2, 3, 4, 5))
-SCALES |= {"internal_structure": (1, 2, 3, 4), "calcification": (1, 2, 3, 4, 5, 6)}
+SCALES: dict[str, tuple[int, ...]] = {
+    "subtlety": (1, 2, 3, 4, 5),
+    "internal_structure": (1, 2, 3, 4),
+    "calcification": (1, 2, 3, 4, 5, 6),
+    "sphericity": (1, 2, 3, 4, 5),
+    "margin": (1, 2, 3, 4, 5),
+    "lobulation": (1, 2, 3, 4, 5),
+    "spiculation": (1, 2, 3, 4, 5),
+    "texture": (1, 2, 3, 4, 5),
+    "malignancy": (1, 2, 3, 4, 5),
+}
+"""The levels of each rating."""
+RATINGS = tuple(SCALES)
+"""The ratings' names, in the order in which tables and shards store them."""
+MIDDLE = 3
+"""The malignancy rating "indeterminate"."""
+
+# ASSUME: texture runs from 1 (ground glass) over 3 (part solid) to 5 (solid); the limits are
+# half-way between the levels 2, 3 and 4 (choice)
+TEXTURES = ((2.5, "ground glass"), (3.5, "part-solid"), (math.inf, "solid"))
+"""The upper limit of the mean texture rating, and the name, of each kind of nodule."""
+
+Suspicion: TypeAlias = Literal["suspicious", "unsuspicious", "dropped"]
+SUSPICIOUS: Final = "suspicious"
+UNSUSPICIOUS: Final = "unsuspicious"
+DROPPED: Final = "dropped"
 
 
-def is_out_of_range(ratings) -> bool:
-    """Return whether any rating, by its name, is outside its scale; missing ones don't count."""
+@dataclass(frozen=True)
+class LabelRule:
+    """A way to label a nodule by its malignancy ratings.
+
+    Attributes:
+        average: Combines the ratings. A result above 3 is suspicious, one below is not.
+        label_of_middle: The label for a result of exactly 3.
+    """
+
+    average: Callable[[FloatArray], float | np.floating]
+    label_of_middle: Suspicion
+
+    def __call__(self, ratings: ArrayLike) -> Suspicion:
+        """Return the label for one nodule's ratings, (readers,); missing ones are nan."""
+        values = np.asarray(ratings, float)
+        values = values[np.isfinite(values)]
+        if not len(values):
+            return DROPPED
+        average = self.average(values)
+        if average == MIDDLE:
+            return self.label_of_middle
+        return SUSPICIOUS if average > MIDDLE else UNSUSPICIOUS
+
+
+def is_out_of_range(ratings: Mapping[str, float | None]) -> bool:
+    """Return whether any rating is outside its scale. Missing ones (None or nan) don't count."""
     return any(
-        value is not None and value == value and value not in SCALES[name]
+        value is not None and not math.isnan(value) and value not in SCALES[name]
         for name, value in ratings.items()
     )
 
 
-# ASSUME: texture runs from 1 (ground glass) over 3 (part solid) to 5 (solid); the limits are
-# half-way between the levels 2, 3 and 4 (choice)
-TEXTURES = ((2.5, "ground glass"), (3.5, "part-solid"), (np.inf, "solid"))
-
-
 def texture_name(rating: float) -> str:
-    """Return the word for a mean rating of texture."""
+    """Return "ground glass", "part-solid" or "solid" for a mean rating of texture."""
     return next(name for limit, name in TEXTURES if rating < limit)
 
 
-SUSPICIOUS, UNSUSPICIOUS, DROPPED = "suspicious", "unsuspicious", "dropped"
-MIDDLE = 3
+def lidc_name(rating: str) -> str:
+    """Return a rating's name as LIDC's XML and pylidc's database spell it."""
+    return "internalStructure" if rating == "internal_structure" else rating
 
 
-def label(average, middle: str, ratings) -> str:
-    """Return the label for an average of ratings; `middle` is that for exactly 3."""
-    ratings = np.asarray(ratings, float)[np.isfinite(ratings)]
-    if not len(ratings):
-        return DROPPED
-    value = average(ratings)
-    return middle if value == MIDDLE else SUSPICIOUS if value > MIDDLE else UNSUSPICIOUS
+def _majority_vote(ratings: FloatArray) -> float:
+    """Return more than 3 if more ratings are above 3 than below it, and 3 for a tie."""
+    return MIDDLE + float(np.sign(ratings - MIDDLE).mean())
 
 
-def majority(ratings) -> float:
-    """Return 3 for a tie between ratings above and below it, otherwise something above or below."""
-    return MIDDLE + np.sign(ratings - MIDDLE).mean()
-
-
-# Each takes a nodule's malignancy ratings, with nan if missing.
 RULES = {
-    "median_without_3": partial(label, np.median, DROPPED),
-    "median_3_unsuspicious": partial(label, np.median, UNSUSPICIOUS),
-    "median_3_suspicious": partial(label, np.median, SUSPICIOUS),
-    "mean_without_3": partial(label, np.mean, DROPPED),
-    "majority_of_decided": partial(label, majority, DROPPED),
+    "median_without_3": LabelRule(np.median, DROPPED),
+    "median_3_unsuspicious": LabelRule(np.median, UNSUSPICIOUS),
+    "median_3_suspicious": LabelRule(np.median, SUSPICIOUS),
+    "mean_without_3": LabelRule(np.mean, DROPPED),
+    "majority_of_decided": LabelRule(_majority_vote, DROPPED),
 }
+"""The rules found in the literature, by name."""

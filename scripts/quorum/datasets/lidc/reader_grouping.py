@@ -1,220 +1,342 @@
-"""Group the marks that outline the same nodule, with at most one annotation per reader.
+"""Group the marks of the same nodule, with at most one annotation per reader.
 
-1. Two marks are linked if they share a voxel, or if their outlines come within one slice spacing of
+1. Two marks are linked if they share a voxel, or if their contours come within one slice spacing of
    each other, in mm.
 2. Marks of different readers that are connected by links, directly or indirectly, form a cluster. A
    cluster in which no reader has two marks is a nodule.
 3. In other clusters, pieces by the same reader are merged first: two marks of a reader are pieces
    of one nodule if, among the other readers who overlap either, more than half have a single mark
    that covers both (contains at least half of the voxels of each). If two marks of a reader share
-   voxels, that reader outlined one nodule twice, and the larger one is kept.
+   voxels, that reader drew one nodule twice, and the larger one is kept.
 4. Then marks of different readers are merged along the links, best overlap first, as long as no
    reader gets two annotations; links refused for that reason are listed. A refused link is open if
    it is nearly as good as the best accepted one there; both nodules are then unresolved, unless
    config/overrides.csv decides.
 """
 
-from itertools import combinations, pairwise, permutations
-from typing import NamedTuple
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import combinations, pairwise, permutations, product
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 from scipy.cluster.hierarchy import DisjointSet
 
+from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.errors import InputError
-from quorum.datasets.lidc.marks import linked_pairs, mark_voxels, measure_overlap
+from quorum.datasets.lidc.marks import Links, Mark, find_links, mark_voxels, measure_overlap
 
 # ASSUME: a mark covers a piece if it contains at least half of the piece's voxels, and a majority
 # of the other readers decides what is a piece (our choice; the report counts the affected nodules)
-MIN_HELD = 0.5
+_MIN_COVERED_SHARE = 0.5
 # ASSUME: a refused link is open if its IoU is at least 0.8 of that of the link by which one of its
 # two marks was assigned (our choice: both options are then about equally good)
-OPEN_SHARE = 0.8
+_OPEN_IOU_RATIO = 0.8
+
+Action: TypeAlias = Literal["together", "apart"]
+DecisionKind: TypeAlias = Literal["joined_pieces", "outlined_twice", "refused_link", "override"]
+_Unit: TypeAlias = tuple[int, ...]
+"""One reader's pieces of one nodule, as indices of marks. Most units have a single piece."""
+
+
+class Override(NamedTuple):
+    """A reviewer's verdict that some annotations belong together, or apart."""
+
+    action: Action
+    annotation_ids: list[str]
 
 
 class Decision(NamedTuple):
-    """A decision about marks in one series."""
+    """A decision about some marks of one series.
 
-    decision: str  # joined_pieces, outlined_twice, refused_link or override
-    annotation_ids: list  # for outlined_twice, the kept one first
+    Attributes:
+        decision: What was decided.
+        annotation_ids: The marks; for `outlined_twice`, the kept one is first.
+        iou: Their overlap.
+        gap_mm: The distance between their contours.
+        is_open: Whether it is a refused link that is nearly as good as an accepted one.
+    """
+
+    decision: DecisionKind
+    annotation_ids: list[str]
     iou: float
     gap_mm: float
-    is_open: bool  # a refused link that is nearly as good as an accepted one
+    is_open: bool
 
 
-class SeriesGroups(NamedTuple):
-    """The nodules of one series: annotations by session (pieces joined by `+`), and decisions."""
+@dataclass
+class SeriesGroups:
+    """The nodules of one series.
 
-    nodules: list
-    is_unresolved: list
-    decisions: list
+    Attributes:
+        nodules: Each nodule's annotation ids, in the order of sessions; pieces are joined by `+`.
+        is_unresolved: Whether each nodule has an open link.
+        decisions: All decisions on the way.
+    """
+
+    nodules: list[list[str]] = field(default_factory=list)
+    is_unresolved: list[bool] = field(default_factory=list)
+    decisions: list[Decision] = field(default_factory=list)
+
+    def extend(self, other: "SeriesGroups") -> None:
+        """Append the nodules and decisions of another part of the series."""
+        self.nodules += other.nodules
+        self.is_unresolved += other.is_unresolved
+        self.decisions += other.decisions
 
 
-def group_readers(marks: list, slice_z_mm, overrides=(), *, joins: bool = True) -> SeriesGroups:
-    """Group the Marks of one series, whose slices' z is ascending.
+def group_readers(
+    marks: Iterable[Mark],
+    slice_z_mm: FloatArray,
+    overrides: Sequence[Override] = (),
+    *,
+    join_pieces: bool = True,
+) -> SeriesGroups:
+    """Group the marks of one series into nodules. Their order doesn't matter.
 
-    `overrides` has `together` or `apart`, and the annotations that were reviewed. Without `joins`,
-    step 3 is skipped, to measure the effect of merging pieces.
+    Args:
+        marks: The marks.
+        slice_z_mm: The ascending z of the series' slices.
+        overrides: Reviewed decisions, about this series or any other.
+        join_pieces: If not, step 3 is skipped, to measure its effect.
+
+    Raises:
+        InputError: If an override can't be followed.
     """
     marks = sorted(marks, key=lambda mark: mark.annotation_id)
-    slice_z_mm = np.asarray(slice_z_mm, float)
-    # ASSUME: outlines on neighbouring slices touch, so the reach is one slice spacing in mm
+    # ASSUME: contours on neighbouring slices touch, so the reach is one slice spacing in mm
     # (measured: any reach from 0.7 to 3 mm gives the same number of nodules)
     reach_mm = float(np.median(np.diff(slice_z_mm))) if len(slice_z_mm) > 1 else 1.0
-    pairs = linked_pairs(marks, reach_mm, slice_z_mm)
-    place_of = {mark.annotation_id: place for place, mark in enumerate(marks)}
-    # Marks of one reader aren't connected by their own link, only through other readers' marks.
-    edges = [(i, j) for i, j in pairs if marks[i].session != marks[j].session]
-    for action, ids in overrides:
-        if action == "together":
-            edges += pairwise(place_of[name] for name in ids if name in place_of)
-    groups = SeriesGroups([], [], [])
-    for places in connected(range(len(marks)), edges):
-        members = [marks[place] for place in places]
-        names = {mark.annotation_id for mark in members}
-        decided = [(action, ids) for action, ids in overrides if len(names & set(ids)) > 1]
-        if len({mark.session for mark in members}) == len(members) and not decided:
-            by_session = sorted(members, key=lambda mark: mark.session)
-            groups.nodules.append([mark.annotation_id for mark in by_session])
+    links = find_links(marks, reach_mm, slice_z_mm)
+
+    groups = SeriesGroups()
+    for indices in _find_clusters(marks, links, overrides):
+        members = [marks[k] for k in indices]
+        ids = {mark.annotation_id for mark in members}
+        relevant = [rule for rule in overrides if len(ids & set(rule.annotation_ids)) > 1]
+        has_reader_twice = len({mark.session for mark in members}) < len(members)
+        if has_reader_twice or relevant:
+            cluster = _Cluster(members, _links_within(links, indices), slice_z_mm, relevant)
+            groups.extend(cluster.resolve(join_pieces=join_pieces))
+        else:
+            members.sort(key=lambda mark: mark.session)
+            groups.nodules.append([mark.annotation_id for mark in members])
             groups.is_unresolved.append(False)
-            continue
-        own = {pair: gap for pair, gap in pairs.items() if set(pair) <= set(places)}
-        links = {(places.index(i), places.index(j)): gap for (i, j), gap in own.items()}
-        found = Cluster(members, links, slice_z_mm, decided).resolve(joins)
-        for ours, more in zip(groups, found, strict=True):
-            ours.extend(more)
     return groups
 
 
-def connected(places, edges: list) -> list:
-    """Return the places in tuples, each with all that edges connect."""
-    sets = DisjointSet(places)
-    for pair in edges:
-        sets.merge(*pair)
-    return [tuple(sorted(own)) for own in sets.subsets()]
+def _find_clusters(
+    marks: Sequence[Mark], links: Links, overrides: Sequence[Override]
+) -> list[tuple[int, ...]]:
+    # Marks of one reader aren't connected by their own link, only through other readers' marks.
+    edges = [(i, j) for i, j in links if marks[i].session != marks[j].session]
+    index_of = {mark.annotation_id: index for index, mark in enumerate(marks)}
+    for override in overrides:
+        if override.action == "together":
+            ids = [name for name in override.annotation_ids if name in index_of]
+            edges += pairwise(index_of[name] for name in ids)
+    return _connected_components(range(len(marks)), edges)
 
 
-class Cluster:
-    """Linked marks in which some reader has two or more, to be separated.
+def _connected_components(
+    nodes: Iterable[int], edges: Iterable[tuple[int, int]]
+) -> list[tuple[int, ...]]:
+    components = DisjointSet(nodes)
+    for i, j in edges:
+        components.merge(i, j)
+    return [tuple(sorted(component)) for component in components.subsets()]
 
-    `links` has the gaps in mm of the linked pairs, by indices into `members`; `overrides` are those
-    about these marks.
-    """
 
-    def __init__(self, members: list, links: dict, slice_z_mm, overrides: list):
-        self.links, self.overrides, self.decisions = links, overrides, []
-        self.names = [mark.annotation_id for mark in members]
-        self.session = [mark.session for mark in members]
-        self.voxels = [mark_voxels(mark, slice_z_mm) for mark in members]
-        self.overlaps = {
-            (i, j): measure_overlap(self.voxels[i], self.voxels[j])
-            for i, j in permutations(range(len(members)), 2)
+def _links_within(links: Links, indices: tuple[int, ...]) -> Links:
+    """Return the links among some marks, renumbered by their position in `indices`."""
+    return {
+        (indices.index(i), indices.index(j)): gap_mm
+        for (i, j), gap_mm in links.items()
+        if i in indices and j in indices
+    }
+
+
+class _UnitLink(NamedTuple):
+    """A link between the units of two readers. An override `together` forces it."""
+
+    first: _Unit
+    second: _Unit
+    iou: float
+    gap_mm: float
+    is_forced: bool
+
+    def rank(self) -> tuple[bool, float, float, _Unit, _Unit]:
+        """Return the key that sorts the best link first."""
+        return not self.is_forced, -self.iou, self.gap_mm, self.first, self.second
+
+
+class _Cluster:
+    """Linked marks that aren't plainly one nodule: steps 3 and 4."""
+
+    def __init__(
+        self, marks: list[Mark], links: Links, slice_z_mm: FloatArray, overrides: list[Override]
+    ) -> None:
+        self._ids = [mark.annotation_id for mark in marks]
+        self._sessions = [mark.session for mark in marks]
+        self._voxels = [mark_voxels(mark, slice_z_mm) for mark in marks]
+        self._overlaps = {
+            (i, j): measure_overlap(self._voxels[i], self._voxels[j])
+            for i, j in permutations(range(len(marks)), 2)
         }
+        self._links = links
+        self._overrides = overrides
+        self._decisions: list[Decision] = []
 
-    def resolve(self, joins: bool = True) -> SeriesGroups:
-        """Return the nodules, which of them are unresolved, and the decisions."""
-        places = list(range(len(self.names)))
-        units = self.join_pieces(self.keep_larger(places)) if joins else [(k,) for k in places]
-        groups, refused = self.join_readers(units)
-        nodules = [
-            ["+".join(self.names[k] for k in unit) for unit in sorted(group, key=self.session_of)]
-            for group in groups
-        ]
-        is_unresolved = [not refused.isdisjoint(group) for group in groups]
-        return SeriesGroups(nodules, is_unresolved, self.decisions)
+    def resolve(self, *, join_pieces: bool) -> SeriesGroups:
+        """Separate the cluster into nodules."""
+        indices = list(range(len(self._ids)))
+        if join_pieces:
+            units = self._join_pieces(self._drop_duplicates(indices))
+        else:
+            units = [(k,) for k in indices]
+        groups, doubtful_units = self._join_readers(units)
+        return SeriesGroups(
+            nodules=[self._annotation_ids(group) for group in groups],
+            is_unresolved=[not doubtful_units.isdisjoint(group) for group in groups],
+            decisions=self._decisions,
+        )
 
-    def session_of(self, unit: tuple) -> int:
-        """Return the reader of a unit: one reader's pieces of a nodule, as a tuple of indices."""
-        return self.session[unit[0]]
-
-    def decide(self, decision: str, places, iou=np.nan, gap_mm=np.nan, is_open=False):
-        """Record a decision."""
-        names = [self.names[place] for place in places]
-        self.decisions.append(Decision(decision, names, float(iou), float(gap_mm), is_open))
-
-    def same_reader_pairs(self, places) -> list:
-        """Return the pairs of indices whose marks are by the same reader."""
-        return [(i, j) for i, j in combinations(places, 2) if self.session[i] == self.session[j]]
-
-    def keep_larger(self, places) -> list:
+    def _drop_duplicates(self, indices: list[int]) -> list[int]:
         """Return the indices without the smaller of two overlapping marks by one reader."""
-        dropped = set()
-        for i, j in self.same_reader_pairs(places):
-            iou = self.overlaps[i, j].iou
-            if iou > 0 and not {i, j} & dropped:
-                larger, smaller = (i, j) if len(self.voxels[i]) >= len(self.voxels[j]) else (j, i)
+        dropped: set[int] = set()
+        for i, j in self._same_reader_pairs(indices):
+            iou = self._overlaps[i, j].iou
+            if iou > 0 and dropped.isdisjoint((i, j)):
+                larger, smaller = sorted((i, j), key=lambda k: -len(self._voxels[k]))
                 dropped.add(smaller)
-                self.decide("outlined_twice", (larger, smaller), iou, 0.0)
-        return [place for place in places if place not in dropped]
+                self._record("outlined_twice", (larger, smaller), iou, gap_mm=0.0)
+        return [k for k in indices if k not in dropped]
 
-    def join_pieces(self, places: list) -> list:
-        """Return the units: tuples of indices, each with one reader's pieces of a nodule."""
-        joined = []
-        for i, j in self.same_reader_pairs(places):
-            wanted = self.override_of((i,), (j,))
-            if wanted == "together" or (wanted is None and self.are_pieces(i, j, places)):
-                joined.append((i, j))
-                self.decide("joined_pieces", (i, j), 0.0, self.links.get((i, j), np.nan))
-        return sorted(connected(places, joined))
+    def _join_pieces(self, indices: list[int]) -> list[_Unit]:
+        joined_pairs = []
+        for i, j in self._same_reader_pairs(indices):
+            action = self._override_of((i,), (j,))
+            if action == "together" or (action is None and self._are_pieces(i, j, indices)):
+                joined_pairs.append((i, j))
+                self._record("joined_pieces", (i, j), 0.0, self._links.get((i, j), np.nan))
+        return sorted(_connected_components(indices, joined_pairs))
 
-    def are_pieces(self, i: int, j: int, places: list) -> bool:
+    def _are_pieces(self, i: int, j: int, indices: list[int]) -> bool:
         """Return whether most other readers who overlap i or j cover both with a single mark."""
-        others = [k for k in places if self.session[k] != self.session[i]]
-        held = {k: [self.overlaps[piece, k].held for piece in (i, j)] for k in others}
-        seen = {self.session[k] for k in others if max(held[k]) > 0}
-        joiners = {self.session[k] for k in others if min(held[k]) >= MIN_HELD}
-        return 2 * len(joiners) > len(seen)
+        readers_overlapping = set()
+        readers_covering_both = set()
+        for other in indices:
+            if self._sessions[other] == self._sessions[i]:
+                continue
+            covered_shares = [self._overlaps[piece, other].share_of_first for piece in (i, j)]
+            if max(covered_shares) > 0:
+                readers_overlapping.add(self._sessions[other])
+            if min(covered_shares) >= _MIN_COVERED_SHARE:
+                readers_covering_both.add(self._sessions[other])
+        return 2 * len(readers_covering_both) > len(readers_overlapping)
 
-    def override_of(self, first: tuple, second: tuple):
-        """Return the reviewed decision about two units: `together`, `apart` or None."""
-        ours, theirs = ({self.names[place] for place in unit} for unit in (first, second))
-        for action, ids in self.overrides:
-            if ours & set(ids) and theirs & set(ids):
-                return action
-        return None
+    def _join_readers(self, units: list[_Unit]) -> tuple[list[list[_Unit]], set[_Unit]]:
+        """Return the units of each nodule, and the units that have an open link."""
+        group_of = {unit: [unit] for unit in units}
+        best_iou: dict[_Unit, float] = {}
+        doubtful_units: set[_Unit] = set()
+        for link in self._rank_links(units):
+            first_group = group_of[link.first]
+            second_group = group_of[link.second]
+            if first_group is second_group:
+                continue
+            merged = first_group + second_group
+            indices = link.first + link.second
+            has_reader_twice = len({self._session_of(unit) for unit in merged}) < len(merged)
+            is_forbidden = self._must_stay_apart(first_group, second_group)
 
-    def unit_links(self, units: list) -> list:
-        """Return (is_forced, IoU, gap, first, second) for units of two readers, best first."""
+            if has_reader_twice or is_forbidden:
+                if link.is_forced:
+                    raise self._impossible_override(indices)
+                is_open = not is_forbidden and _is_nearly_as_good(link, best_iou)
+                self._record("refused_link", indices, link.iou, link.gap_mm, is_open=is_open)
+                if is_open:
+                    doubtful_units |= {link.first, link.second}
+                continue
+
+            if link.is_forced:
+                self._record("override", indices, link.iou, link.gap_mm)
+            group_of |= dict.fromkeys(merged, merged)
+            # Links come best first.
+            best_iou.setdefault(link.first, link.iou)
+            best_iou.setdefault(link.second, link.iou)
+        distinct_groups = {id(group): group for group in group_of.values()}
+        return list(distinct_groups.values()), doubtful_units
+
+    def _rank_links(self, units: list[_Unit]) -> list[_UnitLink]:
+        """Return the links between the units of different readers, best first."""
         links = []
         for first, second in combinations(units, 2):
-            if self.session_of(first) == self.session_of(second):
+            if self._session_of(first) == self._session_of(second):
                 continue
-            action = self.override_of(first, second)
-            pairs = [tuple(sorted((i, j))) for i in first for j in second]
-            gap_mm = min((self.links[pair] for pair in pairs if pair in self.links), default=np.inf)
-            own = [np.unique(np.concatenate([self.voxels[k] for k in u])) for u in (first, second)]
-            iou = measure_overlap(*own).iou
+            action = self._override_of(first, second)
+            gap_mm = self._gap_mm(first, second)
+            iou = measure_overlap(self._unit_voxels(first), self._unit_voxels(second)).iou
             if action == "apart":
-                self.decide("override", first + second, iou, gap_mm)
+                self._record("override", first + second, iou, gap_mm)
             elif action == "together" or np.isfinite(gap_mm):
-                links.append((action == "together", iou, gap_mm, first, second))
-        return sorted(links, key=lambda link: (not link[0], -link[1], *link[2:]))
+                links.append(_UnitLink(first, second, iou, gap_mm, is_forced=action == "together"))
+        return sorted(links, key=_UnitLink.rank)
 
-    def join_readers(self, units: list) -> tuple:
-        """Return the groups of units, and those with an open refused link."""
-        group_of, best, refused = {unit: [unit] for unit in units}, {}, set()
-        for is_forced, iou, gap_mm, first, second in self.unit_links(units):
-            ours, theirs = group_of[first], group_of[second]
-            if ours is theirs:
-                continue
-            sessions = [self.session_of(unit) for unit in ours + theirs]
-            is_apart = any(self.override_of(a, b) == "apart" for a in ours for b in theirs)
-            if len(set(sessions)) < len(sessions) or is_apart:
-                if is_forced:
-                    raise InputError(
-                        f"the override of {' '.join(self.names[k] for k in first + second)} would "
-                        "give a nodule two annotations of a reader or contradicts another override",
-                        "`together` with all pieces of a reader, or `apart`",
-                        "correct config/overrides.csv",
-                    )
-                followed = [best[unit] for unit in (first, second) if unit in best]
-                is_open = 0 < iou >= OPEN_SHARE * min(followed, default=0.0) and not is_apart
-                self.decide("refused_link", first + second, iou, gap_mm, is_open)
-                refused |= {first, second} if is_open else set()
-                continue
-            if is_forced:
-                self.decide("override", first + second, iou, gap_mm)
-            merged = ours + theirs
-            group_of |= dict.fromkeys(merged, merged)
-            # Links are sorted by IoU, so the first is the best.
-            best = {first: iou, second: iou} | best
-        return list({id(group): group for group in group_of.values()}.values()), refused
+    def _gap_mm(self, first: _Unit, second: _Unit) -> float:
+        """Return the smallest gap between the pieces of two units; inf if none is linked."""
+        pairs = [(min(i, j), max(i, j)) for i, j in product(first, second)]
+        return min(self._links.get(pair, np.inf) for pair in pairs)
+
+    def _unit_voxels(self, unit: _Unit) -> IntArray:
+        return np.unique(np.concatenate([self._voxels[k] for k in unit]))
+
+    def _override_of(self, first: _Unit, second: _Unit) -> Action | None:
+        for override in self._overrides:
+            names_first = any(self._ids[k] in override.annotation_ids for k in first)
+            names_second = any(self._ids[k] in override.annotation_ids for k in second)
+            if names_first and names_second:
+                return override.action
+        return None
+
+    def _must_stay_apart(self, first_group: list[_Unit], second_group: list[_Unit]) -> bool:
+        pairs = product(first_group, second_group)
+        return any(self._override_of(first, second) == "apart" for first, second in pairs)
+
+    def _same_reader_pairs(self, indices: list[int]) -> list[tuple[int, int]]:
+        pairs = combinations(indices, 2)
+        return [(i, j) for i, j in pairs if self._sessions[i] == self._sessions[j]]
+
+    def _session_of(self, unit: _Unit) -> int:
+        return self._sessions[unit[0]]
+
+    def _annotation_ids(self, group: list[_Unit]) -> list[str]:
+        units = sorted(group, key=self._session_of)
+        return ["+".join(self._ids[k] for k in unit) for unit in units]
+
+    def _record(
+        self,
+        kind: DecisionKind,
+        indices: tuple[int, ...],
+        iou: float,
+        gap_mm: float,
+        *,
+        is_open: bool = False,
+    ) -> None:
+        ids = [self._ids[k] for k in indices]
+        self._decisions.append(Decision(kind, ids, iou, gap_mm, is_open))
+
+    def _impossible_override(self, indices: tuple[int, ...]) -> InputError:
+        ids = " ".join(self._ids[k] for k in indices)
+        return InputError(
+            f"the override of {ids} would give a nodule two annotations of a reader or "
+            "contradicts another override",
+            "`together` with all pieces of a reader, or `apart`",
+            "correct config/overrides.csv",
+        )
+
+
+def _is_nearly_as_good(link: _UnitLink, best_iou: dict[_Unit, float]) -> bool:
+    """Return whether a refused link rivals one by which its units were assigned."""
+    accepted_ious = [best_iou[unit] for unit in (link.first, link.second) if unit in best_iou]
+    return link.iou > 0 and link.iou >= _OPEN_IOU_RATIO * min(accepted_ious, default=0.0)

@@ -1,9 +1,11 @@
 """Nodules grouped by reader, as tables: merged annotations, decisions, each reader's status.
 
-A reader of a series is one of its reading sessions. Each reader has marked a nodule (status 1), not
-marked it (2), or marked the place as a nodule under 3 mm or a non-nodule (3).
+A reader of a series is one of its reading sessions.
 """
 
+import typing
+from collections.abc import Iterable, Sequence
+from enum import IntEnum
 from pathlib import Path
 
 import numpy as np
@@ -12,96 +14,167 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table
-from quorum.datasets.lidc.marks import marks_by_series, z_by_series
-from quorum.datasets.lidc.reader_grouping import group_readers
-from quorum.images.outlines import pieces_of
+from quorum.datasets.lidc.marks import AnnotationTables, marks_by_series, z_by_series
+from quorum.datasets.lidc.nodule_table import Grouping
+from quorum.datasets.lidc.reader_grouping import Action, Override, group_readers
+from quorum.images.contours import pieces_of
 
-MARKED, NOT_MARKED, OTHER_MARK = 1, 2, 3
-ACTIONS = ("together", "apart")
-# ASSUME: a point belongs to a nodule if it lies in the bounding box of its outlines, extended by
+# ASSUME: a point belongs to a nodule if it lies in the bounding box of its contours, extended by
 # 3 mm, the size below which LIDC's readers only set a point (Armato 2011, doi 10.1118/1.3528204)
-POINT_REACH_MM = 3.0
+_POINT_REACH_MM = 3.0
+# ASSUME: a merged annotation has the ratings of its largest piece, the sum of the volumes and the
+# largest diameter (our choice; pieces were rated separately)
+_HOW_PIECES_COMBINE = {
+    "num_contours": "sum",
+    "volume_mm3": "sum",
+    "diameter_mm": "max",
+    "min_row": "min",
+    "max_row": "max",
+    "min_column": "min",
+    "max_column": "max",
+    "min_z_mm": "min",
+    "max_z_mm": "max",
+}
 
 
-def read_overrides(path, annotation_ids) -> list:
-    """Return the reviewed decisions as (action, annotation ids); none without a file."""
-    if not path or not Path(path).is_file():
+class ReaderStatus(IntEnum):
+    """What a reader made of a nodule."""
+
+    MARKED = 1
+    NOT_MARKED = 2
+    OTHER_MARK = 3
+    """Marked the place as a nodule under 3 mm, or as a non-nodule."""
+
+
+def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Override]:
+    """Read the table `overrides`. Without a file, there are none.
+
+    Raises:
+        InputError: If a line has an unknown action or annotation, or only one annotation.
+    """
+    if path is None or not path.is_file():
         return []
-    known, overrides = set(annotation_ids), []
-    for number, row in enumerate(read_table(path, "overrides").itertuples(), 2):
-        unknown = [name for name in row.annotation_ids if name not in known]
-        if row.action not in ACTIONS or len(row.annotation_ids) < 2 or unknown:
+    actions = typing.get_args(Action)
+    known_ids = set(annotation_ids)
+    overrides = []
+    for line, row in enumerate(read_table(path, "overrides").itertuples(), start=2):
+        unknown_ids = [name for name in row.annotation_ids if name not in known_ids]
+        if row.action not in actions or len(row.annotation_ids) < 2 or unknown_ids:
+            expected = f"one of {', '.join(actions)} and two or more of the source's annotations"
+            if unknown_ids:
+                expected += f" (unknown: {unknown_ids[0]})"
             raise InputError(
-                f"{path}, line {number}, has the decision {row.action!r} on {row.annotation_ids}",
-                f"one of {', '.join(ACTIONS)} and two or more of the source's annotations"
-                + (f" (unknown: {unknown[0]})" if unknown else ""),
+                f"{path}, line {line}, has the decision {row.action!r} on {row.annotation_ids}",
+                expected,
                 "correct the line, or remove it if it belongs to another source",
             )
-        overrides.append((row.action, list(row.annotation_ids)))
+        overrides.append(Override(row.action, list(row.annotation_ids)))
     return overrides
 
 
-def group_by_reader(annotations, contours, slices, series, *, overrides=(), joins=True) -> tuple:
-    """Group annotations by reader; without `joins`, a reader's pieces of a nodule aren't merged.
+def group_by_reader(
+    tables: AnnotationTables, overrides: Sequence[Override] = (), *, join_pieces: bool = True
+) -> tuple[Grouping, pd.DataFrame]:
+    """Group the annotations of all series with `group_readers`.
 
-    Returns the annotations, one row per reader and nodule (pieces merged, duplicates dropped); for
-    each row, the nodule within its series, and whether that has an open refused link; and the table
-    grouping_decisions.
+    Returns:
+        The grouping, and the table `grouping_decisions`. The grouping has one annotation per reader
+        and nodule: pieces are merged, and duplicates dropped.
+
+    Raises:
+        InputError: If the annotations have no sessions, or an override can't be followed.
     """
-    if annotations["session"].isna().any():
+    if num_without_session := int(tables.annotations["session"].isna().sum()):
         raise InputError(
-            f"{int(annotations['session'].isna().sum())} annotations have no reading session",
+            f"{num_without_session} annotations have no reading session",
             "annotations from the XML, the only source with sessions",
             "set read_annotations.source to xml, or group_annotations.method to pylidc",
         )
-    z_of, members, decisions = z_by_series(slices), [], []
-    for (patient_id, uid), _, marks in marks_by_series(annotations, contours, series):
-        groups = group_readers(marks, z_of[uid], overrides, joins=joins)
-        decisions += [(uid, patient_id, *decision) for decision in groups.decisions]
-        nodules = enumerate(zip(groups.nodules, groups.is_unresolved, strict=True))
-        members += [(name, label, is_open) for label, (own, is_open) in nodules for name in own]
-    names, labels, is_open = zip(*members, strict=True) if members else ([], [], [])
-    decisions = pd.DataFrame(decisions, columns=column_names("grouping_decisions")).round(6)
-    joined = join_annotations(annotations, names)
-    return joined, np.array(labels, int), np.array(is_open, bool), decisions
+    slice_z_mm = z_by_series(tables.slices)
+    annotation_ids: list[str] = []
+    labels: list[int] = []
+    is_unresolved: list[bool] = []
+    decisions = []
+    for series in marks_by_series(tables):
+        uid = series.series_uid
+        groups = group_readers(series.marks, slice_z_mm[uid], overrides, join_pieces=join_pieces)
+        decisions += [(uid, series.patient_id, *decision) for decision in groups.decisions]
+        for label, nodule in enumerate(groups.nodules):
+            for annotation_id in nodule:
+                annotation_ids.append(annotation_id)
+                labels.append(label)
+                is_unresolved.append(groups.is_unresolved[label])
+    grouping = Grouping(
+        annotations=join_annotations(tables.annotations, annotation_ids),
+        labels=np.array(labels, int),
+        is_unresolved=np.array(is_unresolved, bool),
+    )
+    return grouping, pd.DataFrame(decisions, columns=column_names("grouping_decisions")).round(6)
 
 
-def join_annotations(annotations, names: list) -> pd.DataFrame:
-    """Return one row per name; names with several pieces get their combined extent."""
-    # ASSUME: a merged annotation has the ratings of its largest piece, the sum of the volumes and
-    # the largest diameter (our choice; pieces were rated separately)
-    indexed = annotations.set_index("annotation_id", drop=False)
-    rows = indexed.loc[[pieces_of(name)[0] for name in names]].reset_index(drop=True)
-    combined = {"num_contours": "sum", "volume_mm3": "sum", "diameter_mm": "max"}
-    combined |= {f"{end}_{k}": end for k in ("row", "column", "z_mm") for end in ("min", "max")}
-    for place, name in enumerate(names):
-        if "+" in name:
-            pieces = indexed.loc[pieces_of(name)].sort_values("volume_mm3", ascending=False)
-            whole = {column: pieces[column].agg(how) for column, how in combined.items()}
-            rows.loc[place] = pieces.iloc[0].to_dict() | whole | {"annotation_id": name}
-    return rows
+def join_annotations(annotations: pd.DataFrame, annotation_ids: Sequence[str]) -> pd.DataFrame:
+    """Return a row of the table `annotations` for each id; an id `a+b` combines two pieces."""
+    by_id = annotations.set_index("annotation_id", drop=False)
+    first_pieces = [pieces_of(annotation_id)[0] for annotation_id in annotation_ids]
+    joined = by_id.loc[first_pieces].reset_index(drop=True)
+    for row, annotation_id in enumerate(annotation_ids):
+        piece_ids = pieces_of(annotation_id)
+        if len(piece_ids) == 1:
+            continue
+        pieces = by_id.loc[piece_ids].sort_values("volume_mm3", ascending=False)
+        largest_piece = pieces.iloc[0].to_dict()
+        combined = {column: pieces[column].agg(how) for column, how in _HOW_PIECES_COMBINE.items()}
+        joined.loc[row] = largest_piece | combined | {"annotation_id": annotation_id}
+    return joined
 
 
-def add_readers(nodules, annotations, sessions, points, series) -> pd.DataFrame:
-    """Return the nodules with reader_sessions and reader_status, in the order of the readers' bits.
+def add_readers(
+    nodules: pd.DataFrame,
+    annotations: pd.DataFrame,
+    sessions: pd.DataFrame,
+    points: pd.DataFrame,
+    series: pd.DataFrame,
+) -> pd.DataFrame:
+    """Return the nodules with `reader_sessions` and `reader_status`.
 
-    First come the sessions of annotation_ids, then the series' others by number. `annotations` are
-    those merged by `group_by_reader`.
+    Both are in the order of the readers' bits: first the sessions of `annotation_ids`, then the
+    series' other sessions by number.
+
+    Args:
+        nodules: The result of `describe_nodules`.
+        annotations: The merged annotations of `group_by_reader`.
+        sessions: Table `xml_sessions`.
+        points: Table `points`.
+        series: Table `series`.
     """
     session_of = dict(zip(annotations["annotation_id"], annotations["session"], strict=True))
-    used = sessions[sessions["is_used"]].sort_values("session")
-    sessions_of = used.groupby("series_uid")["session"].agg(list).to_dict()
+    used_sessions = sessions[sessions["is_used"]].sort_values("session")
+    sessions_of_series = used_sessions.groupby("series_uid")["session"].agg(list).to_dict()
     pixel_mm = series.set_index("series_uid")["pixel_spacing_mm"].to_dict()
-    points_of, readers, statuses = dict(list(points.groupby("series_uid"))), [], []
-    for nodule in nodules.itertuples():
-        uid = nodule.series_uid
-        marked = [int(session_of[name]) for name in nodule.annotation_ids]
-        rest = [int(s) for s in sessions_of.get(uid, []) if s not in marked]
-        near, reach_px = points_of.get(uid, points[:0]), POINT_REACH_MM / pixel_mm[uid]
-        for axis, reach in (("row", reach_px), ("column", reach_px), ("z_mm", POINT_REACH_MM)):
-            low, high = getattr(nodule, f"min_{axis}"), getattr(nodule, f"max_{axis}")
-            near = near[near[axis].between(low - reach, high + reach)]
-        readers.append(marked + rest)
-        others = np.where(np.isin(rest, near["session"]), OTHER_MARK, NOT_MARKED).tolist()
-        statuses.append([MARKED] * len(marked) + others)
-    return nodules.assign(reader_sessions=readers, reader_status=statuses)
+    points_of_series = dict(list(points.groupby("series_uid")))
+    no_points = points[:0]
+
+    reader_sessions = []
+    reader_status = []
+    for _, nodule in nodules.iterrows():
+        uid = nodule["series_uid"]
+        marked = [int(session_of[name]) for name in nodule["annotation_ids"]]
+        others = [int(other) for other in sessions_of_series.get(uid, []) if other not in marked]
+        near_points = _points_near(nodule, points_of_series.get(uid, no_points), pixel_mm[uid])
+        sessions_with_point = set(near_points["session"])
+        statuses = [ReaderStatus.MARKED for _ in marked]
+        for session in others:
+            has_point = session in sessions_with_point
+            statuses.append(ReaderStatus.OTHER_MARK if has_point else ReaderStatus.NOT_MARKED)
+        reader_sessions.append(marked + others)
+        reader_status.append([int(status) for status in statuses])
+    return nodules.assign(reader_sessions=reader_sessions, reader_status=reader_status)
+
+
+def _points_near(nodule: pd.Series, points: pd.DataFrame, pixel_mm: float) -> pd.DataFrame:
+    reach_px = _POINT_REACH_MM / pixel_mm
+    for axis, reach in (("row", reach_px), ("column", reach_px), ("z_mm", _POINT_REACH_MM)):
+        low = nodule[f"min_{axis}"] - reach
+        high = nodule[f"max_{axis}"] + reach
+        points = points[points[axis].between(low, high)]
+    return points

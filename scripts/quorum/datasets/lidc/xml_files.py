@@ -10,7 +10,7 @@ import zipfile
 from pathlib import Path, PurePosixPath
 
 from quorum.core.errors import InputError, reading
-from quorum.sources.archives import DAMAGED
+from quorum.sources.archives import ARCHIVE_ERRORS
 
 # The largest of LIDC-IDRI's 1,319 XML files has 2.2 MB, all together 165 MB.
 MAX_FILE_BYTES = 16 << 20
@@ -27,7 +27,7 @@ def read_members(path) -> dict:
     path = Path(path)
     expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
     fix = "correct read_annotations.xml, or download the file again if it is truncated"
-    with reading(path, expected, fix, DAMAGED):
+    with reading(path, expected, fix, ARCHIVE_ERRORS):
         if path.is_dir():
             streams = folder_members(path)
         elif zipfile.is_zipfile(path):

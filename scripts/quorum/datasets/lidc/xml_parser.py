@@ -13,7 +13,7 @@ from xml.parsers import expat
 
 from quorum.core.errors import reading
 from quorum.datasets.lidc.ratings import RATINGS
-from quorum.images.outlines import Outline
+from quorum.images.contours import Contour
 
 NAMESPACE = "{http://www.nih.gov}"
 READ, CHEST_FILM = "LidcReadMessage", "IdriReadMessage"
@@ -31,7 +31,7 @@ class Mark(NamedTuple):
 
     `position` numbers a session's marks of one kind from 1, in the file's order. `ratings` are
     integers, or texts that are no numbers, by the names of RATINGS; empty if the reader gave none.
-    `outlines` has an Outline, or why there is none and its z, for each `roi`.
+    `outlines` has an Contour, or why there is none and its z, for each `roi`.
     """
 
     is_nodule: bool
@@ -131,7 +131,7 @@ def parse_ratings(element) -> dict:
 
 
 def parse_outline(element):
-    """Return an Outline, or the reason why it can't be used and its z as text."""
+    """Return an Contour, or the reason why it can't be used and its z as text."""
     place = text_of(element, "imageZposition")
     try:
         z_mm = float(place)
@@ -147,4 +147,4 @@ def parse_outline(element):
         return "too_many_points", place
     if min(rows) < 0 or min(columns) < 0 or max(rows) > MAX_PIXEL or max(columns) > MAX_PIXEL:
         return "point_outside_the_image", place
-    return Outline(z_mm, text_of(element, "inclusion").upper() != "FALSE", rows, columns)
+    return Contour(z_mm, text_of(element, "inclusion").upper() != "FALSE", rows, columns)

@@ -8,7 +8,7 @@ import pandas as pd
 from quorum.core.files import sha256_text
 from quorum.core.table_schemas import column_names
 from quorum.datasets.lidc.ratings import RATINGS, is_out_of_range
-from quorum.images.outlines import Outline
+from quorum.images.contours import Contour
 
 # The XML's z matches a slice exactly in all 77,000 places, except for one stray session, which is
 # off by 0.1 mm and more.
@@ -71,7 +71,7 @@ class Collector:
         uid, reason, detail = message.series_uid, "", ""
         self.where = message.name, uid, session.number
         outlines = [one for mark in session.marks for one in mark.outlines]
-        places = [one.z_mm for one in outlines if isinstance(one, Outline)]
+        places = [one.z_mm for one in outlines if isinstance(one, Contour)]
         kinds = []
         if places and not any(map(self.is_on_slice, places)):
             reason = "on_no_slice"
@@ -113,7 +113,7 @@ class Collector:
 
         A nodule is an annotation if any outline has two points, otherwise a small nodule.
         """
-        readable = [one for one in mark.outlines if isinstance(one, Outline)]
+        readable = [one for one in mark.outlines if isinstance(one, Contour)]
         is_outlined = mark.is_nodule and any(len(one.rows) > 1 for one in readable)
         kind = KINDS[0 if is_outlined else 1 if mark.is_nodule else 2]
         ratings = self.usable_ratings(mark, kind)
@@ -158,7 +158,7 @@ class Collector:
 
     def is_usable(self, outline, mark, kind: str) -> bool:
         """Return whether an outline can be used; note what is unusual."""
-        if not isinstance(outline, Outline):
+        if not isinstance(outline, Contour):
             reason, z_mm = outline
             self.remark("outline", mark.mark_id, reason, f"z {z_mm} mm")
             return False

@@ -7,7 +7,7 @@ from scipy import ndimage
 
 from quorum.datasets.phantom.chest import Chest, Raster, Site, lung_with_sites, wall_normal
 from quorum.datasets.phantom.latent import Latent
-from quorum.images.outlines import annotation_mask, outline_box
+from quorum.images.contours import annotation_mask, contour_box
 
 # ASSUME: true surfaces vary like the readers: half are one reader's, half a level between 0.3 and
 # 0.7 of the vote smoothed by 0.8 mm (FACTS: readers agree with a Dice of 0.77 in pairs)
@@ -43,7 +43,7 @@ def draw_latent(readers: list, raster: Raster, rng) -> Latent:
     Its box refers to the slab's raster, with a margin of 4 pixels in plane and one slice at each
     end, if the slab has them.
     """
-    (low, high), *in_plane = outline_box([o for reader in readers for o in reader], raster.z_mm)
+    (low, high), *in_plane = contour_box([o for reader in readers for o in reader], raster.z_mm)
     box = [(max(low - 1, 0), min(high + 1, len(raster.z_mm)))]
     box += [(start - MARGIN_PX, stop + MARGIN_PX) for start, stop in in_plane]
     masks = np.array([annotation_mask(outlines, raster.z_mm, box) for outlines in readers])

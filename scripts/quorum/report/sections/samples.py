@@ -13,7 +13,7 @@ from quorum.report import pictures, viewer
 from quorum.report.page import environment
 from quorum.report.tables import Section, make_table, records
 from quorum.report.words import code_words, slug
-from quorum.samples.consensus import numbers_of
+from quorum.samples.consensus import reader_indices
 from quorum.samples.sample import FIELDS
 from quorum.tasks.detection.measures import of_first_run
 
@@ -137,7 +137,7 @@ def draw_sample(inputs, index: int, tones: dict):
     structures = inputs.consensus_masks(index)
     view = pictures.choose_view(np.any(readers, axis=0), np.any(structures, axis=0))
     paths = []
-    for k in numbers_of(samples.reader_bits[index]) if num_readers > 1 else ():
+    for k in reader_indices(samples.reader_bits[index]) if num_readers > 1 else ():
         outline = pictures.outline_path(np.any(readers >> k & 1, 0), view)
         paths.append((f"reader{k + 1}", f"reader {k + 1}", outline))
     if "latent" in samples.arrays:

@@ -1,113 +1,189 @@
-"""Score detections by LUNA16's rules: hits, false positives, the FROC curve.
+"""Score detections by LUNA16's rules: hits, false positives, and the FROC curve.
+
+The tables have LUNA16's columns: `seriesuid`, `COORDINATES` (LPS) [mm], and `probability` for
+candidates or `diameter_mm` for nodules.
 
 Source: Setio 2017, doi 10.1016/j.media.2017.06.015, and the challenge's evaluation script.
 """
 
+from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS
 
-RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)  # false positives per scan
-MAX_MARKS = 100  # per scan
-UNKNOWN_DIAMETER_MM = 10.0  # for findings with diameter -1
+FALSE_POSITIVE_RATES = (0.125, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0)
+"""False positives per scan at which the sensitivity is reported. Its mean over them is the CPM."""
+MAX_CANDIDATES = 100
+"""Only this many candidates of a scan count, the most probable ones."""
+UNKNOWN_DIAMETER_MM = 10.0
+"""Stands in for a diameter of -1."""
 COORDINATES = ["coordX", "coordY", "coordZ"]
 
 
-class Matches(NamedTuple):
-    """The hits of all detections."""
+class Luna16Tables(NamedTuple):
+    """What a detector reported, and what it should have found."""
 
-    # One row per detected nodule and per false positive: scan (index), probability, is_hit.
-    marks: pd.DataFrame
-    num_nodules: np.ndarray  # int (scans,): detected or not
-    # true_positives, false_positives, false_negatives, marks, excluded, double, over_limit,
-    # other_series
-    counts: dict
-
-
-def strongest(probability) -> np.ndarray:
-    """Return which of a scan's detections count: those above the 101st, without ties at it."""
-    if len(probability) <= MAX_MARKS:
-        return np.ones(len(probability), bool)
-    return probability > np.sort(probability)[::-1][MAX_MARKS]
+    candidates: pd.DataFrame
+    nodules: pd.DataFrame
+    excluded: pd.DataFrame
+    """Findings that count neither way: a candidate on one is no hit, and no false positive."""
+    series_uids: list[str]
+    """All scans, including those without a candidate or a nodule."""
 
 
-def hits(places, findings: pd.DataFrame) -> np.ndarray:
-    """Return which positions lie within which findings' radius: bool (positions, findings)."""
+@dataclass
+class MatchCounts:
+    """What became of the candidates and nodules of all scans."""
+
+    candidates: int = 0
+    """Candidates within the limit per scan."""
+    excluded: int = 0
+    """Candidates on excluded findings."""
+    double: int = 0
+    """Hits on a nodule that a more probable candidate hits too."""
+    over_limit: int = 0
+    """Candidates beyond `MAX_CANDIDATES`."""
+    true_positives: int = 0
+    false_positives: int = 0
+    false_negatives: int = 0
+    other_series: int = 0
+    """Candidates in scans that aren't listed."""
+
+
+@dataclass(frozen=True)
+class Matches:
+    """The candidates of all scans, matched with their nodules."""
+
+    detections: pd.DataFrame
+    """One row per detected nodule and per false positive: scan (its index), probability, is_hit."""
+    num_nodules: IntArray
+    """The number of each scan's nodules, detected or not: (scans,)."""
+    counts: MatchCounts
+
+
+def match_candidates(tables: Luna16Tables) -> Matches:
+    """Match each scan's candidates with its nodules. A nodule gets its highest probability."""
+    scans = zip(
+        _split_by_scan(tables.candidates, tables.series_uids),
+        _split_by_scan(tables.nodules, tables.series_uids),
+        _split_by_scan(tables.excluded, tables.series_uids),
+        strict=True,
+    )
+    counts = MatchCounts()
+    rows: list[tuple[int, float, bool]] = []
+    num_nodules = []
+    for scan, (candidates, nodules, excluded) in enumerate(scans):
+        kept = candidates[_is_within_limit(candidates["probability"].to_numpy(float))]
+        positions_mm = kept[COORDINATES].to_numpy(float)
+        probabilities = kept["probability"].to_numpy(float)
+
+        hits = hit_matrix(positions_mm, nodules)
+        is_miss = ~hits.any(axis=1)
+        is_excluded = is_miss & hit_matrix(positions_mm, excluded).any(axis=1)
+        true_positives = [probabilities[is_hit].max() for is_hit in hits.T if is_hit.any()]
+        false_positives = probabilities[is_miss & ~is_excluded]
+        rows += [(scan, probability, True) for probability in true_positives]
+        rows += [(scan, probability, False) for probability in false_positives]
+        num_nodules.append(len(nodules))
+
+        counts.candidates += len(kept)
+        counts.excluded += int(is_excluded.sum())
+        counts.double += int(hits.sum()) - len(true_positives)
+        counts.over_limit += len(candidates) - len(kept)
+        counts.true_positives += len(true_positives)
+        counts.false_positives += len(false_positives)
+        counts.false_negatives += len(nodules) - len(true_positives)
+
+    counts.other_series = int((~tables.candidates["seriesuid"].isin(tables.series_uids)).sum())
+    detections = pd.DataFrame(rows, columns=["scan", "probability", "is_hit"])
+    detections = detections.astype({"scan": int, "probability": float, "is_hit": bool})
+    return Matches(detections, np.array(num_nodules), counts)
+
+
+def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
+    """Return which positions (n, 3) lie within which findings' radius: (positions, findings)."""
     diameter_mm = findings["diameter_mm"].to_numpy(float)
     radius_mm = np.where(diameter_mm < 0, UNKNOWN_DIAMETER_MM, diameter_mm) / 2
-    apart_mm = places[:, None] - findings[COORDINATES].to_numpy(float)
-    return (apart_mm**2).sum(axis=2) < radius_mm**2
+    offsets_mm = positions_mm[:, None] - findings[COORDINATES].to_numpy(float)
+    is_hit: BoolArray = (offsets_mm**2).sum(axis=2) < radius_mm**2
+    return is_hit
 
 
-def match_marks(submission, annotations, excluded, series_uids: list) -> Matches:
-    """Return the hits in each scan; findings in `excluded` count neither way."""
-    tables = [dict(list(t.groupby("seriesuid"))) for t in (submission, annotations, excluded)]
-    counts = dict.fromkeys(("marks", "excluded", "double", "over_limit"), 0)
-    scans, probabilities, is_hit, num_nodules = [], [], [], []
-    for scan, uid in enumerate(series_uids):
-        marks, nodules, others = (
-            table.get(uid, whole.iloc[:0])
-            for table, whole in zip(tables, (submission, annotations, excluded), strict=True)
-        )
-        kept = marks[strongest(marks["probability"].to_numpy(float))]
-        places, probability = kept[COORDINATES].to_numpy(float), kept["probability"].to_numpy(float)
-        on_nodule = hits(places, nodules)
-        is_left = ~on_nodule.any(axis=1)
-        is_excluded = is_left & hits(places, others).any(axis=1)
-        found = [float(probability[hit].max()) for hit in on_nodule.T if hit.any()]
-        wrong = probability[is_left & ~is_excluded].tolist()
-        scans += [scan] * (len(found) + len(wrong))
-        probabilities += found + wrong
-        is_hit += [True] * len(found) + [False] * len(wrong)
-        num_nodules.append(len(nodules))
-        counts["marks"] += len(kept)
-        counts["over_limit"] += len(marks) - len(kept)
-        counts["excluded"] += int(is_excluded.sum())
-        counts["double"] += int(on_nodule.sum()) - len(found)
-    found = pd.DataFrame({"scan": scans, "probability": probabilities, "is_hit": is_hit})
-    counts["true_positives"] = int(found["is_hit"].sum())
-    counts["false_positives"] = len(found) - counts["true_positives"]
-    counts["false_negatives"] = sum(num_nodules) - counts["true_positives"]
-    counts["other_series"] = int((~submission["seriesuid"].isin(series_uids)).sum())
-    return Matches(found, np.array(num_nodules), counts)
+def froc(
+    matches: Matches, *, resamples: int, seed: int, patients: Sequence[str] | None = None
+) -> pd.DataFrame:
+    """Return the table `froc`: the sensitivity at each rate, with a 95 % bootstrap interval.
 
-
-def sensitivities(matches: Matches, draws) -> np.ndarray:
-    """Return the sensitivity at each of RATES, for each draw of scans: float (draws, rates).
-
-    Interpolated linearly; at a vertical step, the upper value. nan without a nodule.
+    Args:
+        matches: From `match_candidates`.
+        resamples: Number of bootstrap resamples; 0 for no interval.
+        seed: Seed of the bootstrap.
+        patients: Each scan's patient. Without it, scans are resampled instead of patients.
     """
-    marks = matches.marks.sort_values("probability", ascending=False)
-    probability, is_hit = marks["probability"].to_numpy(float), marks["is_hit"].to_numpy(bool)
-    scan = marks["scan"].to_numpy(int)
-    ends = np.flatnonzero(np.append(probability[1:] != probability[:-1], len(marks) > 0))
-    found = []
-    for draw in draws:
-        weights, num_nodules = draw[scan], int(draw @ matches.num_nodules)
-        if not num_nodules:
-            found.append(np.full(len(RATES), np.nan))
-            continue
-        right = np.cumsum(weights * is_hit)[ends] / num_nodules
-        wrong = np.cumsum(weights * ~is_hit)[ends] / draw.sum()
-        found.append(np.interp(RATES, np.append(0.0, wrong), np.append(0.0, right)))
-    return np.array(found)
-
-
-def froc(matches: Matches, *, resamples: int, seed: int, patients=None) -> pd.DataFrame:
-    """Return the table froc, with 95 % intervals over `patients` (each scan's), or over scans."""
     num_scans = len(matches.num_nodules)
-    names = np.arange(num_scans) if patients is None else patients
-    owner = np.unique(names, return_inverse=True)[1]
-    count = int(owner.max()) + 1
-    whole = sensitivities(matches, np.ones((1, num_scans), int))[0]
-    table = pd.DataFrame({"false_positives_per_scan": RATES, "sensitivity": whole})
-    if not resamples or count < MIN_PATIENTS:
+    owners = np.arange(num_scans) if patients is None else np.asarray(patients)
+    patient_of_scan = np.unique(owners, return_inverse=True)[1]
+    num_patients = int(patient_of_scan.max()) + 1
+
+    sensitivity = sensitivities(matches, np.ones((1, num_scans), int))[0]
+    table = pd.DataFrame(
+        {"false_positives_per_scan": FALSE_POSITIVE_RATES, "sensitivity": sensitivity}
+    )
+    if not resamples or num_patients < MIN_PATIENTS:
         return table.assign(low=np.nan, high=np.nan)
+
     generator = np.random.default_rng(seed)
-    draws = generator.multinomial(count, np.full(count, 1 / count), resamples)
-    drawn = np.sort(sensitivities(matches, draws[:, owner]), axis=0)
-    low, high = (drawn[int(share / 100 * resamples)] for share in INTERVAL)
+    draws = generator.multinomial(num_patients, np.full(num_patients, 1 / num_patients), resamples)
+    resampled = np.sort(sensitivities(matches, draws[:, patient_of_scan]), axis=0)
+    low, high = (resampled[int(percentile / 100 * resamples)] for percentile in INTERVAL)
     return table.assign(low=low, high=high)
+
+
+def sensitivities(matches: Matches, scan_weights: IntArray) -> FloatArray:
+    """Return the sensitivity at each of `FALSE_POSITIVE_RATES`: (resamples, rates).
+
+    The curve is interpolated linearly; at a vertical step, the upper value counts. A resample
+    without a nodule has nan.
+
+    Args:
+        matches: From `match_candidates`.
+        scan_weights: How often each scan counts in each resample: (resamples, scans).
+    """
+    detections = matches.detections.sort_values("probability", ascending=False)
+    probabilities = detections["probability"].to_numpy(float)
+    is_hit = detections["is_hit"].to_numpy(bool)
+    scans = detections["scan"].to_numpy(int)
+    # Equally probable detections make a single point of the curve.
+    is_last_of_tie = np.append(probabilities[1:] != probabilities[:-1], len(detections) > 0)
+    points = np.flatnonzero(is_last_of_tie)
+
+    curves = np.full((len(scan_weights), len(FALSE_POSITIVE_RATES)), np.nan)
+    for resample, weights in enumerate(scan_weights):
+        num_nodules = int(weights @ matches.num_nodules)
+        if not num_nodules:
+            continue
+        sensitivity = np.cumsum(weights[scans] * is_hit)[points] / num_nodules
+        rate = np.cumsum(weights[scans] * ~is_hit)[points] / weights.sum()
+        curves[resample] = np.interp(
+            FALSE_POSITIVE_RATES, np.append(0.0, rate), np.append(0.0, sensitivity)
+        )
+    return curves
+
+
+def _split_by_scan(table: pd.DataFrame, series_uids: list[str]) -> list[pd.DataFrame]:
+    rows_by_uid = dict(list(table.groupby("seriesuid")))
+    no_rows = table.iloc[:0]
+    return [rows_by_uid.get(uid, no_rows) for uid in series_uids]
+
+
+def _is_within_limit(probabilities: FloatArray) -> BoolArray:
+    """Return which of a scan's candidates count: those above the 101st, so none tied with it."""
+    if len(probabilities) <= MAX_CANDIDATES:
+        return np.ones(len(probabilities), bool)
+    is_above: BoolArray = probabilities > np.sort(probabilities)[::-1][MAX_CANDIDATES]
+    return is_above

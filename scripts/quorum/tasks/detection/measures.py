@@ -1,136 +1,246 @@
-"""Tables of a detector's marks by LUNA16's rules: outcomes, FROC curves, sensitivity by group."""
+"""Tables of a detector's candidates by LUNA16's rules: outcomes, FROC curves, and subgroups.
+
+The *scores* that these functions take have the columns of the table `detections`: one row per
+nodule (subject `nodule`) and per candidate (subject `network`, `first_stage` or `blobs`).
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
+from quorum.core.arrays import BoolArray
 from quorum.datasets import MIN_READERS
 from quorum.datasets.lidc.ratings import texture_name
-from quorum.tasks.detection.froc import COORDINATES, froc, hits, match_marks
+from quorum.tasks.detection.froc import (
+    COORDINATES,
+    Luna16Tables,
+    Matches,
+    froc,
+    hit_matrix,
+    match_candidates,
+)
 
 COORDINATES_MM = ["center_x_mm", "center_y_mm", "center_z_mm"]
 TO_LUNA16 = {"scan": "seriesuid", **dict(zip(COORDINATES_MM, COORDINATES, strict=True))}
+"""LUNA16's name of each of our columns."""
+OPERATING_RATE = 1.0
+"""False positives per scan at which outcomes and subgroups are reported."""
+
 # ASSUME: sizes with different follow-up for solid nodules (Fleischner Society 2017,
 # doi 10.1148/radiol.2017161659), and masses.
-SIZES_MM = {"below 6 mm": 0, "6 to 8 mm": 6, "8 to 15 mm": 8, "from 15 mm": 15}
-NUM_READERS = 4  # of LIDC-IDRI
-RATE = 1.0  # false positives per scan at which outcomes and groups are reported
-RUN = ["experiment", "data_kind"]
+_MIN_DIAMETERS_MM = {"below 6 mm": 0, "6 to 8 mm": 6, "8 to 15 mm": 8, "from 15 mm": 15}
+_NUM_READERS = 4  # of each scan in LIDC-IDRI
 
 
-def as_luna16(rows: pd.DataFrame, subject: str) -> tuple:
-    """Return the arguments of `match_marks` for a subject's marks: a scan per sample and run."""
-    rows = rows.assign(scan=scans_of(rows)).rename(columns=TO_LUNA16)
-    nodules = rows[rows["subject"] == "nodule"]
-    is_doubtful = nodules["num_readers"].astype(float) < MIN_READERS  # pasted ones have none
-    tables = rows[rows["subject"] == subject], nodules[~is_doubtful], nodules[is_doubtful]
-    return *tables, list(rows["seriesuid"].unique())
+class Outcomes(NamedTuple):
+    """Which candidates and nodules were matched."""
+
+    is_hit: BoolArray
+    """Whether each candidate lies on a nodule, whatever its probability."""
+    is_found: BoolArray
+    """Whether a candidate that reaches the threshold lies on each nodule."""
 
 
-def scans_of(rows: pd.DataFrame) -> pd.Series:
-    """Return each row's scan: another one for each run, as several runs can mark the same."""
-    run = [rows[name].astype(str) for name in ("fold", "seed") if name in rows]
-    return rows["sample_id"].str.cat(run, sep=" ") if run else rows["sample_id"]
+def summarize(scores: pd.DataFrame, *, resamples: int, seed: int) -> dict[str, pd.DataFrame]:
+    """Return the tables of a detection experiment by their names.
+
+    They are `detections`, `submission`, `detection_froc`, `detection_groups` and, if the readers of
+    the nodules are known, `detection_readers`.
+    """
+    run_columns = scores[["experiment", "data_kind"]].iloc[0].to_dict()
+    scores = scores.assign(outcome="nodule")
+    patient_of_scan = dict(zip(_scan_ids(scores), scores["patient_id"], strict=True))
+    curves = []
+    groups = []
+    reader_rows = []
+    for subject in scores.loc[scores["subject"] != "nodule", "subject"].unique():
+        tables = as_luna16(scores, subject)
+        matches = match_candidates(tables)
+        patients = [patient_of_scan[uid] for uid in tables.series_uids]
+        curve = froc(matches, patients=patients, resamples=resamples, seed=seed)
+        curve["num_scans"] = scores["sample_id"].nunique()
+        curve["num_nodules"] = number_nodules(tables.nodules).nunique()
+        curves.append(curve.assign(subject=subject))
+
+        threshold = threshold_at(matches, OPERATING_RATE)
+        is_found = find_outcomes(tables.candidates, tables.nodules, threshold).is_found
+        groups.append(_sensitivity_by_group(tables.nodules, is_found).assign(subject=subject))
+        scores.loc[tables.candidates.index, "outcome"] = candidate_outcomes(tables)
+        if subject == "network":
+            scores.loc[tables.nodules.index, "outcome"] = np.where(is_found, "found", "missed")
+            scores.loc[tables.excluded.index, "outcome"] = "not_counted"
+
+        if scores["num_readers"].gt(0).any():
+            curve = _froc_against_other_readers(tables, patient_of_scan, resamples, seed)
+            reader_rows.append(curve.assign(subject=subject))
+
+    summary = {
+        "detections": scores,
+        "submission": _as_submission(scores),
+        "detection_froc": pd.concat(curves).assign(**run_columns),
+        "detection_groups": pd.concat(groups).assign(**run_columns),
+    }
+    if reader_rows:
+        reader_rows.append(_average_reader(as_luna16(scores, "network")))
+        summary["detection_readers"] = pd.concat(reader_rows).assign(**run_columns)
+    return summary
+
+
+def as_luna16(scores: pd.DataFrame, subject: str) -> Luna16Tables:
+    """Return a subject's candidates and all nodules, with one scan per sample and run.
+
+    Nodules that fewer than `MIN_READERS` readers saw are excluded.
+    """
+    scores = scores.assign(scan=_scan_ids(scores)).rename(columns=TO_LUNA16)
+    nodules = scores[scores["subject"] == "nodule"]
+    # Pasted nodules have no readers, nan, and count.
+    is_doubtful = nodules["num_readers"].astype(float) < MIN_READERS
+    return Luna16Tables(
+        candidates=scores[scores["subject"] == subject],
+        nodules=nodules[~is_doubtful],
+        excluded=nodules[is_doubtful],
+        series_uids=list(scores["seriesuid"].unique()),
+    )
 
 
 def of_first_run(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return each scan's nodules and marks of a single run."""
-    run = ["sample_id", "fold", "seed"]
-    return scores.merge(scores[run].sort_values(run).drop_duplicates("sample_id"))
+    """Return each scan's nodules and candidates from a single run."""
+    keys = ["sample_id", "fold", "seed"]
+    first_runs = scores[keys].sort_values(keys).drop_duplicates("sample_id")
+    return scores.merge(first_runs)
 
 
-def beside_readers(marks, nodules, scans: list, *, owners: dict, **options) -> tuple:
-    """Return the detector's FROC curve against the other readers, and the average reader's point.
-
-    Each reader is left out in turn. Nodules that at least two of the other three marked are to be
-    found; those that one of them marked don't count. One with n readers counts as marked by the
-    first n, which doesn't change the average.
-    """
-    tables, found, wanted, wrong = [], 0, 0, 0
-    for reader in range(NUM_READERS):
-        is_marked = nodules["num_readers"] > reader
-        others = nodules["num_readers"] - is_marked
-        parts = marks, nodules[others >= 2], nodules[others == 1]
-        tables.append([t.assign(seriesuid=t["seriesuid"] + f" without {reader}") for t in parts])
-        found, wanted = found + (is_marked & (others >= 2)).sum(), wanted + (others >= 2).sum()
-        wrong += (is_marked & (others == 0)).sum()
-    uids = [f"{scan} without {reader}" for reader in range(NUM_READERS) for scan in scans]
-    matches = match_marks(*map(pd.concat, zip(*tables, strict=True)), uids)
-    curve = froc(matches, patients=[owners[scan] for scan in scans] * NUM_READERS, **options)
-    return curve, (wrong / len(uids), found / wanted if wanted else np.nan)
+def threshold_at(matches: Matches, rate: float) -> float:
+    """Return the lowest probability that gives at most `rate` false positives per scan."""
+    detections = matches.detections
+    false_positives = np.sort(detections.loc[~detections["is_hit"], "probability"])[::-1]
+    num_allowed = int(rate * len(matches.num_nodules))
+    if len(false_positives) <= num_allowed:
+        return 0.0
+    return float(np.nextafter(false_positives[num_allowed], np.inf))
 
 
-def threshold_at(matches, rate: float) -> float:
-    """Return the lowest probability with at most `rate` false positives per scan."""
-    wrong = np.sort(matches.marks.loc[~matches.marks["is_hit"], "probability"])[::-1]
-    allowed = int(rate * len(matches.num_nodules))
-    return float(np.nextafter(wrong[allowed], np.inf)) if len(wrong) > allowed else 0.0
+def find_outcomes(
+    candidates: pd.DataFrame, nodules: pd.DataFrame, threshold: float = 0.0
+) -> Outcomes:
+    """Match candidates with the nodules of their scans. Both tables have LUNA16's columns."""
+    positions_mm = candidates[COORDINATES].to_numpy(float)
+    is_reported = candidates["probability"].to_numpy() >= threshold
+    nodule_rows_by_scan = nodules.groupby("seriesuid").indices
+    is_hit = np.zeros(len(candidates), bool)
+    is_found = np.zeros(len(nodules), bool)
+    for scan, candidate_rows in candidates.groupby("seriesuid").indices.items():
+        nodule_rows = nodule_rows_by_scan.get(scan, np.zeros(0, int))
+        hits = hit_matrix(positions_mm[candidate_rows], nodules.iloc[nodule_rows])
+        is_hit[candidate_rows] = hits.any(1)
+        is_found[nodule_rows] = hits[is_reported[candidate_rows]].any(0)
+    return Outcomes(is_hit, is_found)
 
 
-def outcomes(marks, nodules, threshold: float) -> tuple:
-    """Return which marks above a threshold hit a nodule, and which nodules they hit: bool."""
-    is_hit, is_found = np.zeros(len(marks), bool), np.zeros(len(nodules), bool)
-    owners = nodules.groupby("seriesuid").indices
-    for scan, own in marks.groupby("seriesuid").indices.items():
-        there = owners.get(scan, np.zeros(0, int))
-        found = hits(marks[COORDINATES].to_numpy(float)[own], nodules.iloc[there])
-        is_hit[own] = found.any(1)
-        is_called = marks["probability"].to_numpy()[own] >= threshold
-        is_found[there] = found[is_called].any(0)
-    return is_hit, is_found
+def candidate_outcomes(tables: Luna16Tables) -> pd.Series:
+    """Return what each candidate is: a `hit`, `not_counted`, or a `false_positive`."""
+    is_hit = find_outcomes(tables.candidates, tables.nodules).is_hit
+    is_excluded = find_outcomes(tables.candidates, tables.excluded).is_hit
+    outcomes = np.select([is_hit, is_excluded], ["hit", "not_counted"], "false_positive")
+    return pd.Series(outcomes, index=tables.candidates.index)
 
 
-def numbers_of(nodules: pd.DataFrame) -> pd.Series:
-    """Return a number for each nodule, the same in all runs."""
+def number_nodules(nodules: pd.DataFrame) -> pd.Series:
+    """Return a number for each nodule that is the same in all runs."""
     return nodules.groupby(["sample_id", *COORDINATES]).ngroup()
 
 
-def by_group(nodules: pd.DataFrame, is_found) -> pd.DataFrame:
-    """Return number and sensitivity of the nodules of each size, and of each known texture."""
-    limits_mm = [*SIZES_MM.values(), np.inf]
-    found = pd.DataFrame({"number": numbers_of(nodules), "is_found": is_found.astype(float)})
-    sizes = pd.cut(nodules["diameter_mm"], limits_mm, right=False, labels=list(SIZES_MM))
+def _scan_ids(scores: pd.DataFrame) -> pd.Series:
+    """Return each row's scan. Several runs can read a sample; each reading counts as a scan."""
+    run_columns = [scores[name].astype(str) for name in ("fold", "seed") if name in scores]
+    if not run_columns:
+        return scores["sample_id"]
+    return scores["sample_id"].str.cat(run_columns, sep=" ")
+
+
+def _as_submission(scores: pd.DataFrame) -> pd.DataFrame:
+    candidates = of_first_run(scores).query("subject == 'network'")
+    candidates = candidates.rename(columns={"sample_id": "seriesuid"} | TO_LUNA16)
+    return candidates[["seriesuid", *COORDINATES, "probability", "data_kind"]]
+
+
+def _sensitivity_by_group(nodules: pd.DataFrame, is_found: BoolArray) -> pd.DataFrame:
+    """Return the number and sensitivity of the nodules of each size, and of each known texture."""
+    outcomes = pd.DataFrame({"number": number_nodules(nodules), "is_found": is_found.astype(float)})
+    limits_mm = [*_MIN_DIAMETERS_MM.values(), np.inf]
+    sizes = pd.cut(nodules["diameter_mm"], limits_mm, right=False, labels=list(_MIN_DIAMETERS_MM))
     textures = nodules["texture"].map(texture_name, na_action="ignore")
-    measures = {"num_nodules": ("number", "nunique"), "sensitivity": ("is_found", "mean")}
-    parts = [found.groupby(kind, observed=True).agg(**measures) for kind in (sizes, textures)]
+    parts = [
+        outcomes.groupby(grouping, observed=True).agg(
+            num_nodules=("number", "nunique"), sensitivity=("is_found", "mean")
+        )
+        for grouping in (sizes, textures)
+    ]
     return pd.concat(parts).reset_index(names="group")
 
 
-def summarize(scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
-    """Return the tables detections, submission, detection_froc, _groups and, if known, _readers."""
-    shared, curves, groups, beside = scores[RUN].iloc[0].to_dict(), [], [], []
-    scores, options = scores.assign(outcome="nodule"), {"resamples": resamples, "seed": seed}
-    owners = dict(zip(scans_of(scores), scores["patient_id"], strict=True))
-    for subject in scores.loc[scores["subject"] != "nodule", "subject"].unique():
-        marks, nodules, doubtful, scans = as_luna16(scores, subject)
-        matches = match_marks(marks, nodules, doubtful, scans)
-        curve = froc(matches, patients=[owners[scan] for scan in scans], **options)
-        counts = {"num_scans": scores["sample_id"].nunique()}
-        counts["num_nodules"] = numbers_of(nodules).nunique()
-        curves.append(curve.assign(subject=subject, **counts))
-        is_hit, is_found = outcomes(marks, nodules, threshold_at(matches, RATE))
-        on_doubtful, _ = outcomes(marks, doubtful, 0.0)
-        outcome = np.select([is_hit, on_doubtful], ["hit", "not_counted"], "false_positive")
-        scores.loc[marks.index, "outcome"] = outcome
-        if subject == "network":
-            scores.loc[nodules.index, "outcome"] = np.where(is_found, "found", "missed")
-            scores.loc[doubtful.index, "outcome"] = "not_counted"
-        marked = pd.concat([nodules, doubtful])
-        pasted = set(marked.loc[marked["num_readers"].isna(), "seriesuid"])
-        if marked["num_readers"].gt(0).any():
-            read = [scan for scan in scans if scan not in pasted]
-            curve, point = beside_readers(marks, marked, read, owners=owners, **options)
-            reader = dict(zip(["false_positives_per_scan", "sensitivity"], point, strict=True))
-            beside += [curve.assign(subject=subject)]
-        groups.append(by_group(nodules, is_found).assign(subject=subject))
-    if beside:
-        beside.append(pd.DataFrame([{"subject": "reader", **reader}]))
-    extra = {"detection_readers": pd.concat(beside).assign(**shared)} if beside else {}
-    submission = of_first_run(scores).query("subject == 'network'")
-    submission = submission.rename(columns={"sample_id": "seriesuid"} | TO_LUNA16)
-    return {
-        **extra,
-        "detections": scores,
-        "submission": submission[["seriesuid", *COORDINATES, "probability", "data_kind"]],
-        "detection_froc": pd.concat(curves).assign(**shared),
-        "detection_groups": pd.concat(groups).assign(**shared),
+def _froc_against_other_readers(
+    tables: Luna16Tables, patient_of_scan: Mapping[str, str], resamples: int, seed: int
+) -> pd.DataFrame:
+    """Return the detector's FROC curve against the reference that a single reader is held to.
+
+    Each reader is left out in turn. Nodules that at least two of the other three saw are to be
+    found; those that one of them saw are excluded.
+    """
+    nodules = pd.concat([tables.nodules, tables.excluded])
+    scans = _scans_with_readers(tables)
+    candidates = []
+    required = []
+    excluded = []
+    series_uids = []
+    for reader in range(_NUM_READERS):
+        suffix = f" without {reader}"
+        num_others = nodules["num_readers"] - _is_seen_by(nodules, reader)
+        candidates.append(_rename_scans(tables.candidates, suffix))
+        required.append(_rename_scans(nodules[num_others >= 2], suffix))
+        excluded.append(_rename_scans(nodules[num_others == 1], suffix))
+        series_uids += [scan + suffix for scan in scans]
+    matches = match_candidates(
+        Luna16Tables(pd.concat(candidates), pd.concat(required), pd.concat(excluded), series_uids)
+    )
+    patients = [patient_of_scan[scan] for scan in scans] * _NUM_READERS
+    return froc(matches, patients=patients, resamples=resamples, seed=seed)
+
+
+def _average_reader(tables: Luna16Tables) -> pd.DataFrame:
+    """Return the average reader's point beside `_froc_against_other_readers`, as one row."""
+    nodules = pd.concat([tables.nodules, tables.excluded])
+    num_found = 0
+    num_required = 0
+    num_false = 0
+    for reader in range(_NUM_READERS):
+        is_seen = _is_seen_by(nodules, reader)
+        num_others = nodules["num_readers"] - is_seen
+        num_found += (is_seen & (num_others >= 2)).sum()
+        num_required += (num_others >= 2).sum()
+        num_false += (is_seen & (num_others == 0)).sum()
+    num_readings = _NUM_READERS * len(_scans_with_readers(tables))
+    row = {
+        "subject": "reader",
+        "false_positives_per_scan": num_false / num_readings,
+        "sensitivity": num_found / num_required if num_required else np.nan,
     }
+    return pd.DataFrame([row])
+
+
+def _is_seen_by(nodules: pd.DataFrame, reader: int) -> pd.Series:
+    """A nodule of n readers counts as seen by the first n, which doesn't change any average."""
+    return nodules["num_readers"] > reader
+
+
+def _scans_with_readers(tables: Luna16Tables) -> list[str]:
+    """Return the scans without a pasted nodule, which no reader saw."""
+    nodules = pd.concat([tables.nodules, tables.excluded])
+    pasted_scans = set(nodules.loc[nodules["num_readers"].isna(), "seriesuid"])
+    return [scan for scan in tables.series_uids if scan not in pasted_scans]
+
+
+def _rename_scans(table: pd.DataFrame, suffix: str) -> pd.DataFrame:
+    return table.assign(seriesuid=table["seriesuid"] + suffix)

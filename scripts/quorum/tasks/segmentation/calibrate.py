@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 import torch
 
-from quorum.samples.consensus import consensus_mask, others_mask
+from quorum.samples.consensus import consensus_mask, leave_one_out_mask
 from quorum.tasks.segmentation.crf import crf_probability
 from quorum.tasks.segmentation.postprocessing import choices, finish_mask, reached
 from quorum.training.batches import AXES, plain_draw
@@ -78,7 +78,7 @@ def reference_masks(part, consensus, against: str):
     for own, count, share in zip(readers, counts, staple, strict=True):
         rows.append([consensus_mask(own, count, share, consensus)])
         if against == "others":
-            others = [others_mask(own, count, k) for k in range(count)] if count > 1 else rows[-1]
+            others = [leave_one_out_mask(own, count, k) for k in range(count)] if count > 1 else rows[-1]
             rows[-1] = rows[-1] + others
     most, empty = max(map(len, rows)), np.zeros(readers.shape[1:], bool)
     masks = np.stack([row + [empty] * (most - len(row)) for row in rows])

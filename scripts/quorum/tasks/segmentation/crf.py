@@ -1,8 +1,10 @@
-"""A fully connected conditional random field over a crop, with mean-field inference in NumPy.
+"""A fully connected conditional random field (CRF) over a crop, with mean-field inference.
 
-Every pair of voxels is connected by two Gaussian kernels: one over position (neighbours agree) and
-one over position and brightness (similar voxels agree). The second is computed on a bilateral grid,
-so an iteration takes time proportional to the number of voxels, not of pairs.
+Every pair of voxels is connected by two Gaussian kernels. The smoothness kernel is over position:
+neighbours agree. The appearance kernel is over position and intensity: similar voxels agree. It is
+computed on a bilateral grid, so an iteration takes time in proportion to the number of voxels, not
+of pairs.
+
 Source: Kraehenbuhl and Koltun 2011, arXiv 1210.5644; the grid: Paris and Durand 2006
 (10.1007/11744085_44).
 """
@@ -10,44 +12,63 @@ Source: Kraehenbuhl and Koltun 2011, arXiv 1210.5644; the grid: Paris and Durand
 import numpy as np
 from scipy import ndimage
 
-# ASSUME: widths and weights of the two kernels, and the number of iterations, are the method's
-# usual values, without tuning. The validation fold decides whether the step is used at all.
-PLACE_VOX, PLACE_WEIGHT = 1.5, 1.0
-ALIKE_VOX, ALIKE_BRIGHTNESS, ALIKE_WEIGHT = 8.0, 0.15, 2.0
-NUM_ITERATIONS = 5
-SMALLEST = 1e-4
-GRID_MARGIN = 2
+from quorum.core.arrays import FloatArray
+
+# ASSUME: the kernels' widths and weights, and the number of iterations, are the method's usual
+# values, without tuning. The validation fold decides whether the step is used at all.
+_SMOOTHNESS_SIGMA_VOX = 1.5
+_SMOOTHNESS_WEIGHT = 1.0
+_APPEARANCE_SIGMA_VOX = 8.0
+_APPEARANCE_SIGMA_INTENSITY = 0.15
+_APPEARANCE_WEIGHT = 2.0
+_NUM_ITERATIONS = 5
+
+# Keeps the logits finite.
+_MIN_PROBABILITY = 1e-4
+# Empty cells around the bilateral grid, which the blur can spread into.
+_GRID_MARGIN = 2
 
 
-def crf_probability(share, image) -> np.ndarray:
-    """Return the probability after mean-field inference of a fully connected CRF: (z, y, x)."""
-    share = np.clip(np.asarray(share, np.float64), SMALLEST, 1 - SMALLEST)
-    alone = np.log(share / (1 - share))
-    alike = make_alike_filter(np.asarray(image, np.float64))
-    for _ in range(NUM_ITERATIONS):
-        signs = 2 * share - 1  # two labels: a neighbour's vote for inside minus that for outside
-        near = ndimage.gaussian_filter(signs, PLACE_VOX, mode="nearest")
-        share = 1 / (1 + np.exp(-(alone + PLACE_WEIGHT * near + ALIKE_WEIGHT * alike(signs))))
-    return share.astype(np.float32)
+def crf_probability(probability: FloatArray, image: FloatArray) -> FloatArray:
+    """Return the probability after mean-field inference: float32 (z, y, x).
+
+    Args:
+        probability: The network's output, of the same shape.
+        image: The network's input, from -1 to 1, of the same shape.
+    """
+    belief = np.clip(np.asarray(probability, np.float64), _MIN_PROBABILITY, 1 - _MIN_PROBABILITY)
+    unary = np.log(belief / (1 - belief))
+    grid = _BilateralGrid(np.asarray(image, np.float64))
+    for _ in range(_NUM_ITERATIONS):
+        # With two labels, a voxel's message is its vote for inside minus that for outside.
+        votes = 2 * belief - 1
+        smoothness = ndimage.gaussian_filter(votes, _SMOOTHNESS_SIGMA_VOX, mode="nearest")
+        logits = unary + _SMOOTHNESS_WEIGHT * smoothness + _APPEARANCE_WEIGHT * grid.average(votes)
+        belief = 1 / (1 + np.exp(-logits))
+    return belief.astype(np.float32)
 
 
-def make_alike_filter(image):
-    """Return a function that averages values over voxels similar in position and brightness."""
-    axes = [np.arange(side) / ALIKE_VOX for side in image.shape]
-    places = [p.ravel() for p in np.meshgrid(*axes, indexing="ij")]
-    places.append((image.ravel() - image.min()) / ALIKE_BRIGHTNESS)
-    places = np.stack(places) + GRID_MARGIN
-    shape = tuple(int(p.max()) + 2 + GRID_MARGIN for p in places)
-    cells = np.ravel_multi_index(tuple(np.floor(places + 0.5).astype(int)), shape)
+class _BilateralGrid:
+    """Averages values over the voxels that are similar in an image's position and intensity."""
 
-    def blur(values):
-        summed = np.bincount(cells, values.ravel(), int(np.prod(shape))).reshape(shape)
-        return ndimage.gaussian_filter(summed, 1.0, mode="constant")
+    def __init__(self, image: FloatArray) -> None:
+        axes = [np.arange(side) / _APPEARANCE_SIGMA_VOX for side in image.shape]
+        positions = [axis.ravel() for axis in np.meshgrid(*axes, indexing="ij")]
+        intensities = (image.ravel() - image.min()) / _APPEARANCE_SIGMA_INTENSITY
+        self._coordinates = np.stack([*positions, intensities]) + _GRID_MARGIN
+        self._shape = tuple(int(axis.max()) + 2 + _GRID_MARGIN for axis in self._coordinates)
+        nearest_cells = np.floor(self._coordinates + 0.5).astype(int)
+        self._cell_indices = np.ravel_multi_index(tuple(nearest_cells), self._shape)
+        self._weights = np.maximum(self._splat_and_blur(np.ones(image.shape)), 1e-9)
 
-    total = blur(np.ones(image.shape))
+    def average(self, values: FloatArray) -> FloatArray:
+        means = self._splat_and_blur(values) / self._weights
+        averages: FloatArray = ndimage.map_coordinates(means, self._coordinates, order=1)
+        return averages.reshape(values.shape)
 
-    def average(values):
-        mean = blur(values) / np.maximum(total, 1e-9)
-        return ndimage.map_coordinates(mean, places, order=1).reshape(image.shape)
-
-    return average
+    def _splat_and_blur(self, values: FloatArray) -> FloatArray:
+        sums = np.bincount(self._cell_indices, values.ravel(), int(np.prod(self._shape)))
+        blurred: FloatArray = ndimage.gaussian_filter(
+            sums.reshape(self._shape), 1.0, mode="constant"
+        )
+        return blurred

@@ -1,81 +1,118 @@
-"""Post-processing of a network's probability, chosen on the validation fold.
+"""Post-processing of a nodule's predicted probability. The validation fold chooses the steps.
 
-The steps, each optional, in this order:
+Each step is optional, and they run in this order:
 
-crf        a fully connected conditional random field (quorum.tasks.segmentation.crf),
-           followed by the threshold
-component  only the connected component nearest to the click
-holes      fill enclosed holes
+    crf        a fully connected conditional random field, followed by the threshold
+    component  keep only the connected component nearest to the click
+    holes      fill enclosed holes
 
-A choice is written as its steps joined by `+`, or as `none`.
-
-Someone clicked, so there is a nodule: if no voxel reaches the threshold, `reached` lowers it.
+A *choice* is written as its steps joined by `+`, or as `none`.
 """
 
+from collections.abc import Collection
 from itertools import combinations
 
 import numpy as np
+from numpy.typing import ArrayLike
 from scipy import ndimage
 
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.tasks.segmentation.crf import crf_probability
 
 STEPS = ("crf", "component", "holes")
 NONE = "none"
-# ASSUME: below this, there is nothing to outline, although someone clicked there.
-FAINTEST = 0.2
+# ASSUME: below this, there is nothing to segment, although someone clicked there.
+MIN_PEAK_PROBABILITY = 0.2
 
 
-def choices(steps) -> list:
-    """Return the names of all combinations of some steps, fewest steps first."""
-    steps = [step for step in STEPS if step in steps]
-    chosen = [c for size in range(len(steps) + 1) for c in combinations(steps, size)]
-    return ["+".join(c) or NONE for c in chosen]
+def postprocess_probability(
+    probability: FloatArray, image: FloatArray, *, choice: str, threshold: float, point: ArrayLike
+) -> FloatArray:
+    """Return a probability that gives the post-processed mask when it is thresholded.
+
+    Args:
+        probability: The network's output: (z, y, x).
+        image: The network's input, from -1 to 1, which only the CRF needs.
+        choice: The steps, such as `component+holes`.
+        threshold: The lowest probability of a voxel in the mask.
+        point: The click (z, y, x) [voxels].
+    """
+    if "crf" in steps_of(choice):
+        probability = crf_probability(probability, image)
+    mask_before = probability >= threshold
+    mask_after = postprocess_mask(threshold_mask(probability, threshold), choice, point)
+    probability = np.where(mask_before & ~mask_after, np.float32(0), probability)
+    return np.where(mask_after & ~mask_before, _round_up_to_float16(threshold), probability)
 
 
-def reached(share, threshold: float) -> np.ndarray:
-    """Return the voxels that reach the threshold; if none does, half of the highest probability."""
-    highest = share.max(initial=0)
-    return share >= (highest / 2 if FAINTEST <= highest < threshold else threshold)
+def threshold_mask(probability: FloatArray, threshold: float) -> BoolArray:
+    """Return the voxels that reach the threshold or, if none does, half of the peak.
+
+    Someone clicked, so there is a nodule, unless the peak is below `MIN_PEAK_PROBABILITY`.
+    """
+    peak = probability.max(initial=0)
+    if MIN_PEAK_PROBABILITY <= peak < threshold:
+        return np.greater_equal(probability, peak / 2)
+    return probability >= threshold
 
 
-def nearest_component(mask, point) -> np.ndarray:
-    """Return the 6-connected component of a mask that is nearest to a point (z, y, x), if any."""
-    labels, count = ndimage.label(mask)
-    if count < 2:
-        return np.asarray(mask, bool)
-    at = np.argwhere(labels)
-    nearest = at[np.argmin(((at - np.asarray(point)) ** 2).sum(1))]
-    return labels == labels[tuple(nearest)]
-
-
-def fill_holes(mask) -> np.ndarray:
-    """Return a mask with all enclosed holes filled: bool (z, y, x)."""
-    labels, _ = ndimage.label(np.pad(~mask, 1, constant_values=True))
-    return (labels != labels[0, 0, 0])[1:-1, 1:-1, 1:-1]
-
-
-def finish_mask(mask, choice: str, point) -> np.ndarray:
-    """Apply the steps of a choice that come after the threshold; `point` is the click."""
-    steps = choice.split("+")
+def postprocess_mask(mask: BoolArray, choice: str, point: ArrayLike) -> BoolArray:
+    """Apply those steps of a choice that follow the threshold. `point` is the click (z, y, x)."""
+    steps = steps_of(choice)
     if ("component" not in steps and "holes" not in steps) or not mask.any():
         return mask
-    # Only within the mask's bounding box, because a nodule is a small part of its crop.
-    window = ndimage.find_objects(mask.astype(np.uint8))[0]
-    inner, finished = mask[window], np.zeros_like(mask)
+    # A nodule is a small part of its crop, so work in its bounding box.
+    box = ndimage.find_objects(mask.astype(np.uint8))[0]
+    inner_mask = mask[box]
     if "component" in steps:
-        inner = nearest_component(inner, np.asarray(point) - [w.start for w in window])
-    finished[window] = fill_holes(inner) if "holes" in steps else inner
-    return finished
+        corner = [side.start for side in box]
+        inner_mask = nearest_component(inner_mask, np.asarray(point) - corner)
+    if "holes" in steps:
+        inner_mask = fill_holes(inner_mask)
+    processed = np.zeros_like(mask)
+    processed[box] = inner_mask
+    return processed
 
 
-def finish_share(share, image, *, choice: str, threshold: float, point) -> np.ndarray:
-    """Return a probability that yields the post-processed mask when thresholded."""
-    if "crf" in choice.split("+"):
-        share = crf_probability(share, image)
-    mask = share >= threshold
-    finished = finish_mask(reached(share, threshold), choice, point)
-    # Predictions are stored as float16, so use a value that reaches the threshold there too.
-    least = np.float16(threshold)
-    least = least if least >= threshold else np.nextafter(least, np.float16(1))
-    share = np.where(mask & ~finished, np.float32(0), share)
-    return np.where(finished & ~mask, np.float32(least), share)
+def nearest_component(mask: BoolArray, point: ArrayLike) -> BoolArray:
+    """Return the 6-connected component of a mask that is nearest to a point (z, y, x), if any."""
+    labels, num_components = ndimage.label(mask)
+    if num_components < 2:
+        return np.asarray(mask, bool)
+    voxels = np.argwhere(labels)
+    squared_distances = ((voxels - np.asarray(point)) ** 2).sum(1)
+    nearest_voxel = voxels[np.argmin(squared_distances)]
+    component: BoolArray = labels == labels[tuple(nearest_voxel)]
+    return component
+
+
+def fill_holes(mask: BoolArray) -> BoolArray:
+    """Return a mask (z, y, x) with all enclosed holes filled."""
+    background_labels, _ = ndimage.label(np.pad(~mask, 1, constant_values=True))
+    is_enclosed: BoolArray = background_labels != background_labels[0, 0, 0]
+    return is_enclosed[1:-1, 1:-1, 1:-1]
+
+
+def all_choices(steps: Collection[str]) -> list[str]:
+    """Return every combination of some steps as a choice, those with the fewest steps first."""
+    ordered_steps = [step for step in STEPS if step in steps]
+    sizes = range(len(ordered_steps) + 1)
+    return [choice_of(subset) for size in sizes for subset in combinations(ordered_steps, size)]
+
+
+def choice_of(steps: Collection[str]) -> str:
+    """Return the choice that applies these steps, such as `component+holes`."""
+    return "+".join(step for step in STEPS if step in steps) or NONE
+
+
+def steps_of(choice: str) -> list[str]:
+    """Return the steps that a choice applies."""
+    return [] if choice == NONE else choice.split("+")
+
+
+def _round_up_to_float16(threshold: float) -> np.float32:
+    """Return a value that still reaches the threshold when it is stored, as float16."""
+    rounded = np.float16(threshold)
+    if rounded < threshold:
+        rounded = np.nextafter(rounded, np.float16(1))
+    return np.float32(rounded)

@@ -1,55 +1,88 @@
-"""Training targets from several readers, computed in batches on the device."""
+"""Training targets from the masks of several readers, computed in batches on the device.
+
+In `readers`, uint8 (batch, z, y, x), bit k is set where reader k + 1 drew. In `present`, (batch,),
+bit k says whether the sample has that reader.
+"""
+
+from typing import NamedTuple
 
 import torch
+from torch import Tensor
 
-HALF = 0.5
+from quorum.config.training import Target
 
-
-def num_heads(target: str) -> int:
-    """Return how many output channels a target needs."""
-    return 4 if target == "per_reader" else 1
+_NUM_READER_HEADS = 4  # LIDC-IDRI's readers of each scan
 
 
-def make_target(name: str, readers, staple, present, drawn):
-    """Return the targets, float32 (batch, heads, z, y, x), and which heads have a reader.
+class Targets(NamedTuple):
+    """What a batch of one structure is trained towards."""
 
-    `name` is `majority` (at least half of the readers), `staple` (probability), `soft` (fraction of
-    readers), `reader1` (only the first), `random_reader` (`drawn` for this visit) or `per_reader`
-    (one head each). Bit k of `readers` (batch, z, y, x) is reader k + 1; that of `present` (batch,)
-    says whether there is one.
+    values: Tensor
+    """float32 (batch, heads, z, y, x), from 0 to 1."""
+    has_reader: Tensor
+    """float32 (batch, heads, 1, 1, 1): 0 for the head of a reader whom the sample lacks, else 1."""
+
+
+def num_heads(target: Target) -> int:
+    """Return how many output channels a target needs for each structure."""
+    return _NUM_READER_HEADS if target == "per_reader" else 1
+
+
+def make_targets(
+    target: Target,
+    readers: Tensor,
+    *,
+    present: Tensor,
+    drawn_reader: Tensor,
+    staple: Tensor | None = None,
+) -> Targets:
+    """Return the targets of one structure.
+
+    Args:
+        target: Which to make; see `TrainingConfig.target`.
+        readers: The readers' masks.
+        present: Which readers each sample has.
+        drawn_reader: For `random_reader`, each sample's reader at this visit, from 0: (batch,).
+        staple: For `staple`, its probability: (batch, z, y, x).
     """
-    ones = torch.ones((len(readers), 1, 1, 1, 1), device=readers.device)
-    if name == "staple":
-        return staple[:, None].float(), ones
-    if name == "reader1":
-        return (readers & 1)[:, None].float(), ones
-    if name == "random_reader":
-        return reader_bits(readers, drawn)[:, None].float(), ones
-    if name == "per_reader":
-        heads = torch.arange(num_heads(name), device=readers.device)
-        bits = torch.stack([reader_bits(readers, head.expand(len(readers))) for head in heads], 1)
-        has_reader = (present[:, None] >> heads & 1).float()
-        return bits.float(), has_reader[:, :, None, None, None]
-    counts, total = count_bits(readers), count_bits(present)[:, None, None, None]
-    if name == "majority":
-        # ASSUME: half of the readers is a majority (2 of 4), as in quorum.samples.consensus.
-        return counts.ge_(HALF * total)[:, None], ones
-    return counts.div_(total)[:, None], ones
+    if target == "per_reader":
+        return _per_reader_targets(readers, present)
+    if target == "staple":
+        if staple is None:
+            raise ValueError("the target staple needs STAPLE's probability")
+        values = staple[:, None].float()
+    elif target == "reader1":
+        values = (readers & 1)[:, None].float()
+    elif target == "random_reader":
+        values = reader_mask(readers, drawn_reader)
+    elif target == "majority":
+        values = majority_mask(readers, present)
+    else:
+        values = count_bits(readers).div_(count_bits(present)[:, None, None, None])[:, None]
+    return Targets(values, torch.ones((len(readers), 1, 1, 1, 1), device=readers.device))
 
 
-def majority_outline(store, masks: dict):
-    """Return the majority's outline in crops of all samples of a store: (batch, 1, z, y, x)."""
-    readers = masks["readers"][:, 0]
-    present = store.columns["reader_bits"].to(readers.device)
-    return make_target("majority", readers, None, present, None)[0]
+def majority_mask(readers: Tensor, present: Tensor) -> Tensor:
+    """Return 1 where at least half of a sample's readers drew: float32 (batch, 1, z, y, x)."""
+    num_readers = count_bits(present.to(readers.device))[:, None, None, None]
+    # ASSUME: half of the readers is a majority (2 of 4), as in quorum.samples.consensus.
+    return count_bits(readers).ge_(0.5 * num_readers)[:, None]
 
 
-def reader_bits(readers, which):
-    """Return the mask of reader `which` (batch,) for each sample: uint8 (batch, z, y, x)."""
-    return torch.bitwise_right_shift(readers, which[:, None, None, None].to(torch.uint8)) & 1
+def reader_mask(readers: Tensor, reader: Tensor) -> Tensor:
+    """Return the mask of one reader (batch,) of each sample: float32 (batch, 1, z, y, x)."""
+    shifts = reader[:, None, None, None].to(readers.device, torch.uint8)
+    return (torch.bitwise_right_shift(readers, shifts) & 1)[:, None].float()
 
 
-def count_bits(readers):
-    """Return how many readers outlined each voxel: float32, the shape of `readers`."""
+def count_bits(readers: Tensor) -> Tensor:
+    """Return the number of set bits in each byte: float32, of the same shape."""
     counts = torch.tensor([float(byte.bit_count()) for byte in range(256)], device=readers.device)
     return counts.index_select(0, readers.reshape(-1).int()).view(readers.shape)
+
+
+def _per_reader_targets(readers: Tensor, present: Tensor) -> Targets:
+    heads = torch.arange(_NUM_READER_HEADS, device=readers.device)
+    masks = [reader_mask(readers, head.expand(len(readers))) for head in heads]
+    has_reader = (present[:, None] >> heads & 1).float()
+    return Targets(torch.cat(masks, 1), has_reader[:, :, None, None, None])

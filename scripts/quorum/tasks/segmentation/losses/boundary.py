@@ -1,32 +1,53 @@
-"""The mean of probability times signed distance to the outline, in voxels.
+"""The boundary loss."""
 
-Distances are negative inside, so the loss is lowest, and below 0, for the target itself. It says
-little about size, so combine it with Dice. Heads without target or background have no outline and
-add 0. The distance to uncovered background is unknown, so only covered voxels count.
-"""
+from typing import TYPE_CHECKING
 
-import numpy as np
-import torch
-from scipy import ndimage
+from quorum.config.losses import LOSSES, Loss
+from quorum.tasks.segmentation.losses._reduction import mean_over_voxels
 
-SOURCE = "Kervadec 2019, Boundary loss (arXiv 1812.07032), equation 5"
-HALF = 0.5
+if TYPE_CHECKING:
+    from torch import Tensor
+
+    from quorum.core.arrays import BoolArray, FloatArray
 
 
-def loss(logits, target, counts):
-    """Return the loss."""
-    masks = (target.detach() >= HALF, counts.expand_as(target) > 0)
-    pairs = zip(*(one.flatten(0, 1).cpu().numpy() for one in masks), strict=True)
-    distance = torch.from_numpy(np.stack([signed_distance(*pair) for pair in pairs]))
-    distance = distance.to(logits.device).view_as(logits)
-    return (torch.sigmoid(logits) * distance * counts).sum() / counts.sum().clamp(min=1)
+@LOSSES.register
+class BoundaryLoss(Loss):
+    """The mean of the probability times the signed distance to the target's boundary [voxels].
+
+    Distances are negative inside, so the loss is lowest, and below 0, for the target itself. It
+    says little about size, so combine it with Dice. A head without target or without background has
+    no boundary, and adds 0.
+    """
+
+    source = "Kervadec 2019, Boundary loss (arXiv 1812.07032), equation 5"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch."""
+        import torch
+
+        masks = (target.detach() >= 0.5).flatten(0, 1).cpu().numpy()
+        coverages = (counted.expand_as(target) > 0).flatten(0, 1).cpu().numpy()
+        distances = [
+            torch.from_numpy(signed_distance(mask, covered))
+            for mask, covered in zip(masks, coverages, strict=True)
+        ]
+        distance = torch.stack(distances).to(logits.device).view_as(logits)
+        return mean_over_voxels(logits.sigmoid() * distance, counted)
 
 
-def signed_distance(mask, covered):
-    """Return the distance to a mask's outline [voxels], negative inside; 0 without an outline."""
-    if not mask.any() or not (covered & ~mask).any():
+def signed_distance(mask: "BoolArray", covered: "BoolArray") -> "FloatArray":
+    """Return the distance to a mask's boundary [voxels]: negative inside, 0 without a boundary.
+
+    What isn't covered may be background or not, so the mask has no boundary there.
+    """
+    import numpy as np
+    from scipy import ndimage
+
+    has_background = (covered & ~mask).any()
+    if not mask.any() or not has_background:
         return np.zeros(mask.shape, np.float32)
     outside = ndimage.distance_transform_edt(~mask)
     inside = ndimage.distance_transform_edt(mask | ~covered)
-    # The mask's outermost voxels are on the outline and have 0, the next ones -1.
+    # The mask's outermost voxels are on the boundary and get 0, the next ones -1.
     return np.where(mask, 1 - inside, outside).astype(np.float32)

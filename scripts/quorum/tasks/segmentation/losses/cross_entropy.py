@@ -1,11 +1,23 @@
-"""The binary cross-entropy, mean over the counted voxels."""
+"""The binary cross-entropy."""
 
-from torch.nn.functional import binary_cross_entropy_with_logits
+from typing import TYPE_CHECKING
 
-SOURCE = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
+from quorum.config.losses import LOSSES, Loss
+from quorum.tasks.segmentation.losses._reduction import mean_over_voxels
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 
-def loss(logits, target, counts):
-    """Return the loss."""
-    each = binary_cross_entropy_with_logits(logits, target, reduction="none")
-    return (each * counts).sum() / counts.sum().clamp(min=1)
+@LOSSES.register
+class CrossEntropyLoss(Loss):
+    """The binary cross-entropy, averaged over the counted voxels."""
+
+    source = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch."""
+        from torch.nn.functional import binary_cross_entropy_with_logits
+
+        losses = binary_cross_entropy_with_logits(logits, target, reduction="none")
+        return mean_over_voxels(losses, counted)

@@ -1,14 +1,30 @@
-"""1 - Dice, mean over non-empty samples and heads; squared denominator."""
+"""The soft Dice loss."""
 
-from quorum.tasks.segmentation.losses import mean_of_present
+from typing import TYPE_CHECKING
 
-SOURCE = "Milletari 2016, V-Net (arXiv 1606.04797), equation in section 3"
-SMOOTH = 1e-5
+from quorum.config.losses import LOSSES, Loss
+from quorum.tasks.segmentation.losses._reduction import mean_over_heads
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+_SMOOTHING = 1e-5  # MONAI's default
 
 
-def loss(logits, target, counts):
-    """Return the loss."""
-    # As MONAI's DiceLoss, whose import would take longer than many a short training.
-    share, target = logits.sigmoid().flatten(2), target.flatten(2)
-    both, total = (share * target).sum(2), (share**2).sum(2) + (target**2).sum(2)
-    return mean_of_present(1 - (2 * both + SMOOTH) / (total + SMOOTH), counts)
+@LOSSES.register
+class DiceLoss(Loss):
+    """1 - Dice with a squared denominator, averaged over samples and heads.
+
+    It equals MONAI's DiceLoss, whose import would take longer than many a short training.
+    """
+
+    source = "Milletari 2016, V-Net (arXiv 1606.04797), equation in section 3"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch."""
+        probability = logits.sigmoid().flatten(2)
+        target = target.flatten(2)
+        overlap = (probability * target).sum(2)
+        total = (probability**2).sum(2) + (target**2).sum(2)
+        dice = (2 * overlap + _SMOOTHING) / (total + _SMOOTHING)
+        return mean_over_heads(1 - dice, counted)

@@ -1,11 +1,23 @@
-"""The focal loss (gamma 2), mean over the counted voxels."""
+"""The focal loss."""
 
-SOURCE = "Lin 2017, Focal loss for dense object detection (arXiv 1708.02002)"
+from typing import TYPE_CHECKING
+
+from quorum.config.losses import LOSSES, Loss
+from quorum.tasks.segmentation.losses._reduction import mean_over_voxels
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 
-def loss(logits, target, counts):
-    """Return the loss."""
-    from monai.losses import FocalLoss
+@LOSSES.register
+class FocalLoss(Loss):
+    """The focal loss with gamma 2, averaged over the counted voxels."""
 
-    each = FocalLoss(gamma=2.0, reduction="none")(logits, target)
-    return (each * counts).sum() / counts.sum().clamp(min=1)
+    source = "Lin 2017, Focal loss for dense object detection (arXiv 1708.02002)"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch."""
+        from monai.losses import focal_loss
+
+        losses = focal_loss.FocalLoss(gamma=2.0, reduction="none")(logits, target)
+        return mean_over_voxels(losses, counted)

@@ -1,13 +1,32 @@
-"""1 - Tversky index, averaged as for Dice: false positives count 0.3, false negatives 0.7."""
+"""The Tversky loss."""
 
-from quorum.tasks.segmentation.losses import mean_of_present
+from typing import TYPE_CHECKING
 
-SOURCE = "Salehi 2017, Tversky loss function for image segmentation (arXiv 1706.05721)"
+from quorum.config.losses import LOSSES, Loss
+from quorum.tasks.segmentation.losses._reduction import mean_over_heads
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+# The weights with which the paper did best.
+_FALSE_POSITIVE_WEIGHT = 0.3
+_FALSE_NEGATIVE_WEIGHT = 0.7
 
 
-def loss(logits, target, counts):
-    """Return the loss."""
-    from monai.losses import TverskyLoss
+@LOSSES.register
+class TverskyLoss(Loss):
+    """1 - Tversky index, averaged over samples and heads."""
 
-    each = TverskyLoss(sigmoid=True, alpha=0.3, beta=0.7, reduction="none")(logits, target)
-    return mean_of_present(each, counts)
+    source = "Salehi 2017, Tversky loss function for image segmentation (arXiv 1706.05721)"
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch."""
+        from monai.losses import tversky
+
+        loss = tversky.TverskyLoss(
+            sigmoid=True,
+            alpha=_FALSE_POSITIVE_WEIGHT,
+            beta=_FALSE_NEGATIVE_WEIGHT,
+            reduction="none",
+        )
+        return mean_over_heads(loss(logits, target), counted)

@@ -11,7 +11,7 @@ from scipy import ndimage
 
 from quorum.core.bootstrap import ends_of, weights_of
 from quorum.tasks.detection.froc import COORDINATES, hits, match_marks
-from quorum.tasks.detection.measures import RATE, as_luna16, numbers_of, outcomes, threshold_at
+from quorum.tasks.detection.measures import RATE, as_luna16, reader_indices, outcomes, threshold_at
 from quorum.training import task
 from quorum.training.augmentation import normalise
 from quorum.training.batches import MARKS
@@ -106,7 +106,7 @@ class Task(task.Task):
         seen, found, rows = called(tables[FULL][0], limits[FULL]), {}, []
         # Seeds, and on the test set folds, read the same scans: counts are means over these runs.
         counts = {"num_scans": scores["sample_id"].nunique()}
-        counts["num_nodules"] = numbers_of(tables[FULL][1]).nunique()
+        counts["num_nodules"] = reader_indices(tables[FULL][1]).nunique()
         num_runs = len(tables[FULL][-1]) / counts["num_scans"]
         volume, suspicion = tables[FULL][1][["volume_mm3", "suspicion"]].to_numpy(float).T
         weights = weights_of(tables[FULL][1]["patient_id"], resamples=resamples, seed=seed)

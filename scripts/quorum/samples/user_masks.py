@@ -9,8 +9,8 @@ from quorum.core.errors import Dropped, InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import read_image
 from quorum.samples.from_files import outlined, refuse_other_grid
-from quorum.samples.reader_masks import NativeMasks, paste, readers_on_lattice
-from quorum.samples.shards import MAX_READERS
+from quorum.samples.reader_masks import NativeMasks, paste, resample_readers
+from quorum.samples.sample import MAX_READERS
 
 # ASSUME: voxels that touch at a corner belong to one lesion, because readers draw slice by slice.
 TOUCHING = np.ones((3, 3, 3), bool)
@@ -64,8 +64,8 @@ def read_readers(paths) -> tuple:
 
 def covered_by(geometry: Geometry, grid: Geometry) -> np.ndarray:
     """Return which voxels of a parallel grid lie inside an image's extent: bool (z, y, x)."""
-    places = geometry.places_of(grid)
-    inside = [axis.holds(place) for axis, place in zip(geometry.axes, places, strict=True)]
+    places = geometry.positions_of(grid)
+    inside = [axis.contains(place) for axis, place in zip(geometry.axes, places, strict=True)]
     return inside[0][:, None, None] & inside[1][:, None] & inside[2]
 
 
@@ -98,7 +98,7 @@ def place_lesion(part, start, *, geometry: Geometry, grid: Geometry) -> Lesion:
     for bit, k in enumerate(marks):
         bits |= (padded >> k & 1) << bit
     # On a grid around the whole lesion, so that its volume isn't squeezed into the region.
-    block, first = readers_on_lattice(NativeMasks(bits, len(marks), own), grid)
+    block, first = resample_readers(NativeMasks(bits, len(marks), own), grid)
     readers = paste(block, first, grid.shape)
     is_truncated = np.count_nonzero(readers) < np.count_nonzero(block)
     voxel_mm3 = float(np.prod(geometry.spacing_mm))

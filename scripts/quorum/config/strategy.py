@@ -1,0 +1,39 @@
+"""The block `train_model.strategy`. Each strategy is a plugin of an extension."""
+
+from typing import TYPE_CHECKING, Any
+
+from quorum.core.registry import ConfigRegistry
+from quorum.core.settings import Settings
+
+if TYPE_CHECKING:
+    from quorum.config.training import TrainingConfig
+    from quorum.training.fit import RunFolders, TrainingData, TrainingResult
+    from quorum.training.hardware import Hardware
+    from quorum.training.task import Task
+
+
+class StrategyConfig(Settings):
+    """Another way to train a network than `quorum.training.fit.train`, with settings of its own."""
+
+    name: str
+    """The strategy: a module in the package `strategies` of an extension."""
+
+    def check(self, settings: "TrainingConfig") -> None:
+        """Check the other settings of an experiment before any training starts.
+
+        Raises:
+            InputError: If the strategy doesn't support them.
+        """
+
+    def train(
+        self,
+        task: "Task[Any, Any]",
+        data: "TrainingData",
+        hardware: "Hardware",
+        folders: "RunFolders",
+    ) -> "TrainingResult | None":
+        """Train the task's network. Arguments, result and errors are those of `fit.train`."""
+        raise NotImplementedError
+
+
+STRATEGIES: ConfigRegistry[StrategyConfig] = ConfigRegistry("strategy", "strategies")

@@ -1,0 +1,240 @@
+"""Rasterise readers' contours exactly like pylidc's `boolean_mask`.
+
+Rows and columns are pixel indices of the full series (0 is the first pixel's centre). pylidc's
+`coords` and the XML store "x,y" = "column,row"; the table `contours` stores two lists, `rows` and
+`columns`, to avoid confusion.
+
+The points lie on the first voxel outside the nodule (pylidc issue 15): a voxel is inside if the
+even-odd rule says so and no point of that contour lies on it. Exclusions, including their points,
+are subtracted after all inclusions. Slices whose contour encloses no voxel still count for the
+annotation's extent (`contour_box`).
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
+
+from quorum.core.arrays import BoolArray, IntArray
+from quorum.core.errors import InputError
+from quorum.images.geometry import Box, Range, nearest_index
+
+# Slices' z are read from text with a few decimals; 0.1 mm is far below the smallest slice spacing
+# of LIDC-IDRI (0.45 mm) and far above rounding errors.
+MAX_Z_DEVIATION_MM = 0.1
+
+# Of one annotation: 512 contours of 512 x 512.
+_MAX_PIXELS = 1 << 27
+
+
+class Contour(NamedTuple):
+    """One closed line that a reader drew in one slice.
+
+    Attributes:
+        z_mm: The slice's z (LPS).
+        is_inclusion: Whether the enclosed area belongs to the nodule, or is subtracted from it.
+        rows: (points,), along the line, in the full series. The first point may be repeated.
+        columns: (points,), likewise.
+    """
+
+    z_mm: float
+    is_inclusion: bool
+    rows: IntArray
+    columns: IntArray
+
+
+def pieces_of(annotation_id: str) -> list[str]:
+    """Return the annotations that form one reader's: `a+b` merges two pieces of one nodule."""
+    return annotation_id.split("+")
+
+
+def contours_by_annotation(
+    contours: pd.DataFrame, annotation_ids: Iterable[str] | None = None
+) -> dict[str, list[Contour]]:
+    """Return each annotation's contours, in the table's order, which matters where two touch.
+
+    Args:
+        contours: Table `contours`.
+        annotation_ids: The annotations wanted; by default all. Pieces joined by `+` are one list
+            under that name.
+
+    Raises:
+        InputError: If a wanted annotation has no contour.
+    """
+    if annotation_ids is None:
+        annotation_ids = contours["annotation_id"]
+    wanted_ids = sorted(set(annotation_ids))
+    pieces = {piece for annotation_id in wanted_ids for piece in pieces_of(annotation_id)}
+
+    by_piece = defaultdict(list)
+    for row in contours[contours["annotation_id"].isin(pieces)].itertuples():
+        contour = Contour(
+            float(row.z_mm), bool(row.is_inclusion), np.asarray(row.rows), np.asarray(row.columns)
+        )
+        by_piece[row.annotation_id].append(contour)
+    if missing := sorted(pieces - set(by_piece)):
+        raise InputError(
+            f"the contours table has no contour of the annotations {', '.join(missing[:5])}",
+            "contours for every annotation that a nodule lists",
+            "recreate both tables with the rules read_annotations and group_annotations",
+        )
+
+    by_annotation: dict[str, list[Contour]] = {annotation_id: [] for annotation_id in wanted_ids}
+    for annotation_id in wanted_ids:
+        for piece in pieces_of(annotation_id):
+            by_annotation[annotation_id] += by_piece[piece]
+    return by_annotation
+
+
+def contour_box(contours: Sequence[Contour], slice_z_mm: ArrayLike) -> tuple[Range, Range, Range]:
+    """Return the ranges of the slices, rows and columns that contain all points of the contours.
+
+    The points lie outside the nodule, so the box contains all enclosed voxels. Same as pylidc's
+    `bbox` (for one annotation) and `consensus` (for several).
+    """
+    slices = nearest_index([contour.z_mm for contour in contours], slice_z_mm)
+    rows = np.concatenate([contour.rows for contour in contours])
+    columns = np.concatenate([contour.columns for contour in contours])
+    return _range_of(slices), _range_of(rows), _range_of(columns)
+
+
+def annotation_mask(contours: Sequence[Contour], slice_z_mm: ArrayLike, box: Box) -> BoolArray:
+    """Return one reader's mask (slices, rows, columns) in a box of the series' raster.
+
+    Args:
+        contours: What the reader drew. What lies beyond the box is clipped.
+        slice_z_mm: The z of the series' slices, ascending.
+        box: Its slices are indices of `slice_z_mm`. It may extend beyond the series.
+
+    Raises:
+        InputError: If a contour lies between two slices.
+    """
+    slice_z_mm = np.asarray(slice_z_mm, float)
+    mask = np.zeros([stop - start for start, stop in box], bool)
+    (first_slice, stop_slice), row_range, column_range = box
+    for z_mm, plane in slice_masks(contours, row_range, column_range).items():
+        index = int(nearest_index(z_mm, slice_z_mm))
+        if not first_slice <= index < stop_slice:
+            continue
+        deviation_mm = abs(slice_z_mm[index] - z_mm)
+        if not deviation_mm <= MAX_Z_DEVIATION_MM:
+            if z_mm < slice_z_mm[0] or z_mm > slice_z_mm[-1]:
+                continue
+            # Drawn on the nearest slice, it would shift unnoticed.
+            raise InputError(
+                f"a contour at z = {z_mm} mm lies {deviation_mm:.2f} mm from the nearest slice",
+                f"a slice within {MAX_Z_DEVIATION_MM} mm of every contour",
+                "check that the series is complete and is the one that was annotated",
+            )
+        mask[index - first_slice] |= plane
+    return mask
+
+
+def slice_masks(
+    contours: Sequence[Contour], row_range: Range, column_range: Range
+) -> dict[float, BoolArray]:
+    """Return a reader's mask by ascending z_mm: inclusions minus exclusions, without the points."""
+    if not contours:
+        return {}
+    ordered = sorted(contours, key=lambda contour: (contour.z_mm, not contour.is_inclusion))
+    areas = fill_contours(ordered, row_range, column_range)
+    _, num_rows, num_columns = areas.shape
+    masks: dict[float, BoolArray] = {}
+    for contour, area in zip(ordered, areas, strict=True):
+        mask = masks.setdefault(contour.z_mm, np.zeros((num_rows, num_columns), bool))
+        if contour.is_inclusion:
+            mask |= area
+        else:
+            mask &= ~area
+        rows = contour.rows - row_range[0]
+        columns = contour.columns - column_range[0]
+        is_within = (rows >= 0) & (rows < num_rows) & (columns >= 0) & (columns < num_columns)
+        mask[rows[is_within], columns[is_within]] = False
+    return masks
+
+
+def fill_contours(contours: Sequence[Contour], row_range: Range, column_range: Range) -> BoolArray:
+    """Return the pixels enclosed by each contour (even-odd rule), including its points.
+
+    Ties are resolved as in matplotlib's `Path.contains_points`, which pylidc uses, but in integers:
+    a pixel on an edge is inside if the edge runs towards larger columns.
+
+    Returns:
+        (contours, rows, columns), within the ranges. Points may lie outside them.
+
+    Raises:
+        InputError: If that is far larger than any nodule.
+    """
+    num_rows = row_range[1] - row_range[0]
+    num_columns = column_range[1] - column_range[0]
+    num_pixels = len(contours) * num_rows * num_columns
+    if num_pixels > _MAX_PIXELS:
+        raise InputError(
+            f"an annotation has {len(contours)} contours across {num_rows} rows",
+            "the size of a nodule",
+            "correct or remove it",
+        )
+    edges = _edges_of(contours, row_range[0], column_range[0])
+    edge, column = _crossed_columns(edges, num_columns)
+
+    # A crossing flips the pixels of its column, from row 0 down to itself.
+    last_row = np.minimum(_last_row_before_crossing(edges, edge, column), num_rows - 1)
+    pixel = (edges.contour[edge] * num_rows + last_row) * num_columns + column
+    num_crossings = np.bincount(pixel[last_row >= 0], minlength=num_pixels)
+    is_odd = (num_crossings & 1).astype(bool).reshape(len(contours), num_rows, num_columns)
+    is_inside: BoolArray = np.logical_xor.accumulate(is_odd[:, ::-1], axis=1)
+    return is_inside[:, ::-1]
+
+
+class _Edges(NamedTuple):
+    """The straight lines from each point of some contours to the next; every field is (edges,)."""
+
+    contour: IntArray
+    start_row: IntArray
+    start_column: IntArray
+    end_row: IntArray
+    end_column: IntArray
+
+
+def _edges_of(contours: Sequence[Contour], first_row: int, first_column: int) -> _Edges:
+    sizes = np.array([len(contour.rows) for contour in contours])
+    rows = np.concatenate([contour.rows for contour in contours], dtype=np.int64)
+    columns = np.concatenate([contour.columns for contour in contours], dtype=np.int64)
+    rows -= first_row
+    columns -= first_column
+    next_point = np.arange(len(rows)) + 1
+    # A contour's last point leads back to its first.
+    next_point[sizes.cumsum() - 1] -= sizes
+    contour_index = np.repeat(np.arange(len(sizes)), sizes)
+    return _Edges(contour_index, rows, columns, rows[next_point], columns[next_point])
+
+
+def _crossed_columns(edges: _Edges, num_columns: int) -> tuple[IntArray, IntArray]:
+    """Return the edge and the column of every crossing of an edge with a column of pixels."""
+    # An edge crosses the columns above its smaller end, up to its larger end.
+    first = np.maximum(np.minimum(edges.start_column, edges.end_column) + 1, 0)
+    stop = np.minimum(np.maximum(edges.start_column, edges.end_column) + 1, num_columns)
+    counts = np.maximum(stop - first, 0)
+    edge = np.repeat(np.arange(len(counts)), counts)
+    offset = np.arange(len(edge)) - np.repeat(np.cumsum(counts) - counts, counts)
+    return edge, first[edge] + offset
+
+
+def _last_row_before_crossing(edges: _Edges, edge: IntArray, column: IntArray) -> IntArray:
+    end_row = edges.end_row[edge]
+    end_column = edges.end_column[edge]
+    run = end_column - edges.start_column[edge]
+    # The crossing is at the row end_row - numerator / width. Integers keep ties exact.
+    width = np.abs(run)
+    numerator = (end_column - column) * (end_row - edges.start_row[edge]) * np.sign(run)
+    rounded_up = -(-numerator // width)
+    next_larger = numerator // width + 1
+    last_row: IntArray = end_row - np.where(run > 0, rounded_up, next_larger)
+    return last_row
+
+
+def _range_of(indices: IntArray) -> Range:
+    return int(indices.min()), int(indices.max()) + 1

@@ -1,0 +1,219 @@
+"""Read the masks in DICOM SEG and RTSTRUCT files, on the grid of their series."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Set
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import scipy  # Loads its parts on first use.
+from numpy.typing import ArrayLike
+from pydicom.dataset import Dataset
+from pydicom.pixels import iter_pixels
+
+from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
+from quorum.core.errors import Dropped
+from quorum.images.dicom_files import frame_value, open_header, read_dicom
+from quorum.images.geometry import Geometry
+from quorum.images.limits import BadFile, check_bounds, count_frames
+from quorum.images.scans import Scan
+from quorum.images.whole_series import even_slices
+
+# ASSUME: a mask belongs to a slice that lies within a tenth of the spacing (as in series_geometry).
+_MAX_SLICE_OFFSET = 0.1
+# Over 512 pixels, rounded positions add up to a twentieth of a pixel.
+_SAME_GRID_PX = 1e-4
+# A pixel of an interpolated or fractional mask is inside if at least half of it is.
+_MIN_INSIDE_SHARE = 0.5
+_SIZE_KEYWORDS = ("Rows", "Columns", "NumberOfFrames", "BitsAllocated", "Modality")
+
+
+class MaskSource(NamedTuple):
+    """Where one reader's mask of one structure is stored.
+
+    Attributes:
+        path: A SEG or RTSTRUCT file.
+        name: The segment's or ROI's name in it.
+        structure: The index of the structure that it belongs to.
+        bit: The reader's bit.
+    """
+
+    path: str | Path
+    name: str
+    structure: int
+    bit: int
+
+
+def read_masks(scan: Scan, sources: Iterable[MaskSource], num_structures: int) -> ReaderBits:
+    """Return the readers' masks (structure, z, y, x), on the grid of `read_series`.
+
+    Raises:
+        Dropped: If a file is unusable, or a mask lies where the series has no image.
+    """
+    sources_by_file = defaultdict(list)
+    for source in sources:
+        sources_by_file[Path(source.path)].append(source)
+
+    readers = np.zeros((num_structures, *scan.geometry.shape), np.uint8)
+    num_planes = 0
+    num_lost = 0
+    for path, file_sources in sources_by_file.items():
+        for plane in _read_planes(path, scan.geometry, {source.name for source in file_sources}):
+            num_planes += 1
+            if plane.slice_index is None:
+                num_lost += 1
+                continue
+            for source in file_sources:
+                if source.name == plane.name:
+                    bits = plane.mask.astype(np.uint8) << np.uint8(source.bit)
+                    readers[source.structure, plane.slice_index] |= bits
+    if num_lost:
+        detail = f"{num_lost} of {num_planes} segmented slices are missing in the series"
+        raise Dropped("contours without image", detail)
+
+    slices = even_slices(scan)
+    readers = readers[:, slices.nearest]
+    readers[:, ~slices.is_covered] = 0
+    return readers
+
+
+class _Plane(NamedTuple):
+    """A structure's mask (y, x) in one slice. The index is None if the series has none there."""
+
+    name: str
+    slice_index: int | None
+    mask: BoolArray
+
+
+def _read_planes(path: Path, geometry: Geometry, names: Set[str]) -> Iterator[_Plane]:
+    try:
+        with open_header(path, _SIZE_KEYWORDS) as (_, header):
+            if header.get("Modality") == "SEG":
+                check_bounds(header)
+                yield from _segment_planes(read_dicom(path), geometry, names)
+            else:
+                yield from _contour_planes(read_dicom(path), geometry, names)
+    except BadFile as error:
+        raise Dropped(error.reason, f"the mask {path}: {error.detail}") from error
+
+
+def _segment_planes(seg: Dataset, geometry: Geometry, names: Set[str]) -> Iterator[_Plane]:
+    labels = {
+        int(segment.SegmentNumber): str(segment.SegmentLabel) for segment in seg.SegmentSequence
+    }
+    is_label_map = seg.SegmentationType == "LABELMAP"
+    threshold = _MIN_INSIDE_SHARE * float(seg.get("MaximumFractionalValue") or 1)
+    for frame in range(count_frames(seg)):
+        if is_label_map:
+            numbers = list(labels)
+        else:
+            numbers = [
+                frame_value(seg, frame, "SegmentIdentificationSequence", "ReferencedSegmentNumber")
+            ]
+        wanted_numbers = [number for number in numbers if labels[number] in names]
+        if not wanted_numbers:
+            continue
+        stored = _read_frame(seg, frame)
+        for number in wanted_numbers:
+            mask = stored == number if is_label_map else stored >= threshold
+            if mask.any():
+                yield _move_to_grid(labels[number], mask, _frame_points(seg, frame), geometry)
+
+
+def _read_frame(seg: Dataset, frame: int) -> Array:
+    """Return the stored values (y, x) of a SEG's frame; pydicom can't find packed bits of one."""
+    if seg.BitsAllocated > 1 or seg.file_meta.TransferSyntaxUID.is_encapsulated:
+        return next(iter_pixels(seg, indices=[frame], raw=True))
+    num_pixels = seg.Rows * seg.Columns
+    first_byte, first_bit = divmod(frame * num_pixels, 8)
+    num_bytes = (first_bit + num_pixels + 7) // 8
+    packed = np.frombuffer(seg.PixelData, np.uint8, num_bytes, first_byte)
+    bits = np.unpackbits(packed, bitorder="little")[first_bit : first_bit + num_pixels]
+    return bits.reshape(seg.Rows, seg.Columns)
+
+
+def _frame_points(seg: Dataset, frame: int) -> FloatArray:
+    """Return the LPS points of a frame's pixels (0, 0), (1, 0) and (0, 1)."""
+    corner = frame_value(seg, frame, "PlanePositionSequence", "ImagePositionPatient")
+    orientation = frame_value(seg, frame, "PlaneOrientationSequence", "ImageOrientationPatient")
+    spacing_mm = frame_value(seg, frame, "PixelMeasuresSequence", "PixelSpacing")
+    right, down = np.reshape(orientation, (2, 3))
+    return np.array([corner, corner + down * spacing_mm[0], corner + right * spacing_mm[1]], float)
+
+
+def _move_to_grid(
+    name: str, mask: BoolArray, frame_points: FloatArray, geometry: Geometry
+) -> _Plane:
+    points = _to_grid(frame_points, geometry)
+    corner = points[0]
+    # Rows: z, row and column in the series. Columns: one step down and right in the frame.
+    steps = (points[1:] - corner).T
+    if np.abs(steps[0]).max() * max(mask.shape) > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
+        raise BadFile("mask on other planes", "its slices aren't parallel to those of the series")
+    slice_index = _slice_at(corner[0], geometry)
+
+    deviation_px = np.abs([*(steps[1:] - np.eye(2)), corner[1:]]).max()
+    if deviation_px < _SAME_GRID_PX and mask.shape == geometry.shape[1:]:
+        return _Plane(name, slice_index, mask)
+    to_frame = np.linalg.inv(steps[1:])
+    share = scipy.ndimage.affine_transform(
+        mask.astype(np.float32),
+        matrix=to_frame,
+        offset=-to_frame @ corner[1:],
+        output_shape=geometry.shape[1:],
+        order=1,
+        mode="grid-constant",
+    )
+    return _Plane(name, slice_index, share >= _MIN_INSIDE_SHARE)
+
+
+def _contour_planes(rtstruct: Dataset, geometry: Geometry, names: Set[str]) -> Iterator[_Plane]:
+    labels = {roi.ROINumber: str(roi.ROIName) for roi in rtstruct.StructureSetROISequence}
+    for roi in rtstruct.ROIContourSequence:
+        name = labels.get(roi.ReferencedROINumber)
+        if name is None or name not in names:
+            continue
+        masks: dict[int | None, BoolArray] = {}
+        for contour in roi.get("ContourSequence") or ():
+            points = _to_grid(np.reshape(contour.ContourData, (-1, 3)), geometry)
+            if np.ptp(points[:, 0]) > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
+                raise BadFile("mask on other planes", "its contours aren't parallel to the slices")
+            slice_index = _slice_at(points[0, 0], geometry)
+            mask = masks.setdefault(slice_index, np.zeros(geometry.shape[1:], bool))
+            _toggle_polygon(mask, points[:, 1:])
+        for slice_index, mask in masks.items():
+            yield _Plane(name, slice_index, mask)
+
+
+def _toggle_polygon(mask: BoolArray, corners_px: FloatArray) -> None:
+    """Invert the pixels inside a polygon, so that a contour inside another is a hole."""
+    from matplotlib.path import Path as Polygon
+
+    low = np.maximum(np.floor(corners_px.min(axis=0)).astype(int), 0)
+    high = np.minimum(np.ceil(corners_px.max(axis=0)).astype(int) + 1, mask.shape)
+    if len(corners_px) < 3 or (high <= low).any():
+        return
+    rows, columns = np.mgrid[low[0] : high[0], low[1] : high[1]]
+    pixels = np.column_stack([rows.ravel(), columns.ravel()])
+    is_inside = Polygon(corners_px).contains_points(pixels).reshape(rows.shape)
+    mask[low[0] : high[0], low[1] : high[1]] ^= is_inside
+
+
+def _to_grid(points_lps_mm: ArrayLike, geometry: Geometry) -> FloatArray:
+    """Return points (n, 3) on a series' grid: position along its slices' normal, row, column."""
+    offsets_mm: FloatArray = np.asarray(points_lps_mm, float) - geometry.origin_lps_mm
+    points = (offsets_mm @ geometry.direction)[:, ::-1]
+    for index, axis in enumerate(geometry.axes[1:], start=1):
+        points[:, index] = (points[:, index] - axis.centers_mm[0]) / axis.spacing_mm
+    return points
+
+
+def _slice_at(position_mm: float, geometry: Geometry) -> int | None:
+    """Return which stored slice lies at a position along the slices' normal, if any."""
+    axis = geometry.axes[0]
+    index = int(axis.nearest(position_mm))
+    offset = abs(axis.centers_mm[index] - position_mm) / axis.spacing_mm
+    if _MAX_SLICE_OFFSET < offset < 0.5 - _MAX_SLICE_OFFSET:
+        detail = f"its slices lie {offset:.1f} of a slice beside those of the series"
+        raise BadFile("mask on other slices", detail)
+    return index if offset <= _MAX_SLICE_OFFSET else None

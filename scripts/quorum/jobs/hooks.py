@@ -1,0 +1,116 @@
+"""What the Snakefile does as it is read, before the first job, and after the last."""
+
+import contextlib
+import os
+import shutil
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorum.core.errors import InputError
+from quorum.core.extensions import find_extensions
+from quorum.core.paths import PACKAGE, PROJECT
+from quorum.core.yaml_files import Block
+from quorum.jobs.console import outcome_lines
+from quorum.jobs.events import record_run
+from quorum.jobs.locks import end_on_sigterm, lock_results
+from quorum.jobs.results_folder import claim_results, refuse_other_results
+from quorum.jobs.slurm import check_slurm
+from quorum.jobs.study import Study
+
+if TYPE_CHECKING:
+    from snakemake.workflow import Workflow
+
+_JOB_VARIABLES = {
+    # Some shared file systems refuse HDF5's locks, or wait for them forever. We don't need them:
+    # a shard is written under a temporary name, and renamed once it is complete.
+    "HDF5_USE_FILE_LOCKING": "FALSE",
+    # By default, a thread that waits for the others keeps its core busy. If another program needs
+    # that core, training takes three times as long.
+    "OMP_WAIT_POLICY": "PASSIVE",
+    # By default, glibc hands each large array back to the system, which clears it for the next.
+    "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
+    "MALLOC_TRIM_THRESHOLD_": str(256 << 20),
+}
+
+
+def load_study(config: Block) -> Study:
+    """Validate Snakemake's `config`, and set the environment variables that jobs inherit."""
+    with one_line_errors():
+        study = Study.from_config(config)
+        refuse_other_results(study.config.results, study.config.source)
+        _set_job_environment()
+    return study
+
+
+def start_run(workflow: "Workflow", study: Study) -> None:
+    """Lock the results folders and record the run's events, or stop if it can't run safely."""
+    with one_line_errors():
+        _require_shared_disk_for_test_set(workflow, study)
+        check_slurm(workflow)
+        for each in study.with_needed_studies():
+            lock_results(each.config.results)
+            claim_results(each.config.results, each.config.source)
+    end_on_sigterm()
+    record_run(workflow)
+
+
+def finish_run(study: Study) -> list[str]:
+    """Remove leftover images, and return the lines that tell the user the outcome."""
+    for each in study.with_needed_studies():
+        _remove_leftover_images(each)
+    return outcome_lines(study.config.results)
+
+
+@contextlib.contextmanager
+def one_line_errors() -> Iterator[None]:
+    """Exit with an `InputError` as one line. Snakemake would add the place that raised it."""
+    try:
+        yield
+    except InputError as error:
+        sys.exit(f"error: {error}")
+
+
+def _set_job_environment() -> None:
+    for name, value in _JOB_VARIABLES.items():
+        os.environ.setdefault(name, value)
+    # Jobs use the Python that runs Snakemake, even if its environment isn't activated. The
+    # environment of `--sdm conda` still comes first.
+    _prepend_to("PATH", Path(sys.executable).parent)
+    # An extension's scripts lie apart from the packages that they import.
+    for extension in find_extensions():
+        extension.make_importable()
+        _prepend_to("PYTHONPATH", extension.folder)
+    is_clone = PACKAGE.is_relative_to(PROJECT)
+    if is_clone:
+        _prepend_to("PYTHONPATH", PACKAGE.parent)
+
+
+def _prepend_to(variable: str, folder: Path) -> None:
+    entries = os.environ.get(variable, "").split(os.pathsep)
+    others = [entry for entry in entries if entry and entry != str(folder)]
+    os.environ[variable] = os.pathsep.join([str(folder), *others])
+
+
+def _require_shared_disk_for_test_set(workflow: "Workflow", study: Study) -> None:
+    shared = {usage.name for usage in workflow.storage_settings.shared_fs_usage}
+    if study.config.compare_with_readers.opens_test_set and "INPUT_OUTPUT" not in shared:
+        raise InputError(
+            "compare_with_readers.opens_test_set is true but the jobs share no disk, so this "
+            "access to the test set would not be logged in results/freeze_plan/looks",
+            "a shared disk for runs that use the test set",
+            "train the models here, then open the test set with: make run, without the profile",
+        )
+
+
+def _remove_leftover_images(study: Study) -> None:
+    """Remove the images of a run that was killed after making their samples."""
+    source = study.config.source
+    if source.keep_dicom or source.series_rule not in ("simulate_images", "download_images"):
+        return
+    results = study.config.results
+    for shard in results.glob("make_samples/shard*.h5"):
+        images = results / source.series_rule / shard.stem
+        if images.is_dir():
+            shutil.rmtree(images)

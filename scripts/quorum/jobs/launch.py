@@ -1,0 +1,218 @@
+"""Start Snakemake on Quorum's workflow, and show its progress instead of its log."""
+
+import argparse
+import contextlib
+import io
+import json
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from types import FrameType
+
+import yaml
+
+from quorum.core.errors import check_name, reading
+from quorum.core.extensions import extension_files
+from quorum.core.files import remove
+from quorum.core.logs import LOG
+from quorum.core.paths import CONFIG, PROJECT
+from quorum.core.yaml_files import merge
+from quorum.jobs.console import (
+    closing_line,
+    error_lines,
+    open_progress,
+    outcome_lines,
+    without_preamble,
+)
+from quorum.jobs.locks import SNAKEMAKE_LOCKS, is_locked, refuse_live_run, wait_for_jobs
+from quorum.jobs.status import RunStatus
+from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
+
+SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
+
+_REFRESH_EVERY_S = 0.5
+# Jobs that outlive a killed Snakemake hold its pipe open, so its end may never come.
+_WAIT_FOR_OUTPUT_S = 2.0
+# As in shells, a process that a signal ended exits with this plus the signal's number.
+_EXIT_BY_SIGNAL = 128
+_FLAGS_THAT_LIMIT_JOBS = ("--workflow-profile", "--profile", "--executor", "-e")
+
+
+@dataclass(frozen=True)
+class SnakemakeCall:
+    """The flags of one call of Snakemake, and what they select."""
+
+    flags: tuple[str, ...]
+
+    @classmethod
+    def build(
+        cls, flags: Sequence[str], *, study: str | None = None, data: Path | None = None
+    ) -> "SnakemakeCall":
+        """Add a bundled study and a folder of images to Snakemake's flags, which override both.
+
+        Raises:
+            InputError: If there is no such study.
+        """
+        flags = list(flags)
+        if data:
+            source = f"source={{kind: folder, root: {json.dumps(str(data.absolute()))}}}"
+            flags = _with_first_value(flags, "--config", source)
+        if study:
+            flags = _with_first_value(flags, "--configfile", str(find_study(study)))
+        return cls(tuple(flags))
+
+    @property
+    def folder(self) -> Path:
+        """The working directory of the run."""
+        return Path(self._known_flags().directory)
+
+    def load_study(self) -> Study:
+        """Return the study as the Snakefile will see it.
+
+        Raises:
+            InputError: If a setting is wrong.
+        """
+        known = self._known_flags()
+        config = read_config_file(DEFAULT_CONFIG)
+        for path in known.configfile:
+            config = merge(config, read_config_file(Path(path)))
+        for assignment in known.config:
+            key, _, value = assignment.partition("=")
+            with reading(f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError):
+                config = merge(config, {key: yaml.safe_load(value)})
+        with contextlib.chdir(self.folder):
+            return Study.from_config(config)
+
+    def cores_flags(self) -> list[str]:
+        """Return `--cores all`, unless a profile or an executor limits the jobs."""
+        names = {flag.partition("=")[0] for flag in self.flags}
+        return [] if names.intersection(_FLAGS_THAT_LIMIT_JOBS) else ["--cores", "all"]
+
+    def _known_flags(self) -> argparse.Namespace:
+        parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+        parser.add_argument("--configfile", "--configfiles", nargs="+", default=[])
+        parser.add_argument("--config", "-C", nargs="+", default=[])
+        parser.add_argument("--directory", "-d", default=".")
+        return parser.parse_known_args(self.flags)[0]
+
+
+def study_paths() -> dict[str, Path]:
+    """Return the configuration file of every bundled study, by its name."""
+    paths = [*CONFIG.glob("*.yaml"), *extension_files("config/*.yaml")]
+    not_studies = {"analysis_plan", "datasets", "folder"}
+    return {path.stem: path for path in sorted(paths) if path.stem not in not_studies}
+
+
+def find_study(name: str) -> Path:
+    """Return the configuration file of a bundled study.
+
+    Raises:
+        InputError: If there is none of this name.
+    """
+    paths = study_paths()
+    check_name(name, paths, "study", "correct the name, or pass your own file with --configfile")
+    return paths[name]
+
+
+def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
+    """Clean up after a crash, run Snakemake, and print where the results are.
+
+    Args:
+        call: Snakemake's flags.
+        wait_s: How long to wait for jobs that a killed run left behind [s].
+
+    Returns:
+        The exit status.
+
+    Raises:
+        InputError: If a setting is wrong, or another run is active in the folder.
+    """
+    call.folder.mkdir(parents=True, exist_ok=True)
+    refuse_live_run(call.folder)
+    wait_for_jobs(wait_s, call.folder)
+    if is_locked(call.folder):
+        LOG.info("clearing the lock of a run that died")
+        remove(call.folder / SNAKEMAKE_LOCKS)
+    results = call.folder / call.load_study().config.results
+
+    exit_status = _run_snakemake(call)
+    if exit_status == 0:
+        for line in outcome_lines(results):
+            print(line)
+    return exit_status
+
+
+def _with_first_value(flags: list[str], flag: str, value: str) -> list[str]:
+    """Snakemake keeps only a flag's last occurrence, so a value joins the existing ones."""
+    if flag in flags:
+        position = flags.index(flag) + 1
+        return [*flags[:position], value, *flags[position:]]
+    end = flags.index("--") if "--" in flags else len(flags)
+    return [*flags[:end], flag, value, *flags[end:]]
+
+
+def _run_snakemake(call: SnakemakeCall) -> int:
+    argv = [*SNAKEMAKE, *call.cores_flags(), "--rerun-incomplete", *call.flags]
+    snakemake = subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
+    # The output is kept in memory, so that a full disk can't swallow the message about it.
+    captured = io.BytesIO()
+    copier = threading.Thread(
+        target=shutil.copyfileobj, args=(snakemake.stdout, captured), daemon=True
+    )
+    copier.start()
+    received_signals = _relay_signals(snakemake)
+
+    status = _follow(snakemake, call.folder)
+    copier.join(_WAIT_FOR_OUTPUT_S)
+    output = captured.getvalue().decode(errors="replace")
+
+    if status.num_jobs:
+        print(closing_line(status), flush=True)
+    if received_signals:
+        print("interrupted; run again to continue", file=sys.stderr)
+        return _EXIT_BY_SIGNAL + received_signals[0]
+    if snakemake.returncode:
+        print("\n".join(error_lines(status, output)), file=sys.stderr)
+    elif not status.num_jobs:
+        # A dry run, or nothing to be done.
+        print(without_preamble(output), end="")
+    return snakemake.returncode
+
+
+def _relay_signals(snakemake: subprocess.Popen[bytes]) -> list[int]:
+    """Let Snakemake end its jobs itself. Return the list in which signals will be noted.
+
+    Ctrl-C reaches Snakemake directly. SIGTERM may reach only this process, so it is passed on.
+    """
+    received: list[int] = []
+
+    def relay(signal_number: int, frame: FrameType | None) -> None:
+        received.append(signal_number)
+        if signal_number == signal.SIGTERM:
+            snakemake.send_signal(signal_number)
+
+    signal.signal(signal.SIGINT, relay)
+    signal.signal(signal.SIGTERM, relay)
+    return received
+
+
+def _follow(snakemake: subprocess.Popen[bytes], folder: Path) -> RunStatus:
+    """Show a run's progress until it has ended, and return its last status."""
+    status = RunStatus(folder)
+    with contextlib.closing(open_progress()) as progress:
+        while True:
+            has_ended = snakemake.poll() is not None
+            status.update()
+            is_of_earlier_run = status.pid != snakemake.pid
+            if is_of_earlier_run:
+                status = RunStatus(folder)
+            progress.show(status)
+            if has_ended:
+                return status
+            time.sleep(_REFRESH_EVERY_S)

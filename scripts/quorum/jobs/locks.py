@@ -1,0 +1,168 @@
+"""Find out who is using a folder: a live Snakemake, jobs of a dead one, or only a stale lock.
+
+Snakemake's locks don't name their owner, so we look at the process table.
+"""
+
+import atexit
+import contextlib
+import json
+import os
+import signal
+import socket
+import time
+from collections.abc import Iterable
+from pathlib import Path
+from types import FrameType
+from typing import NamedTuple
+
+import psutil
+
+from quorum.core.errors import InputError
+from quorum.core.files import write_text
+from quorum.core.logs import LOG
+from quorum.jobs.events import RUN_FOLDER_VARIABLE
+from quorum.jobs.status import RunStatus
+
+SNAKEMAKE_LOCKS = Path(".snakemake", "locks")
+
+_FLAGS_THAT_BUILD_NOTHING = {
+    "-n",
+    "--dry-run",
+    "--dryrun",
+    "--unlock",
+    "--lint",
+    "--list-rules",
+    "--summary",
+}
+_POLL_EVERY_S = 0.5
+
+
+class LiveProcesses(NamedTuple):
+    """The processes that work in a folder."""
+
+    runs: list[psutil.Process]
+    """Snakemakes that build something, and the commands that started them."""
+    jobs: list[psutil.Process]
+    """The jobs of any run, living or dead."""
+
+
+def is_locked(folder: Path = Path()) -> bool:
+    """Return whether Snakemake holds a lock in a folder, or has left one there."""
+    return any((folder / SNAKEMAKE_LOCKS).glob("*.lock"))
+
+
+def live_processes(folder: Path = Path()) -> LiveProcesses:
+    """Return the runs and jobs in a folder, except this process and its parents."""
+    real_folder = os.path.realpath(folder)
+    own_pids = {os.getpid(), *(parent.pid for parent in psutil.Process().parents())}
+    live = LiveProcesses(runs=[], jobs=[])
+    for process in psutil.process_iter():
+        # A process may end while we look at it, or belong to another user.
+        with contextlib.suppress(psutil.Error):
+            if process.pid in own_pids or os.path.realpath(process.cwd()) != real_folder:
+                continue
+            if process.environ().get(RUN_FOLDER_VARIABLE) == real_folder:
+                live.jobs.append(process)
+            elif is_run(process.cmdline()):
+                live.runs.append(process)
+    return live
+
+
+def is_run(argv: list[str]) -> bool:
+    """Return whether a command line is a Snakemake or a `quorum train` that builds something."""
+    # Such as `snakemake`, `python -m snakemake` or `python bin/quorum train`.
+    start = [os.path.basename(word) for word in argv[:4]]
+    # On macOS, a framework build runs as `Python`.
+    if not start or not start[0].lower().startswith(("python", "snakemake")):
+        return False
+    starts_workflow = "snakemake" in start[:3] or {"quorum", "train"} <= set(start)
+    return starts_workflow and not _FLAGS_THAT_BUILD_NOTHING.intersection(argv)
+
+
+def refuse_live_run(folder: Path = Path()) -> None:
+    """Check that no run is active in a folder, on this machine or another.
+
+    Raises:
+        InputError: If one is.
+    """
+    real_folder = os.path.realpath(folder)
+    if runs := live_processes(folder).runs:
+        raise InputError(
+            f"another run is active in {real_folder} (process {_pids(runs)})",
+            "one run at a time per folder",
+            f"wait until it has ended, or stop it with: kill {_pids(runs)}",
+        )
+    if not is_locked(folder):
+        return
+    status = RunStatus(folder)
+    status.update()
+    if status.host not in ("", socket.gethostname()):
+        raise InputError(
+            f"a run on the machine {status.host} holds the lock of {real_folder}",
+            "one run at a time per folder",
+            "wait until it has ended; if it is dead, remove the lock with: snakemake --unlock",
+        )
+
+
+def wait_for_jobs(wait_s: float, folder: Path = Path()) -> None:
+    """Wait until all jobs that a killed run left behind have ended: they may still be writing.
+
+    Raises:
+        InputError: If one is still there after `wait_s` seconds.
+    """
+    deadline = time.monotonic() + wait_s
+    has_announced = False
+    while jobs := live_processes(folder).jobs:
+        if time.monotonic() >= deadline:
+            raise InputError(
+                f"a job of an earlier run is still writing in {folder.resolve()} "
+                f"(process {_pids(jobs)})",
+                "no active job",
+                f"wait until it has ended, or stop it with: kill {_pids(jobs)}",
+            )
+        if not has_announced:
+            LOG.info("waiting for a job left behind by an earlier run (process %s)", _pids(jobs))
+            has_announced = True
+        time.sleep(_POLL_EVERY_S)
+
+
+def lock_results(results: Path) -> None:
+    """Hold a results folder until this process ends. Two clones may share one.
+
+    Raises:
+        InputError: If another run holds it.
+    """
+    lock = results / ".lock"
+    host = socket.gethostname()
+    with contextlib.suppress(FileNotFoundError, ValueError):
+        owner = json.loads(lock.read_text(encoding="utf-8"))
+        if owner["host"] != host or any(live_processes(Path(owner["folder"]))):
+            raise InputError(
+                f"another run writes to {results}: on {owner['host']}, in {owner['folder']}",
+                "one run at a time per results folder",
+                f"wait until it has ended; if it is dead, remove {lock}",
+            )
+    write_text(lock, json.dumps({"host": host, "folder": os.getcwd()}) + "\n")
+    atexit.register(lock.unlink, missing_ok=True)
+
+
+def end_on_sigterm() -> None:
+    """Let SIGTERM end a run with its jobs, as Ctrl-C does. A training first writes a checkpoint.
+
+    Snakemake's own handler waits for a lock, and never gets it if the signal comes while the same
+    thread holds it. It would also wait hours for a cluster's jobs.
+    """
+    signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:
+    # The program `timeout` sends the signal twice.
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    for job in psutil.Process().children(recursive=True):
+        with contextlib.suppress(psutil.NoSuchProcess):
+            job.terminate()
+    raise KeyboardInterrupt
+
+
+def _pids(processes: Iterable[psutil.Process]) -> str:
+    return " ".join(str(process.pid) for process in processes)

@@ -1,0 +1,142 @@
+"""Small functions for the `params` and `resources` of rules."""
+
+import hashlib
+import json
+import os
+import shlex
+from collections.abc import Callable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorum.core.code_digest import code_digest
+from quorum.core.paths import PROJECT
+from quorum.core.settings import Settings
+from quorum.jobs.slurm import requested_gpus
+
+if TYPE_CHECKING:
+    from snakemake.iocontainers import InputFiles, Resources, Wildcards
+
+
+def script(rule: str, project: Path = PROJECT) -> str:
+    """Return the path of a rule's script, in Quorum's folder or in an extension's."""
+    return project_file(f"scripts/{rule}.py", project)
+
+
+def project_file(path: str | Path, project: Path = PROJECT) -> str:
+    """Return the path of one of Quorum's own files, as seen from the working directory.
+
+    Inside a clone it is relative, so that moving the clone reruns nothing.
+    """
+    file = project / path
+    if file.is_relative_to(Path.cwd()):
+        return file.relative_to(Path.cwd()).as_posix()
+    return str(file)
+
+
+def step_code(rule: str, *other_modules: str) -> str:
+    """Return the digest of a step's code. As a param, it reruns the rule when the code changes.
+
+    Args:
+        rule: The step's module in `quorum.steps`.
+        other_modules: Plugins that the step loads by name.
+    """
+    return code_digest(f"quorum.steps.{rule}", *other_modules)
+
+
+def files_digest(*folders: Path) -> str:
+    """Return a digest of the files in some folders, such as templates, for the same purpose."""
+    digest = hashlib.sha256()
+    for folder in folders:
+        for path in sorted(folder.rglob("*")):
+            if path.is_file():
+                digest.update(path.relative_to(folder).as_posix().encode())
+                digest.update(path.read_bytes())
+    return digest.hexdigest()[:16]
+
+
+def as_flags(settings: Settings | None = None, **values: object) -> Callable[["Wildcards"], str]:
+    """Return a param with one flag per setting and value, quoted for the shell.
+
+    `num_folds=5` becomes `--num-folds 5`. Nested settings become JSON. The param is a function,
+    because Snakemake would take the braces in a plain text for wildcards.
+    """
+    flags = format_flags(settings, **values)
+    return lambda wildcards: flags
+
+
+def format_flags(settings: Settings | None = None, **values: object) -> str:
+    """Return the text of `as_flags`."""
+    fields = settings.to_dict() if settings else {}
+    argv = []
+    for name, value in (fields | values).items():
+        argv += [f"--{name.replace('_', '-')}", *_format_value(value)]
+    return shlex.join(argv)
+
+
+def optional_inputs(*names: str) -> Callable[["Wildcards", "InputFiles"], str]:
+    """Return a param with a flag for each of these named inputs that the job has."""
+
+    def flags(wildcards: "Wildcards", input: "InputFiles") -> str:
+        files = {name: input.get(name) for name in names}
+        return format_flags(**{name: file for name, file in files.items() if file})
+
+    return flags
+
+
+def untracked_flags(**values: object) -> Callable[["Wildcards", "Resources"], str]:
+    """Return flags whose change reruns nothing, such as another server with the same files.
+
+    Snakemake doesn't track a param that takes the job's resources.
+    """
+    flags = format_flags(**values)
+    return lambda wildcards, resources: flags
+
+
+def python(wildcards: "Wildcards", resources: "Resources", threads: int) -> str:
+    """Return how a job that can use GPUs starts Python.
+
+    With a GPU it refuses to fall back to the CPU, unless the user has chosen a device. On several
+    nodes it starts one process per GPU.
+    """
+    argv = []
+    if requested_gpus(resources):
+        device = os.environ.get("QUORUM_DEVICE") or "cuda"
+        argv.append(f"QUORUM_DEVICE={shlex.quote(device)}")
+    if resources.get("mpi"):
+        argv += [
+            resources.mpi,
+            f"--nodes={resources.nodes}",
+            f"--ntasks-per-node={_gpus_per_node(resources)}",
+            f"--cpus-per-task={threads}",
+        ]
+    return " ".join([*argv, "python"])
+
+
+def hardware_flags(wildcards: "Wildcards", resources: "Resources") -> str:
+    """Return the flags that tell a training what it was given."""
+    return format_flags(
+        devices=_gpus_per_node(resources),
+        nodes=resources.get("nodes", 1),
+        memory_mb=resources.mem_mb,
+    )
+
+
+def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
+    """Return a job's memory or time, which grows by `amount` each time that it is retried."""
+    return lambda wildcards, attempt: amount * attempt
+
+
+def _gpus_per_node(resources: "Resources") -> int:
+    if resources.get("mpi"):
+        return int(resources.tasks // resources.nodes)
+    return max(requested_gpus(resources), 1)
+
+
+def _format_value(value: object) -> list[str]:
+    if isinstance(value, Settings):
+        value = value.to_dict()
+    if isinstance(value, dict):
+        return [json.dumps(value, sort_keys=True)]
+    if isinstance(value, list | tuple):
+        return [str(item) for item in value]
+    return [str(value)]

@@ -1,0 +1,89 @@
+"""One results folder belongs to one source of images. `source.json` in it says to which."""
+
+import secrets
+from pathlib import Path
+
+from pydantic import BaseModel
+
+from quorum.config.source import SourceConfig
+from quorum.core.errors import InputError, reading
+from quorum.core.files import sha256_text, write_text
+
+_MARKER = "source.json"
+
+
+class _Owner(BaseModel):
+    """The content of the marker."""
+
+    kind: str
+    root: str | None
+    volumes: str | None
+    patient: str | None = None
+    """How patients were found in the names of a user's images."""
+    number: str | None = None
+    """Random. A file in `.snakemake` is named after it, which shows that the two belong together."""
+
+    def source(self) -> dict[str, str | None]:
+        return {"kind": self.kind, "root": self.root, "volumes": self.volumes}
+
+
+def refuse_other_results(results: Path, source: SourceConfig) -> None:
+    """Check that a results folder is new, or was made here from the same source.
+
+    Raises:
+        InputError: If it has another source's results, was split into patients in another way, or
+            was moved here without Snakemake's history.
+    """
+    marker = results / _MARKER
+    if not marker.is_file():
+        return
+    owner = _read_owner(marker)
+    ours = _owner_of(source)
+    if owner.number and not _history_file(owner.number, marker).is_file():
+        raise InputError(
+            f"the folder {results} was moved or copied here without the folder .snakemake, "
+            "which knows the settings that each file was made with",
+            "both, or neither",
+            "copy .snakemake too, or choose another folder: --config 'pathvars={results: other}'",
+        )
+    if owner.patient and not ours.patient:
+        raise InputError(
+            f"earlier runs found patients by {owner.patient} in the names of {results}'s images, "
+            "but this run counts each image as a patient",
+            "the same in every run, so that no patient is in both training and test data",
+            f"add --config 'source={{patient: {owner.patient}}}', or remove {marker}",
+        )
+    if owner.source() != ours.source():
+        raise InputError(
+            f"the folder {results} contains results of the source {owner.source()}, "
+            f"but this run uses {ours.source()}",
+            "one results folder per source",
+            "move that folder away, or choose another: --config 'pathvars={results: other}'",
+        )
+
+
+def claim_results(results: Path, source: SourceConfig) -> None:
+    """Record in a results folder which source it belongs to."""
+    marker = results / _MARKER
+    earlier_number = _read_owner(marker).number if marker.is_file() else None
+    owner = _owner_of(source)
+    owner.number = earlier_number or secrets.token_hex(8)
+    write_text(marker, owner.model_dump_json(indent=1) + "\n")
+    _history_file(owner.number, marker).touch()
+
+
+def _owner_of(source: SourceConfig) -> _Owner:
+    # Only some data sets have the setting `patient`; pydantic picks what is there.
+    return _Owner.model_validate(source.to_dict())
+
+
+def _read_owner(marker: Path) -> _Owner:
+    expected = "the source that the folder's results were made from"
+    fix = f"remove {marker} if the source is the same, otherwise move the folder away"
+    with reading(marker, expected, fix):
+        return _Owner.model_validate_json(marker.read_bytes())
+
+
+def _history_file(number: str, marker: Path) -> Path:
+    digest = sha256_text(f"{number} {marker}")
+    return Path(".snakemake", f"results_{digest[:16]}")

@@ -1,0 +1,189 @@
+"""The status of a run, replayed from its events: jobs, progress, time left."""
+
+import contextlib
+import csv
+import re
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+from pydantic import TypeAdapter, ValidationError
+
+from quorum.core.paths import WORKFLOW
+from quorum.jobs.events import (
+    EVENTS_FILE,
+    Event,
+    JobEnded,
+    JobsCounted,
+    JobStarted,
+    RunEnded,
+    RunStarted,
+    SlurmJobSubmitted,
+)
+
+JobState: TypeAlias = Literal["running", "done", "failed"]
+
+COSTS = WORKFLOW / "profiles" / "costs.csv"
+"""Table `costs`: the measured time and memory of each rule."""
+
+# The pace is known after this much measured work [s], or after this share of a short run.
+_PACE_AFTER_S = 60.0
+_PACE_AFTER_SHARE = 0.05
+# A job that takes longer than was measured counts as this far done.
+_MAX_SHARE_DONE = 0.9
+_LOG_TAIL_BYTES = 4000
+_TIME_LEFT = re.compile(r"about (\d+) s left$")
+_EVENT: TypeAdapter[Event] = TypeAdapter(Event)
+
+
+@dataclass
+class Job:
+    """A job that has been started."""
+
+    rule: str
+    wildcards: str
+    log: Path
+    started_s: float
+    state: JobState = "running"
+
+    def __str__(self) -> str:
+        return f"{self.rule} {self.wildcards}".strip()
+
+    def log_tail(self) -> list[str]:
+        """Return the last lines of its log, where a long job reports its progress."""
+        try:
+            with open(self.log, "rb") as stream:
+                stream.seek(max(0, self.log.stat().st_size - _LOG_TAIL_BYTES))
+                text = stream.read().decode(errors="replace")
+        except OSError:
+            return []
+        return [line.strip() for line in text.splitlines() if line.strip()]
+
+    def last_log_line(self) -> str:
+        """Return the last line of its log; empty if there is none."""
+        lines = self.log_tail()
+        return lines[-1] if lines else ""
+
+
+def read_mean_job_seconds(path: Path = COSTS) -> dict[str, float]:
+    """Return the mean wall time of a job [s] by rule, from a table `costs`."""
+    total_s: dict[str, float] = defaultdict(float)
+    num_jobs: Counter[str] = Counter()
+    with open(path, newline="", encoding="utf-8") as stream:
+        for row in csv.DictReader(stream):
+            total_s[row["rule"]] += float(row["wall_s_per_item"]) * int(row["num_items"])
+            num_jobs[row["rule"]] += int(row["num_jobs"])
+    return {rule: total_s[rule] / count for rule, count in num_jobs.items()}
+
+
+@dataclass
+class RunStatus:
+    """What the events of the newest run in a folder say so far. Call `update` to read on."""
+
+    folder: Path = Path()
+    host: str = ""
+    pid: int = 0
+    started_s: float = 0.0
+    has_ended: bool = False
+    descriptions: dict[str, str] = field(default_factory=dict)
+    """What each rule does."""
+    num_jobs_by_rule: dict[str, int] = field(default_factory=dict)
+    jobs: dict[int, Job] = field(default_factory=dict)
+    """The jobs that have been started, by Snakemake's ID."""
+    slurm_ids: set[str] = field(default_factory=set)
+    mean_job_s: dict[str, float] = field(default_factory=read_mean_job_seconds)
+    _num_bytes_read: int = 0
+
+    @property
+    def num_jobs(self) -> int:
+        """The number of jobs in the run, done or not."""
+        return sum(self.num_jobs_by_rule.values())
+
+    def update(self) -> None:
+        """Read the events written since the last call, if any."""
+        path = self.folder / EVENTS_FILE
+        if not path.is_file():
+            return
+        with open(path, "rb") as stream:
+            stream.seek(self._num_bytes_read)
+            for line in stream:
+                is_complete = line.endswith(b"\n")
+                if is_complete:
+                    # An earlier run's file may be of another version, or just being replaced.
+                    with contextlib.suppress(ValidationError):
+                        self._apply(_EVENT.validate_json(line))
+                    self._num_bytes_read += len(line)
+
+    def jobs_in(self, state: JobState) -> list[Job]:
+        """Return the jobs that are in a state."""
+        return [job for job in self.jobs.values() if job.state == state]
+
+    def seconds_left(self, now_s: float) -> float | None:
+        """Estimate the time until the end [s]; None while the pace is unknown.
+
+        It is the remaining work at the pace so far, and at least what a running job reports itself.
+        """
+        running = self.jobs_in("running")
+        done_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
+        for job in running:
+            done_s += min(_MAX_SHARE_DONE * self._work_s(job.rule), now_s - job.started_s)
+        total_s = sum(self._work_s(rule) * count for rule, count in self.num_jobs_by_rule.items())
+        if not done_s or done_s < min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_s):
+            return None
+
+        at_this_pace_s = (now_s - self.started_s) * (total_s - done_s) / done_s
+        matches = [_TIME_LEFT.search(job.last_log_line()) for job in running]
+        reported_s = [float(match[1]) for match in matches if match]
+        return max([at_this_pace_s, *reported_s])
+
+    def progress_line(self, now_s: float) -> str:
+        """Return a line such as "12 of 44 steps done, about 3 min left"."""
+        line = f"{len(self.jobs_in('done'))} of {self.num_jobs} steps done"
+        left_s = None if self.has_ended else self.seconds_left(now_s)
+        if left_s is None:
+            return line
+        return f"{line}, about {format_duration(left_s)} left"
+
+    def running_lines(self) -> list[str]:
+        """Return what each running job does, and the last line of its log."""
+        lines = []
+        for job in self.jobs_in("running"):
+            lines.append(f"  {self.descriptions.get(job.rule, '')} ({job})")
+            if last_line := job.last_log_line():
+                lines.append(f"    {last_line}")
+        return lines
+
+    def _work_s(self, rule: str) -> float:
+        """Return a job's measured time; for a rule that wasn't measured, the mean of the others."""
+        if rule == "all":
+            return 0.0
+        mean_of_all_s = sum(self.mean_job_s.values()) / max(1, len(self.mean_job_s))
+        return self.mean_job_s.get(rule, mean_of_all_s)
+
+    def _apply(self, event: Event) -> None:
+        match event:
+            case RunStarted():
+                self.host = event.host
+                self.pid = event.pid
+                self.started_s = event.time_s
+                self.descriptions = event.descriptions
+            case JobsCounted():
+                self.num_jobs_by_rule = event.num_jobs
+            case JobStarted():
+                log = self.folder / event.log
+                self.jobs[event.job_id] = Job(event.rule, event.wildcards, log, event.time_s)
+            case JobEnded() if event.job_id in self.jobs:
+                self.jobs[event.job_id].state = event.state
+            case SlurmJobSubmitted():
+                self.slurm_ids.add(event.slurm_id)
+            case RunEnded():
+                self.has_ended = True
+
+
+def format_duration(seconds: float) -> str:
+    """Return a duration in hours, minutes or seconds, whichever reads best."""
+    for unit, unit_s in (("h", 3600), ("min", 60)):
+        if seconds >= 1.5 * unit_s:
+            return f"{seconds / unit_s:.0f} {unit}"
+    return f"{seconds:.0f} s"

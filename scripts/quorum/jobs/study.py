@@ -1,0 +1,195 @@
+"""A study as the workflow sees it: its settings, checked as a whole, and its experiments."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import yaml
+
+from quorum.config.experiment import Experiment
+from quorum.config.source import DATASETS
+from quorum.config.study import StudyConfig
+from quorum.core.errors import InputError, reading
+from quorum.core.paths import CONFIG, PROJECT
+from quorum.core.yaml_files import Block, load_yaml, merge
+
+DEFAULT_CONFIG = CONFIG / "config.yaml"
+ANALYSIS_PLAN = "config/analysis_plan.yaml"
+
+_MAX_CHAIN_OF_STUDIES = 8
+
+
+@dataclass(frozen=True)
+class Study:
+    """A valid study.
+
+    Attributes:
+        config: Its settings.
+        needed: The study whose outputs it needs, if any.
+    """
+
+    config: StudyConfig
+    needed: "Study | None"
+    _content: Block = field(repr=False)
+    _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
+
+    @classmethod
+    def from_config(cls, content: Block, depth: int = 0) -> "Study":
+        """Validate Snakemake's `config`, with all its experiments and the study that it needs.
+
+        Args:
+            content: The merged configuration files and `--config` values.
+            depth: How many studies need this one.
+
+        Raises:
+            InputError: If a setting is wrong, or settings contradict each other.
+        """
+        source = DATASETS.parse(content.get("source", {"kind": "phantom"}))
+        source.check_root()
+        content = merge(source.study_defaults(), content)
+        config = StudyConfig.parse(content, origin="the configuration")
+        study = cls(config, _load_needed_study(config, depth), content)
+        study._check_crops()
+        study._check_native_images()
+        study._check_planned_network()
+        return study
+
+    def experiment(self, name: str) -> Experiment:
+        """Return an experiment with its full settings. It needn't be one that the study lists."""
+        if name not in self._experiments:
+            self._experiments[name] = self.config.experiment(name)
+        return self._experiments[name]
+
+    def experiments(self) -> list[Experiment]:
+        """Return the experiments that the study runs."""
+        return [self.experiment(name) for name in self.config.experiment_names()]
+
+    def with_needed_studies(self) -> Iterator["Study"]:
+        """Yield this study, the one that it needs, and so on."""
+        yield self
+        if self.needed:
+            yield from self.needed.with_needed_studies()
+
+    def final_models(self) -> list[str]:
+        """Return the models that learn from all patients: the runs after the last fold."""
+        run = f"fold{self.config.split_patients.num_folds}_seed{self.config.seeds[0]}"
+        folder = self.config.results / "train_model"
+        return [str(folder / name / run / "model.pt") for name in self.config.final_models]
+
+    @property
+    def shards_on_disk(self) -> int:
+        """How many shards' images may be on the disk at a time: all, unless they are streamed."""
+        source = self.config.source
+        return source.concurrent_shards if source.is_streamed else self.config.plan_shards.num_shards
+
+    @property
+    def simulated_width_mm(self) -> float | None:
+        """How much of a phantom around each nodule is needed [mm]; None for whole images."""
+        samples = self.config.make_samples
+        if self.config.source.keep_dicom or not (samples.shape_vox and samples.spacing_mm):
+            return None
+        sides = zip(samples.shape_vox, samples.spacing_mm, strict=True)
+        return max(side_vox * spacing_mm for side_vox, spacing_mm in sides)
+
+    def as_module_config(self) -> Block:
+        """Return the `config` of a Snakemake module that runs this study in its own folders."""
+        return self._content | {"pathvars": self.config.pathvars.to_dict()}
+
+    def shareable_config(self) -> Block:
+        """Return the settings for pages that quote them: without the folders of this machine."""
+        content = self.config.to_dict()
+        del content["pathvars"]
+        content["experiments"] = self.config.experiment_names()
+        return {key: _without_folders(value) for key, value in content.items()}
+
+    def _check_crops(self) -> None:
+        cube_vox = self.config.make_samples.shape_vox
+        for experiment in self.experiments():
+            crop_vox = experiment.settings.crop_vox
+            if cube_vox is None or "crop_vox" in experiment.settings.auto:
+                continue
+            if any(crop > cube for crop, cube in zip(crop_vox, cube_vox, strict=True)):
+                raise InputError(
+                    f"the experiment {experiment.name!r} has crop_vox {list(crop_vox)}, "
+                    f"but a cube is only {list(cube_vox)} (z, y, x)",
+                    "a crop that fits into the cube",
+                    "reduce train_model.crop_vox, or increase make_samples.shape_vox",
+                )
+
+    def _check_native_images(self) -> None:
+        nnunet = self.config.train_nnunet
+        source = self.config.source
+        are_images_kept = source.series_rule == "find_images" or source.keep_dicom
+        if nnunet.schedules and "native" in nnunet.inputs and not are_images_kept:
+            raise InputError(
+                "train_nnunet.inputs includes native, but images are deleted once their cubes are "
+                "made",
+                "images that are kept",
+                "set source.keep_dicom: true, or use inputs: [cubes]",
+            )
+
+    def _check_planned_network(self) -> None:
+        """The test set of nodules may only be opened together with the network that it is for."""
+        if not (self.config.compare_with_readers.opens_test_set and self.config.source.is_lidc):
+            return
+        names = [each.name for each in self.experiments() if each.settings.task.predicts_masks]
+        if names and planned_network() not in names:
+            raise InputError(
+                f"the analysis plan gives the verdict on the test set to {planned_network()}, "
+                "which isn't run",
+                f"one of the experiments {', '.join(names)}",
+                f"name it as `network` in {ANALYSIS_PLAN}, before the test set is used",
+            )
+
+
+def find_config_file(path: str) -> Path:
+    """Return a file such as `config/overrides.csv`: the working directory's own, or Quorum's."""
+    return Path(path) if Path(path).is_file() else PROJECT / path
+
+
+def planned_network() -> str:
+    """Return the experiment that the analysis plan gives the verdict on the test set."""
+    return str(read_config_file(find_config_file(ANALYSIS_PLAN))["network"])
+
+
+def read_config_file(path: Path) -> Block:
+    """Return the content of a configuration file, not yet validated.
+
+    Raises:
+        InputError: If it is missing, or isn't a mapping in YAML.
+    """
+    errors = (OSError, TypeError, ValueError, yaml.YAMLError)
+    with reading(f"the configuration {path}", "settings in YAML", "name an existing file", errors):
+        return dict(load_yaml(path) or {})
+
+
+def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
+    path = config.needs.get(config.source.kind)
+    if path is None:
+        return None
+    if depth >= _MAX_CHAIN_OF_STUDIES:
+        raise InputError(
+            f"{path} needs itself, directly or through other studies",
+            "a study that needs no other at the end of the chain",
+            "correct the key needs",
+        )
+    content = merge(read_config_file(DEFAULT_CONFIG), read_config_file(find_config_file(path)))
+    needed = Study.from_config(content, depth + 1)
+    if needed.config.results == config.results:
+        raise InputError(
+            f"this study and {path}, which it needs, both write to {config.results}",
+            "one results folder per study",
+            "set pathvars.results in one of them",
+        )
+    return needed
+
+
+def _without_folders(value: object) -> object:
+    """Return settings in which each absolute path is reduced to its last part."""
+    if isinstance(value, dict):
+        return {key: _without_folders(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_without_folders(item) for item in value]
+    if isinstance(value, str) and value.startswith(("/", "~")):
+        return Path(value).name
+    return value

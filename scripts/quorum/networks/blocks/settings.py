@@ -1,0 +1,46 @@
+"""Types and checks that the settings of several networks share."""
+
+from collections.abc import Sequence
+from math import prod
+from typing import Annotated, Literal, TypeAlias
+
+from pydantic import Field, PositiveInt
+
+from quorum.config.types import Shape
+from quorum.core.errors import InputError
+
+Channels: TypeAlias = Annotated[tuple[PositiveInt, ...], Field(min_length=1)]
+UNetChannels: TypeAlias = Annotated[tuple[PositiveInt, ...], Field(min_length=2)]
+Dropout: TypeAlias = Annotated[float, Field(ge=0, lt=1)]
+Stride: TypeAlias = PositiveInt | Shape
+"""One stride for all axes, or one per axis (z, y, x)."""
+Activation: TypeAlias = Literal["sigmoid", "tanh", "relu", "leaky", "noisy"]
+
+
+def multiply_strides(strides: Sequence[Stride]) -> Shape:
+    """Return the product of strides along each axis (z, y, x)."""
+    per_axis = [(stride,) * 3 if isinstance(stride, int) else stride for stride in strides]
+    z, y, x = (prod(stride[axis] for stride in per_axis) for axis in range(3))
+    return z, y, x
+
+
+def strides_in(dimensions: int, strides: Sequence[Stride]) -> list[int | tuple[int, ...]]:
+    """Return strides as layers take them: in 2D, without the stride along z."""
+    return [stride if isinstance(stride, int) else stride[-dimensions:] for stride in strides]
+
+
+def check_strides(
+    name: str, channels: Sequence[int], strides: Sequence[Stride], *, between_levels: bool
+) -> None:
+    """Check that there is a stride for each level, or one between each two levels.
+
+    Raises:
+        InputError: If there are more or fewer.
+    """
+    expected = len(channels) - 1 if between_levels else len(channels)
+    if len(strides) != expected:
+        raise InputError(
+            f"{name} has {len(channels)} channels and {len(strides)} strides",
+            "one stride fewer than channels" if between_levels else "as many strides as channels",
+            "change network.channels or network.strides",
+        )

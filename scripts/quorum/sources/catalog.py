@@ -1,0 +1,118 @@
+"""The catalogue of public collections, config/datasets.yaml."""
+
+import re
+from pathlib import Path
+from typing import Annotated
+
+import yaml
+from pydantic import Field, PositiveFloat, PositiveInt
+
+from quorum.core.errors import InputError, check_name, reading
+from quorum.core.settings import Settings
+from quorum.core.yaml_files import load_yaml
+
+_Text = Annotated[str, Field(min_length=1)]
+_NAME = re.compile("[a-z0-9_]+")
+
+
+class Collection(Settings):
+    """A public collection of images."""
+
+    title: _Text
+    """Its name."""
+    source: _Text
+    """The archive that holds it."""
+    licence: _Text
+    """Licence of the images."""
+    citation: _Text
+    """How to cite it."""
+    doi: str | None = Field(pattern=r"^10\.")
+    """DOI of the collection or its paper; empty for none."""
+    size_gb: PositiveFloat | None
+    """Its size [GB]; empty if unknown."""
+    purpose: _Text
+    """Its purpose in this project."""
+
+
+class IdcCollection(Collection):
+    """A collection that Quorum downloads from the Imaging Data Commons."""
+
+    collection: _Text
+    """Its `collection_id` in the index of the Imaging Data Commons."""
+    modality: str | tuple[str, ...]
+    """Modality of the series, or several; masks are SEG or RTSTRUCT."""
+    described: str = ""
+    """Regular expression that matches the descriptions of the wanted series; by default all."""
+    release: _Text
+    """Release of the index."""
+    paper: str | None
+    """A paper to cite as well; empty for none."""
+    num_series: PositiveInt
+    """Number of series of that modality in that release."""
+    fetched_by: _Text
+    """How to download it."""
+    num_shards: int = Field(ge=1, le=9999)
+    """Number of parts to download it in."""
+
+
+class ManualCollection(Collection):
+    """A collection that users must request or download themselves."""
+
+    ask_at: str = Field(pattern="^https?://")
+    """Where to request or download it."""
+    holds: dict[str, PositiveInt | None] = Field(min_length=1)
+    """Its files: patterns, valid in any folder, with the number of files; empty for one or more."""
+
+
+def read_catalog(path: str | Path) -> dict[str, IdcCollection | ManualCollection]:
+    """Return a catalogue's collections by name.
+
+    Raises:
+        InputError: If the file can't be read, or an entry is wrong.
+    """
+    expected = "one entry per collection, as in config/datasets.yaml"
+    with reading(path, expected, "correct it", (OSError, ValueError, yaml.YAMLError)):
+        entries = load_yaml(path)
+        if not isinstance(entries, dict) or not entries:
+            raise ValueError("it has no entries")
+    return {name: _parse_entry(name, entry, path) for name, entry in entries.items()}
+
+
+def catalog_entry(path: str | Path, name: str) -> IdcCollection | ManualCollection:
+    """Return one collection of a catalogue.
+
+    Raises:
+        InputError: If there is none of this name. It suggests the closest.
+    """
+    catalog = read_catalog(path)
+    check_name(name, sorted(catalog), "dataset", "correct it, or add it to config/datasets.yaml")
+    return catalog[name]
+
+
+def idc_collection(path: str | Path, name: str) -> IdcCollection:
+    """Return a collection of a catalogue that can be downloaded.
+
+    Raises:
+        InputError: If there is none of this name, or users must get it themselves.
+    """
+    entry = catalog_entry(path, name)
+    if isinstance(entry, ManualCollection):
+        raise InputError(
+            f"the dataset {name!r} can't be downloaded automatically",
+            "a collection of the Imaging Data Commons",
+            f"get it at {entry.ask_at}",
+        )
+    return entry
+
+
+def _parse_entry(name: object, entry: object, path: str | Path) -> IdcCollection | ManualCollection:
+    if not isinstance(name, str) or not _NAME.fullmatch(name):
+        raise InputError(
+            f"{path} has an entry named {name!r}",
+            "lower-case letters, digits and underscores",
+            "rename it",
+        )
+    origin = f"the entry {name} of {path}"
+    if isinstance(entry, dict) and "ask_at" in entry:
+        return ManualCollection.parse(entry, origin)
+    return IdcCollection.parse(entry, origin)

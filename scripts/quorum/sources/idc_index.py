@@ -1,0 +1,101 @@
+"""The index of the Imaging Data Commons: which series a collection has, and where they are.
+
+Source: Fedorov et al. 2023, doi 10.1148/rg.230180.
+"""
+
+import importlib.util
+from collections.abc import Sequence
+from pathlib import Path
+
+import pandas as pd
+import pyarrow.parquet as pq
+
+from quorum.core.errors import InputError, reading, suggest_name
+
+COLUMNS = {
+    "SeriesInstanceUID": "series_uid",
+    "StudyInstanceUID": "study_uid",
+    "PatientID": "patient_id",
+    "StudyDate": "study_date",
+    "SeriesDescription": "description",
+    "Modality": "modality",
+    "Manufacturer": "manufacturer",
+    "instanceCount": "num_instances",
+    "series_size_MB": "num_bytes",
+    "license_short_name": "license",
+    "source_DOI": "doi",
+    "aws_bucket": "bucket",
+    "crdc_series_uuid": "crdc_series_uuid",
+    "series_aws_url": "url",
+}
+"""The index's columns that are used, with our names for them."""
+
+# As in idc_index.sql.
+_BYTES_PER_MB = 1_000_000
+_MAX_ACRONYM_LENGTH = 3
+
+
+def index_path() -> Path:
+    """Return idc-index-data's Parquet index, without importing the package.
+
+    Raises:
+        InputError: If it isn't installed.
+    """
+    spec = importlib.util.find_spec("idc_index_data")
+    if spec and spec.origin:
+        path = Path(spec.origin).with_name("idc_index.parquet")
+        if path.is_file():
+            return path
+    raise InputError(
+        "the index of the Imaging Data Commons was not found",
+        "the package idc-index-data with its idc_index.parquet",
+        "install it: pip install -r envs/requirements.txt",
+    )
+
+
+def collection_series(
+    index: Path, collection: str, modality: str | Sequence[str], described: str = ""
+) -> pd.DataFrame:
+    """Return a collection's series, with `COLUMNS`, sorted by patient and UID.
+
+    Args:
+        index: An `idc_index.parquet`.
+        collection: Its `collection_id`.
+        modality: That of the series, or several.
+        described: A regular expression that their descriptions must match.
+
+    Raises:
+        InputError: If the index can't be read, or has no such series.
+    """
+    fix = "install idc-index-data as pinned in envs/constraints.txt, or correct source.index"
+    with reading(f"the index {index}", "idc-index-data's idc_index.parquet", fix):
+        if missing := sorted({*COLUMNS, "collection_id"} - set(pq.read_schema(index).names)):
+            raise ValueError(f"it lacks the columns {', '.join(missing)}")
+
+    modalities = [modality] if isinstance(modality, str) else list(modality)
+    filters = [("collection_id", "=", collection), ("Modality", "in", modalities)]
+    series = pq.read_table(index, columns=list(COLUMNS), filters=filters).to_pandas()
+    series = series[series["SeriesDescription"].fillna("").str.contains(described)]
+    if series.empty:
+        raise InputError(
+            f"the index has no {' or '.join(modalities)} series of the collection {collection!r}",
+            suggest_name(collection, _collection_ids(index)),
+            "correct collection, modality or described in config/datasets.yaml",
+        )
+
+    series = series.rename(columns=COLUMNS)
+    series["manufacturer"] = series["manufacturer"].map(_short_manufacturer, na_action="ignore")
+    series["study_date"] = series["study_date"].astype(str).str.replace("-", "")
+    series["num_bytes"] = (series["num_bytes"] * _BYTES_PER_MB).round().astype("int64")
+    return series.sort_values(["patient_id", "series_uid"], ignore_index=True)
+
+
+def _collection_ids(index: Path) -> list[str]:
+    names = pq.read_table(index, columns=["collection_id"])["collection_id"].unique()
+    return sorted(name for name in names.to_pylist() if name)
+
+
+def _short_manufacturer(manufacturer: str) -> str:
+    """Return one name, however it is spelled: GE, Siemens, Philips."""
+    first_word = (manufacturer.split() or ["unknown"])[0]
+    return first_word if len(first_word) <= _MAX_ACRONYM_LENGTH else first_word.capitalize()

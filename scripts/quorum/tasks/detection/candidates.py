@@ -1,0 +1,214 @@
+"""From a scan to its nodule candidates: heat maps, their peaks, and the peaks' probabilities.
+
+A detector has one or more *stages*. The first predicts a heat map of nodule centres, and each later
+one classifies that map's peaks again.
+"""
+
+from collections.abc import Callable, Sequence
+from itertools import combinations
+from typing import NamedTuple
+
+import numpy as np
+import torch
+from scipy import ndimage
+from scipy.special import expit, logit
+from torch import Tensor
+
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.networks.blocks.convolution import highest_near
+from quorum.tasks.detection.froc import MAX_CANDIDATES
+
+# ASSUME: of two peaks less than 5 voxels (1 cm) apart, the higher one counts.
+PEAK_WINDOW_VOX = 5
+# ASSUME: nodules at the wall can be centred up to 2 voxels (4 mm) outside the lungs' mask.
+LUNG_MARGIN_VOX = 2
+# Keeps the logits of probabilities of 0 and 1 finite.
+MAX_STAGE_LOGIT = 10
+# ASSUME: a lung's clutter is the mean logit of its 40 most probable candidates below 0.5.
+NUM_CLUTTER_CANDIDATES = 40
+# ASSUME: the mean clutter of six real lungs.
+TYPICAL_CLUTTER_LOGIT = -3.5
+# ASSUME: none of these had more; beyond it, the spots may all be nodules.
+MAX_CLUTTER_LOGIT = -2.0
+
+# ASSUME: the logit of a place that a later stage hasn't looked at (choice).
+_UNSEEN_LOGIT = -5.0
+# ASSUME: the blob detector looks for radii from 2 to 12 mm.
+_BLOB_RADII_MM = (2.0, 3.0, 4.5, 7.0, 12.0)
+# ASSUME: its second Gaussian is 1.6 times as wide (Marr and Hildreth 1980,
+# doi 10.1098/rspb.1980.0020).
+_BLOB_SIGMA_RATIO = 1.6
+# From air to water.
+_BLOB_WINDOW_HU = (-1000, 0)
+
+
+class Candidates(NamedTuple):
+    """The peaks of a scan's heat map, the highest first."""
+
+    centers_vox: FloatArray
+    """(n, 3): z, y and x, between voxels."""
+    stage_probabilities: FloatArray
+    """(n, stages)."""
+
+
+def stage_maps(
+    predict: Callable[[Tensor], Tensor],
+    inputs: Tensor,
+    divisor: int,
+    flip_axes: Sequence[str] = (),
+) -> FloatArray:
+    """Return each stage's probabilities in one scan: float32 (stages, z, y, x).
+
+    Args:
+        predict: The network, from inputs to logits.
+        inputs: The normalised scan: (1, channels, z, y, x).
+        divisor: The network needs sides that are multiples of this.
+        flip_axes: The maps are averaged over the mirror images along these of z, y and x. Not for
+            networks that score only single voxels, which can differ by one between mirror images.
+    """
+    depth, height, width = inputs.shape[2:]
+    padding = [0, -width % divisor, 0, -height % divisor, 0, -depth % divisor]
+    inputs = torch.nn.functional.pad(inputs, padding, mode="replicate")
+
+    total = inputs.new_zeros(())
+    num_flips = 0
+    with torch.inference_mode():
+        for dimensions in _flip_dimensions(flip_axes):
+            maps = for_averaging(predict(inputs.flip(dimensions)).flip(dimensions))
+            total = total + maps
+            num_flips += 1
+            scores_single_voxels = (maps[:, 0] == 0).float().mean() > 0.5
+            if scores_single_voxels:
+                break
+    mean = (total / num_flips)[0, :, :depth, :height, :width]
+    return torch.cat([mean[:1], mean[1:].sigmoid()]).cpu().numpy()
+
+
+def for_averaging(logits: Tensor) -> Tensor:
+    """Return the first stage's probabilities, and the later stages' logits at the nearest peak.
+
+    A mass has its peak elsewhere in each mirror image. One that lacks it mustn't outvote the rest.
+
+    Args:
+        logits: (batch, stages, z, y, x), as is the result.
+    """
+    later_logits = highest_near(logits[:, 1:], PEAK_WINDOW_VOX).clamp(min=_UNSEEN_LOGIT)
+    return torch.cat([logits[:, :1].sigmoid(), later_logits], 1)
+
+
+def find_peaks(maps: FloatArray, lungs: BoolArray) -> Candidates:
+    """Return the peaks of the first stage's map in and near the lungs, at most `MAX_CANDIDATES`.
+
+    Args:
+        maps: Probabilities: (stages, z, y, x).
+        lungs: (z, y, x).
+    """
+    heat = maps[0]
+    peaks = _local_maxima(heat, ndimage.binary_dilation(lungs, iterations=LUNG_MARGIN_VOX))
+    first_stage, *later_stages = maps[:, *peaks.T].astype(float)
+    probabilities = [first_stage, *map(relative_to_clutter, later_stages)]
+    return Candidates(_centers_of_mass(heat, peaks), np.stack(probabilities, 1))
+
+
+def relative_to_clutter(probabilities: FloatArray) -> FloatArray:
+    """Return the probabilities of a scan's candidates, relative to the highest of those below 0.5.
+
+    A faint spot means more in a clear lung than among scars or noise, as in radar (Rohling 1983,
+    doi 10.1109/TAES.1983.309350). Sure nodules aren't clutter, however many there are.
+    """
+    logits = np.sort(_clipped_logits(probabilities[probabilities < 0.5]))[::-1]
+    padded_logits = np.append(logits, [TYPICAL_CLUTTER_LOGIT] * NUM_CLUTTER_CANDIDATES)
+    clutter = min(padded_logits[:NUM_CLUTTER_CANDIDATES].mean(), MAX_CLUTTER_LOGIT)
+    adjusted: FloatArray = expit(logit(probabilities) + TYPICAL_CLUTTER_LOGIT - clutter)
+    return adjusted
+
+
+def join_stages(stage_probabilities: FloatArray, weights: Sequence[float] | None) -> FloatArray:
+    """Return the probability that each candidate is a nodule: (n,).
+
+    Args:
+        stage_probabilities: (n, stages).
+        weights: From `weigh_stages`. Without them, the last stage alone decides.
+    """
+    if weights is None:
+        return stage_probabilities[:, -1]
+    *slopes, intercept = weights
+    probabilities: FloatArray = expit(_clipped_logits(stage_probabilities) @ slopes + intercept)
+    return probabilities
+
+
+def weigh_stages(
+    stage_probabilities: FloatArray, is_hit: BoolArray, sample_weights: FloatArray | None = None
+) -> tuple[float, ...] | None:
+    """Fit a logistic regression on the stages' logits. No stage may count against nodules.
+
+    Args:
+        stage_probabilities: (n, stages).
+        is_hit: Whether each candidate is a nodule.
+        sample_weights: How much each candidate counts; equally by default.
+
+    Returns:
+        One weight per stage and the intercept; None if the candidates can't tell.
+    """
+    from sklearn.linear_model import LogisticRegression
+
+    if is_hit.all() or not is_hit.any():
+        return None
+    logits = _clipped_logits(stage_probabilities)
+    while logits.any():
+        regression = LogisticRegression().fit(logits, is_hit, sample_weights)
+        if regression.coef_.min() >= 0:
+            return (*regression.coef_[0].tolist(), float(regression.intercept_[0]))
+        logits[:, regression.coef_.argmin()] = 0
+    return None
+
+
+def blob_map(image_hu: Array, spacing_mm: Sequence[float]) -> FloatArray:
+    """Return the baseline's heat map: float32 (z, y, x), from 0 to 1.
+
+    It is the strongest difference of Gaussians over all sizes, and learns nothing.
+    """
+    low_hu, high_hu = _BLOB_WINDOW_HU
+    density = (np.clip(image_hu, low_hu, high_hu) - low_hu) / np.float32(high_hu - low_hu)
+    strongest = np.zeros(density.shape, np.float32)
+    for radius_mm in _BLOB_RADII_MM:
+        # A ball responds most at this sigma.
+        sigma_vox = radius_mm / np.sqrt(3) / np.array(spacing_mm)
+        narrow = ndimage.gaussian_filter(density, sigma_vox, truncate=3)
+        wide = ndimage.gaussian_filter(density, sigma_vox * _BLOB_SIGMA_RATIO, truncate=3)
+        np.maximum(strongest, narrow - wide, out=strongest)
+    return strongest
+
+
+def _flip_dimensions(flip_axes: Sequence[str]) -> list[tuple[int, ...]]:
+    """Return all combinations of the axes, the empty one first, as dimensions of a batch."""
+    dimensions = ["zyx".index(axis) + 2 for axis in flip_axes]
+    sizes = range(len(dimensions) + 1)
+    return [combination for size in sizes for combination in combinations(dimensions, size)]
+
+
+def _local_maxima(heat: FloatArray, region: BoolArray) -> IntArray:
+    """Return the voxels of the highest peaks in a region, the highest first: (n, 3)."""
+    is_peak = (heat == ndimage.maximum_filter(heat, PEAK_WINDOW_VOX)) & region & (heat > 0)
+    order = np.argsort(-heat[is_peak], kind="stable")
+    peaks = np.argwhere(is_peak)[order[: 2 * MAX_CANDIDATES]]
+    # Neighbours can be equally high, above all in bf16: the first one counts.
+    are_neighbours = np.abs(peaks[:, None] - peaks).max(2) <= PEAK_WINDOW_VOX // 2
+    is_repeated = np.triu(are_neighbours, 1).any(0)
+    distinct_peaks: IntArray = peaks[~is_repeated][:MAX_CANDIDATES]
+    return distinct_peaks
+
+
+def _centers_of_mass(heat: FloatArray, peaks: IntArray) -> FloatArray:
+    """Return the centre of mass of the 3 x 3 x 3 voxels around each peak: (n, 3)."""
+    offsets = np.indices((3, 3, 3)).reshape(3, -1).T - 1
+    padded_voxels = peaks[:, None] + offsets + 1
+    masses = np.pad(heat, 1)[tuple(padded_voxels.transpose(2, 0, 1))]
+    total_masses = np.maximum(masses.sum(1, keepdims=True), 1e-12)
+    centers: FloatArray = peaks + (masses @ offsets) / total_masses
+    return centers
+
+
+def _clipped_logits(probabilities: FloatArray) -> FloatArray:
+    logits: FloatArray = np.clip(logit(probabilities), -MAX_STAGE_LOGIT, MAX_STAGE_LOGIT)
+    return logits

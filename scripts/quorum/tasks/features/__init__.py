@@ -1,0 +1,41 @@
+"""Learn features without labels, and test them with linear probes."""
+
+from typing import TYPE_CHECKING, TypeAlias
+
+from pydantic import PositiveFloat, PositiveInt
+
+from quorum.config.task import TASKS, TaskConfig
+from quorum.tasks.classification import Label
+
+if TYPE_CHECKING:
+    from quorum.training.run_spec import RunSpec
+    from quorum.training.task import Task
+
+DEFAULT_LABEL = "class"
+
+LabelBudget: TypeAlias = PositiveInt | PositiveFloat | None
+"""A number of labelled training patients, a share of them up to 1, or None for all."""
+
+
+@TASKS.register
+class FeaturesConfig(TaskConfig):
+    """Learn features by the network's own loss, and measure what few labels achieve with them."""
+
+    name: str = "features"
+    label: Label = DEFAULT_LABEL
+    """What the probes predict, as in the task `classification`.
+
+    If the samples lack the default column, the features are learned but not probed.
+    """
+    num_labels: tuple[LabelBudget, ...] = (100, 1000, None)
+    """Labelled training patients of each probe: a number, a share up to 1, or empty for all."""
+
+    source = (
+        "Alain 2016, Understanding intermediate layers using linear classifier probes (1610.01644)"
+    )
+
+    def make_task(self, spec: "RunSpec") -> "Task":
+        """Return the task that trains and scores a run's network."""
+        from quorum.tasks.features.task import FeaturesTask
+
+        return FeaturesTask(spec, self)

@@ -1,0 +1,18 @@
+"""Means that leave out what doesn't count."""
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from torch import Tensor
+
+
+def mean_over_voxels(losses: "Tensor", counted: "Tensor") -> "Tensor":
+    """Return the mean of one loss per voxel over the counted voxels; 0 if there is none."""
+    return (losses * counted).sum() / counted.sum().clamp(min=1)
+
+
+def mean_over_heads(losses: "Tensor", counted: "Tensor") -> "Tensor":
+    """Return the mean of one loss per sample and head, over those with a counted voxel."""
+    is_present = (counted.flatten(2).sum(2) > 0).float()
+    losses = losses.reshape(*is_present.shape, -1).mean(2)
+    return (losses * is_present).sum() / is_present.sum().clamp(min=1)

@@ -1,0 +1,87 @@
+"""Optimizers, and the schedule of their learning rate."""
+
+import math
+from collections.abc import Iterable
+
+import torch
+from torch import Tensor, nn
+from torch.optim import SGD, AdamW, Optimizer
+
+from quorum.config.training import OptimizerConfig, TrainingConfig
+
+# Of the iteration that brings a matrix's singular values close to 1 (Jordan 2024).
+_NEWTON_SCHULZ_COEFFICIENTS = (3.4445, -4.775, 2.0315)
+_NEWTON_SCHULZ_ITERATIONS = 5
+# The typical root mean square of AdamW's updates, which Muon's are scaled to (Liu 2025).
+_ADAMW_UPDATE_RMS = 0.2
+# ASSUME: the exponent of nnU-Net (Isensee 2021, 10.1038/s41592-020-01008-z).
+_POLYNOMIAL_EXPONENT = 0.9
+
+
+def build_optimizer(config: OptimizerConfig, parameters: Iterable[nn.Parameter]) -> Optimizer:
+    """Return the optimizer that the block `optimizer` describes."""
+    if config.name == "sgd":
+        return SGD(
+            parameters,
+            lr=config.learning_rate,
+            weight_decay=config.weight_decay,
+            momentum=config.momentum,
+            nesterov=config.momentum > 0,
+        )
+    optimizer_type = Muon if config.name == "muon" else AdamW
+    return optimizer_type(parameters, lr=config.learning_rate, weight_decay=config.weight_decay)
+
+
+def learning_rate(settings: TrainingConfig, step: int) -> float:
+    """Return the learning rate of a step (from 0): a linear warm-up, then the schedule."""
+    peak = settings.optimizer.learning_rate
+    warmup_steps = min(settings.schedule.warmup_steps, settings.max_steps // 2)
+    if step < warmup_steps:
+        return peak * (step + 1) / (warmup_steps + 1)
+    share_done = (step - warmup_steps) / max(1, settings.max_steps - warmup_steps)
+    if settings.schedule.name == "cosine":
+        return peak * 0.5 * (1 + math.cos(math.pi * share_done))
+    if settings.schedule.name == "polynomial":
+        return peak * math.pow(1 - share_done, _POLYNOMIAL_EXPONENT)
+    return peak
+
+
+class Muon(AdamW):
+    """AdamW, but kernels take orthogonalised steps of the same length: they learn in fewer steps.
+
+    `torch.optim.Muon` takes no convolutions, and computes in bf16, which many CPUs only emulate.
+
+    Source: Jordan 2024, kellerjordan.github.io/posts/muon; Liu 2025 (arXiv 2502.16982).
+    """
+
+    @torch.no_grad()
+    def step(self) -> None:  # type: ignore[override]
+        """Update the kernels, and leave the other weights to AdamW."""
+        (group,) = self.param_groups
+        momentum = group["betas"][0]
+        for weight in group["params"]:
+            is_kernel = weight.shape[2:].numel() > 1
+            if weight.grad is None or not is_kernel:
+                continue
+            state = self.state[weight]
+            if not state:
+                state.update(step=torch.zeros(()), exp_avg=torch.zeros_like(weight))
+            average = state["exp_avg"].lerp_(weight.grad, 1 - momentum)
+            nesterov_gradient = weight.grad.lerp(average, momentum)
+
+            direction = _orthogonalize(nesterov_gradient.flatten(1))
+            length = _ADAMW_UPDATE_RMS * max(direction.shape) ** 0.5
+            update = length * direction.view(weight.shape)
+            weight -= group["lr"] * (update + group["weight_decay"] * weight)
+            # AdamW skips weights without a gradient.
+            weight.grad = None
+        super().step()  # type: ignore[no-untyped-call]
+
+
+def _orthogonalize(matrix: Tensor) -> Tensor:
+    a, b, c = _NEWTON_SCHULZ_COEFFICIENTS
+    matrix = matrix / torch.linalg.vector_norm(matrix).clamp(min=1e-12)
+    for _ in range(_NEWTON_SCHULZ_ITERATIONS):
+        gram = matrix @ matrix.T
+        matrix = a * matrix + (b * gram + c * gram @ gram) @ matrix
+    return matrix

@@ -1,0 +1,39 @@
+"""Generate nodules from a description, by rectified flow."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+
+from quorum.config.task import TASKS, TaskConfig
+
+if TYPE_CHECKING:
+    from quorum.training.run_spec import RunSpec
+    from quorum.training.task import Task
+
+
+class NoduleGeneratorConfig(TaskConfig):
+    """The base class of the tasks whose models paint_nodules can use."""
+
+    judge: str | None = None
+    """A rating experiment that reads the descriptions back from the generated nodules."""
+
+    def judge_experiment(self) -> str | None:
+        """Return the rating experiment in `judge`."""
+        return self.judge
+
+
+@TASKS.register
+class GenerationConfig(NoduleGeneratorConfig):
+    """Generate a nodule in a given piece of lung, from what radiologists would say of it."""
+
+    name: str = "generation"
+    num_steps: PositiveInt = 20
+    """Number of Euler steps from noise to the image."""
+
+    source = "Liu 2023, Flow straight and fast: rectified flow (arXiv 2209.03003)"
+
+    def make_task(self, spec: "RunSpec") -> "Task":
+        """Return the task that trains and scores a run's network."""
+        from quorum_generation.tasks.generation.task import GenerationTask
+
+        return GenerationTask(spec, self)

@@ -1,0 +1,37 @@
+"""Restoration: from a scan at low dose to one at full dose."""
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorum.config.task import TASKS, TaskConfig
+
+if TYPE_CHECKING:
+    from quorum.training.run_spec import RunSpec
+    from quorum.training.task import Task
+
+
+@TASKS.register
+class RestorationConfig(TaskConfig):
+    """Restore scans at low dose, and judge them by what a detector then finds."""
+
+    name: str = "restoration"
+    judge: str | None = None
+    """The detection experiment that reads each version of a scan. Scoring needs one."""
+    rater: Path | None = None
+    """The model.pt of another study's rating network, which then rates the nodules' suspicion."""
+
+    source = "Chen 2017, Low-dose CT with a residual encoder-decoder network (arXiv 1702.00288)"
+
+    def make_task(self, spec: "RunSpec") -> "Task":
+        """Return the task that trains and scores a run's network."""
+        from quorum_low_dose.tasks.restoration.task import RestorationTask
+
+        return RestorationTask(spec, self)
+
+    def judge_experiment(self) -> str | None:
+        """Return the detection experiment in `judge`."""
+        return self.judge
+
+    def rater_model(self) -> Path | None:
+        """Return the file in `rater`."""
+        return self.rater

@@ -1,0 +1,28 @@
+"""Classification into two classes by similarity to training samples (XProtoNet)."""
+
+from typing import TYPE_CHECKING
+
+from quorum.config.task import TASKS, TaskConfig
+from quorum.tasks.classification import Label
+
+if TYPE_CHECKING:
+    from quorum.training.run_spec import RunSpec
+    from quorum.training.task import Task
+
+
+@TASKS.register
+class PrototypesConfig(TaskConfig):
+    """Classify with the network `xprotonet`, whose evidence is a few training samples."""
+
+    name: str = "prototypes"
+    label: Label = "median_without_3"
+    """What to predict, as in the task `classification`. It must have two classes."""
+
+    source = "Kim 2021, XProtoNet (arXiv 2103.10663); Chen 2019, ProtoPNet (arXiv 1806.10574)"
+    is_explainable = True
+
+    def make_task(self, spec: "RunSpec") -> "Task":
+        """Return the task that trains and scores a run's network."""
+        from quorum_prototypes.tasks.prototypes.task import PrototypesTask
+
+        return PrototypesTask(spec, self)

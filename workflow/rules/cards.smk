@@ -1,0 +1,177 @@
+# Documents to share with the results: Table 1, model card, checklists, one-page summary.
+
+CARD_TABLES = [
+    "<results>/describe_splits/table1.csv",
+    "<results>/describe_splits/performance.csv",
+    rules.compare_readers.output.agreement,
+    rules.select_nodules.output.attrition,
+    rules.compare_experiments.output.summary,
+    rules.compare_experiments.output.pairs,
+    rules.compare_with_readers.output.fifth_reader,
+    *all_shards("<results>/check_images/{shard}.csv"),
+    rules.check_samples.output.dropped,
+    *all_runs("<results>/score_predictions/{run}.csv"),
+]
+
+
+rule describe_splits:
+    """Write Table 1 for each part of the split, and the model's Dice per subgroup."""
+    input:
+        nodules=rules.select_nodules.output.nodules,
+        splits=rules.split_patients.output.splits,
+        findings=all_shards("<results>/check_images/{shard}.csv"),
+        headers=all_shards("<results>/check_images/{shard}.headers.parquet"),
+        scores=all_runs("<results>/score_predictions/{run}.csv"),
+    output:
+        table1="<results>/describe_splits/table1.csv",
+        performance="<results>/describe_splits/performance.csv",
+    resources:
+        # Measured: 1 s of CPU and 200 MB for 61 series; headers are read one shard at a time.
+        mem_mb=per_attempt(1500),
+        runtime=per_attempt(10),
+    log:
+        "<logs>/describe_splits/describe_splits.log",
+    benchmark:
+        "<benchmarks>/describe_splits/describe_splits.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("describe_splits"),
+        code=step_code("describe_splits"),
+        flags=as_flags(CONFIG.compare_experiments),
+    shell:
+        "python {params.script:q}"
+        " --nodules {input.nodules:q}"
+        " --splits {input.splits:q}"
+        " --findings {input.findings:q}"
+        " --headers {input.headers:q}"
+        " --scores {input.scores:q}"
+        " --out-table1 {output.table1:q}"
+        " --out-performance {output.performance:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule write_cards:
+    """Write the model card, data card, methods paragraph, checklists and references."""
+    input:
+        tables=CARD_TABLES,
+        records=all_runs("<results>/train_model/{run}/record.json"),
+        datasets=config_file("config/datasets.yaml"),
+    output:
+        files=expand("<results>/write_cards/{file}", file=CARD_FILES),
+    resources:
+        # Measured: 1.2 s of CPU, 150 MB.
+        mem_mb=per_attempt(1000),
+        runtime=per_attempt(10),
+    log:
+        "<logs>/write_cards/write_cards.log",
+    benchmark:
+        "<benchmarks>/write_cards/write_cards.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("write_cards"),
+        code=step_code("write_cards"),
+        templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
+        flags=as_flags(study=STUDY.shareable_config()),
+    shell:
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --records {input.records:q}"
+        " --datasets {input.datasets:q}"
+        " --out-files {output.files:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule export_encoder:
+    """Export the best of several encoders, with a card."""
+    input:
+        summaries=expand("<results>/score_experiment/{experiment}", experiment=ENCODERS),
+        models=all_runs("<results>/train_model/{run}/model.pt", ENCODERS),
+        splits=rules.split_patients.output.splits,
+    output:
+        weights="<results>/export_encoder/encoder.pt",
+        card="<results>/export_encoder/encoder.md",
+    localrule: True
+    log:
+        "<logs>/export_encoder/export_encoder.log",
+    benchmark:
+        "<benchmarks>/export_encoder/export_encoder.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("export_encoder"),
+        code=step_code("export_encoder"),
+        templates=files_digest(CARD_TEMPLATES),
+    shell:
+        "python {params.script:q}"
+        " --summaries {input.summaries:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --out-weights {output.weights:q}"
+        " --out-card {output.card:q}"
+        " > {log:q} 2>&1"
+
+
+rule write_summary:
+    """Write a one-page summary as PDF."""
+    input:
+        tables=CARD_TABLES,
+        records=all_runs("<results>/train_model/{run}/record.json"),
+        datasets=config_file("config/datasets.yaml"),
+        shards=SHARD_FILES,
+        predictions=all_runs("<results>/predict_samples/{run}.h5"),
+    output:
+        summary="<results>/write_summary/summary.pdf",
+    resources:
+        # Measured: 1.8 s of CPU, 200 MB.
+        mem_mb=per_attempt(1000),
+        runtime=per_attempt(10),
+    log:
+        "<logs>/write_summary/write_summary.log",
+    benchmark:
+        "<benchmarks>/write_summary/write_summary.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("write_summary"),
+        code=step_code("write_summary"),
+        flags=as_flags(study=STUDY.shareable_config()),
+    shell:
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --records {input.records:q}"
+        " --datasets {input.datasets:q}"
+        " --shards {input.shards:q}"
+        " --predictions {input.predictions:q}"
+        " --out-summary {output.summary:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule write_reader:
+    """Collect a reader for new scans: final models, with what was measured on held-out patients."""
+    input:
+        "<results>/write_report",
+        reports_of_needed_study(),
+        models=[*final_models_of_needed_study(), *FINAL_MODELS],
+    output:
+        reader=directory("<results>/write_reader"),
+    localrule: True
+    log:
+        "<logs>/write_reader/write_reader.log",
+    benchmark:
+        "<benchmarks>/write_reader/write_reader.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("write_reader"),
+        code=step_code("write_reader"),
+        templates=files_digest(CARD_TEMPLATES),
+    shell:
+        "python {params.script:q}"
+        " --models {input.models:q}"
+        " --out-reader {output.reader:q}"
+        " > {log:q} 2>&1"
