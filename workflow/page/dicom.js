@@ -1,83 +1,194 @@
-// Read DICOM headers, and write data sets (explicit VR, little endian).
+// Read DICOM headers and write DICOM files (PS3.5 and PS3.10), in little endian.
+/** @import { Keyword } from "./dicom_dictionary.js" */
+/** @import { Bytes, DicomHeader } from "./types.js" */
+import { concatenate, uint16, uint32, utf8 } from "./bytes.js";
+import { DICTIONARY } from "./dicom_dictionary.js";
 
-const LONG = ["OB", "OD", "OF", "OL", "OV", "OW", "SQ", "SV", "UC", "UN", "UR", "UT", "UV"];
-const NUMBERS = { US: [2, "setUint16"], UL: [4, "setUint32"], FD: [8, "setFloat64"] };
-const IMPLICIT = "1.2.840.10008.1.2", EXPLICIT = "1.2.840.10008.1.2.1", UNKNOWN = 0xffffffff, LONGEST = 256;
-const ITEM = 0xfffee000, END_OF_ITEM = 0xfffee00d, END_OF_SEQUENCE = 0xfffee0dd, PIXELS = 0x7fe00010, SYNTAX = 0x00020010;
+const PREAMBLE_LENGTH = 128;
+const PREFIX = "DICM";
+const IMPLICIT_VR_LITTLE_ENDIAN = "1.2.840.10008.1.2";
+const EXPLICIT_VR_LITTLE_ENDIAN = "1.2.840.10008.1.2.1";
+const IMPLEMENTATION_CLASS_UID = "2.25.201779406712317812903";
+const LAST_FILE_META_TAG = 0x0002ffff;
+const ITEM = 0xfffee000;
+const ITEM_DELIMITER = 0xfffee00d;
+const SEQUENCE_DELIMITER = 0xfffee0dd;
+const UNDEFINED_LENGTH = 0xffffffff;
+/** With an explicit VR, these have a length of 32 bits, and all others one of 16. */
+const LONG_VRS = ["OB", "OD", "OF", "OL", "OV", "OW", "SQ", "SV", "UC", "UN", "UR", "UT", "UV"];
+/** Tag, VR and length of an element with such a VR. */
+const LONG_ELEMENT_HEADER_BYTES = 12;
+const ELEMENT_HEADER_BYTES = 8;
+/** Longer values aren't read: the page needs none of them. */
+const MAX_VALUE_BYTES = 256;
 
-export const textOf = (bytes = []) => new TextDecoder("latin1").decode(Uint8Array.from(bytes)).replace(/[\0 ]+$/, "");
+/**
+ * Attributes by keyword. Bytes are written as they are; a sequence is a list of data sets.
+ * @typedef {string | number | Uint8Array | string[] | number[] | Dataset[]} Value
+ * @typedef {{[Name in Keyword]?: Value}} Dataset
+ */
 
-/** Return the bytes of a file's own attributes by tag; long ones and those in sequences are left out. */
-export function readHeader(buffer) {
-  const view = new DataView(buffer), bytes = new Uint8Array(buffer), found = {};
-  let at = textOf(bytes.subarray(128, 132)) === "DICM" ? 132 : 0, isImplicit = !at && !/^[A-Z]{2}$/.test(textOf(bytes.subarray(4, 6))), depth = 0;
-  while (at + 12 <= buffer.byteLength) {
-    const tag = view.getUint16(at, true) * 65536 + view.getUint16(at + 2, true), isItem = tag >= ITEM;
-    if (tag === PIXELS) break;
-    isImplicit ||= tag > 0x0002ffff && textOf(found[SYNTAX]) === IMPLICIT;
-    const isShort = isItem || isImplicit, isLong = !isShort && LONG.includes(textOf(bytes.subarray(at + 4, at + 6)));
-    const size = isShort ? view.getUint32(at + 4, true) : isLong ? view.getUint32(at + 8, true) : view.getUint16(at + 6, true);
-    at += isLong ? 12 : 8;
-    if (tag === END_OF_SEQUENCE) depth--;
-    else if (size === UNKNOWN && !isItem) depth++;
-    else if (!isItem || (size !== UNKNOWN && tag !== END_OF_ITEM)) {
-      if (!depth && size <= LONGEST) found[tag] = [...bytes.subarray(at, at + size)];
-      at += size;
+/** @param {Uint8Array} bytes */
+function decodeText(bytes) {
+  return new TextDecoder("latin1").decode(bytes).replace(/[\0 ]+$/, "");
+}
+
+/**
+ * Return an attribute's bytes; none if it is absent.
+ * @param {DicomHeader} header
+ * @param {Keyword} keyword
+ */
+export function bytesOf(header, keyword) {
+  return Uint8Array.from(header[DICTIONARY[keyword].tag] ?? []);
+}
+
+/**
+ * Return an attribute's text without its padding; "" if it is absent.
+ * @param {DicomHeader} header
+ * @param {Keyword} keyword
+ */
+export function textOf(header, keyword) {
+  return decodeText(bytesOf(header, keyword));
+}
+
+/**
+ * Return a file's attributes up to its pixels, except long ones and those in sequences.
+ * @param {Bytes} file If it isn't DICOM, the result is meaningless, but nothing is thrown.
+ * @returns {DicomHeader}
+ */
+export function readHeader(file) {
+  const dataStart = PREAMBLE_LENGTH + PREFIX.length;
+  const hasFileMeta = decodeText(file.subarray(PREAMBLE_LENGTH, dataStart)) === PREFIX;
+  const beginsWithVr = /^[A-Z]{2}$/.test(decodeText(file.subarray(4, 6)));
+  /** @type {DicomHeader} */
+  const header = {};
+  let position = hasFileMeta ? dataStart : 0;
+  let isImplicit = !hasFileMeta && !beginsWithVr;
+  let sequenceDepth = 0;
+
+  while (position + LONG_ELEMENT_HEADER_BYTES <= file.length) {
+    const element = new DataView(file.buffer, file.byteOffset + position);
+    const tag = element.getUint16(0, true) * 0x10000 + element.getUint16(2, true);
+    if (tag === DICTIONARY.PixelData.tag) break;
+    // The file meta information always has explicit VRs.
+    if (tag > LAST_FILE_META_TAG) {
+      isImplicit ||= textOf(header, "TransferSyntaxUID") === IMPLICIT_VR_LITTLE_ENDIAN;
+    }
+    const isItemOrDelimiter = tag >= ITEM;
+    const { headerBytes, length } = readLength(element, !isImplicit && !isItemOrDelimiter);
+    position += headerBytes;
+
+    // What has a length is skipped as a whole. What has none is entered, and ends in a delimiter.
+    if (tag === SEQUENCE_DELIMITER) {
+      sequenceDepth--;
+    } else if (length === UNDEFINED_LENGTH) {
+      if (!isItemOrDelimiter) sequenceDepth++;
+    } else if (tag !== ITEM_DELIMITER) {
+      if (sequenceDepth === 0 && length <= MAX_VALUE_BYTES) {
+        header[tag] = [...file.subarray(position, position + length)];
+      }
+      position += length;
     }
   }
-  return found;
+  return header;
 }
 
-/** Return the bytes of attributes [tag, VR, value]; a sequence's value is a list of such lists. */
-function encode(attributes) {
-  const parts = attributes.sort(([a], [b]) => a - b).flatMap(([tag, vr, value]) => {
-    const content = contentOf(vr, value), head = new DataView(new ArrayBuffer(LONG.includes(vr) ? 12 : 8));
-    head.setUint16(0, tag >>> 16, true);
-    head.setUint16(2, tag & 0xffff, true);
-    [0, 1].forEach((k) => head.setUint8(4 + k, vr.charCodeAt(k)));
-    if (head.byteLength === 12) head.setUint32(8, content.length, true);
-    else head.setUint16(6, content.length, true);
-    return [new Uint8Array(head.buffer), content];
+/**
+ * Return the length of an element's value, and the number of bytes before that value.
+ * @param {DataView} element It begins with the tag.
+ * @param {boolean} hasVr
+ */
+function readLength(element, hasVr) {
+  if (!hasVr) return { headerBytes: ELEMENT_HEADER_BYTES, length: element.getUint32(4, true) };
+  const vr = String.fromCharCode(element.getUint8(4), element.getUint8(5));
+  if (LONG_VRS.includes(vr)) {
+    return { headerBytes: LONG_ELEMENT_HEADER_BYTES, length: element.getUint32(8, true) };
+  }
+  return { headerBytes: ELEMENT_HEADER_BYTES, length: element.getUint16(6, true) };
+}
+
+/** Return a new random UID (PS3.5 B.2). */
+export function newUid() {
+  const [high, low] = crypto.getRandomValues(new BigUint64Array(2));
+  return `2.25.${(high << 64n) + low}`;
+}
+
+/**
+ * Return a DICOM file, with explicit VRs.
+ * @param {Dataset} dataset
+ */
+export function writeDicom(dataset) {
+  const fileMeta = encodeDataset({
+    FileMetaInformationVersion: Uint8Array.of(0, 1),
+    MediaStorageSOPClassUID: dataset.SOPClassUID,
+    MediaStorageSOPInstanceUID: dataset.SOPInstanceUID,
+    TransferSyntaxUID: EXPLICIT_VR_LITTLE_ENDIAN,
+    ImplementationClassUID: IMPLEMENTATION_CLASS_UID,
   });
-  return join(parts);
-}
-
-function join(parts) {
-  const found = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  parts.reduce((at, part) => { found.set(part, at); return at + part.length; }, 0);
-  return found;
-}
-
-function contentOf(vr, value) {
-  if (vr === "SQ") {
-    return join(value.flatMap((item) => {
-      const content = encode(item), head = new DataView(new ArrayBuffer(8));
-      head.setUint16(0, 0xfffe, true);
-      head.setUint16(2, 0xe000, true);
-      head.setUint32(4, content.length, true);
-      return [new Uint8Array(head.buffer), content];
-    }));
-  }
-  if (NUMBERS[vr]) {
-    const [size, write] = NUMBERS[vr], values = [value].flat(), view = new DataView(new ArrayBuffer(size * values.length));
-    values.forEach((one, k) => view[write](k * size, one, true));
-    return new Uint8Array(view.buffer);
-  }
-  const bytes = value instanceof Uint8Array ? value : new TextEncoder().encode([value].flat().join("\\"));
-  const even = new Uint8Array(bytes.length + bytes.length % 2).fill(vr === "UI" || vr === "OB" ? 0 : 32);
-  even.set(bytes);
-  return even;
-}
-
-/** Return a new unique identifier (PS3.5 B.2). */
-export const newUid = () => `2.25.${crypto.getRandomValues(new BigUint64Array(2)).reduce((high, low) => (high << 64n) + low)}`;
-
-/** Return a DICOM file of attributes. */
-export function writeDicom(attributes) {
-  const valueOf = (tag) => attributes.find(([own]) => own === tag)[2];
-  const meta = encode([
-    [0x00020001, "OB", Uint8Array.of(0, 1)], [0x00020002, "UI", valueOf(0x00080016)], [0x00020003, "UI", valueOf(0x00080018)],
-    [SYNTAX, "UI", EXPLICIT], [0x00020012, "UI", "2.25.201779406712317812903"],
+  return concatenate([
+    new Uint8Array(PREAMBLE_LENGTH),
+    utf8(PREFIX),
+    encodeDataset({ FileMetaInformationGroupLength: fileMeta.length }),
+    fileMeta,
+    encodeDataset(dataset),
   ]);
-  return join([new Uint8Array(128), new TextEncoder().encode("DICM"), encode([[0x00020000, "UL", meta.length]]), meta, encode(attributes)]);
+}
+
+/**
+ * @param {Dataset} dataset
+ * @returns {Bytes}
+ */
+function encodeDataset(dataset) {
+  const attributes = /** @type {[Keyword, Value][]} */ (Object.entries(dataset));
+  attributes.sort(([a], [b]) => DICTIONARY[a].tag - DICTIONARY[b].tag);
+  const chunks = attributes.flatMap(([keyword, value]) => {
+    const { tag, vr } = DICTIONARY[keyword];
+    const bytes = padToEvenLength(encodeValue(value, vr), vr);
+    const length = LONG_VRS.includes(vr) ? [uint16(0), uint32(bytes.length)] : [uint16(bytes.length)];
+    return [encodeTag(tag), utf8(vr), ...length, bytes];
+  });
+  return concatenate(chunks);
+}
+
+/** @param {number} tag */
+function encodeTag(tag) {
+  return concatenate([uint16(tag >>> 16), uint16(tag & 0xffff)]);
+}
+
+/** @param {Dataset} dataset */
+function encodeItem(dataset) {
+  const bytes = encodeDataset(dataset);
+  return concatenate([encodeTag(ITEM), uint32(bytes.length), bytes]);
+}
+
+/**
+ * @param {Value} value
+ * @param {string} vr
+ * @returns {Uint8Array}
+ */
+function encodeValue(value, vr) {
+  if (value instanceof Uint8Array) return value;
+  const values = Array.isArray(value) ? value : [value];
+  switch (vr) {
+    case "SQ":
+      return concatenate(/** @type {Dataset[]} */ (values).map(encodeItem));
+    case "AT":
+      return concatenate(values.map(Number).map(encodeTag));
+    case "US":
+      return concatenate(values.map(Number).map(uint16));
+    case "UL":
+      return concatenate(values.map(Number).map(uint32));
+    default:
+      return utf8(values.join("\\"));
+  }
+}
+
+/**
+ * @param {Uint8Array} bytes
+ * @param {string} vr
+ */
+function padToEvenLength(bytes, vr) {
+  if (bytes.length % 2 === 0) return bytes;
+  const padding = vr === "UI" || vr === "OB" ? "\0" : " ";
+  return concatenate([bytes, utf8(padding)]);
 }

@@ -1,61 +1,131 @@
-// Workers that run networks: one per core, as a page from a disk gets no shared memory, and one for a graphics card.
-import { product } from "./volume.js";
+// Run the networks in workers: several for the CPU, each with one thread, and one for the GPU.
+/** @import { Models } from "./constants.js" */
+/** @import { Setup } from "./network_worker.js" */
+/** @import { Assets, Zyx } from "./types.js" */
+import { flip } from "./arrays.js";
+import { MODELS } from "./constants.js";
+import { askWorker, startWorker } from "./messages.js";
+import { product, range } from "./numbers.js";
 
 // ASSUME: each needs up to 0.4 GB for a whole lung, and the page shall stay below 2 GB.
-const MAX_WORKERS = 3;
-// Networks that see a whole scan; for one crop, a graphics card isn't worth the way there.
-const LARGE = ["detection", "whole"];
+const MAX_CPU_WORKERS = 3;
+/** These see a whole scan. For a single crop, the transfer to the GPU costs more than it saves. */
+const GPU_NETWORKS = ["detection", "wholeImage"];
 
-/** Return a function that hands tasks to the next idle one of some workers. */
-function startPool(parts, device, count) {
-  const script = URL.createObjectURL(parts["network.js"]), waiting = [];
-  const idle = Array.from({ length: count }, () => new Worker(script));
-  idle.forEach((worker) => worker.postMessage({ parts, device }));
-  const next = () => {
-    if (!idle.length || !waiting.length) return;
-    const worker = idle.pop(), { task, resolve, reject } = waiting.shift();
-    worker.onmessage = ({ data }) => {
-      idle.push(worker);
-      next();
-      if (data.error) reject(new Error(data.error));
-      else resolve(data.found);
-    };
-    worker.postMessage(task);
-  };
-  return (task) => new Promise((resolve, reject) => {
-    waiting.push({ task, resolve, reject });
-    next();
-  });
-}
+/**
+ * @typedef {object} Input
+ * @property {keyof Models} network
+ * @property {Float32Array} data (channel, z, y, x). The networks normalize the values themselves.
+ * @property {Zyx} shape Without the channels.
+ */
 
-export class Networks {
-  /** @param {Record<string, Blob>} parts */
-  constructor(parts, models) {
-    const count = Math.min(MAX_WORKERS, navigator.hardwareConcurrency), shape = models.outline?.crop_vox;
-    this.cpu = startPool(parts, "wasm", count);
-    this.gpu = parts["webgpu.wasm"] && startPool(parts, "webgpu", 1);
-    // The first click is as quick as later ones.
-    for (let k = 0; shape && k < count; k++) this.run("outline", new Float32Array(product(shape)), shape);
-  }
+/** Hands each input to the next idle one of some workers. */
+class WorkerPool {
+  /** @type {Worker[]} */
+  #idle;
+  /** @type {((worker: Worker) => void)[]} The calls that wait for a worker, the oldest first. */
+  #waiting = [];
 
-  get device() {
-    return this.gpu ? "gpu" : "cpu";
+  /**
+   * @param {Setup} setup
+   * @param {number} numWorkers
+   */
+  constructor(setup, numWorkers) {
+    this.#idle = range(numWorkers).map(() => startWorker(setup.assets, "network_worker.js"));
+    for (const worker of this.#idle) worker.postMessage(setup);
   }
 
   /**
-   * Return a network's output for an array (channel, z, y, x). If the graphics card fails, the processor takes over.
-   * @param {string} name
-   * @param {Float32Array} data
-   * @param {number[]} shape z, y, x
+   * @param {Input} input
    * @returns {Promise<Float32Array>}
    */
-  async run(name, data, shape) {
-    if (this.gpu && LARGE.includes(name)) {
-      const found = await this.gpu({ name, data, shape }).catch(console.warn);
-      // A card that runs out of memory returns zeros.
-      if (found?.some(Boolean) && found.every(Number.isFinite)) return found;
-      this.gpu = null;
+  async run(input) {
+    /** @type {Worker} */
+    const worker = this.#idle.pop() ?? (await new Promise((resolve) => this.#waiting.push(resolve)));
+    try {
+      return await askWorker(worker, input);
+    } finally {
+      const next = this.#waiting.shift();
+      if (next) next(worker);
+      else this.#idle.push(worker);
     }
-    return this.cpu({ name, data, shape });
   }
+}
+
+export class Networks {
+  #cpu;
+  /** @type {WorkerPool | null} */
+  #gpu = null;
+
+  /** @param {Assets} assets With onnxruntime's files for WebGPU only if there is a GPU. */
+  constructor(assets) {
+    const numWorkers = Math.min(MAX_CPU_WORKERS, navigator.hardwareConcurrency);
+    this.#cpu = new WorkerPool({ assets, backend: "wasm" }, numWorkers);
+    if ("webgpu.wasm" in assets) this.#gpu = new WorkerPool({ assets, backend: "webgpu" }, 1);
+
+    // Warm up each worker, so that the user's first click is as quick as later ones.
+    if (MODELS.segmentation) {
+      const shape = MODELS.segmentation.cropVox;
+      const data = new Float32Array(product(shape));
+      for (let i = 0; i < numWorkers; i++) this.run({ network: "segmentation", data, shape });
+    }
+  }
+
+  /** Where the networks that see a whole scan run. */
+  get device() {
+    return this.#gpu ? "gpu" : "cpu";
+  }
+
+  /**
+   * Return a network's output. If the GPU fails, the CPU takes over for good.
+   * @param {Input} input
+   * @returns {Promise<Float32Array>}
+   */
+  async run(input) {
+    if (this.#gpu && GPU_NETWORKS.includes(input.network)) {
+      const output = await this.#gpu.run(input).catch(console.warn);
+      // A GPU that runs out of memory returns zeros.
+      if (output?.some(Boolean) && output.every(Number.isFinite)) return output;
+      this.#gpu = null;
+    }
+    return this.#cpu.run(input);
+  }
+
+  /**
+   * Return a network's mean output over flipped copies of its input (test-time augmentation).
+   * @param {Input} input
+   * @param {number[]} flipAxes Every combination of these is used; 0 is z.
+   * @param {(fractionDone: number) => void} [onProgress]
+   * @returns {Promise<Float32Array>}
+   */
+  async runWithFlips({ network, data, shape }, flipAxes, onProgress) {
+    const flips = subsets(flipAxes);
+    let total = new Float32Array(0);
+    let numDone = 0;
+
+    /** @param {number[]} axes */
+    const addFlip = async (axes) => {
+      const output = await this.run({ network, data: flip(data, shape, axes), shape });
+      // Maps are flipped back; ratings have no orientation.
+      const isMap = output.length >= product(shape);
+      const aligned = isMap ? flip(output, shape, axes) : output;
+      if (numDone === 0) total = new Float32Array(aligned.length);
+      for (let i = 0; i < total.length; i++) total[i] += aligned[i];
+      numDone++;
+      onProgress?.(numDone / flips.length);
+    };
+    await Promise.all(flips.map(addFlip));
+    return total.map((value) => value / flips.length);
+  }
+}
+
+/**
+ * Return all subsets of some axes, the empty one first.
+ * @param {number[]} axes
+ */
+function subsets(axes) {
+  /** @type {number[][]} */
+  const result = [[]];
+  for (const axis of axes) result.push(...result.map((subset) => [...subset, axis]));
+  return result;
 }

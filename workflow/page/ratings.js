@@ -1,33 +1,76 @@
-// What radiologists would answer about a nodule, as in quorum.prediction.findings.
-import { flipsOf, meanOverFlips } from "./find.js";
-import { placeOn } from "./outline.js";
-import { cut } from "./shapes.js";
-import { parallel, product, resample, toPoint } from "./volume.js";
-
-const SUSPICIOUS = 3;
+// Predict how radiologists would rate a nodule, as `read_scan` does.
+/** @import { RatingModel } from "./constants.js" */
+/** @import { Networks } from "./networks.js" */
+/** @import { Ratings, Volume } from "./types.js" */
+import { centerVoxel } from "./arrays.js";
+import { RATING_LEVELS, SUSPICIOUS_OUTPUT_INDEX, TEXTURES } from "./constants.js";
+import { indexToLps, isotropicGrid } from "./geometry.js";
+import { maskInBox } from "./masks.js";
+import { product } from "./numbers.js";
+import { resampleImage, resampleMask } from "./resampling.js";
 
 /**
- * Return the columns about ratings for an outline.
- * @param {import("./volume.js").Volume} scan
- * @param {{mask: Uint8Array, grid: import("./volume.js").Grid}} finding
- * @param {object} model the rating network's settings, from quorum.export.page
+ * Return the readers' expected mean and standard deviation for each rating of a nodule.
+ * @param {Volume} scan
+ * @param {Volume<Uint8Array>} mask The nodule's, in its bounding box.
+ * @param {RatingModel} model
+ * @param {Networks} networks
+ * @returns {Promise<Ratings>}
  */
-export async function rate(scan, finding, model, networks) {
-  const shape = model.crop_vox, half = (sides) => sides.map((side) => side >> 1);
-  const cube = parallel(scan, shape, model.spacing_mm, toPoint(finding.grid, half(finding.grid.shape)), half(shape));
-  const outline = placeOn(cube, finding.mask, finding.grid), data = new Float32Array(2 * product(shape));
-  data.set(resample(scan, cube).data);
-  if (outline) data.set(cut(outline.mask, outline.shape, { start: outline.start.map((v) => -v), shape }), product(shape));
-  const shares = await meanOverFlips(networks, "rating", data, shape, flipsOf(model.flip_axes)), found = {};
-  let at = 0;
-  // Each rating has the share of readers over each step of its scale.
-  for (const [name, levels] of Object.entries(model.scales)) {
-    const over = [...shares.subarray(at, at += levels - 1)].map((_, k, own) => Math.min(...own.slice(0, k + 1)));
-    const mean = over.reduce((a, b) => a + b, 0), square = over.reduce((sum, share, k) => sum + share * (2 * k + 1), 0);
-    found[`rating_${name}`] = 1 + mean;
-    found[`rating_${name}_spread`] = Math.sqrt(Math.max(0, square - mean ** 2));
-    if (name === "malignancy") found.share_suspecting = shares[at - levels + SUSPICIOUS];
+export async function predictRatings(scan, mask, model, networks) {
+  const data = imageAndMask(scan, mask, model);
+  const output = await networks.runWithFlips(
+    { network: "rating", data, shape: model.cropVox },
+    model.flipAxes,
+  );
+
+  // Ordinal regression: a scale has one output for each of its levels but the last.
+  /** @type {Ratings} */
+  const ratings = {};
+  let firstOutput = 0;
+  for (const [name, numLevels] of Object.entries(RATING_LEVELS)) {
+    const { mean, spread } = ordinalMoments(output.slice(firstOutput, firstOutput + numLevels - 1));
+    ratings[`rating_${name}`] = mean;
+    ratings[`rating_${name}_spread`] = spread;
+    firstOutput += numLevels - 1;
   }
-  found.texture = model.textures.find(([limit]) => found.rating_texture < limit)[1];
-  return found;
+  ratings.share_suspecting = output[SUSPICIOUS_OUTPUT_INDEX];
+  ratings.texture = TEXTURES.find(({ ratingBelow }) => ratings.rating_texture < ratingBelow)?.name;
+  return ratings;
+}
+
+/**
+ * Return the network's input (2, z, y, x): the crop around a nodule in HU, and its mask.
+ * @param {Volume} scan
+ * @param {Volume<Uint8Array>} mask
+ * @param {RatingModel} model
+ */
+function imageAndMask(scan, mask, { cropVox: shape, spacingMm }) {
+  // Centred on one of the mask's voxels: between them, its edge would be ragged.
+  const point = indexToLps(mask, centerVoxel(mask.shape));
+  const grid = isotropicGrid(scan, { shape, spacingMm, point, index: centerVoxel(shape) });
+  const channels = new Float32Array(2 * product(shape));
+  channels.set(resampleImage(scan, grid).data);
+  const resampled = resampleMask(mask, grid);
+  if (resampled) channels.set(maskInBox(resampled, { start: [0, 0, 0], shape }), product(shape));
+  return channels;
+}
+
+/**
+ * Return the mean and the standard deviation of a rating on the scale 1, 2, ...
+ * @param {Float32Array} fractionsAbove The fraction of readers who answer above 1, above 2, ...
+ */
+function ordinalMoments(fractionsAbove) {
+  // For the number of steps N above the lowest level: E[N] = Σ P(N > k), E[N²] = Σ (2k + 1) P(N > k).
+  let meanSteps = 0;
+  let meanSquaredSteps = 0;
+  let fraction = Infinity;
+  for (const [k, predicted] of fractionsAbove.entries()) {
+    // The true fractions can only fall.
+    fraction = Math.min(fraction, predicted);
+    meanSteps += fraction;
+    meanSquaredSteps += (2 * k + 1) * fraction;
+  }
+  const variance = Math.max(0, meanSquaredSteps - meanSteps ** 2);
+  return { mean: 1 + meanSteps, spread: Math.sqrt(variance) };
 }

@@ -1,81 +1,199 @@
-// The findings' outlines as a DICOM Segmentation (PS3.3 A.51), for the study that the scan belongs to.
-import { newUid, textOf, writeDicom } from "./dicom.js";
-import { toPoint } from "./volume.js";
-
-const SEGMENTATION = "1.2.840.10008.5.1.4.1.1.66.4";
-// Of patient and study: they tie the file to its study, even if empty.
-const COPIED = [
-  [0x00080005, "CS"], [0x00080020, "DA"], [0x00080030, "TM"], [0x00080050, "SH"], [0x00080090, "PN"], [0x00100010, "PN"], [0x00100020, "LO"],
-  [0x00100030, "DA"], [0x00100040, "CS"], [0x0020000d, "UI"], [0x00200010, "SH"], [0x00200052, "UI"],
-];
-const NONE = new Uint8Array(0), valueIn = (header, tag) => Uint8Array.from(header[tag] ?? []);
-/** All that is needed of a slice's header. */
-export const NEEDED = [...COPIED.map(([tag]) => tag), 0x00080016, 0x00080018, 0x0020000e, 0x00200032];
-const code = (value, meaning) => [[[0x00080100, "SH", value], [0x00080102, "SH", "SCT"], [0x00080104, "LO", meaning]]];
-const TISSUE = code("85756007", "Tissue");
-// The file has the study's character set, which may lack other letters.
-const inAscii = (text) => text.normalize("NFD").replace(/\p{M}/gu, "").replace(/[^ -[\]-~]/g, "_").slice(0, 60);
+// Segment the nodule at a point, as `read_scan` does.
+/** @import { SegmentationModel } from "./constants.js" */
+/** @import { Networks } from "./networks.js" */
+/** @import { ResampledImage } from "./resampling.js" */
+/** @import { BoxMask, Candidate, Density, Lps, ReportProgress } from "./types.js" */
+/** @import { SegmentationColumns, Size, Volume } from "./types.js" */
+import { AXES, centerVoxel, crop, maskWhere } from "./arrays.js";
+import {
+  CROP_ENLARGEMENTS, MIN_NODULE_DIAMETER_MM, MIN_PEAK_PROBABILITY, SOLID_ABOVE_HU,
+  TIGHT_MASK_THRESHOLD,
+} from "./constants.js";
+import { cropVolume, isotropicGrid, lpsToIndex } from "./geometry.js";
+import { boundingBox, containsVoxel } from "./masks.js";
+import { axialAxesMm, measureDensity, measureSize, volumeMm3 } from "./measurements.js";
+import { fillHoles, nearestComponent } from "./morphology.js";
+import { maximum, sum } from "./numbers.js";
+import { interpolate, resampleImage, resampleMask } from "./resampling.js";
 
 /**
- * Return the file: one segment for each outlined finding, on whole slices.
- * @param {import("./volume.js").Grid} scan
- * @param {object[]} findings
- * @param {Record<number, number[]>[]} headers of the scan's slices
- * @param {string} reader who corrected them
+ * The network's result for one crop. All three arrays have the same grid.
+ * @typedef {object} Prediction
+ * @property {ResampledImage} image
+ * @property {Float32Array} probability
+ * @property {Uint8Array} mask
  */
-export function segmentation(scan, findings, headers, reader) {
-  const [, rows, columns] = scan.shape, [first] = headers, frames = [], segments = [], uid = newUid(), dimension = newUid();
-  const outlined = findings.filter(({ outline }) => outline), instance = (header) => [
-    [0x00081150, "UI", valueIn(header, 0x00080016)], [0x00081155, "UI", valueIn(header, 0x00080018)]];
-  // Slices by their place along the axis that points to the head.
-  const height = (point) => point.reduce((sum, v, k) => sum + v * scan.axes[0][k], 0);
-  const heights = headers.map((header) => height(textOf(header[0x00200032]).split("\\").map(Number)));
-  const bits = new Uint8Array(Math.ceil(outlined.reduce((sum, { outline }) => sum + outline.shape[0], 0) * rows * columns / 8));
-  outlined.forEach(({ outline: { start, shape, mask }, probability, structure, is_corrected }, number) => {
-    segments.push([
-      [0x00620004, "US", number + 1], [0x00620005, "LO", inAscii(structure ?? `Finding ${findings.indexOf(outlined[number]) + 1}`)],
-      [0x00620003, "SQ", structure ? TISSUE : code("49755003", "Morphologically Abnormal Structure")],
-      [0x0062000f, "SQ", structure ? TISSUE : code("27925004", "Nodule")],
-      [0x00620008, "CS", is_corrected || (probability === null && !structure) ? "SEMIAUTOMATIC" : "AUTOMATIC"], [0x00620009, "LO", "Quorum"],
-    ]);
-    for (let z = 0; z < shape[0]; z++) {
-      const corner = toPoint(scan, [start[0] + z, 0, 0]), place = height(corner);
-      const nearest = heights.reduce((best, value, k) => (Math.abs(value - place) < Math.abs(heights[best] - place) ? k : best), 0);
-      for (let k = 0; k < shape[1] * shape[2]; k++) {
-        const y = start[1] + Math.floor(k / shape[2]), x = start[2] + k % shape[2];
-        const at = (frames.length * rows + y) * columns + x;
-        if (mask[z * shape[1] * shape[2] + k]) bits[at >> 3] |= 1 << (at & 7);
-      }
-      frames.push([
-        [0x00209111, "SQ", [[[0x00209157, "UL", [number + 1, z + 1]]]]], [0x00209113, "SQ", [[[0x00200032, "DS", corner.map((v) => v.toFixed(4))]]]],
-        [0x0062000a, "SQ", [[[0x0062000b, "US", number + 1]]]],
-        [0x00089124, "SQ", [[
-          [0x00089215, "SQ", [[[0x00080100, "SH", "113076"], [0x00080102, "SH", "DCM"], [0x00080104, "LO", "Segmentation"]]]],
-          [0x00082112, "SQ", [[...instance(headers[nearest]),
-            [0x0040a170, "SQ", [[[0x00080100, "SH", "121322"], [0x00080102, "SH", "DCM"], [0x00080104, "LO", "Source image for image processing operation"]]]]]]],
-        ]]],
-      ]);
+
+/**
+ * A segmented nodule, with the voxel size of the crop that it was segmented in.
+ * @typedef {object} Nodule
+ * @property {Size & Density & SegmentationColumns} columns
+ * @property {Volume<Uint8Array>} mask What LIDC-IDRI's readers would include.
+ * @property {Volume<Uint8Array>} tightMask The nodule up to its edge.
+ */
+
+/**
+ * A candidate with its nodule; null if no whole nodule could be segmented there.
+ * @typedef {{candidate: Candidate, nodule: Nodule | null}} Detection
+ */
+
+/** Segments nodules in one scan. */
+export class NoduleSegmenter {
+  /**
+   * @param {Volume} scan
+   * @param {Volume<Uint8Array>} searchRegion Nothing is segmented outside this mask.
+   * @param {SegmentationModel} model
+   * @param {Networks} networks
+   */
+  constructor(scan, searchRegion, model, networks) {
+    this.scan = scan;
+    this.searchRegion = searchRegion;
+    this.model = model;
+    this.networks = networks;
+  }
+
+  /**
+   * Return the nodule at a point, or null if there is none.
+   *
+   * If it reaches beyond the crop, the voxels grow until it fits, and the crop moves to its centre.
+   * If it never fits, the first result is kept.
+   * @param {Lps} point
+   * @returns {Promise<Nodule | null>}
+   */
+  async segmentAt(point) {
+    let center = point;
+    let firstResult = null;
+    for (const scale of [1, ...CROP_ENLARGEMENTS]) {
+      const prediction = await this.#predict(center, scale, this.model);
+      const nodule = centralNodule(prediction);
+      if (nodule && !nodule.columns.is_truncated) return nodule;
+      if (scale === 1) firstResult = nodule;
+
+      // Deep in a mass, the network sees no edge and segments nothing. A larger crop may show one.
+      const { data } = prediction.image;
+      const isInMass = sum(data) / data.length > SOLID_ABOVE_HU;
+      if (!nodule && !isInMass) break;
+      if (nodule) center = nodule.columns.center_lps_mm;
     }
-  });
-  const now = new Date().toISOString().replace(/[-:]/g, ""), pointers = [[0x0062000b, 0x0062000a], [0x00200032, 0x00209113]];
-  const tag = (value) => [value >>> 16, value & 0xffff], spacing = scan.spacing_mm.map((v) => v.toFixed(6));
-  return writeDicom([
-    ...COPIED.map(([name, vr]) => [name, vr, valueIn(first, name)]).filter(([name]) => name !== 0x00080005 || first[name]),
-    [0x00080008, "CS", ["DERIVED", "PRIMARY"]], [0x00080016, "UI", SEGMENTATION], [0x00080018, "UI", uid], [0x00080060, "CS", "SEG"],
-    [0x00080023, "DA", now.slice(0, 8)], [0x00080033, "TM", now.slice(9, 15)], [0x00080070, "LO", "Quorum"], [0x00081090, "LO", "Page"],
-    [0x00181000, "LO", "0"], [0x00181020, "LO", "0"], [0x0020000e, "UI", newUid()], [0x00200011, "IS", "9100"], [0x00200013, "IS", "1"],
-    [0x00201040, "LO", NONE], [0x00081115, "SQ", [[[0x0020000e, "UI", valueIn(first, 0x0020000e)], [0x0008114a, "SQ", headers.map(instance)]]]],
-    [0x00209221, "SQ", [[[0x00209164, "UI", dimension]]]],
-    [0x00209222, "SQ", pointers.map(([own, group]) => [[0x00209164, "UI", dimension], [0x00209165, "AT", attributeTag(tag(own))], [0x00209167, "AT", attributeTag(tag(group))]])],
-    [0x00280002, "US", 1], [0x00280004, "CS", "MONOCHROME2"], [0x00280008, "IS", String(frames.length)], [0x00280010, "US", rows], [0x00280011, "US", columns],
-    [0x00280100, "US", 1], [0x00280101, "US", 1], [0x00280102, "US", 0], [0x00280103, "US", 0], [0x00282110, "CS", "00"],
-    [0x00620001, "CS", "BINARY"], [0x00620002, "SQ", segments], [0x00700080, "CS", "FINDINGS"], [0x00700081, "LO", NONE], [0x00700084, "PN", `${inAscii(reader)}^`],
-    [0x52009229, "SQ", [[
-      [0x00209116, "SQ", [[[0x00200037, "DS", [...scan.axes[2], ...scan.axes[1]].map((v) => v.toFixed(6))]]]],
-      [0x00289110, "SQ", [[[0x00180050, "DS", spacing[0]], [0x00180088, "DS", spacing[0]], [0x00280030, "DS", spacing.slice(1)]]]],
-    ]]],
-    [0x52009230, "SQ", frames], [0x7fe00010, "OB", bits],
-  ]);
+    return firstResult;
+  }
+
+  /**
+   * Return a quick mask on the scan's grid, or null: one pass, in a crop that holds most nodules.
+   * @param {Lps} point
+   * @returns {Promise<BoxMask | null>}
+   */
+  async previewAt(point) {
+    const model = { ...this.model, flipAxes: [], keepsNearestComponent: true, fillsHoles: false };
+    const { image, mask } = await this.#predict(point, CROP_ENLARGEMENTS[0], model);
+    const box = boundingBox(mask, image.shape);
+    return box && resampleMask(cropVolume({ ...image, data: mask }, box), this.scan);
+  }
+
+  /**
+   * Segment each candidate, except those that lie in the nodule of a more probable one.
+   * @param {Candidate[]} candidates The most probable first.
+   * @param {ReportProgress} reportProgress
+   * @returns {Promise<Detection[]>} By falling probability, then by falling volume.
+   */
+  async segmentCandidates(candidates, reportProgress) {
+    /** @type {Detection[]} */
+    const detections = [];
+    for (const [i, candidate] of candidates.entries()) {
+      reportProgress(`Outlining ${i + 1} of ${candidates.length}.`);
+      const point = candidate.centerLpsMm;
+      if (detections.some(({ nodule }) => nodule && containsPoint(nodule.mask, point))) continue;
+      const segmented = await this.segmentAt(point);
+      detections.push({ candidate, nodule: segmented && isWhole(segmented) ? segmented : null });
+    }
+    /** @param {Detection} detection */
+    const volumeOf = ({ nodule }) => nodule?.columns.volume_mm3 ?? 0;
+    return detections.sort(
+      (a, b) => b.candidate.probability - a.candidate.probability || volumeOf(b) - volumeOf(a),
+    );
+  }
+
+  /**
+   * @param {Lps} point The crop's centre.
+   * @param {number} scale The voxels are this many times as long as in training.
+   * @param {SegmentationModel} model
+   * @returns {Promise<Prediction>}
+   */
+  async #predict(point, scale, model) {
+    const shape = model.cropVox;
+    const center = centerVoxel(shape);
+    const spacingMm = scale * model.spacingMm;
+    const grid = isotropicGrid(this.scan, { shape, spacingMm, point, index: center });
+    const image = resampleImage(this.scan, grid);
+    const output = await this.networks.runWithFlips(
+      { network: "segmentation", data: new Float32Array(image.data), shape },
+      model.flipAxes,
+    );
+    const inSearchRegion = interpolate(this.searchRegion, grid);
+    const probability = output.map((value, offset) => (inSearchRegion[offset] < 0.5 ? 0 : value));
+
+    // Python compares in float32. A faint nodule is cut at half of its highest probability.
+    const threshold = Math.fround(model.threshold);
+    const peak = maximum(probability);
+    const isFaint = peak >= MIN_PEAK_PROBABILITY && peak < threshold;
+    const cutoff = isFaint ? peak / 2 : threshold;
+    let mask = maskWhere(probability, (value) => value >= cutoff);
+    if (model.keepsNearestComponent) mask = nearestComponent(mask, shape, center);
+    if (model.fillsHoles) mask = fillHoles(mask, shape);
+    return {
+      image,
+      // Voxels that were added to the mask just reach the threshold.
+      probability: probability.map((value) => Math.max(value, threshold)),
+      mask: mask.map((value, offset) => value & image.coverage[offset]),
+    };
+  }
 }
 
-const attributeTag = (pair) => new Uint8Array(Uint16Array.from(pair).buffer);
+/**
+ * Return the nodule that is nearest to the centre of a crop, or null if its mask is empty.
+ * @param {Prediction} prediction
+ * @returns {Nodule | null}
+ */
+function centralNodule(prediction) {
+  const { shape } = prediction.image;
+  const component = nearestComponent(prediction.mask, shape, centerVoxel(shape));
+  const box = boundingBox(component, shape);
+  if (!box) return null;
+
+  const image = cropVolume(prediction.image, box);
+  const probability = crop(prediction.probability, shape, box);
+  const mask = { ...image, data: crop(component, shape, box) };
+  const tightThreshold = Math.fround(TIGHT_MASK_THRESHOLD);
+  const core = maskWhere(probability, (value, i) => mask.data[i] > 0 && value >= tightThreshold);
+  const tightMask = { ...image, data: fillHoles(core, box.shape) };
+  const probabilityInMask = probability.filter((_, i) => mask.data[i] > 0);
+  const touchesEdge = AXES.some(
+    (axis) => box.start[axis] === 0 || box.start[axis] + box.shape[axis] === shape[axis],
+  );
+  const columns = {
+    ...measureSize(mask),
+    ...measureDensity(mask, image.data),
+    tight_long_axis_mm: axialAxesMm(tightMask).long,
+    tight_volume_mm3: volumeMm3(tightMask),
+    outline_probability: sum(probabilityInMask) / probabilityInMask.length,
+    is_truncated: touchesEdge,
+  };
+  return { columns, mask, tightMask };
+}
+
+/**
+ * Return whether a nodule fits into its crop and is large enough to count.
+ * @param {Nodule} nodule
+ */
+function isWhole({ columns }) {
+  return !columns.is_truncated && columns.diameter_mm >= MIN_NODULE_DIAMETER_MM;
+}
+
+/**
+ * @param {Volume<Uint8Array>} mask
+ * @param {Lps} point
+ */
+function containsPoint(mask, point) {
+  const voxel = lpsToIndex(mask, point).map(Math.round);
+  return containsVoxel({ start: [0, 0, 0], shape: mask.shape, data: mask.data }, voxel);
+}

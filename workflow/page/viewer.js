@@ -1,146 +1,378 @@
-// The scan in three planes, with the findings' outlines. It needs no graphics card: many hospital desktops have none.
-import { isInside } from "./shapes.js";
-import { toIndex } from "./volume.js";
+// Draw the scan in three planes, with the contours of the findings' masks.
+// It uses a 2D canvas, because many hospital desktops have no GPU.
+/** @import { BoxMask, Lps, Volume, Zyx } from "./types.js" */
+import { centerVoxel, stridesOf } from "./arrays.js";
+import { exactCenter, lpsToIndex } from "./geometry.js";
+import { containsVoxel } from "./masks.js";
+import { clamp } from "./numbers.js";
 
-// By the axis that a plane is perpendicular to: its axes across and down, its share of the canvas, and the sides' letters.
-const PLANES = [
-  { across: 2, down: 1, place: [0, 0, 0.62, 1], letters: "RA" },
-  { across: 2, down: 0, place: [0.62, 0, 0.38, 0.5], letters: "RS" },
-  { across: 1, down: 0, place: [0.62, 0.5, 0.38, 0.5], letters: "AS" },
-];
-const COLOURS = { chosen: "#ffc800", tight: "#ff6ad5", other: "#4cc2ff", stroke: "#ffffff80", cross: "#7dff8a90" };
-const GAP_PX = 40;
+/** @typedef {{left: number, top: number, width: number, height: number}} Rectangle */
+
+/**
+ * @typedef {object} Plane
+ * @property {number} normal The scan's axis that is perpendicular to it; 0 is z.
+ * @property {number} horizontal The scan's axis that runs to the right.
+ * @property {number} vertical
+ * @property {1 | -1} downwards -1 if the vertical axis runs upwards: the head is at the top.
+ * @property {string} leftLabel The patient's side that is on the left: right or anterior.
+ * @property {string} topLabel Anterior or superior.
+ * @property {Rectangle} layout Its place beside the other two, in fractions of the canvas.
+ */
+
+/**
+ * A plane as it is shown now: its place in CSS pixels, and the matrix from its voxels to these.
+ * @typedef {Plane & {area: Rectangle, voxelsToPixels: DOMMatrix}} Pane
+ */
+
+/** @type {Record<string, Plane>} */
+const PLANES = {
+  axial: {
+    normal: 0, horizontal: 2, vertical: 1, downwards: 1, leftLabel: "R", topLabel: "A",
+    layout: { left: 0, top: 0, width: 0.62, height: 1 },
+  },
+  coronal: {
+    normal: 1, horizontal: 2, vertical: 0, downwards: -1, leftLabel: "R", topLabel: "S",
+    layout: { left: 0.62, top: 0, width: 0.38, height: 0.5 },
+  },
+  sagittal: {
+    normal: 2, horizontal: 1, vertical: 0, downwards: -1, leftLabel: "A", topLabel: "S",
+    layout: { left: 0.62, top: 0.5, width: 0.38, height: 0.5 },
+  },
+};
+const WHOLE_CANVAS = { left: 0, top: 0, width: 1, height: 1 };
+const COLOURS = {
+  selectedMask: "#ffc800",
+  tightMask: "#ff6ad5",
+  otherMask: "#4cc2ff",
+  brushStroke: "#ffffff80",
+  crosshair: "#7dff8a90",
+};
+/** The crosshair leaves this much free around its centre, so that it hides no nodule. */
+const CROSSHAIR_GAP_PX = 40;
+
+/** @typedef {{mask?: BoxMask | null, tightMask?: BoxMask | null}} Overlay */
+
+/**
+ * @typedef {object} ViewState
+ * @property {Zyx} cursor The voxel where the planes meet.
+ * @property {Zyx} zoomCenter The voxel in the middle of each pane, when zoomed in.
+ * @property {number} zoom At 1, the scan just fits.
+ * @property {string} plane A key of `PLANES`, or "all".
+ * @property {number[]} displayWindow The values that are black and white.
+ * @property {boolean} showsMasks
+ * @property {Overlay[]} overlays
+ * @property {Overlay | null} selected One of the overlays.
+ * @property {Zyx[]} brushStroke The voxels that are being painted.
+ */
+
+/** @param {HTMLCanvasElement} canvas */
+function contextOf(canvas) {
+  const context = canvas.getContext("2d");
+  if (!context) throw new Error("this browser can't draw on a canvas");
+  return context;
+}
 
 export class Viewer {
+  /** @type {Readonly<ViewState>} Change it with `update`. */
+  state = {
+    cursor: [0, 0, 0], zoomCenter: [0, 0, 0], zoom: 1, plane: "all", displayWindow: [0, 1],
+    showsMasks: true, overlays: [], selected: null, brushStroke: [],
+  };
+  #canvas;
+  #context;
+  /** @type {Volume | null} */
+  #scan = null;
+  /** @type {Map<number, {key: string, canvas: HTMLCanvasElement}>} The last slice by `normal`. */
+  #sliceCache = new Map();
+  #animationFrame = 0;
+
   /** @param {HTMLCanvasElement} canvas */
   constructor(canvas) {
-    Object.assign(this, { canvas, findings: [], chosen: null, stroke: [], zoom: 1, view: "all", isOutlined: true });
-    this.slices = PLANES.map(() => document.createElement("canvas"));
-    new ResizeObserver(() => this.update()).observe(canvas);
+    this.#canvas = canvas;
+    this.#context = contextOf(canvas);
+    new ResizeObserver(() => this.update({})).observe(canvas);
   }
 
-  /** @param {import("./volume.js").Volume} scan */
+  get scan() {
+    if (!this.#scan) throw new Error("no scan is open");
+    return this.#scan;
+  }
+
+  /** @param {Volume} scan */
   open(scan) {
-    const index = scan.shape.map((side) => side >> 1);
-    this.update({ scan, index, middle: index, drawn: [] });
+    this.#scan = scan;
+    this.#sliceCache.clear();
+    const center = centerVoxel(scan.shape);
+    this.update({ cursor: center, zoomCenter: center });
   }
 
-  /** Change what is shown, and draw it with the next frame. */
-  update(changes = {}) {
-    Object.assign(this, changes);
-    cancelAnimationFrame(this.frame);
-    if (this.scan) this.frame = requestAnimationFrame(() => this.draw());
+  /**
+   * Change what is shown, and draw it with the next frame.
+   * @param {Partial<ViewState>} changes
+   */
+  update(changes) {
+    this.state = { ...this.state, ...changes };
+    cancelAnimationFrame(this.#animationFrame);
+    if (this.#scan) this.#animationFrame = requestAnimationFrame(() => this.#draw());
   }
 
-  /** Move all planes to a voxel (z, y, x). */
+  /**
+   * Move the cursor to the nearest voxel of the scan.
+   * @param {Zyx} index
+   */
   moveTo(index) {
-    this.update({ index: index.map((v, a) => Math.max(0, Math.min(this.scan.shape[a] - 1, Math.round(v)))) });
+    const { shape } = this.scan;
+    const cursor = index.map((position, axis) => clamp(Math.round(position), 0, shape[axis] - 1));
+    this.update({ cursor });
   }
 
-  /** Move all planes to an LPS point, and put it in their middle. */
-  look(point) {
-    this.moveTo(toIndex(this.scan, point));
-    this.middle = this.index;
+  /**
+   * @param {number} axis
+   * @param {number} numVoxels
+   */
+  moveBy(axis, numVoxels) {
+    const { cursor } = this.state;
+    this.moveTo(cursor.with(axis, cursor[axis] + numVoxels));
   }
 
-  /** Return the planes that are shown: their box in the canvas, and the matrix from voxels to pixels. */
-  panes() {
-    const { shape, spacing_mm } = this.scan, size = [this.canvas.clientWidth, this.canvas.clientHeight];
-    return PLANES.map((plane, axis) => {
-      const box = (this.view === "all" ? plane.place : [0, 0, 1, 1]).map((share, k) => share * size[k % 2]), axes = [plane.across, plane.down];
-      const scale = this.zoom * Math.min(...axes.map((a, k) => box[2 + k] / shape[a] / spacing_mm[a]));
-      const [u, v] = axes.map((a) => (this.zoom > 1 ? this.middle[a] : (shape[a] - 1) / 2));
-      // The head is at the top.
-      const matrix = new DOMMatrix().translate(box[0] + box[2] / 2, box[1] + box[3] / 2)
-        .scale(scale * spacing_mm[plane.across], scale * spacing_mm[plane.down] * (axis ? -1 : 1)).translate(-u, -v);
-      return { ...plane, axis, box, matrix };
-    }).filter(({ axis }) => this.view === "all" || Number(this.view) === axis);
+  /**
+   * Move the cursor to a point, and zoom around it.
+   * @param {Lps} point
+   */
+  centerOn(point) {
+    this.moveTo(lpsToIndex(this.scan, point));
+    this.update({ zoomCenter: this.state.cursor });
   }
 
-  /** Return the plane under a pointer. */
-  paneAt({ offsetX: x, offsetY: y }) {
-    const panes = this.panes();
-    return panes.findLast(({ box }) => x >= box[0] && y >= box[1]) ?? panes[0];
+  /** The largest pane, which keys and buttons act on. */
+  get mainPane() {
+    return this.#panes()[0];
   }
 
-  /** Return the fractional index under a pointer, in a plane. */
-  indexAt({ offsetX, offsetY }, { across, down, matrix }) {
-    const { x, y } = matrix.inverse().transformPoint({ x: offsetX, y: offsetY });
-    return this.index.with(across, x).with(down, y);
+  /**
+   * Return the pane under a pointer.
+   * @param {MouseEvent} event
+   */
+  paneAt({ offsetX, offsetY }) {
+    const pane = this.#panes().findLast(({ area }) => offsetX >= area.left && offsetY >= area.top);
+    return pane ?? this.mainPane;
   }
 
-  draw() {
-    const { canvas, chosen } = this, pen = canvas.getContext("2d");
-    [canvas.width, canvas.height] = [canvas.clientWidth * devicePixelRatio, canvas.clientHeight * devicePixelRatio];
-    pen.scale(devicePixelRatio, devicePixelRatio);
-    for (const pane of this.panes()) {
-      const { axis, across, down, box, matrix: { a, d, e, f } } = pane;
-      pen.save();
-      pen.beginPath();
-      pen.rect(box[0] + 1, box[1] + 1, box[2] - 2, box[3] - 2);
-      pen.clip();
-      pen.save();
-      pen.transform(a, 0, 0, d, e, f);
-      pen.drawImage(this.slice(pane), -0.5, -0.5);
-      pen.beginPath();
-      for (const voxel of this.stroke) if (voxel[axis] === this.index[axis]) pen.rect(voxel[across] - 0.5, voxel[down] - 0.5, 1, 1);
-      pen.fillStyle = COLOURS.stroke;
-      pen.fill();
-      pen.restore();
-      if (this.isOutlined) {
-        this.drawEdge(pen, pane, chosen?.tight, COLOURS.tight);
-        for (const one of this.findings) this.drawEdge(pen, pane, one.outline, one === chosen ? COLOURS.chosen : COLOURS.other);
-      }
-      this.drawGuides(pen, pane);
-      pen.restore();
+  /**
+   * Return the fractional index under a pointer, in a pane's slice.
+   * @param {MouseEvent} event
+   * @param {Pane} pane
+   * @returns {Zyx}
+   */
+  indexAt({ offsetX, offsetY }, { horizontal, vertical, voxelsToPixels }) {
+    const { x, y } = voxelsToPixels.inverse().transformPoint({ x: offsetX, y: offsetY });
+    return this.state.cursor.with(horizontal, x).with(vertical, y);
+  }
+
+  #panes() {
+    const { plane: name } = this.state;
+    if (name !== "all") return [this.#layOut(PLANES[name], WHOLE_CANVAS)];
+    return Object.values(PLANES).map((plane) => this.#layOut(plane, plane.layout));
+  }
+
+  /**
+   * @param {Plane} plane
+   * @param {Rectangle} layout In fractions of the canvas.
+   * @returns {Pane}
+   */
+  #layOut(plane, layout) {
+    const { horizontal, vertical, downwards } = plane;
+    const { shape, spacingMm } = this.scan;
+    const { zoom, zoomCenter } = this.state;
+    const { clientWidth, clientHeight } = this.#canvas;
+    const area = {
+      left: layout.left * clientWidth,
+      top: layout.top * clientHeight,
+      width: layout.width * clientWidth,
+      height: layout.height * clientHeight,
+    };
+    const widthMm = shape[horizontal] * spacingMm[horizontal];
+    const heightMm = shape[vertical] * spacingMm[vertical];
+    const pixelsPerMm = zoom * Math.min(area.width / widthMm, area.height / heightMm);
+    const center = zoom > 1 ? zoomCenter : exactCenter(shape);
+    const voxelsToPixels = new DOMMatrix()
+      .translate(area.left + area.width / 2, area.top + area.height / 2)
+      .scale(pixelsPerMm * spacingMm[horizontal], pixelsPerMm * spacingMm[vertical] * downwards)
+      .translate(-center[horizontal], -center[vertical]);
+    return { ...plane, area, voxelsToPixels };
+  }
+
+  #draw() {
+    const context = this.#context;
+    // Setting the size also clears the canvas.
+    this.#canvas.width = this.#canvas.clientWidth * devicePixelRatio;
+    this.#canvas.height = this.#canvas.clientHeight * devicePixelRatio;
+    context.scale(devicePixelRatio, devicePixelRatio);
+    for (const pane of this.#panes()) {
+      const { left, top, width, height } = pane.area;
+      context.save();
+      context.beginPath();
+      context.rect(left + 1, top + 1, width - 2, height - 2);
+      context.clip();
+      this.#drawVoxels(pane);
+      if (this.state.showsMasks) this.#drawMasks(pane);
+      this.#drawCrosshair(pane);
+      this.#drawLabels(pane);
+      context.restore();
     }
   }
 
-  /** Return a plane's slice in grey values. */
-  slice({ axis, across, down }) {
-    const { data, shape } = this.scan, canvas = this.slices[axis], key = `${this.index[axis]} ${this.window}`;
-    if (this.drawn[axis] === key) return canvas;
-    const steps = [shape[1] * shape[2], shape[2], 1], [low, high] = this.window, image = new ImageData(shape[across], shape[down]);
-    const pixels = image.data.fill(255);
-    for (let v = 0, to = 0; v < shape[down]; v++) {
-      for (let u = 0, from = this.index[axis] * steps[axis] + v * steps[down]; u < shape[across]; u++, from += steps[across], to += 4) {
-        pixels[to] = pixels[to + 1] = pixels[to + 2] = 255 * (data[from] - low) / (high - low);
-      }
+  /**
+   * Draw the slice, and the brush stroke on it.
+   * @param {Pane} pane
+   */
+  #drawVoxels(pane) {
+    const context = this.#context;
+    const { normal, horizontal, vertical } = pane;
+    const { cursor, brushStroke } = this.state;
+    const { a, b, c, d, e, f } = pane.voxelsToPixels;
+    context.save();
+    context.transform(a, b, c, d, e, f);
+    // An index is a voxel's centre, and the canvas draws from corners.
+    context.translate(-0.5, -0.5);
+    context.drawImage(this.#currentSlice(pane), 0, 0);
+    context.beginPath();
+    for (const voxel of brushStroke) {
+      if (voxel[normal] === cursor[normal]) context.rect(voxel[horizontal], voxel[vertical], 1, 1);
     }
-    [canvas.width, canvas.height, this.drawn[axis]] = [image.width, image.height, key];
-    canvas.getContext("2d").putImageData(image, 0, 0);
+    context.fillStyle = COLOURS.brushStroke;
+    context.fill();
+    context.restore();
+  }
+
+  /** @param {Plane} plane */
+  #currentSlice(plane) {
+    const { cursor, displayWindow } = this.state;
+    const position = cursor[plane.normal];
+    const key = `${position} ${displayWindow}`;
+    const cached = this.#sliceCache.get(plane.normal);
+    if (cached?.key === key) return cached.canvas;
+
+    const image = renderSlice(this.scan, plane, position, displayWindow);
+    const canvas = cached?.canvas ?? document.createElement("canvas");
+    canvas.width = image.width;
+    canvas.height = image.height;
+    contextOf(canvas).putImageData(image, 0, 0);
+    this.#sliceCache.set(plane.normal, { key, canvas });
     return canvas;
   }
 
-  /** Draw the line between the voxels inside and outside an outline. */
-  drawEdge(pen, { across, down, matrix }, outline, colour) {
-    if (!outline) return;
-    const { start, shape } = outline, edge = new Path2D(), shown = new Path2D(), voxel = [...this.index];
-    const has = (u, v) => {
-      [voxel[across], voxel[down]] = [u, v];
-      return isInside(outline, voxel);
-    };
-    for (let v = start[down]; v <= start[down] + shape[down]; v++) for (let u = start[across]; u <= start[across] + shape[across]; u++) {
-      if (has(u, v) !== has(u - 1, v)) edge.rect(u - 0.5, v - 0.5, 0, 1);
-      if (has(u, v) !== has(u, v - 1)) edge.rect(u - 0.5, v - 0.5, 1, 0);
+  /** @param {Pane} pane */
+  #drawMasks(pane) {
+    const { overlays, selected } = this.state;
+    if (selected?.tightMask) this.#drawContour(pane, selected.tightMask, COLOURS.tightMask);
+    for (const overlay of overlays) {
+      const colour = overlay === selected ? COLOURS.selectedMask : COLOURS.otherMask;
+      if (overlay.mask) this.#drawContour(pane, overlay.mask, colour);
     }
-    shown.addPath(edge, matrix);
-    Object.assign(pen, { strokeStyle: colour, lineWidth: 1.5 }).stroke(shown);
   }
 
-  /** Draw the cross where the planes meet, the sides' letters and the slice's number. */
-  drawGuides(pen, { axis, across, down, matrix, letters, box: [left, top, width, height] }) {
-    const { x, y } = matrix.transformPoint({ x: this.index[across], y: this.index[down] });
-    pen.fillStyle = COLOURS.cross;
+  /**
+   * @param {Pane} pane
+   * @param {BoxMask} mask
+   * @param {string} colour
+   */
+  #drawContour(pane, mask, colour) {
+    // The path is transformed instead of the context, so that the line's width stays in pixels.
+    const path = new Path2D();
+    path.addPath(traceContour(mask, pane, this.state.cursor), pane.voxelsToPixels);
+    this.#context.strokeStyle = colour;
+    this.#context.lineWidth = 1.5;
+    this.#context.stroke(path);
+  }
+
+  /** @param {Pane} pane */
+  #drawCrosshair({ horizontal, vertical, area, voxelsToPixels }) {
+    const context = this.#context;
+    const { cursor } = this.state;
+    const { x, y } = voxelsToPixels.transformPoint({ x: cursor[horizontal], y: cursor[vertical] });
+    context.fillStyle = COLOURS.crosshair;
     for (const sign of [-1, 1]) {
-      pen.fillRect(x + sign * GAP_PX, y - 0.5, sign * width, 1);
-      pen.fillRect(x - 0.5, y + sign * GAP_PX, 1, sign * height);
-    }
-    Object.assign(pen, { font: "600 14px system-ui", fillStyle: "#fff", strokeStyle: "#000", lineWidth: 3 });
-    const number = `${this.index[axis] + 1} / ${this.scan.shape[axis]}`;
-    for (const [text, u, v] of [[letters[0], 8, height / 2 - 6], [letters[1], width / 2 + 6, 18], [number, 8, height - 10]]) {
-      pen.strokeText(text, left + u, top + v);
-      pen.fillText(text, left + u, top + v);
+      context.fillRect(x + sign * CROSSHAIR_GAP_PX, y - 0.5, sign * area.width, 1);
+      context.fillRect(x - 0.5, y + sign * CROSSHAIR_GAP_PX, 1, sign * area.height);
     }
   }
+
+  /**
+   * Draw the letters of the patient's sides, and the slice's number.
+   * @param {Pane} pane
+   */
+  #drawLabels({ normal, leftLabel, topLabel, area }) {
+    const context = this.#context;
+    const sliceNumber = `${this.state.cursor[normal] + 1} / ${this.scan.shape[normal]}`;
+    const labels = [
+      { text: leftLabel, x: 8, y: area.height / 2 - 6 },
+      { text: topLabel, x: area.width / 2 + 6, y: 18 },
+      { text: sliceNumber, x: 8, y: area.height - 10 },
+    ];
+    context.font = "600 14px system-ui";
+    context.fillStyle = "#fff";
+    context.strokeStyle = "#000";
+    context.lineWidth = 3;
+    for (const { text, x, y } of labels) {
+      context.strokeText(text, area.left + x, area.top + y);
+      context.fillText(text, area.left + x, area.top + y);
+    }
+  }
+}
+
+/**
+ * Return a slice in shades of grey, with one pixel per voxel.
+ * @param {Volume} scan
+ * @param {Plane} plane
+ * @param {number} position The slice's index along the plane's normal.
+ * @param {number[]} displayWindow
+ */
+function renderSlice({ data, shape }, { normal, horizontal, vertical }, position, [black, white]) {
+  const strides = stridesOf(shape);
+  const width = shape[horizontal];
+  const height = shape[vertical];
+  const image = new ImageData(width, height);
+  const rgba = image.data;
+  for (let row = 0; row < height; row++) {
+    const rowStart = position * strides[normal] + row * strides[vertical];
+    for (let column = 0; column < width; column++) {
+      const value = data[rowStart + column * strides[horizontal]];
+      // The array clips it to 0 .. 255.
+      const grey = (255 * (value - black)) / (white - black);
+      const pixel = 4 * (row * width + column);
+      rgba[pixel] = grey;
+      rgba[pixel + 1] = grey;
+      rgba[pixel + 2] = grey;
+      rgba[pixel + 3] = 255;
+    }
+  }
+  return image;
+}
+
+/**
+ * Return the edges between a mask's voxels and the others, in the slice through the cursor.
+ * @param {BoxMask} mask
+ * @param {Plane} plane
+ * @param {Zyx} cursor
+ */
+function traceContour(mask, { horizontal, vertical }, cursor) {
+  const voxel = [...cursor];
+  /** @type {(column: number, row: number) => boolean} */
+  const isInside = (column, row) => {
+    voxel[horizontal] = column;
+    voxel[vertical] = row;
+    return containsVoxel(mask, voxel);
+  };
+  const stopRow = mask.start[vertical] + mask.shape[vertical];
+  const stopColumn = mask.start[horizontal] + mask.shape[horizontal];
+  const edges = new Path2D();
+  for (let row = mask.start[vertical]; row <= stopRow; row++) {
+    for (let column = mask.start[horizontal]; column <= stopColumn; column++) {
+      const here = isInside(column, row);
+      if (here !== isInside(column - 1, row)) edges.rect(column - 0.5, row - 0.5, 0, 1);
+      if (here !== isInside(column, row - 1)) edges.rect(column - 0.5, row - 0.5, 1, 0);
+    }
+  }
+  return edges;
 }

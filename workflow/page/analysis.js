@@ -1,0 +1,165 @@
+// The pipeline for one scan: lungs, detection, segmentation, measurements and ratings.
+/** @import { Lungs } from "./lungs.js" */
+/** @import { Networks } from "./networks.js" */
+/** @import { Detection, Nodule } from "./segmentation.js" */
+/** @import { BoxMask, Columns, Finding, Lps, ReportProgress, Scan, Volume } from "./types.js" */
+import { MODELS } from "./constants.js";
+import { detectCandidates } from "./detection.js";
+import { cropVolume, roundPoint, subgrid } from "./geometry.js";
+import { segmentLungs, sideOf } from "./lungs.js";
+import { measureDensity, measureSize } from "./measurements.js";
+import { predictRatings } from "./ratings.js";
+import { resampleMask } from "./resampling.js";
+import { NoduleSegmenter } from "./segmentation.js";
+import { segmentWholeImage } from "./sliding_window.js";
+
+/** Finds and describes nodules in a chest CT. */
+export class NoduleAnalysis {
+  /**
+   * @param {Scan} scan
+   * @param {Networks} networks
+   * @throws If the scan should show lungs and doesn't.
+   */
+  constructor(scan, networks) {
+    this.scan = scan;
+    this.networks = networks;
+    /** @type {Lungs} */
+    this.lungs = segmentLungs(scan, MODELS.detection);
+    this.limitations = this.lungs.limitations;
+  }
+
+  /**
+   * Return a finding for each of the detector's candidates, the most probable first.
+   * @param {ReportProgress} reportProgress
+   * @returns {Promise<Finding[]>}
+   */
+  async findAll(reportProgress) {
+    const lungCrop = this.lungs.crop;
+    if (!MODELS.detection || !lungCrop) return [];
+    reportProgress("Looking for nodules.");
+    const candidates = await detectCandidates(lungCrop, MODELS.detection, this.networks, reportProgress);
+    const detections = await this.#segmenter().segmentCandidates(candidates, reportProgress);
+    return Promise.all(detections.map((detection) => this.#describeDetection(detection)));
+  }
+
+  /**
+   * Return a quick mask of the nodule at a point, or null.
+   * @param {Lps} point
+   */
+  previewAt(point) {
+    return this.#segmenter().previewAt(point);
+  }
+
+  /**
+   * Return the finding at a point, or null.
+   * @param {Lps} point
+   */
+  async findAt(point) {
+    const nodule = await this.#segmenter().segmentAt(point);
+    return nodule && this.#describeNodule(nodule, null);
+  }
+
+  /**
+   * Return the columns for a mask that the user painted.
+   * @param {BoxMask} boxMask
+   * @returns {Promise<Partial<Columns>>}
+   */
+  async measure(boxMask) {
+    const image = cropVolume(this.scan, boxMask);
+    const mask = { ...image, data: boxMask.data };
+    const size = measureSize(mask);
+    return {
+      ...size,
+      ...measureDensity(mask, image.data),
+      side: sideOf(this.lungs, size.center_lps_mm),
+      ...(await this.#predictRatings(mask)),
+    };
+  }
+
+  #segmenter() {
+    if (!MODELS.segmentation) throw new Error("this page has no network that segments nodules");
+    return new NoduleSegmenter(this.scan, this.lungs.searchRegion, MODELS.segmentation, this.networks);
+  }
+
+  /** @param {Volume<Uint8Array>} mask */
+  async #predictRatings(mask) {
+    return MODELS.rating ? predictRatings(this.scan, mask, MODELS.rating, this.networks) : {};
+  }
+
+  /**
+   * @param {Detection} detection
+   * @returns {Promise<Finding>}
+   */
+  async #describeDetection({ candidate, nodule }) {
+    if (nodule) return this.#describeNodule(nodule, candidate.probability);
+    const center = roundPoint(candidate.centerLpsMm);
+    const columns = {
+      probability: candidate.probability,
+      center_lps_mm: center,
+      diameter_mm: null,
+      volume_mm3: null,
+      is_truncated: false,
+      is_outlined: false,
+      side: sideOf(this.lungs, center),
+    };
+    return { columns };
+  }
+
+  /**
+   * @param {Nodule} nodule
+   * @param {number | null} probability
+   * @returns {Promise<Finding>}
+   */
+  async #describeNodule({ columns, mask, tightMask }, probability) {
+    return {
+      columns: {
+        probability,
+        ...columns,
+        is_outlined: true,
+        side: sideOf(this.lungs, columns.center_lps_mm),
+        ...(await this.#predictRatings(mask)),
+      },
+      mask: resampleMask(mask, this.scan),
+      tightMask: resampleMask(tightMask, this.scan),
+    };
+  }
+}
+
+/** Segments the structures that a user's network was trained on, in any 3D image. */
+export class StructureAnalysis {
+  /** @type {string[]} */
+  limitations = [];
+
+  /**
+   * @param {Scan} scan
+   * @param {import("./constants.js").WholeImageModel} model
+   * @param {Networks} networks
+   */
+  constructor(scan, model, networks) {
+    this.scan = scan;
+    this.model = model;
+    this.networks = networks;
+  }
+
+  /**
+   * Return a finding for each structure, even if its mask is empty.
+   * @param {ReportProgress} reportProgress
+   * @returns {Promise<Finding[]>}
+   */
+  async findAll(reportProgress) {
+    const masks = await segmentWholeImage(this.scan, this.model, this.networks, reportProgress);
+    return masks.map((mask, i) => {
+      const structure = this.model.structures[i];
+      const size = mask ? this.measure(mask) : {};
+      return { columns: { structure, probability: null, is_outlined: mask !== null, ...size }, mask };
+    });
+  }
+
+  /**
+   * @param {BoxMask} mask
+   * @returns {Partial<Columns>}
+   */
+  measure(mask) {
+    return measureSize({ ...subgrid(this.scan, mask), data: mask.data });
+  }
+}

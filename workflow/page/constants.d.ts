@@ -1,0 +1,153 @@
+// What the page gets from Python. There is no file constants.js: it is generated for each page.
+// `MODELS` comes from quorum.export.page. For all others, quorum.export.page_constants leads to the
+// value and its source.
+import type { Zyx } from "./types.js";
+
+// Models
+
+interface Model {
+  /** The shape of the network's input. */
+  cropVox: Zyx;
+  /** Predictions are averaged over all combinations of flips along these axes (0 is z). */
+  flipAxes: number[];
+}
+
+export interface DetectionModel extends Model {
+  spacingMm: number;
+  /** Each side of the input must be a multiple of this. */
+  shapeDivisor: number;
+  /** A logistic regression over the stages' logits, with the intercept last. */
+  stageWeights: number[] | null;
+}
+
+export interface SegmentationModel extends Model {
+  spacingMm: number;
+  threshold: number;
+  /** Whether only the connected component nearest to the crop's centre is kept. */
+  keepsNearestComponent: boolean;
+  fillsHoles: boolean;
+}
+
+export interface RatingModel extends Model {
+  spacingMm: number;
+}
+
+export interface WholeImageModel extends Model {
+  spacingMm: Zyx;
+  structures: string[];
+  /** One per structure. */
+  thresholds: number[];
+  /** Whether it reads CT; otherwise MR or PET. */
+  isHu: boolean;
+}
+
+/** A page has some of the three models for nodules, or one for whole images. */
+export interface Models {
+  detection?: DetectionModel;
+  segmentation?: SegmentationModel;
+  rating?: RatingModel;
+  wholeImage?: WholeImageModel;
+}
+
+export const MODELS: Models;
+/** Whether any of the models was trained on simulated scans. */
+export const IS_TRAINED_ON_PHANTOMS: boolean;
+
+// Images
+
+/** Lower values are padding: nothing was measured there. */
+export const PADDING_BELOW_HU: number;
+/** Added before rounding, so that halves round up on every machine. */
+export const ROUNDING_TOLERANCE_HU: number;
+/** In images without a unit, these two percentiles become 0 and `NORMALIZED_RANGE`. */
+export const NORMALIZATION_PERCENTILES: [number, number];
+export const NORMALIZED_RANGE: number;
+
+// Lungs
+
+export const AIR_BELOW_HU: number;
+export const SOFT_TISSUE_ABOVE_HU: number;
+/** With less enclosed air than this, a scan shows no lungs. */
+export const MIN_LUNG_VOLUME_MM3: number;
+/** Enclosed air is lung if it has this fraction of the largest component's volume. */
+export const MIN_LUNG_VOLUME_FRACTION: number;
+/** In a slice, a component counts for the convex hull if it has this fraction of the largest. */
+export const MIN_LUNG_AREA_FRACTION: number;
+export const LUNG_CLOSING_RADIUS_MM: number;
+/** The detector sees the lungs' bounding box and this much around it. */
+export const LUNG_CROP_MARGIN_MM: number;
+/** The spacing at which lungs are segmented if there is no detector. */
+export const LUNG_SPACING_MM: number;
+/** Nodules are segmented up to this far beyond the lungs' convex hulls. */
+export const SEARCH_MARGIN_VOX: number;
+/** A smaller field of view can't hold both lungs. */
+export const MIN_CHEST_WIDTH_MM: number;
+/** With more lung than this in the first or last slice, the scan is partial. */
+export const MAX_END_SLICE_AREA_CM2: number;
+export const MAX_THIN_SLICE_SPACING_MM: number;
+
+// Detection
+
+export const MIN_CANDIDATE_PROBABILITY: number;
+export const MAX_CANDIDATES: number;
+/** The side of the cube for non-maximum suppression. */
+export const PEAK_WINDOW_VOX: number;
+/** Candidates can lie this far outside the lungs. */
+export const CANDIDATE_MARGIN_VOX: number;
+/** The stages' logits are clipped to plus or minus this. */
+export const MAX_STAGE_LOGIT: number;
+/** A scan's clutter level is the mean logit of this many improbable candidates. */
+export const NUM_CLUTTER_CANDIDATES: number;
+export const TYPICAL_CLUTTER_LOGIT: number;
+export const MAX_CLUTTER_LOGIT: number;
+
+// Segmentation of nodules
+
+export const MIN_NODULE_DIAMETER_MM: number;
+export const SOLID_ABOVE_HU: number;
+/** The factors by which the voxels grow, in turn, until a nodule fits into the crop. */
+export const CROP_ENLARGEMENTS: number[];
+/** A crop whose highest probability is lower holds nothing, not even a faint nodule. */
+export const MIN_PEAK_PROBABILITY: number;
+export const TIGHT_MASK_THRESHOLD: number;
+
+// Segmentation of whole images
+
+/** Spacings that differ by at most this fraction are the same. */
+export const SPACING_TOLERANCE: number;
+/** The fraction by which sliding windows overlap. */
+export const WINDOW_OVERLAP: number;
+export const LARGE_IMAGE_WINDOW_OVERLAP: number;
+/** An image is large if it has more voxels than this many crops. */
+export const LARGE_IMAGE_NUM_CROPS: number;
+
+// Ratings and guidelines
+
+/** The number of levels on each rating's scale, in the order of the network's outputs. */
+export const RATING_LEVELS: Record<string, number>;
+/** The output with the fraction of readers who suspect malignancy. */
+export const SUSPICIOUS_OUTPUT_INDEX: number;
+/** By ascending rating of texture; the last one has no upper limit. */
+export const TEXTURES: { name: string; ratingBelow: number }[];
+
+/** A value that a fact must equal, or the range [from, below] that it must lie in. */
+export type Condition = string | boolean | [number, number];
+
+export interface GuidelineRule {
+  when: Record<string, Condition>;
+  answer: string;
+  advice?: string;
+}
+
+/** A file in config/published. */
+export interface Guideline {
+  name: string;
+  version: string;
+  /** The first that fits applies. */
+  rows: GuidelineRule[];
+}
+
+/** By their column in the table scan_findings. */
+export const GUIDELINES: Record<string, Guideline>;
+/** What the sizes in the rules' conditions are called in a sentence. */
+export const GUIDELINE_SIZE_LABELS: Record<string, string>;

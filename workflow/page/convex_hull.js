@@ -1,0 +1,70 @@
+// The convex hull of pixels in a slice.
+import { TOLERANCE_VOX } from "./geometry.js";
+
+/** @typedef {{x: number, y: number}} Pixel */
+
+/**
+ * Return each row's first and last pixel in the convex hull; no rows if it is under 3 pixels across.
+ * @param {Pixel[]} pixels Sorted by y, then by x.
+ * @returns {{y: number, firstX: number, lastX: number}[]}
+ */
+export function convexHullRows(pixels) {
+  const corners = [...halfHull(pixels), ...halfHull(pixels.toReversed())];
+  const cornersX = corners.map(({ x }) => x);
+  const cornersY = corners.map(({ y }) => y);
+  const top = Math.min(...cornersY);
+  const bottom = Math.max(...cornersY);
+  if (bottom - top < 2 || Math.max(...cornersX) - Math.min(...cornersX) < 2) return [];
+
+  const rows = [];
+  for (let y = top; y <= bottom; y++) {
+    const crossings = corners.flatMap((corner, i) => {
+      const nextCorner = corners[(i + 1) % corners.length];
+      return crossingsOfRow(corner, nextCorner, y);
+    });
+    const firstX = Math.ceil(Math.min(...crossings) - TOLERANCE_VOX);
+    const lastX = Math.floor(Math.max(...crossings) + TOLERANCE_VOX);
+    rows.push({ y, firstX, lastX });
+  }
+  return rows;
+}
+
+/**
+ * Return the corners along one side of the hull, without the last.
+ *
+ * Source: the monotone chain of Andrew 1979 (doi 10.1016/0020-0190(79)90072-3).
+ * @param {Pixel[]} sortedPixels
+ */
+function halfHull(sortedPixels) {
+  /** @type {Pixel[]} */
+  const chain = [];
+  for (const pixel of sortedPixels) {
+    while (chain.length >= 2 && !isConvex(chain[chain.length - 2], chain[chain.length - 1], pixel)) {
+      chain.pop();
+    }
+    chain.push(pixel);
+  }
+  return chain.slice(0, -1);
+}
+
+/**
+ * Return whether the path from a over b to c has a convex corner at b.
+ * @param {Pixel} a
+ * @param {Pixel} b
+ * @param {Pixel} c
+ */
+function isConvex(a, b, c) {
+  return (b.y - a.y) * (c.x - a.x) > (b.x - a.x) * (c.y - a.y);
+}
+
+/**
+ * Return the x at which an edge meets a row: none, one, or both of its ends if it lies in the row.
+ * @param {Pixel} from
+ * @param {Pixel} to
+ * @param {number} y
+ */
+function crossingsOfRow(from, to, y) {
+  if (y < Math.min(from.y, to.y) || y > Math.max(from.y, to.y)) return [];
+  if (from.y === to.y) return [from.x, to.x];
+  return [from.x + ((to.x - from.x) * (y - from.y)) / (to.y - from.y)];
+}

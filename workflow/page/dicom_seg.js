@@ -1,0 +1,263 @@
+// Write the findings' masks as a DICOM Segmentation (PS3.3 A.51) that belongs to the scan's study.
+/** @import { Dataset } from "./dicom.js" */
+/** @import { Keyword } from "./dicom_dictionary.js" */
+/** @import { BoxMask, Columns, DicomHeader, Finding, Grid, Lps } from "./types.js" */
+import { ravelIndex } from "./arrays.js";
+import { bytesOf, newUid, textOf, writeDicom } from "./dicom.js";
+import { DICTIONARY } from "./dicom_dictionary.js";
+import { indexToLps } from "./geometry.js";
+import { voxelsOf } from "./masks.js";
+import { dot, product, range, sum } from "./numbers.js";
+
+const SEGMENTATION_STORAGE = "1.2.840.10008.5.1.4.1.1.66.4";
+/** High, so that viewers list it after the scanner's series. */
+const SERIES_NUMBER = 9100;
+/** A value of the type LO or PN has at most 64 characters. */
+const MAX_NAME_LENGTH = 60;
+
+/** @type {Keyword[]} Copied from the scan, even if they are empty. */
+const PATIENT_AND_STUDY = [
+  "PatientName", "PatientID", "PatientBirthDate", "PatientSex", "StudyInstanceUID", "StudyID",
+  "StudyDate", "StudyTime", "AccessionNumber", "ReferringPhysicianName", "FrameOfReferenceUID",
+];
+/** @type {Keyword[]} */
+const SOURCE_ATTRIBUTES = [
+  ...PATIENT_AND_STUDY, "SpecificCharacterSet", "SOPClassUID", "SOPInstanceUID",
+  "SeriesInstanceUID", "ImagePositionPatient",
+];
+
+const TISSUE = code("85756007", "SCT", "Tissue");
+const ABNORMAL_STRUCTURE = code("49755003", "SCT", "Morphologically Abnormal Structure");
+const NODULE = code("27925004", "SCT", "Nodule");
+const SEGMENTATION = code("113076", "DCM", "Segmentation");
+const SOURCE_IMAGE = code("121322", "DCM", "Source image for image processing operation");
+
+/** @type {Dataset} */
+const BINARY_PIXELS = {
+  SegmentationType: "BINARY",
+  SamplesPerPixel: 1,
+  PhotometricInterpretation: "MONOCHROME2",
+  BitsAllocated: 1,
+  BitsStored: 1,
+  HighBit: 0,
+  PixelRepresentation: 0,
+  LossyImageCompression: "00",
+};
+
+/** @type {Dataset} */
+const EQUIPMENT = {
+  Manufacturer: "Quorum",
+  ManufacturerModelName: "Page",
+  DeviceSerialNumber: "0",
+  SoftwareVersions: "0",
+};
+
+/**
+ * @param {string} value
+ * @param {string} scheme
+ * @param {string} meaning
+ * @returns {Dataset}
+ */
+function code(value, scheme, meaning) {
+  return { CodeValue: value, CodingSchemeDesignator: scheme, CodeMeaning: meaning };
+}
+
+/**
+ * Return a slice's header with only the attributes that a segmentation needs.
+ * @param {DicomHeader} header
+ * @returns {DicomHeader}
+ */
+export function keepSourceAttributes(header) {
+  const tags = SOURCE_ATTRIBUTES.map((keyword) => DICTIONARY[keyword].tag);
+  return Object.fromEntries(tags.map((tag) => [tag, header[tag]]));
+}
+
+/**
+ * Return the file. Each finding with a mask is a segment, with one frame for each of its slices.
+ * @param {Grid} scan
+ * @param {Finding[]} findings
+ * @param {DicomHeader[]} headers Of the scan's slices.
+ * @param {string} reader The person who corrected the findings.
+ */
+export function writeDicomSeg(scan, findings, headers, reader) {
+  const segments = [];
+  const frames = [];
+  const masks = [];
+  for (const [i, { columns, mask }] of findings.entries()) {
+    if (!mask) continue;
+    masks.push(mask);
+    const segmentNumber = masks.length;
+    segments.push(describeSegment(segmentNumber, i + 1, columns));
+    frames.push(...describeFrames(segmentNumber, mask, scan, headers));
+  }
+  const [date, time] = new Date().toISOString().replace(/[-:]/g, "").split(/[T.]/);
+
+  return writeDicom({
+    ...patientAndStudy(headers[0]),
+    ...EQUIPMENT,
+    ...BINARY_PIXELS,
+    ...dimensions(),
+    SOPClassUID: SEGMENTATION_STORAGE,
+    SOPInstanceUID: newUid(),
+    Modality: "SEG",
+    ImageType: ["DERIVED", "PRIMARY"],
+    SeriesInstanceUID: newUid(),
+    SeriesNumber: SERIES_NUMBER,
+    InstanceNumber: 1,
+    PositionReferenceIndicator: "",
+    ContentDate: date,
+    ContentTime: time,
+    ContentLabel: "FINDINGS",
+    ContentDescription: "",
+    ContentCreatorName: `${toAscii(reader)}^`,
+    ReferencedSeriesSequence: [
+      {
+        SeriesInstanceUID: bytesOf(headers[0], "SeriesInstanceUID"),
+        ReferencedInstanceSequence: headers.map(referenceTo),
+      },
+    ],
+    SegmentSequence: segments,
+    SharedFunctionalGroupsSequence: [planeGeometry(scan)],
+    PerFrameFunctionalGroupsSequence: frames,
+    NumberOfFrames: frames.length,
+    Rows: scan.shape[1],
+    Columns: scan.shape[2],
+    PixelData: packFrames(masks, scan),
+  });
+}
+
+/**
+ * The file has the study's character set, which may lack other letters. A backslash ends a value.
+ * @param {string} text
+ */
+function toAscii(text) {
+  const withoutAccents = text.normalize("NFD").replace(/\p{M}/gu, "");
+  return withoutAccents.replace(/[^ -~]|\\/g, "_").slice(0, MAX_NAME_LENGTH);
+}
+
+/** @param {DicomHeader} header */
+function patientAndStudy(header) {
+  /** @type {Dataset} */
+  const dataset = {};
+  for (const keyword of PATIENT_AND_STUDY) dataset[keyword] = bytesOf(header, keyword);
+  const characterSet = bytesOf(header, "SpecificCharacterSet");
+  if (characterSet.length > 0) dataset.SpecificCharacterSet = characterSet;
+  return dataset;
+}
+
+/**
+ * @param {DicomHeader} header
+ * @returns {Dataset}
+ */
+function referenceTo(header) {
+  return {
+    ReferencedSOPClassUID: bytesOf(header, "SOPClassUID"),
+    ReferencedSOPInstanceUID: bytesOf(header, "SOPInstanceUID"),
+  };
+}
+
+/**
+ * Return the attributes that say how the frames are ordered: by segment, then by position.
+ * @returns {Dataset}
+ */
+function dimensions() {
+  const uid = newUid();
+  return {
+    DimensionOrganizationSequence: [{ DimensionOrganizationUID: uid }],
+    DimensionIndexSequence: [
+      {
+        DimensionOrganizationUID: uid,
+        DimensionIndexPointer: DICTIONARY.ReferencedSegmentNumber.tag,
+        FunctionalGroupPointer: DICTIONARY.SegmentIdentificationSequence.tag,
+      },
+      {
+        DimensionOrganizationUID: uid,
+        DimensionIndexPointer: DICTIONARY.ImagePositionPatient.tag,
+        FunctionalGroupPointer: DICTIONARY.PlanePositionSequence.tag,
+      },
+    ],
+  };
+}
+
+/**
+ * @param {Grid} scan
+ * @returns {Dataset}
+ */
+function planeGeometry({ axes, spacingMm }) {
+  const [, alongColumn, alongRow] = axes;
+  const orientation = [...alongRow, ...alongColumn].map((cosine) => cosine.toFixed(6));
+  const [sliceMm, ...pixelMm] = spacingMm.map((mm) => mm.toFixed(6));
+  return {
+    PlaneOrientationSequence: [{ ImageOrientationPatient: orientation }],
+    PixelMeasuresSequence: [
+      { SliceThickness: sliceMm, SpacingBetweenSlices: sliceMm, PixelSpacing: pixelMm },
+    ],
+  };
+}
+
+/**
+ * @param {number} segmentNumber
+ * @param {number} rank The finding's place in the list.
+ * @param {Columns} columns
+ * @returns {Dataset}
+ */
+function describeSegment(segmentNumber, rank, { structure, probability, is_corrected }) {
+  const isAddedByHand = probability === null && !structure;
+  return {
+    SegmentNumber: segmentNumber,
+    SegmentLabel: toAscii(structure ?? `Finding ${rank}`),
+    SegmentedPropertyCategoryCodeSequence: [structure ? TISSUE : ABNORMAL_STRUCTURE],
+    SegmentedPropertyTypeCodeSequence: [structure ? TISSUE : NODULE],
+    SegmentAlgorithmType: is_corrected || isAddedByHand ? "SEMIAUTOMATIC" : "AUTOMATIC",
+    SegmentAlgorithmName: "Quorum",
+  };
+}
+
+/**
+ * Return the functional groups for each slice of a mask's box.
+ * @param {number} segmentNumber
+ * @param {BoxMask} mask
+ * @param {Grid} scan
+ * @param {DicomHeader[]} headers
+ * @returns {Dataset[]}
+ */
+function describeFrames(segmentNumber, mask, scan, headers) {
+  /** @param {Lps} point */
+  const heightMm = (point) => dot(point, scan.axes[0]);
+  const sliceHeightsMm = headers.map((header) =>
+    heightMm(textOf(header, "ImagePositionPatient").split("\\").map(Number)),
+  );
+  return range(mask.shape[0]).map((z) => {
+    const position = indexToLps(scan, [mask.start[0] + z, 0, 0]);
+    const distancesMm = sliceHeightsMm.map((mm) => Math.abs(mm - heightMm(position)));
+    const source = headers[Math.max(0, distancesMm.indexOf(Math.min(...distancesMm)))];
+    const sourceImage = { ...referenceTo(source), PurposeOfReferenceCodeSequence: [SOURCE_IMAGE] };
+    return {
+      FrameContentSequence: [{ DimensionIndexValues: [segmentNumber, z + 1] }],
+      PlanePositionSequence: [{ ImagePositionPatient: position.map((mm) => mm.toFixed(4)) }],
+      SegmentIdentificationSequence: [{ ReferencedSegmentNumber: segmentNumber }],
+      DerivationImageSequence: [
+        { DerivationCodeSequence: [SEGMENTATION], SourceImageSequence: [sourceImage] },
+      ],
+    };
+  });
+}
+
+/**
+ * Return all frames as whole slices, with one bit per pixel, the lowest bit first.
+ * @param {BoxMask[]} masks
+ * @param {Grid} scan
+ */
+function packFrames(masks, { shape: [, numRows, numColumns] }) {
+  const shape = [sum(masks.map((mask) => mask.shape[0])), numRows, numColumns];
+  const bytes = new Uint8Array(Math.ceil(product(shape) / 8));
+  let firstFrame = 0;
+  for (const mask of masks) {
+    for (const [z, y, x] of voxelsOf(mask)) {
+      const bit = ravelIndex([firstFrame + z - mask.start[0], y, x], shape);
+      bytes[Math.floor(bit / 8)] |= 1 << (bit % 8);
+    }
+    firstFrame += mask.shape[0];
+  }
+  return bytes;
+}

@@ -1,0 +1,118 @@
+// The findings as rows of a table, and in words.
+/** @import { Finding, Row } from "./types.js" */
+import { GUIDELINES, MODELS, RATING_LEVELS } from "./constants.js";
+import { createElement } from "./dom.js";
+import { applyGuideline } from "./guidelines.js";
+
+const SIDE_LABELS = { left: "Left lung", right: "Right lung", unknown: "Unknown side" };
+const MM3_PER_ML = 1000;
+
+/**
+ * @param {number | null | undefined} value
+ * @param {number} decimals
+ */
+function formatNumber(value, decimals = 0) {
+  const digits = { minimumFractionDigits: decimals, maximumFractionDigits: decimals };
+  return value?.toLocaleString("en", digits) ?? "?";
+}
+
+/**
+ * Return the rows of the table scan_findings, with what the guidelines say about each nodule.
+ * @param {Finding[]} findings
+ * @returns {Row[]}
+ */
+export function toRows(findings) {
+  const isSingle = findings.length === 1;
+  return findings.map(({ columns }, i) => {
+    const row = { ...columns, rank: i + 1 };
+    if (!columns.is_outlined || columns.structure) return row;
+    for (const [name, guideline] of Object.entries(GUIDELINES)) {
+      const { answer, rule } = applyGuideline(guideline, columns, isSingle);
+      Object.assign(row, { [name]: answer, [`${name}_rule`]: rule });
+    }
+    return row;
+  });
+}
+
+/**
+ * Return a finding's item for the list.
+ * @param {Row} row
+ * @param {boolean} isSelected
+ * @param {() => void} onClick
+ */
+export function renderListItem(row, isSelected, onClick) {
+  const place = row.structure ?? SIDE_LABELS[row.side ?? "unknown"];
+  const title = `${row.rank}. ${place}, ${describeSize(row)}`;
+  const button = createElement("button", title, createElement("span", summarize(row)));
+  button.type = "button";
+  button.setAttribute("aria-pressed", String(isSelected));
+  button.addEventListener("click", onClick);
+  return createElement("li", button);
+}
+
+/** @param {Row} row */
+function describeSize({ is_outlined, structure, volume_mm3, diameter_mm }) {
+  if (!is_outlined) return "not outlined";
+  if (structure) return `${formatNumber((volume_mm3 ?? 0) / MM3_PER_ML, 1)} ml`;
+  return `${formatNumber(diameter_mm, 1)} mm`;
+}
+
+/** @param {Row} row */
+function summarize(row) {
+  const phrases = [];
+  if (row.lung_rads) phrases.push(`Lung-RADS ${row.lung_rads}`);
+  if (row.probability !== null) phrases.push(`probability ${formatNumber(row.probability, 2)}`);
+  else if (!row.structure) phrases.push("added by hand");
+  if (row.texture) phrases.push(`suspicion ${describeRating(row, "malignancy")}`);
+  if (row.is_corrected) phrases.push("corrected");
+  return phrases.join(", ");
+}
+
+/**
+ * @param {Row} row
+ * @param {string} name
+ */
+function describeRating(row, name) {
+  return `${formatNumber(row[`rating_${name}`], 1)} of ${RATING_LEVELS[name]}`;
+}
+
+/**
+ * Return all that is known about a finding, as the children of a description list.
+ * @param {Row} row
+ */
+export function renderDetails(row) {
+  /** @type {HTMLElement[]} */
+  const children = [];
+  /** @type {(term: string, description: string) => void} */
+  const add = (term, description) => {
+    children.push(createElement("dt", term), createElement("dd", description));
+  };
+
+  if (row.center_lps_mm) {
+    add("Place", `${row.center_lps_mm.map((mm) => formatNumber(mm, 1)).join(", ")} mm (LPS)`);
+  }
+  if (row.is_outlined) {
+    const axes = `${formatNumber(row.long_axis_mm, 1)} × ${formatNumber(row.short_axis_mm, 1)}`;
+    add("Size", `${axes} mm, ${formatNumber(row.volume_mm3)} mm³`);
+  } else {
+    add("Size", "Not outlined. You can paint it with the brush.");
+  }
+  if (row.is_truncated) {
+    add("Caution", "It reaches the edge of what the network saw, so it may be larger.");
+  }
+  if (row.tight_volume_mm3) {
+    const length = formatNumber(row.tight_long_axis_mm, 1);
+    add("Tight outline", `${length} mm long, ${formatNumber(row.tight_volume_mm3)} mm³`);
+  }
+  if (Number.isFinite(row.mean_hu)) {
+    const density = `${formatNumber(row.mean_hu)} HU`;
+    add("Density", row.texture ? `${density}, ${row.texture}` : density);
+  }
+  if (row.lung_rads) add("Category", `${row.lung_rads} (${row.lung_rads_rule})`);
+  if (row.fleischner) add("Follow-up", `${row.fleischner} (${row.fleischner_rule})`);
+  const ratings = Object.keys(RATING_LEVELS)
+    .filter((name) => row[`rating_${name}`])
+    .map((name) => `${name.replaceAll("_", " ")} ${describeRating(row, name)}`);
+  if (MODELS.rating && ratings.length > 0) add("Ratings", ratings.join(", "));
+  return children;
+}

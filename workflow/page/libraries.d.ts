@@ -1,0 +1,43 @@
+// The parts that the page uses of the libraries in packages.yaml.
+import type { Bytes } from "./types.js";
+
+interface Tensor {
+  data: Float32Array;
+}
+
+export interface InferenceSession {
+  inputNames: string[];
+  outputNames: string[];
+  run(inputs: Record<string, Tensor>): Promise<Record<string, Tensor>>;
+}
+
+/** The module onnxruntime-web. */
+export interface OnnxRuntime {
+  env: { wasm: { numThreads: number; wasmBinary: ArrayBuffer } };
+  Tensor: new (type: "float32", data: Float32Array, shape: number[]) => Tensor;
+  InferenceSession: {
+    create(
+      model: ArrayBuffer,
+      options: { executionProviders: string[]; logSeverityLevel: number },
+    ): Promise<InferenceSession>;
+  };
+}
+
+/** Emscripten's file system in memory. */
+export interface MemoryFileSystem {
+  mkdir(path: string): void;
+  readdir(path: string): string[];
+  stat(path: string): { size: number };
+  readFile(path: string): Bytes;
+  writeFile(path: string, content: Bytes, options: { canOwn: boolean }): void;
+}
+
+/** The module dcm2niix, compiled with Emscripten. */
+export interface Dcm2niix {
+  default(options: {
+    wasmBinary: ArrayBuffer;
+    locateFile(name: string): string;
+    print(line: string): void;
+    printErr(line: string): void;
+  }): Promise<{ FS: MemoryFileSystem; callMain(argv: string[]): number }>;
+}

@@ -1,0 +1,182 @@
+// Segment a whole image by sliding-window inference, as `segment_images` does.
+/** @import { WholeImageModel } from "./constants.js" */
+/** @import { Networks } from "./networks.js" */
+/** @import { BoxMask, ReportProgress, Volume, Zyx } from "./types.js" */
+import { AXES, cropWithEdgePadding, maskWhere, split, unravelIndex } from "./arrays.js";
+import {
+  LARGE_IMAGE_NUM_CROPS, LARGE_IMAGE_WINDOW_OVERLAP, SPACING_TOLERANCE, WINDOW_OVERLAP,
+} from "./constants.js";
+import { indexToLps, subgrid } from "./geometry.js";
+import { trimMask } from "./masks.js";
+import { product, range, sigmoid } from "./numbers.js";
+import { interpolate } from "./resampling.js";
+
+// The Gaussian that weights a window's voxels, as in MONAI's `sliding_window_inference`.
+const SIGMA_PER_SIDE = 0.125;
+const MIN_WINDOW_WEIGHT = 1e-3;
+/** Enough to keep all workers busy; more would only take memory. */
+const WINDOWS_AT_ONCE = 6;
+
+/**
+ * Return each structure's mask, or null where it is empty. Where two overlap, the later one counts.
+ * @param {Volume} scan
+ * @param {WholeImageModel} model
+ * @param {Networks} networks
+ * @param {ReportProgress} reportProgress
+ * @returns {Promise<(BoxMask | null)[]>}
+ */
+export async function segmentWholeImage(scan, model, networks, reportProgress) {
+  const image = padToCrop(resampleToSpacing(scan, model.spacingMm), model.cropVox);
+  const logits = await predictLogits(image, model.cropVox, networks, reportProgress);
+
+  // A structure can have several outputs, one per reader.
+  const outputsPerStructure = logits.length / model.structures.length;
+  const labelMap = new Uint8Array(scan.data.length);
+  for (const [structure, threshold] of model.thresholds.entries()) {
+    const firstOutput = structure * outputsPerStructure;
+    const data = meanProbability(logits.slice(firstOutput, firstOutput + outputsPerStructure));
+    const probability = interpolate({ ...image, data }, scan);
+    for (let offset = 0; offset < labelMap.length; offset++) {
+      if (probability[offset] >= threshold) labelMap[offset] = structure + 1;
+    }
+  }
+  return model.structures.map((_, structure) => {
+    const data = maskWhere(labelMap, (label) => label === structure + 1);
+    return trimMask({ start: [0, 0, 0], shape: scan.shape, data });
+  });
+}
+
+/**
+ * Return a scan at the network's spacing. The outer corner of its first voxel stays in place.
+ * @param {Volume} scan
+ * @param {Zyx} spacingMm
+ * @returns {Volume<Int16Array | Float32Array>}
+ */
+function resampleToSpacing(scan, spacingMm) {
+  const zooms = AXES.map((axis) => {
+    const zoom = scan.spacingMm[axis] / spacingMm[axis];
+    return Math.abs(zoom - 1) <= SPACING_TOLERANCE ? 1 : zoom;
+  });
+  const firstCenter = AXES.map((axis) => (spacingMm[axis] / scan.spacingMm[axis] - 1) / 2);
+  const grid = {
+    shape: AXES.map((axis) => Math.max(1, Math.round(scan.shape[axis] * zooms[axis]))),
+    spacingMm,
+    originLpsMm: indexToLps(scan, firstCenter),
+    axes: scan.axes,
+  };
+  if (zooms.every((zoom) => zoom === 1)) return { ...grid, data: scan.data };
+  return { ...grid, data: interpolate(scan, grid).map(Math.round) };
+}
+
+/**
+ * Return an image that is at least as large as a crop, with its edges repeated on both sides.
+ * @param {Volume<Int16Array | Float32Array>} image
+ * @param {Zyx} cropVox
+ * @returns {Volume<Int16Array | Float32Array>}
+ */
+function padToCrop(image, cropVox) {
+  const shape = AXES.map((axis) => Math.max(image.shape[axis], cropVox[axis]));
+  const start = AXES.map((axis) => -Math.floor((shape[axis] - image.shape[axis]) / 2));
+  const box = { start, shape };
+  return { ...subgrid(image, box), data: cropWithEdgePadding(image.data, image.shape, box) };
+}
+
+/**
+ * Return the first voxel of each window. The last along an axis ends where the image does.
+ * @param {Zyx} shape
+ * @param {Zyx} cropVox
+ * @returns {Zyx[]}
+ */
+function windowStarts(shape, cropVox) {
+  const isLarge = product(shape) > LARGE_IMAGE_NUM_CROPS * product(cropVox);
+  const overlap = isLarge ? LARGE_IMAGE_WINDOW_OVERLAP : WINDOW_OVERLAP;
+  const [alongZ, alongY, alongX] = AXES.map((axis) => {
+    const step = Math.max(1, Math.floor(cropVox[axis] * (1 - overlap)));
+    const lastStart = shape[axis] - cropVox[axis];
+    return range(Math.ceil(lastStart / step) + 1).map((i) => Math.min(i * step, lastStart));
+  });
+  return alongZ.flatMap((z) => alongY.flatMap((y) => alongX.map((x) => [z, y, x])));
+}
+
+/**
+ * Return the weight of each voxel of a window, which falls towards the edges.
+ * @param {Zyx} cropVox
+ */
+function gaussianWeights(cropVox) {
+  const [alongZ, alongY, alongX] = cropVox.map((side) =>
+    range(side).map((i) => {
+      const sigmas = (i - (side - 1) / 2) / (SIGMA_PER_SIDE * side);
+      return Math.exp(-(sigmas ** 2) / 2);
+    }),
+  );
+  return new Float64Array(product(cropVox)).map((_, offset) => {
+    const [z, y, x] = unravelIndex(offset, cropVox);
+    return Math.max(MIN_WINDOW_WEIGHT, alongZ[z] * alongY[y] * alongX[x]);
+  });
+}
+
+/**
+ * Return each of the network's outputs for a whole image: the weighted mean over all windows.
+ * @param {Volume<Int16Array | Float32Array>} image
+ * @param {Zyx} cropVox
+ * @param {Networks} networks
+ * @param {ReportProgress} reportProgress
+ * @returns {Promise<Float32Array[]>}
+ */
+async function predictLogits(image, cropVox, networks, reportProgress) {
+  const [, height, width] = image.shape;
+  const weights = gaussianWeights(cropVox);
+  const ones = new Float32Array(weights.length).fill(1);
+  const weightSums = new Float32Array(image.data.length);
+  /** @type {Float32Array[]} */
+  const logitSums = [];
+
+  /**
+   * @param {Float32Array} sums Of the whole image.
+   * @param {Float32Array} values Of the window.
+   * @param {Zyx} start
+   */
+  function addWeighted(sums, values, start) {
+    let offset = 0;
+    for (let z = 0; z < cropVox[0]; z++) {
+      for (let y = 0; y < cropVox[1]; y++) {
+        const row = ((start[0] + z) * height + start[1] + y) * width + start[2];
+        for (let x = 0; x < cropVox[2]; x++) {
+          sums[row + x] += weights[offset] * values[offset];
+          offset++;
+        }
+      }
+    }
+  }
+
+  /** @param {Zyx} start */
+  async function addWindow(start) {
+    const values = cropWithEdgePadding(image.data, image.shape, { start, shape: cropVox });
+    const data = new Float32Array(values);
+    const output = await networks.run({ network: "wholeImage", data, shape: cropVox });
+    addWeighted(weightSums, ones, start);
+    for (const [channel, logits] of split(output, weights.length).entries()) {
+      logitSums[channel] ??= new Float32Array(weightSums.length);
+      addWeighted(logitSums[channel], logits, start);
+    }
+  }
+
+  const starts = windowStarts(image.shape, cropVox);
+  for (let numDone = 0; numDone < starts.length; numDone += WINDOWS_AT_ONCE) {
+    reportProgress(`Segmenting: ${Math.round((100 * numDone) / starts.length)} %.`);
+    await Promise.all(starts.slice(numDone, numDone + WINDOWS_AT_ONCE).map(addWindow));
+  }
+  for (const sums of logitSums) {
+    for (let offset = 0; offset < sums.length; offset++) sums[offset] /= weightSums[offset];
+  }
+  return logitSums;
+}
+
+/** @param {Float32Array[]} logitMaps */
+function meanProbability(logitMaps) {
+  return logitMaps[0].map((_, offset) => {
+    let total = 0;
+    for (const logits of logitMaps) total += sigmoid(logits[offset]);
+    return total / logitMaps.length;
+  });
+}

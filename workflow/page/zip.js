@@ -1,0 +1,164 @@
+// Read and write zip archives (PKWARE's APPNOTE.TXT, section 4.3), without ZIP64.
+/** @import { Bytes } from "./types.js" */
+import { concatenate, decompress, uint16, uint32, utf8 } from "./bytes.js";
+
+// The three kinds of record: signature, length without the variable fields, and fields' offsets.
+const LOCAL_HEADER = { signature: 0x04034b50, length: 30, nameLength: 26, extraLength: 28 };
+const DIRECTORY_ENTRY = {
+  signature: 0x02014b50, length: 46, method: 10, compressedSize: 20, nameLength: 28,
+  extraLength: 30, commentLength: 32, localHeaderOffset: 42,
+};
+const END_RECORD = { signature: 0x06054b50, length: 22, directorySize: 12, directoryOffset: 16 };
+
+const MAX_COMMENT_LENGTH = 65535;
+const VERSION_2_0 = 20;
+const FLAG_UTF8_NAMES = 0x0800;
+const METHOD_STORED = 0;
+const DATE_1980_01_01 = 0x21;
+const CRC_POLYNOMIAL = 0xedb88320;
+
+/** @typedef {{name: string, method: number, compressedSize: number, offset: number}} Entry */
+
+/**
+ * Return the files in a zip archive, each named by its path in it.
+ * @param {File} archive
+ * @returns {Promise<File[]>}
+ */
+export async function readZip(archive) {
+  const files = [];
+  try {
+    for (const entry of await readDirectory(archive)) {
+      const isFolder = entry.name.endsWith("/");
+      if (isFolder || entry.name.startsWith("__MACOSX")) continue;
+      files.push(await readEntry(archive, entry));
+    }
+  } catch (cause) {
+    const message = `${archive.name} is not a complete zip archive; download or pack it again`;
+    throw new Error(message, { cause });
+  }
+  return files;
+}
+
+/**
+ * @param {Blob} blob
+ * @param {number} offset
+ * @param {number} length
+ */
+async function readView(blob, offset, length) {
+  return new DataView(await blob.slice(offset, offset + length).arrayBuffer());
+}
+
+/**
+ * @param {File} archive
+ * @returns {Promise<Entry[]>}
+ */
+async function readDirectory(archive) {
+  // The end record is followed only by a comment.
+  const tailLength = Math.min(archive.size, END_RECORD.length + MAX_COMMENT_LENGTH);
+  const tail = await readView(archive, archive.size - tailLength, tailLength);
+  let end = tailLength - END_RECORD.length;
+  while (end >= 0 && tail.getUint32(end, true) !== END_RECORD.signature) end--;
+  if (end < 0) throw new Error("no end record");
+
+  const directory = await readView(
+    archive,
+    tail.getUint32(end + END_RECORD.directoryOffset, true),
+    tail.getUint32(end + END_RECORD.directorySize, true),
+  );
+  const entries = [];
+  let position = 0;
+  while (position + DIRECTORY_ENTRY.length <= directory.byteLength) {
+    const fields = new DataView(directory.buffer, position);
+    const nameLength = fields.getUint16(DIRECTORY_ENTRY.nameLength, true);
+    const name = new Uint8Array(directory.buffer, position + DIRECTORY_ENTRY.length, nameLength);
+    entries.push({
+      name: new TextDecoder().decode(name),
+      method: fields.getUint16(DIRECTORY_ENTRY.method, true),
+      compressedSize: fields.getUint32(DIRECTORY_ENTRY.compressedSize, true),
+      offset: fields.getUint32(DIRECTORY_ENTRY.localHeaderOffset, true),
+    });
+    const extraLength = fields.getUint16(DIRECTORY_ENTRY.extraLength, true);
+    const commentLength = fields.getUint16(DIRECTORY_ENTRY.commentLength, true);
+    position += DIRECTORY_ENTRY.length + nameLength + extraLength + commentLength;
+  }
+  return entries;
+}
+
+/**
+ * @param {File} archive
+ * @param {Entry} entry
+ */
+async function readEntry(archive, { name, method, compressedSize, offset }) {
+  const header = await readView(archive, offset, LOCAL_HEADER.length);
+  const nameLength = header.getUint16(LOCAL_HEADER.nameLength, true);
+  const extraLength = header.getUint16(LOCAL_HEADER.extraLength, true);
+  const start = offset + LOCAL_HEADER.length + nameLength + extraLength;
+  const stored = archive.slice(start, start + compressedSize);
+  const content = method === METHOD_STORED ? stored : await decompress(stored, "deflate-raw");
+  return new File([content], name);
+}
+
+const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ CRC_POLYNOMIAL : crc >>> 1;
+  return crc;
+});
+
+/** @param {Bytes} bytes */
+function crc32(bytes) {
+  let crc = ~0;
+  for (let i = 0; i < bytes.length; i++) crc = CRC_TABLE[(crc ^ bytes[i]) & 0xff] ^ (crc >>> 8);
+  return ~crc >>> 0;
+}
+
+/**
+ * Return a zip archive. It doesn't compress its files.
+ * @param {Record<string, Bytes>} files By their path in the archive.
+ */
+export function writeZip(files) {
+  const body = [];
+  const entries = [];
+  let offset = 0;
+  for (const [path, content] of Object.entries(files)) {
+    const name = utf8(path);
+    const commonFields = concatenate([
+      uint16(VERSION_2_0), // needed to extract
+      uint16(FLAG_UTF8_NAMES),
+      uint16(METHOD_STORED),
+      uint16(0), // time of day
+      uint16(DATE_1980_01_01),
+      uint32(crc32(content)),
+      uint32(content.length), // compressed
+      uint32(content.length), // uncompressed
+      uint16(name.length),
+      uint16(0), // length of the extra field
+    ]);
+    const header = concatenate([uint32(LOCAL_HEADER.signature), commonFields, name]);
+    const entry = concatenate([
+      uint32(DIRECTORY_ENTRY.signature),
+      uint16(VERSION_2_0), // made by
+      commonFields,
+      uint16(0), // length of the comment
+      uint16(0), // disk
+      uint16(0), // internal attributes
+      uint32(0), // external attributes
+      uint32(offset),
+      name,
+    ]);
+    body.push(header, content);
+    entries.push(entry);
+    offset += header.length + content.length;
+  }
+  const directory = concatenate(entries);
+  const endRecord = concatenate([
+    uint32(END_RECORD.signature),
+    uint16(0), // this disk
+    uint16(0), // the directory's disk
+    uint16(entries.length), // on this disk
+    uint16(entries.length), // in all
+    uint32(directory.length),
+    uint32(offset),
+    uint16(0), // length of the comment
+  ]);
+  return new Blob([...body, directory, endRecord]);
+}
