@@ -37,7 +37,12 @@ export class NoduleAnalysis {
     const lungCrop = this.lungs.crop;
     if (!MODELS.detection || !lungCrop) return [];
     reportProgress("Looking for nodules.");
-    const candidates = await detectCandidates(lungCrop, MODELS.detection, this.networks, reportProgress);
+    const candidates = await detectCandidates(
+      lungCrop,
+      MODELS.detection,
+      this.networks,
+      reportProgress,
+    );
     const detections = await this.#segmenter().segmentCandidates(candidates, reportProgress);
     return Promise.all(detections.map((detection) => this.#describeDetection(detection)));
   }
@@ -78,7 +83,12 @@ export class NoduleAnalysis {
 
   #segmenter() {
     if (!MODELS.segmentation) throw new Error("this page has no network that segments nodules");
-    return new NoduleSegmenter(this.scan, this.lungs.searchRegion, MODELS.segmentation, this.networks);
+    return new NoduleSegmenter(
+      this.scan,
+      this.lungs.searchRegion,
+      MODELS.segmentation,
+      this.networks,
+    );
   }
 
   /** @param {Volume<Uint8Array>} mask */
@@ -151,7 +161,10 @@ export class StructureAnalysis {
     return masks.map((mask, i) => {
       const structure = this.model.structures[i];
       const size = mask ? this.measure(mask) : {};
-      return { columns: { structure, probability: null, is_outlined: mask !== null, ...size }, mask };
+      return {
+        columns: { structure, probability: null, is_outlined: mask !== null, ...size },
+        mask,
+      };
     });
   }
 

@@ -121,7 +121,8 @@ export function connectKeyboard(viewer, editor) {
  */
 export function connectViewControls(viewer) {
   const { displayWindow, plane, zoom, showMasks, previousSlice, nextSlice } = ELEMENTS;
-  const applyWindow = () => viewer.update({ displayWindow: displayWindow.value.split(" ").map(Number) });
+  const applyWindow = () =>
+    viewer.update({ displayWindow: displayWindow.value.split(" ").map(Number) });
   applyWindow();
   displayWindow.addEventListener("change", applyWindow);
   plane.addEventListener("change", () => viewer.update({ plane: plane.value }));

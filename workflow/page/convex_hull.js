@@ -39,7 +39,10 @@ function halfHull(sortedPixels) {
   /** @type {Pixel[]} */
   const chain = [];
   for (const pixel of sortedPixels) {
-    while (chain.length >= 2 && !isConvex(chain[chain.length - 2], chain[chain.length - 1], pixel)) {
+    while (
+      chain.length >= 2 &&
+      !isConvex(chain[chain.length - 2], chain[chain.length - 1], pixel)
+    ) {
       chain.pop();
     }
     chain.push(pixel);

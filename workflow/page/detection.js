@@ -6,10 +6,23 @@
 /** @import { LungCrop } from "./lungs.js" */
 /** @import { Networks } from "./networks.js" */
 /** @import { Candidate, ReportProgress, Zyx } from "./types.js" */
-import { AXES, cropWithEdgePadding, isInBounds, ravelIndex, split, unravelIndex } from "./arrays.js";
 import {
-  CANDIDATE_MARGIN_VOX, MAX_CANDIDATES, MAX_CLUTTER_LOGIT, MAX_STAGE_LOGIT,
-  MIN_CANDIDATE_PROBABILITY, NUM_CLUTTER_CANDIDATES, PEAK_WINDOW_VOX, TYPICAL_CLUTTER_LOGIT,
+  AXES,
+  cropWithEdgePadding,
+  isInBounds,
+  ravelIndex,
+  split,
+  unravelIndex,
+} from "./arrays.js";
+import {
+  CANDIDATE_MARGIN_VOX,
+  MAX_CANDIDATES,
+  MAX_CLUTTER_LOGIT,
+  MAX_STAGE_LOGIT,
+  MIN_CANDIDATE_PROBABILITY,
+  NUM_CLUTTER_CANDIDATES,
+  PEAK_WINDOW_VOX,
+  TYPICAL_CLUTTER_LOGIT,
 } from "./constants.js";
 import { indexToLps } from "./geometry.js";
 import { dilate, maximumFilter } from "./morphology.js";
@@ -36,7 +49,9 @@ const NEIGHBOURHOOD = range(27).map((i) => unravelIndex(i, [3, 3, 3]).map((step)
  */
 export async function detectCandidates(lungs, model, networks, reportProgress) {
   const { image } = lungs;
-  const shape = image.shape.map((side) => Math.ceil(side / model.shapeDivisor) * model.shapeDivisor);
+  const shape = image.shape.map(
+    (side) => Math.ceil(side / model.shapeDivisor) * model.shapeDivisor,
+  );
   const padded = cropWithEdgePadding(image.data, image.shape, { start: [0, 0, 0], shape });
   const output = await networks.runWithFlips(
     { network: "detection", data: new Float32Array(padded), shape },
@@ -46,7 +61,9 @@ export async function detectCandidates(lungs, model, networks, reportProgress) {
   const [heatMap, ...logitMaps] = split(output, product(shape));
 
   const peaks = findPeaks(heatMap, shape, lungs);
-  const laterStages = logitMaps.map((map) => adjustForClutter(peaks.map(({ offset }) => map[offset])));
+  const laterStages = logitMaps.map((map) =>
+    adjustForClutter(peaks.map(({ offset }) => map[offset])),
+  );
   const candidates = peaks.map((peak, i) => {
     const stageProbabilities = [heatMap[peak.offset], ...laterStages.map((stage) => stage[i])];
     return {

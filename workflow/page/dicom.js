@@ -144,7 +144,9 @@ function encodeDataset(dataset) {
   const chunks = attributes.flatMap(([keyword, value]) => {
     const { tag, vr } = DICTIONARY[keyword];
     const bytes = padToEvenLength(encodeValue(value, vr), vr);
-    const length = LONG_VRS.includes(vr) ? [uint16(0), uint32(bytes.length)] : [uint16(bytes.length)];
+    const length = LONG_VRS.includes(vr)
+      ? [uint16(0), uint32(bytes.length)]
+      : [uint16(bytes.length)];
     return [encodeTag(tag), utf8(vr), ...length, bytes];
   });
   return concatenate(chunks);

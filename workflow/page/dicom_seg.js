@@ -17,13 +17,26 @@ const MAX_NAME_LENGTH = 60;
 
 /** @type {Keyword[]} Copied from the scan, even if they are empty. */
 const PATIENT_AND_STUDY = [
-  "PatientName", "PatientID", "PatientBirthDate", "PatientSex", "StudyInstanceUID", "StudyID",
-  "StudyDate", "StudyTime", "AccessionNumber", "ReferringPhysicianName", "FrameOfReferenceUID",
+  "PatientName",
+  "PatientID",
+  "PatientBirthDate",
+  "PatientSex",
+  "StudyInstanceUID",
+  "StudyID",
+  "StudyDate",
+  "StudyTime",
+  "AccessionNumber",
+  "ReferringPhysicianName",
+  "FrameOfReferenceUID",
 ];
 /** @type {Keyword[]} */
 const SOURCE_ATTRIBUTES = [
-  ...PATIENT_AND_STUDY, "SpecificCharacterSet", "SOPClassUID", "SOPInstanceUID",
-  "SeriesInstanceUID", "ImagePositionPatient",
+  ...PATIENT_AND_STUDY,
+  "SpecificCharacterSet",
+  "SOPClassUID",
+  "SOPInstanceUID",
+  "SeriesInstanceUID",
+  "ImagePositionPatient",
 ];
 
 const TISSUE = code("85756007", "SCT", "Tissue");

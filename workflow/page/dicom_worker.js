@@ -75,14 +75,18 @@ function listSeries(fileSystem, isHu) {
   for (const sidecarName of fileNames.filter((name) => name.endsWith(".json"))) {
     const stem = sidecarName.replace(/\.json$/, "");
     /** @type {{Modality?: string, SeriesInstanceUID?: string}} */
-    const sidecar = JSON.parse(new TextDecoder().decode(fileSystem.readFile(`/out/${sidecarName}`)));
+    const sidecar = JSON.parse(
+      new TextDecoder().decode(fileSystem.readFile(`/out/${sidecarName}`)),
+    );
     const isCt = sidecar.Modality === "CT";
     if (isCt !== isHu || !fileNames.includes(`${stem}.nii`)) continue;
     series.push({
       stem,
       uid: sidecar.SeriesInstanceUID,
       numBytes: fileSystem.stat(`/out/${stem}.nii`).size,
-      resampledName: fileNames.findLast((name) => name.startsWith(stem) && RESAMPLED_NAME.test(name)),
+      resampledName: fileNames.findLast(
+        (name) => name.startsWith(stem) && RESAMPLED_NAME.test(name),
+      ),
     });
   }
   return series.sort((a, b) => b.numBytes - a.numBytes);

@@ -51,7 +51,9 @@ async function listFolder(folder) {
   // Browsers return the entries in batches, and an empty batch at the end.
   while (true) {
     /** @type {FileSystemEntry[]} */
-    const batch = await new Promise((resolve, reject) => directoryReader.readEntries(resolve, reject));
+    const batch = await new Promise((resolve, reject) =>
+      directoryReader.readEntries(resolve, reject),
+    );
     if (batch.length === 0) return entries;
     entries.push(...batch);
   }

@@ -75,7 +75,9 @@ function isMet(condition, fact) {
 
 /** @param {GuidelineRule} rule */
 function describeRule({ when, advice }) {
-  const phrases = Object.entries(when).map(([name, condition]) => describeCondition(name, condition));
+  const phrases = Object.entries(when).map(([name, condition]) =>
+    describeCondition(name, condition),
+  );
   const conditions = phrases.join(", ");
   return advice ? `${conditions}; then ${advice}` : conditions;
 }

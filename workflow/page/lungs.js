@@ -3,9 +3,18 @@
 /** @import { Grid, Lps, Side, Volume } from "./types.js" */
 import { AXES, axialSlice, crop, maskWhere, ravelIndex, take } from "./arrays.js";
 import {
-  AIR_BELOW_HU, LUNG_CLOSING_RADIUS_MM, LUNG_CROP_MARGIN_MM, LUNG_SPACING_MM,
-  MAX_END_SLICE_AREA_CM2, MAX_THIN_SLICE_SPACING_MM, MIN_CHEST_WIDTH_MM, MIN_LUNG_AREA_FRACTION,
-  MIN_LUNG_VOLUME_FRACTION, MIN_LUNG_VOLUME_MM3, SEARCH_MARGIN_VOX, SOFT_TISSUE_ABOVE_HU,
+  AIR_BELOW_HU,
+  LUNG_CLOSING_RADIUS_MM,
+  LUNG_CROP_MARGIN_MM,
+  LUNG_SPACING_MM,
+  MAX_END_SLICE_AREA_CM2,
+  MAX_THIN_SLICE_SPACING_MM,
+  MIN_CHEST_WIDTH_MM,
+  MIN_LUNG_AREA_FRACTION,
+  MIN_LUNG_VOLUME_FRACTION,
+  MIN_LUNG_VOLUME_MM3,
+  SEARCH_MARGIN_VOX,
+  SOFT_TISSUE_ABOVE_HU,
 } from "./constants.js";
 import { convexHullRows } from "./convex_hull.js";
 import { coveringGrid, cropVolume, lpsToIndex } from "./geometry.js";
@@ -138,7 +147,9 @@ function closeGaps(mask, { shape, spacingMm }) {
     const side = Math.ceil(shape[axis] / 2);
     return range(side + 2 * padding[axis]).map((i) => 2 * clamp(i - padding[axis], 0, side - 1));
   });
-  const toFine = AXES.map((axis) => range(shape[axis]).map((i) => Math.floor(i / 2) + padding[axis]));
+  const toFine = AXES.map((axis) =>
+    range(shape[axis]).map((i) => Math.floor(i / 2) + padding[axis]),
+  );
   const coarseShape = toCoarse.map((indices) => indices.length);
 
   /** @param {Uint8Array} coarseMask */

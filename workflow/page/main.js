@@ -1,7 +1,12 @@
 // The page: a scan goes in, and the user sees and corrects its findings. The report of `read_scan`
 // is the same page, with a scan and its findings inside. README.md has a map of the modules.
 import { AnalysisClient } from "./analysis_client.js";
-import { connectEditControls, connectKeyboard, connectPointer, connectViewControls } from "./controls.js";
+import {
+  connectEditControls,
+  connectKeyboard,
+  connectPointer,
+  connectViewControls,
+} from "./controls.js";
 import { ELEMENTS, showStatus } from "./dom.js";
 import { Editor } from "./editor.js";
 import { takeReportFiles } from "./embedded_files.js";

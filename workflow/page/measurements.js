@@ -29,7 +29,10 @@ export function measureSize(mask) {
  */
 export function measureDensity(mask, imageHu) {
   const huInMask = imageHu.filter((_, offset) => mask.data[offset] > 0);
-  const solidPart = maskWhere(imageHu, (hu, offset) => mask.data[offset] > 0 && hu > SOLID_ABOVE_HU);
+  const solidPart = maskWhere(
+    imageHu,
+    (hu, offset) => mask.data[offset] > 0 && hu > SOLID_ABOVE_HU,
+  );
   const { long, short } = axialAxesMm({ ...mask, data: solidPart });
   return {
     mean_hu: sum(huInMask) / huInMask.length,

@@ -41,7 +41,8 @@ class WorkerPool {
    */
   async run(input) {
     /** @type {Worker} */
-    const worker = this.#idle.pop() ?? (await new Promise((resolve) => this.#waiting.push(resolve)));
+    const worker =
+      this.#idle.pop() ?? (await new Promise((resolve) => this.#waiting.push(resolve)));
     try {
       return await askWorker(worker, input);
     } finally {

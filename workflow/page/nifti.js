@@ -213,7 +213,9 @@ function canonicalLayout(sides, affine) {
   if (!fileAxes.every(({ spacingMm }) => spacingMm > 0)) throw new Error("its voxels have no size");
   const cosines = AXES.map((i) => dot(fileAxes[i].direction, fileAxes[(i + 1) % 3].direction));
   if (cosines.some((cosine) => Math.abs(cosine) > MAX_COSINE)) {
-    throw new Error("its slices aren't perpendicular to their stack; choose the DICOM files instead");
+    throw new Error(
+      "its slices aren't perpendicular to their stack; choose the DICOM files instead",
+    );
   }
 
   // For the patient's z, y and x: the file's axis that is most parallel to it.

@@ -55,7 +55,8 @@ function isNiftiImage(file) {
  * @returns {Promise<OpenedScan>}
  */
 async function openNifti(imageFile, sessionFile) {
-  const session = sessionFile && parseSession(new TextDecoder().decode(await readFile(sessionFile)));
+  const session =
+    sessionFile && parseSession(new TextDecoder().decode(await readFile(sessionFile)));
   const fileStem = imageFile.name.replace(/^.*\//, "").replace(NIFTI_SUFFIX, "");
   const scan = toScan(await readFile(imageFile), session?.scanName ?? fileStem);
   return { scan, limitations: [], headers: session?.headers, session };

@@ -41,7 +41,9 @@ function kernelsBetween(source, target) {
 
     return range(target.shape[axis]).map((i) => {
       const position = (targetOrigin[axis] * sourceMm + i * targetMm) / sourceMm;
-      const triangle = isDownsampling ? triangleWeights(position, targetMm / sourceMm, length) : null;
+      const triangle = isDownsampling
+        ? triangleWeights(position, targetMm / sourceMm, length)
+        : null;
       const { first, weights } = triangle ?? linearWeights(position, length);
       const nearest = clamp(Math.ceil(position - 0.5), 0, length - 1);
       const isInside = position >= -0.5 - TOLERANCE_VOX && position < length - 0.5 - TOLERANCE_VOX;

@@ -6,7 +6,10 @@
 /** @import { SegmentationColumns, Size, Volume } from "./types.js" */
 import { AXES, centerVoxel, crop, maskWhere } from "./arrays.js";
 import {
-  CROP_ENLARGEMENTS, MIN_NODULE_DIAMETER_MM, MIN_PEAK_PROBABILITY, SOLID_ABOVE_HU,
+  CROP_ENLARGEMENTS,
+  MIN_NODULE_DIAMETER_MM,
+  MIN_PEAK_PROBABILITY,
+  SOLID_ABOVE_HU,
   TIGHT_MASK_THRESHOLD,
 } from "./constants.js";
 import { cropVolume, isotropicGrid, lpsToIndex } from "./geometry.js";

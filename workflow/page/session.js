@@ -45,7 +45,13 @@ export function serializeSession({ scanName, reader, limitations, headers, findi
 export function parseSession(json) {
   /** @type {SavedSession} */
   const { name, reader, limits, headers, findings } = JSON.parse(json);
-  return { scanName: name, reader, limitations: limits, headers, findings: findings.map(parseFinding) };
+  return {
+    scanName: name,
+    reader,
+    limitations: limits,
+    headers,
+    findings: findings.map(parseFinding),
+  };
 }
 
 /**

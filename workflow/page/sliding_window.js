@@ -4,7 +4,10 @@
 /** @import { BoxMask, ReportProgress, Volume, Zyx } from "./types.js" */
 import { AXES, cropWithEdgePadding, maskWhere, split, unravelIndex } from "./arrays.js";
 import {
-  LARGE_IMAGE_NUM_CROPS, LARGE_IMAGE_WINDOW_OVERLAP, SPACING_TOLERANCE, WINDOW_OVERLAP,
+  LARGE_IMAGE_NUM_CROPS,
+  LARGE_IMAGE_WINDOW_OVERLAP,
+  SPACING_TOLERANCE,
+  WINDOW_OVERLAP,
 } from "./constants.js";
 import { indexToLps, subgrid } from "./geometry.js";
 import { trimMask } from "./masks.js";

@@ -27,15 +27,30 @@ import { clamp } from "./numbers.js";
 /** @type {Record<string, Plane>} */
 const PLANES = {
   axial: {
-    normal: 0, horizontal: 2, vertical: 1, downwards: 1, leftLabel: "R", topLabel: "A",
+    normal: 0,
+    horizontal: 2,
+    vertical: 1,
+    downwards: 1,
+    leftLabel: "R",
+    topLabel: "A",
     layout: { left: 0, top: 0, width: 0.62, height: 1 },
   },
   coronal: {
-    normal: 1, horizontal: 2, vertical: 0, downwards: -1, leftLabel: "R", topLabel: "S",
+    normal: 1,
+    horizontal: 2,
+    vertical: 0,
+    downwards: -1,
+    leftLabel: "R",
+    topLabel: "S",
     layout: { left: 0.62, top: 0, width: 0.38, height: 0.5 },
   },
   sagittal: {
-    normal: 2, horizontal: 1, vertical: 0, downwards: -1, leftLabel: "A", topLabel: "S",
+    normal: 2,
+    horizontal: 1,
+    vertical: 0,
+    downwards: -1,
+    leftLabel: "A",
+    topLabel: "S",
     layout: { left: 0.62, top: 0.5, width: 0.38, height: 0.5 },
   },
 };
@@ -75,8 +90,15 @@ function contextOf(canvas) {
 export class Viewer {
   /** @type {Readonly<ViewState>} Change it with `update`. */
   state = {
-    cursor: [0, 0, 0], zoomCenter: [0, 0, 0], zoom: 1, plane: "all", displayWindow: [0, 1],
-    showsMasks: true, overlays: [], selected: null, brushStroke: [],
+    cursor: [0, 0, 0],
+    zoomCenter: [0, 0, 0],
+    zoom: 1,
+    plane: "all",
+    displayWindow: [0, 1],
+    showsMasks: true,
+    overlays: [],
+    selected: null,
+    brushStroke: [],
   };
   #canvas;
   #context;

@@ -5,8 +5,14 @@ import { concatenate, decompress, uint16, uint32, utf8 } from "./bytes.js";
 // The three kinds of record: signature, length without the variable fields, and fields' offsets.
 const LOCAL_HEADER = { signature: 0x04034b50, length: 30, nameLength: 26, extraLength: 28 };
 const DIRECTORY_ENTRY = {
-  signature: 0x02014b50, length: 46, method: 10, compressedSize: 20, nameLength: 28,
-  extraLength: 30, commentLength: 32, localHeaderOffset: 42,
+  signature: 0x02014b50,
+  length: 46,
+  method: 10,
+  compressedSize: 20,
+  nameLength: 28,
+  extraLength: 30,
+  commentLength: 32,
+  localHeaderOffset: 42,
 };
 const END_RECORD = { signature: 0x06054b50, length: 22, directorySize: 12, directoryOffset: 16 };
 
