@@ -41,8 +41,9 @@ test-full: test-env env-nnunet env-radiomics system-packages  ## run all tests
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
 	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py
 
-read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder to write
+read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=results of your own
 	@$(BIN)/python scripts/read_scan.py --image $(call quoted,$(SCAN)) \
+	  $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
 page: env env-export  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own

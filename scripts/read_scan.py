@@ -8,6 +8,7 @@ Reads
     --outline-model    model.pt of train_model, of a network whose only input is the image
     --rating-model     the same, for the task rating (config/rating.yaml)
     --detection-model  the same, for the task detection (config/pasted_nodules.yaml)
+    --models           a folder of results, whose newest models replace the pretrained ones
     --previous         an earlier scan of the same patient, as for --image
 Writes
     --out-folder  findings.csv: the table `scan_findings`, one row per finding;
@@ -25,8 +26,8 @@ Method
     are covered by overlapping windows with Gaussian blending (MONAI). A network trained on crops
     around nodules has seen little else: on a whole scan it also marks vessels and walls.
     A mark is never lost: where no whole nodule can be outlined, it is listed with its place alone.
-    Without --outline-model, the newest models in --results are used or, for patients' scans, those
-    of the reader in the box (workflow/reader); a detector only if no region is given.
+    The pretrained models (workflow/reader) are used unless others are named; a detector only if
+    no region is given. With --outline-model, only the named models are used.
     In an earlier scan, registered with SimpleITK, the same network outlines each nodule again.
     predict_samples respects the split; this script doesn't know it, so use models that weren't
     trained on these patients. To score the output against your own masks, use
@@ -55,7 +56,7 @@ def read_models(args, data_kind: str) -> dict:
 
     models = {}
     if not args.outline_model:
-        newest = newest_models(args.results, data_kind)
+        newest = newest_models(args.models, data_kind)
         if args.point_lps_mm or args.box_lps_mm or args.whole_scan:
             newest["detection"] = None
         for part, path in newest.items():
@@ -105,7 +106,7 @@ def write_results(args, scan, findings: list, folder: Path, **shown):
 def parse_args(argv):
     """Return the parsed flags."""
     flags = "image outline-model? rating-model? detection-model? previous? series-uid="
-    flags += f" results=results overlap=0.25 max-findings=20 threads={os.cpu_count()}"
+    flags += f" models= results=results overlap=0.25 max-findings=20 threads={os.cpu_count()}"
     parser = make_parser(__doc__, flags)
     parser.add_argument("--out-folder", help="default: read_scan/<name of the image> in --results")
     parser.add_argument("--min-probability", type=float, help="of marks (default 0.2)")
@@ -138,6 +139,7 @@ def main(argv=None):
     import torch
 
     from quorum.evaluation.guidelines import add_guidelines, read_guidelines
+    from quorum.prediction.caveats import KNOWN_MISSES
     from quorum.prediction.find_nodules import LEAST, find_nodules
     from quorum.prediction.findings import by_importance, outline_regions, rate_findings
     from quorum.prediction.growth import follow_back
@@ -176,10 +178,12 @@ def main(argv=None):
             follow_back(outlined, *both, model=outline_model, **options)
         add_guidelines([finding.row for finding in outlined], guidelines, len(found))
         about |= {"limits": limits, "is_compared": bool(earlier), "least": detector and least}
+        about["is_searched"] = detector is not None
         about["num_left_out"] = len(found) - len(findings)
         write_results(args, scan, findings, folder, lungs=lungs, models=models, about=about)
     dropped = {"smaller": len(found) - len(findings)}
     log_counts("findings", came_in=len(found), dropped=dropped, went_out=len(findings))
+    print(f"Findings listed: {len(findings)}. {KNOWN_MISSES}")
     print(f"report: {Path(args.out_folder, 'report.html').resolve()}")
 
 

@@ -88,6 +88,11 @@ def test_a_phantom_has_lungs_and_nodules_where_it_says(phantom):
         assert image[z, y, x] > np.median(image[lungs]) + 150
 
 
+def test_a_slice_whose_lung_is_a_diagonal_line_has_no_hull():
+    lungs = np.eye(8, dtype=bool)[None]
+    assert np.array_equal(fill_sides(lungs, 4), lungs)
+
+
 def test_a_scan_without_lungs_is_one_sentence():
     with pytest.raises(InputError, match="no lungs were found"):
         find_lungs(np.full((40, 60, 60), 30, np.int16), SPACING_MM)

@@ -28,6 +28,7 @@ from quorum.evaluation.guidelines import add_guidelines, read_guidelines
 from quorum.evaluation.scores import reference_masks
 from quorum.images.geometry import Geometry
 from quorum.images.scans import read_grid
+from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.findings import measure, outline
 from quorum.prediction.growth import coarse_image, growth_of, register
 from quorum.prediction.lungs import lungs_of
@@ -270,7 +271,7 @@ def test_a_model_that_does_not_fit_is_refused(run, nodule, tmp_path, changes, ph
         predict((None, folder), path, tmp_path / "out", "--whole-scan")
 
 
-def test_without_a_model_the_newest_fitting_ones_in_the_results_are_used(
+def test_models_in_the_results_are_used_only_if_that_folder_is_named(
     run, nodule, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("quorum.prediction.trained.READER", tmp_path / "no reader")
@@ -279,15 +280,17 @@ def test_without_a_model_the_newest_fitting_ones_in_the_results_are_used(
     results = tmp_path / "results"
     place = ["--point-lps-mm", *point_of(cubes, index, click)]
     words = ["--image", str(path), "--results", str(results), "--no-flips", *place]
-    with pytest.raises(InputError, match=r"no network in .* has learned to outline"):
-        read_scan.main([*words, "--out-folder", str(tmp_path / "none")])
+    with pytest.raises(InputError, match=r"no network in .* has learned from patients"):
+        read_scan.main([*words, "--models", str(results), "--out-folder", str(tmp_path / "none")])
     folder = results / "studies" / "mine" / "train_model" / "tiny" / "fold0_seed0"
     shutil.copytree(run[1], folder)
     other = results / "train_model" / "tiny" / "fold1_seed0"
     other.mkdir(parents=True)
     changed_model(run, other / "model.pt", settings={"inputs": "position"})
     shutil.copy(run[1] / "record.json", other)
-    read_scan.main([*words, "--out-folder", str(tmp_path / "out")])
+    with pytest.raises(InputError, match="the pretrained models"):
+        read_scan.main([*words, "--out-folder", str(tmp_path / "none")])
+    read_scan.main([*words, "--models", str(results), "--out-folder", str(tmp_path / "out")])
     made_by = json.loads((tmp_path / "out" / "findings.csv-metadata.json").read_text())["made_by"]
     assert "outline_model:model.pt" in made_by["input_sha256"]
 
@@ -383,6 +386,24 @@ def test_the_page_says_what_the_table_says_and_what_limits_it(run, tmp_path):
     for row in found.to_dict("records"):
         assert f"(mean {row['diameter_mm']:.1f} mm" in page
         assert f"Lung-RADS {row['lung_rads']}" in page
+
+
+@pytest.mark.parametrize("marks", [[], [(70.0, 0, 0, 0.9)]])
+def test_no_report_excludes_cancer(run, tmp_path, monkeypatch, capsys, marks):
+    detector = changed_model(
+        run, tmp_path / "detector.pt", settings={"task": {"name": "detection"}}
+    )
+    table = pd.DataFrame(marks, columns=["x", "y", "z", "probability"])
+    monkeypatch.setattr("quorum.prediction.find_nodules.find_nodules", lambda *_: table)
+    monkeypatch.setattr("quorum.prediction.findings.predict_region", draw_cube)
+    path = chest(tmp_path / "chest.nii.gz")
+    predict(run, path, tmp_path / "out", "--detection-model", str(detector))
+    page = (tmp_path / "out" / "report.html").read_text()
+    impression = page.partition('id="impression"')[2].partition("</p>")[0]
+    assert KNOWN_MISSES in impression
+    assert ("for that finding alone" if marks else "No finding is listed") in impression
+    assert "routine follow-up" not in impression
+    assert KNOWN_MISSES in capsys.readouterr().out
 
 
 def test_a_rating_model_describes_the_findings(run, nodule, tmp_path):

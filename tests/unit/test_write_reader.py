@@ -15,6 +15,8 @@ from quorum.core.files import sha256_file
 from quorum.core.model_files import PARTS, READER, read_model
 from quorum.core.tables import read_table
 from quorum.networks import build_network
+from quorum.prediction.caveats import KNOWN_MISSES
+from quorum.report import TEMPLATES
 from quorum.sources.any_series import open_series
 from quorum.sources.archives import unpack
 from quorum.tasks import make_task
@@ -83,6 +85,13 @@ def test_the_reader_in_the_box_is_small_and_whole():
     assert size <= 10e6
 
 
+def test_the_card_leads_with_real_tumours_measured_with_these_weights():
+    section = (TEMPLATES / "reader_tumours.md").read_text("utf-8")
+    card = (READER / "card.md").read_text("utf-8")
+    assert card[card.index("## ") :].startswith(section)
+    assert sha256_file(READER / "detection.pt") in section
+
+
 def test_a_network_starts_from_the_reader_but_not_to_be_scored_on_its_patients():
     model = read_model(READER / "outline.pt")
     start = {"weights": "reader", "sha256": None, "frozen_steps": 0}
@@ -126,6 +135,8 @@ def test_a_real_scan_is_read_with_one_command(real_data, tmp_path):
     assert found["center_lps_mm"][0] == pytest.approx([57.9, 85.3, -115.0], abs=3)
     assert found["texture"].tolist() == ["solid"]
     assert (tmp_path / "a" / "finding-1.seg.dcm").is_file()
+    evaluations = pydicom.dcmread(tmp_path / "a" / "finding.sr.dcm").ContentSequence[-1]
+    assert evaluations.ContentSequence[0].TextValue == KNOWN_MISSES
 
 
 @pytest.mark.slow

@@ -17,6 +17,7 @@ from quorum import __version__
 from quorum.core.errors import InputError
 from quorum.export.masks import Subject
 from quorum.images.dicom_headers import header_rows
+from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import join_boxes, to_series
 
@@ -32,6 +33,7 @@ NODULE = Code("27925004", "SCT", "Nodule")
 LUNG = Code("39607008", "SCT", "Lung")
 LONG_AXIS = Code("103339001", "SCT", "Long Axis")
 CT_CHEST = Code("24627-2", "LN", "CT Chest")
+EVALUATIONS = Code("C0034375", "UMLS", "Qualitative Evaluations")
 # Attributes that some archives strip but derived objects need, even if empty.
 TYPE_2 = (
     *("PatientName", "PatientID", "PatientBirthDate", "PatientSex", "StudyID", "StudyDate"),
@@ -100,14 +102,17 @@ def write_findings(findings: list, scan, folder: Path):
     is_automatic = all(finding.row["probability"] is not None for finding in findings)
     # The second outline is the nodule up to its edge.
     subjects = [Subject(f"{mark}{name}{run}"[:64], run, is_automatic) for name in ("", "tight, ")]
-    write_dicom(headers_of(headers, first["series_uid"]), subjects, placed, rows, folder)
+    series_headers = headers_of(headers, first["series_uid"])
+    write_dicom(series_headers, subjects, placed, rows, folder, comment=KNOWN_MISSES)
 
 
-def write_dicom(series: list, subjects: list, placed: dict, rows: dict, folder: Path):
+def write_dicom(
+    series: list, subjects: list, placed: dict, rows: dict, folder: Path, *, comment: str = ""
+):
     """Write one series' nodules as SEG, and one SR of their measurements, to a patient's folder.
 
     `series` is from `headers_of`; by nodule, `placed` is from `place_masks` and `rows` from
-    `mask_rows`. Empty masks get no segment.
+    `mask_rows`. Empty masks get no segment. The SR ends with the comment, if there is one.
     """
     segs, groups = [], []
     for number, (sample_id, (masks, start, scan)) in enumerate(placed.items(), 1):
@@ -121,7 +126,7 @@ def write_dicom(series: list, subjects: list, placed: dict, rows: dict, folder: 
         groups += measure_segments(seg, marked, [rows[sample_id][k] for k in shown], sample_id)
     if segs:
         name = next(iter(placed)).split("-")[0]
-        make_report(series, segs, groups).save_as(folder / f"{name}.sr.dcm")
+        make_report(series, segs, groups, comment).save_as(folder / f"{name}.sr.dcm")
 
 
 def on_stored_slices(masks, start, scan) -> np.ndarray:
@@ -223,7 +228,16 @@ def measure_segments(seg, subjects: list, measures: list, sample_id: str) -> lis
     ]
 
 
-def make_report(headers: list, segs: list, groups: list):
+def _comment_item(comment: str) -> highdicom.sr.ContainerContentItem:
+    """Return free text in the container that TID 1500 has for it."""
+    contains = highdicom.sr.RelationshipTypeValues.CONTAINS
+    text = highdicom.sr.TextContentItem(codes.DCM.Comment, comment, relationship_type=contains)
+    container = highdicom.sr.ContainerContentItem(EVALUATIONS, relationship_type=contains)
+    container.ContentSequence = highdicom.sr.ContentSequence([text])
+    return container
+
+
+def make_report(headers: list, segs: list, groups: list, comment: str):
     """Return a measurement report (TID 1500) for the segmentations of one series."""
     series_uid = str(headers[0].SeriesInstanceUID)
     words = [MAKER, series_uid, *sorted(str(seg.SOPInstanceUID) for seg in segs)]
@@ -239,6 +253,8 @@ def make_report(headers: list, segs: list, groups: list):
         imaging_measurements=groups,
         title=codes.DCM.ImagingMeasurementReport,
     )
+    if comment:
+        report[0].ContentSequence.append(_comment_item(comment))
     document = highdicom.sr.Comprehensive3DSR(
         evidence=[*segs, *headers],
         content=report[0],

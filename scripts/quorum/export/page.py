@@ -26,6 +26,7 @@ from quorum.images.image_files import write_volume
 from quorum.images.scans import OUTSIDE_HU
 from quorum.images.whole_series import even_geometry, even_slices
 from quorum.networks import crop_divisors
+from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.find_nodules import LEAST
 from quorum.prediction.lungs import header_of
 from quorum.report import LOOK, PAGE
@@ -86,6 +87,7 @@ def write_page(path: Path, models: dict, settings: dict, files: dict, **values):
     shared = {"guidelines": read_guidelines(), "whole": settings.get("whole")}
     shared["is_phantom"] = any(model["data_kind"] == "phantom" for model in models.values())
     templates = open_templates(PAGE, is_html=True)
+    templates.globals["known_misses"] = KNOWN_MISSES
     templates.get_template(path.name).stream(
         values | shared, version=__version__, page=Markup(bundle("page", {})),
         style=Markup("".join(style.read_text("utf-8") for style in STYLES)),

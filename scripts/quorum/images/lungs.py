@@ -94,12 +94,19 @@ def fill_sides(lungs: np.ndarray, middle: int) -> np.ndarray:
             sizes = np.bincount(labels.ravel())
             sizes[0] = 0
             points = np.argwhere((sizes >= max(MIN_PART * sizes.max(), 1))[labels])
-            if len(points) and (np.ptp(points, 0) > 1).all():
+            if _spans_an_area(points):
                 edges = ConvexHull(points).equations
                 grid = np.indices(labels.shape).reshape(2, -1)
                 inside = (edges[:, :2] @ grid + edges[:, 2:] < 1e-6).all(0)
                 found[:, side] |= inside.reshape(labels.shape)
     return filled
+
+
+def _spans_an_area(points: np.ndarray) -> bool:
+    """Return whether pixels (n, 2) have a hull to fill: Qhull refuses points on one line."""
+    if len(points) == 0 or np.ptp(points, axis=0).min() < 2:
+        return False
+    return bool(np.linalg.matrix_rank(points - points[0]) == 2)
 
 
 def close(mask: np.ndarray, reach_mm: float, spacing_mm) -> np.ndarray:

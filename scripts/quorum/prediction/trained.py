@@ -1,4 +1,4 @@
-"""Find the models that read a scan: the newest in the results, or the reader in the box."""
+"""Find the models that read a scan: the pretrained ones, unless others are named."""
 
 from pathlib import Path
 
@@ -29,32 +29,44 @@ def trained_models(place):
             yield part, path, model
 
 
-def newest_models(results, data_kind: str) -> dict:
-    """Return the path of the newest fitting model for each part; None where there is none.
+def newest_models(place: str | None, data_kind: str) -> dict[str, Path | None]:
+    """Return the path of the model for each part; None where there is none.
 
-    For patients' scans, the reader in the box stands in for what wasn't trained here. InputError if
-    nothing outlines nodules. `data_kind` is that of the scan: phantom or scan.
+    Args:
+        place: A model.pt or a folder that the user named, whose newest fitting models are taken.
+            For patients' scans, the pretrained models stand in for all other parts.
+        data_kind: That of the scan: phantom or scan.
+
+    Raises:
+        InputError: If the named place holds no fitting model, or if nothing outlines nodules.
     """
-    found = dict.fromkeys(PARTS.values())
-    for part, path, model in trained_models(results) if results else ():
-        is_same = (model["data_kind"] == "phantom") == (data_kind == "phantom")
-        if part in found and not found[part] and is_same:
-            found[part] = path
-    for part, path in found.items():
-        boxed = READER / f"{part}.pt"
-        if not path and data_kind != "phantom" and boxed.is_file():
-            found[part] = boxed
-        LOG.info("model for %s: %s", part, found[part] or "none")
-    if not found["outline"] and data_kind == "phantom":
+    is_phantom = data_kind == "phantom"
+    paths: dict[str, Path | None] = dict.fromkeys(PARTS.values())
+    for part, path, model in trained_models(place) if place else ():
+        is_same = (model["data_kind"] == "phantom") == is_phantom
+        if part in paths and not paths[part] and is_same:
+            paths[part] = path
+    if place and not any(paths.values()):
         raise InputError(
-            f"this scan is a phantom, and no network in {results} has learned from phantoms",
-            "a scan of a patient, which the reader in the box can read",
-            "choose another scan, or first run: make run",
+            f"no network in {place} has learned from {'phantoms' if is_phantom else 'patients'}",
+            "a model that finds, outlines or rates nodules in this kind of scan",
+            "name another folder, or none to use the pretrained models",
         )
-    if not found["outline"]:
+    for part, path in paths.items():
+        pretrained = READER / f"{part}.pt"
+        if not path and not is_phantom and pretrained.is_file():
+            paths[part] = pretrained
+        LOG.info("model for %s: %s", part, paths[part] or "none")
+    if not paths["outline"] and is_phantom:
         raise InputError(
-            f"no network in {results} has learned to outline nodules on scans of patients",
-            f"the reader in the box, in {READER}",
+            "this scan is a phantom, and no network that outlines phantoms was named",
+            "a scan of a patient, which the pretrained models can read",
+            "choose another scan, or run `make run` and add MODELS=results",
+        )
+    if not paths["outline"]:
+        raise InputError(
+            "no network that outlines nodules was found",
+            f"the pretrained models, in {READER}",
             "get that folder again, or name a model with --outline-model",
         )
-    return found
+    return paths
