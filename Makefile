@@ -21,7 +21,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page plan status test test-full check-gpu lint viewer docs clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-radiomics run read page plan status test test-full check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
 .DEFAULT_GOAL := help
 
 help:  ## list all commands
@@ -56,10 +56,13 @@ plan: env  ## estimate jobs, hours and disk space of a run
 status: env  ## show progress, failures and time left of a run
 	@$(BIN)/python scripts/show_status.py $(ARGS)
 
-lint: test-env  ## check the style: ruff, snakefmt, snakemake --lint
+lint: test-env lint-js  ## check the style: ruff, snakefmt, snakemake --lint
 	$(BIN)/ruff check .
 	$(BIN)/snakefmt --check Snakefile workflow
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/snakemake --lint
+
+lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
+	$(BIN)/python tests/lint_js.py $(ARGS)
 
 viewer: env  ## download the report's 3D viewer, if `make env` couldn't
 	@$(BIN)/python scripts/fetch_viewer.py

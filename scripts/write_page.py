@@ -21,11 +21,12 @@ from quorum.core.command import LOG, make_parser, run_command
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.model_files import read_model
-from quorum.export.page import networks_of, write_page
+from quorum.export.page import write_page
+from quorum.export.page_models import Model
 from quorum.prediction.trained import newest_models, trained_models
 
 
-def choose_models(place: str | None) -> dict:
+def choose_models(place: str | None) -> dict[str, Model]:
     """Return the page's models by part."""
     data_kind = "scan"
     if place:
@@ -51,9 +52,8 @@ def main(argv=None):
     parser.add_argument("--out-folder", default="results/page", help="folder to write")
     args = parser.parse_args(argv)
     models = choose_models(args.models)
-    networks = networks_of(models, "wasm", "webgpu", "dicom")
     with write_whole_folder(args.out_folder, with_file="index.html") as folder:
-        write_page(folder / "index.html", models, *networks)
+        write_page(folder / "index.html", models)
     print(f"page: {Path(args.out_folder, 'index.html').resolve()}")
 
 

@@ -227,8 +227,8 @@ def test_in_the_report_a_finding_is_removed_outlined_again_and_brought_back(repo
     found = report.evaluate("window.quorum.findings")
     assert_same(found, in_python / "findings.csv")
     scan = report.locator("#scan")
-    report.select_option("#plane", "0")
-    ways = [("look", lambda: scan.press("Enter")), ("look", scan.dblclick), ("add", scan.tap)]
+    report.select_option("#plane", "axial")
+    ways = [("move", lambda: scan.press("Enter")), ("move", scan.dblclick), ("add", scan.tap)]
     for tool, click in ways:
         report.select_option("#tool", tool)
         assert len(after(report, lambda: scan.press("Delete"), "Removed")) == len(found) - 1
@@ -257,7 +257,7 @@ def test_brush_and_eraser_work_in_three_planes(report):
 
     # To the right and up is, in LPS: left and forward, left and to the head, back and to the head.
     for plane, way in enumerate([(1, -1, 0), (1, 0, 1), (0, 1, 1)]):
-        report.select_option("#plane", str(plane))
+        report.select_option("#plane", ("axial", "coronal", "sagittal")[plane])
         report.select_option("#tool", "brush")
         more = after(report, stroke, "Corrected")[0]
         moved = np.subtract(more["center_lps_mm"], first["center_lps_mm"])

@@ -1,8 +1,8 @@
 // The pipeline for one scan: lungs, detection, segmentation, measurements and ratings.
-/** @import { Lungs } from "./lungs.js" */
+/** @import { WholeImageModel } from "./constants.js" */
 /** @import { Networks } from "./networks.js" */
 /** @import { Detection, Nodule } from "./segmentation.js" */
-/** @import { BoxMask, Columns, Finding, Lps, ReportProgress, Scan, Volume } from "./types.js" */
+/** @import { BoxMask, Columns, Finding, Lps, ReportProgress, Scan, Size, Volume } from "./types.js" */
 import { MODELS } from "./constants.js";
 import { detectCandidates } from "./detection.js";
 import { cropVolume, roundPoint, subgrid } from "./geometry.js";
@@ -23,7 +23,6 @@ export class NoduleAnalysis {
   constructor(scan, networks) {
     this.scan = scan;
     this.networks = networks;
-    /** @type {Lungs} */
     this.lungs = segmentLungs(scan, MODELS.detection);
     this.limitations = this.lungs.limitations;
   }
@@ -142,7 +141,7 @@ export class StructureAnalysis {
 
   /**
    * @param {Scan} scan
-   * @param {import("./constants.js").WholeImageModel} model
+   * @param {WholeImageModel} model
    * @param {Networks} networks
    */
   constructor(scan, model, networks) {
@@ -170,7 +169,7 @@ export class StructureAnalysis {
 
   /**
    * @param {BoxMask} mask
-   * @returns {Partial<Columns>}
+   * @returns {Size}
    */
   measure(mask) {
     return measureSize({ ...subgrid(this.scan, mask), data: mask.data });

@@ -1,7 +1,7 @@
-"""The page that shows a scan and corrects its findings: empty, or as read_scan's report.
+"""Write the page that shows a scan and corrects its findings: empty, or as read_scan's report.
 
-A page opened from a disk can't load files beside it, so all is packed into it: the modules of
-workflow/page, the networks, what runs them, and in a report the scan.
+A page that is opened from a disk can't load files beside it, so everything is packed into it: the
+modules of workflow/page, the networks, what runs them, and in a report the scan.
 """
 
 import base64
@@ -9,152 +9,241 @@ import gzip
 import json
 import re
 import tempfile
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import numpy as np
-from jinja2.utils import htmlsafe_json_dumps
+import pydicom
 from markupsafe import Markup
 
 from quorum import __version__
 from quorum.core.command import LOG
 from quorum.core.errors import InputError
-from quorum.datasets.lidc.ratings import SCALES, TEXTURES
+from quorum.datasets.lidc.ratings import SCALES
 from quorum.evaluation.guidelines import read_guidelines
-from quorum.export.onnx import for_page
-from quorum.images.geometry import flip_array
+from quorum.export.page_bundle import bundle_script
+from quorum.export.page_constants import shared_constants
+from quorum.export.page_models import ExportedModels, Model, export_models
+from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import write_volume
-from quorum.images.scans import OUTSIDE_HU
+from quorum.images.scans import OUTSIDE_HU, Scan
 from quorum.images.whole_series import even_geometry, even_slices
-from quorum.networks import crop_divisors
 from quorum.prediction.caveats import KNOWN_MISSES
-from quorum.prediction.find_nodules import LEAST
-from quorum.prediction.lungs import header_of
+from quorum.prediction.findings import Finding
+from quorum.prediction.lungs import Lungs, header_of
 from quorum.report import LOOK, PAGE
 from quorum.report.svg import open_templates
+from quorum.samples.from_files import FULL_SCALE
 from quorum.samples.series_masks import to_series
-from quorum.sources.npm import fetch_packages
-from quorum.tasks.segmentation.calibrate import pick_answer
 
-IMPORT = re.compile(r'^import .* from "\./(\w+)\.js";\n', re.M)
-STYLES = (LOOK / "report.css", LOOK / "charts.css", PAGE / "page.css")
-MARGIN_MM = 20.0  # of the scan around the lungs, in a report
-# What ties a saved DICOM SEG to its study. A report holds no name or id of the patient.
-REFERENCES = ["StudyInstanceUID", "SeriesInstanceUID", "FrameOfReferenceUID", "SOPClassUID",
-              "SOPInstanceUID", "ImagePositionPatient"]  # fmt: skip
-
-
-def settings_of(part: str, model: dict) -> dict:
-    """Return what the page has to know about a model."""
-    settings = model["settings"]
-    found = {name: settings[name] for name in ("crop_vox", "flip_axes")}
-    if part == "whole":
-        found |= {name: model[name] for name in ("spacing_mm", "structures", "thresholds")}
-        return found | {"is_hu": model["image_unit"] == "HU", "window": settings["hu_window"]}
-    found["spacing_mm"] = float(np.min(model["spacing_mm"]))
-    if part == "rating":
-        return found | {"scales": {key: len(SCALES[key]) for key in SCALES}, "textures": TEXTURES}
-    if part == "detection":
-        found["divisor"] = crop_divisors(settings["network"])[0]
-        return found | {"stage_weights": model["stage_weights"], "least": LEAST}
-    answer = pick_answer(model, has_flips=True)
-    if "crf" in answer["postprocess"]:
-        raise InputError(f"{model['experiment']} needs a CRF, which the page lacks",
-                         "other post-processing", "choose another model")  # fmt: skip
-    found |= {"threshold": answer["threshold"], "steps": answer["postprocess"].split("+")}
-    return found | ({} if answer["is_flipped"] else {"flip_axes": []})
+_STYLE_SHEETS = (LOOK / "report.css", LOOK / "charts.css", PAGE / "page.css")
+_WORKERS = ("analysis_worker", "network_worker", "dicom_worker")
+_LUNG_MARGIN_MM = 20.0
+"""A report holds the scan up to this far around the lungs."""
+_MAX_8_BIT_VALUE = 255
+_REFERENCE_KEYWORDS = [
+    "StudyInstanceUID",
+    "SeriesInstanceUID",
+    "FrameOfReferenceUID",
+    "SOPClassUID",
+    "SOPInstanceUID",
+    "ImagePositionPatient",
+]
+"""What ties a saved DICOM SEG to its study. A report holds no name or id of the patient."""
 
 
-def networks_of(models: dict, *packages: str) -> tuple:
-    """Return the models' settings by part, and the files that run them by name."""
-    settings = {part: settings_of(part, model) for part, model in models.items()}
-    files = {f"{part}.onnx": for_page(part, model) for part, model in models.items()}
-    paths = [path for path in fetch_packages(PAGE / "packages.yaml") if path.stem in packages]
-    return settings, files | {path.name: path.read_bytes() for path in paths}
+@dataclass(frozen=True)
+class _DisplayWindow:
+    """A range of values that the viewer shows from black to white."""
+
+    label: str
+    black: float
+    white: float
+    is_default: bool = False
 
 
-def bundle(name: str, found: dict) -> str:
-    """Return a module of the page as one script, after those that it imports."""
-    text = (PAGE / f"{name}.js").read_text("utf-8")
-    for other in IMPORT.findall(text):
-        bundle(other, found)
-    found.setdefault(name, re.sub("^export ", "", IMPORT.sub("", text), flags=re.M))
-    return "\n".join(found.values())
+def write_page(path: Path, models: Mapping[str, Model]) -> None:
+    """Write the page on which users open their own scans.
+
+    Args:
+        path: The HTML file to write.
+        models: By their role, as for `export_models`.
+
+    Raises:
+        InputError: If the page can't run a model, or its libraries can't be downloaded.
+    """
+    exported = export_models(models, libraries=("wasm", "webgpu", "dicom"))
+    context = _page_context(models, exported, scan_files={})
+    _render("index.html", context, path)
 
 
-def write_page(path: Path, models: dict, settings: dict, files: dict, **values):
-    """Write the template of the path's name; settings and files are from `networks_of`."""
-    files |= {f"{name}.js": bundle(name, {}).encode() for name in ("worker", "network", "convert")}
-    shared = {"guidelines": read_guidelines(), "whole": settings.get("whole")}
-    shared["is_phantom"] = any(model["data_kind"] == "phantom" for model in models.values())
-    templates = open_templates(PAGE, is_html=True)
-    templates.globals["known_misses"] = KNOWN_MISSES
-    templates.get_template(path.name).stream(
-        values | shared, version=__version__, page=Markup(bundle("page", {})),
-        style=Markup("".join(style.read_text("utf-8") for style in STYLES)),
-        models=htmlsafe_json_dumps(settings | shared).replace("Infinity", "1e999"),
-        used=[f"{one['experiment']}, {seen_by(one)}" for one in models.values()],
-        parts={name: base64.b64encode(gzip.compress(content, 1, mtime=0)).decode()
-               for name, content in files.items()},
-    ).dump(str(path), "utf-8")  # fmt: skip
+def write_report(
+    path: Path,
+    findings: Sequence[Finding],
+    *,
+    scan: Scan,
+    lungs: Lungs,
+    models: Mapping[str, Model],
+    about: Mapping[str, Any],
+) -> None:
+    """Write the page with a scan and its findings inside, and the findings in words.
 
+    If the networks can't be exported, the report is written without them, with a warning.
 
-def seen_by(model: dict) -> str:
-    return "all patients" if model["fold"] == model["num_folds"] else f"fold {model['fold']}"
-
-
-def write_report(path: Path, findings: list, *, scan, lungs, models: dict, about: dict):
-    """Write the page with a scan and its findings; `about` is what the text says beside them."""
+    Args:
+        path: The HTML file to write.
+        findings: In the order of their ranks.
+        scan: The scan that they were found in.
+        lungs: Its lungs; the report holds only the voxels around them.
+        models: Those that made the findings, by their role.
+        about: What the text of workflow/page/report.html says beside the findings.
+    """
+    models_for_clicks = {role: model for role, model in models.items() if role != "detection"}
     try:
-        for_clicks = {part: one for part, one in models.items() if part != "detection"}
-        settings, files = networks_of(for_clicks, "wasm")
+        exported = export_models(models_for_clicks, libraries=("wasm",))
     except InputError as error:
         LOG.warning("a click in the report won't outline a nodule: %s", error)
-        settings, files = {}, {}
-    grid, rows = even_geometry(scan).canonical(), [finding.row for finding in findings]
-    session = {"name": re.sub(r"\.nii(\.gz)?$", "", about["series_uid"]), "limits": about["limits"]}
-    session |= {"findings": [as_saved(one, grid) for one in findings], "headers": references(scan)}
-    files |= {"scan.nii": around_lungs(scan, lungs), "session.json": json.dumps(session).encode()}
-    outlined = [row for row in rows if row["is_outlined"]]
-    write_page(
-        path, models, settings, files, **about, findings=rows, scales=SCALES,
-        worst=max(outlined, key=importance, default=None), spacing_mm=grid.spacing_mm[0],
-        rated=[row for row in outlined if row["texture"]], num_slices=len(scan.voxels),
-    )  # fmt: skip
+        exported = ExportedModels()
+
+    grid = even_geometry(scan).canonical()
+    # `SavedSession` in workflow/page/session.js
+    session = {
+        "name": re.sub(r"\.nii(\.gz)?$", "", about["series_uid"]),
+        "limits": about["limits"],
+        "findings": [_saved_finding(finding, grid) for finding in findings],
+        "headers": _reference_headers(scan),
+    }
+    scan_files = {
+        "scan.nii": _nifti_around_lungs(scan, lungs),
+        "session.json": json.dumps(session).encode(),
+    }
+
+    rows = [finding.row for finding in findings]
+    segmented_rows = [row for row in rows if row["is_outlined"]]
+    context = {
+        **about,
+        **_page_context(models, exported, scan_files),
+        "findings": rows,
+        "worst": max(segmented_rows, key=_severity, default=None),
+        "rated": [row for row in segmented_rows if row["texture"]],
+        "scales": SCALES,
+        "guidelines": read_guidelines(),
+        "num_slices": len(scan.voxels),
+        "spacing_mm": grid.spacing_mm[0],
+    }
+    _render("report.html", context, path)
 
 
-def importance(row: dict) -> tuple:
-    """Return what makes a finding the worst: its highest possible category, then its diameter."""
-    return row["lung_rads"].split(" or ")[-1], row["diameter_mm"]
+def _render(template_name: str, context: Mapping[str, object], path: Path) -> None:
+    template = open_templates(PAGE, is_html=True).get_template(template_name)
+    template.stream(context).dump(str(path), "utf-8")
 
 
-def as_saved(finding, grid) -> dict:
-    """Return a finding with its outlines on the scan's grid, as save.js has it."""
-    found = dict(finding.row)
+def _page_context(
+    models: Mapping[str, Model], exported: ExportedModels, scan_files: Mapping[str, bytes]
+) -> dict[str, object]:
+    """Return the variables of workflow/page/index.html."""
+    is_phantom = any(model["data_kind"] == "phantom" for model in models.values())
+    constants = shared_constants()
+    constants["MODELS"] = exported.settings
+    constants["IS_TRAINED_ON_PHANTOMS"] = is_phantom
+    workers = {f"{name}.js": bundle_script(name, constants).encode() for name in _WORKERS}
+    files = {**exported.files, **scan_files, **workers}
+    style = "".join(sheet.read_text(encoding="utf-8") for sheet in _STYLE_SHEETS)
+    return {
+        "version": __version__,
+        "is_phantom": is_phantom,
+        "is_for_nodules": "whole" not in models,
+        "known_misses": KNOWN_MISSES,
+        "model_labels": [_model_label(model) for model in models.values()],
+        "display_windows": _display_windows(models.get("whole")),
+        "style": Markup(style),
+        "script": Markup(bundle_script("main", constants)),
+        "embedded_files": {name: _gzip_base64(content) for name, content in files.items()},
+    }
+
+
+def _gzip_base64(content: bytes) -> str:
+    return base64.b64encode(gzip.compress(content, compresslevel=1, mtime=0)).decode()
+
+
+def _model_label(model: Model) -> str:
+    is_final = model["fold"] == model["num_folds"]
+    training_data = "all patients" if is_final else f"fold {model['fold']}"
+    return f"{model['experiment']}, {training_data}"
+
+
+def _display_windows(whole_image_model: Model | None) -> list[_DisplayWindow]:
+    """Return the windows that the user can choose; without a default, the first is shown."""
+    ct_windows = [
+        _DisplayWindow("lung", -1350, 150),
+        _DisplayWindow("soft tissue", -160, 240, is_default=whole_image_model is not None),
+        _DisplayWindow("bone", -450, 1050),
+    ]
+    if whole_image_model is None:
+        return ct_windows
+
+    black, white = whole_image_model["settings"]["hu_window"]
+    training_window = _DisplayWindow("the network’s", black, white)
+    if whole_image_model["image_unit"] == "HU":
+        return [*ct_windows, training_window]
+    highest = _MAX_8_BIT_VALUE if white == _MAX_8_BIT_VALUE else FULL_SCALE
+    return [_DisplayWindow("all values", 0, highest), training_window]
+
+
+def _severity(row: Mapping[str, Any]) -> tuple[str, float]:
+    """Return the key that sorts findings by their highest possible category, then by diameter."""
+    possible_categories = row["lung_rads"].split(" or ")
+    return possible_categories[-1], row["diameter_mm"]
+
+
+def _saved_finding(finding: Finding, grid: Geometry) -> dict[str, object]:
+    """Return a finding with its masks on a grid: `SavedFinding` in workflow/page/session.js."""
+    saved: dict[str, object] = dict(finding.row)
     for name, mask in {"outline": finding.mask, "tight": finding.tight}.items():
-        if mask.any():
-            own = to_series(mask, finding.geometry, grid)
-            digits = (np.uint8(own.mask) + ord("0")).tobytes().decode()
-            found[name] = {"start": [*map(int, own.start)], "shape": own.mask.shape, "mask": digits}
-    return found
+        if not mask.any():
+            continue
+        on_grid = to_series(mask, finding.geometry, grid)
+        digits = on_grid.mask.astype(np.uint8) + ord("0")
+        saved[name] = {
+            "start": [int(position) for position in on_grid.start],
+            "shape": on_grid.mask.shape,
+            "mask": digits.tobytes().decode(),
+        }
+    return saved
 
 
-def references(scan) -> list:
-    """Return the bytes of REFERENCES by tag, for each slice that is a DICOM file of its own."""
-    count = len(scan.rows) if "ImagePositionPatient" in header_of(scan, REFERENCES) else 0
-    headers = [header_of(scan, REFERENCES, k) for k in range(count)]
-    return [{int(one.tag): list("\\".join(map(str, np.ravel(one.value))).encode()) for one in own}
-            for own in headers]  # fmt: skip
+def _reference_headers(scan: Scan) -> list[dict[int, list[int]]]:
+    """Return each slice's attributes as bytes by tag; none unless each slice is a DICOM file."""
+    if "ImagePositionPatient" not in header_of(scan, _REFERENCE_KEYWORDS):
+        return []
+    headers = [header_of(scan, _REFERENCE_KEYWORDS, index) for index in range(len(scan.rows))]
+    return [{int(element.tag): _value_bytes(element) for element in header} for header in headers]
 
 
-def around_lungs(scan, lungs) -> bytes:
-    """Return a scan as NIfTI, with padding instead of what is far from the lungs: it packs well."""
-    own, (_, nearest, is_covered) = even_geometry(scan), even_slices(scan)
-    image, grid = scan.voxels[nearest], own.canonical()
+def _value_bytes(element: pydicom.DataElement) -> list[int]:
+    text = "\\".join(str(value) for value in np.ravel(element.value))
+    return list(text.encode())
+
+
+def _nifti_around_lungs(scan: Scan, lungs: Lungs) -> bytes:
+    """Return a scan as NIfTI, with padding in place of all that is far from the lungs."""
+    geometry = even_geometry(scan)
+    _, nearest_slices, is_covered = even_slices(scan)
+    image = scan.voxels[nearest_slices]
     image[~is_covered] = OUTSIDE_HU
-    image = flip_array(image, own.canonical_flips())
-    ends = np.rint([grid.lps_to_index(end) for end in lungs.box_lps_mm(MARGIN_MM)]).clip(0)
-    for axis, (low, high) in enumerate(ends.astype(int).T):
-        image.swapaxes(0, axis)[:low] = image.swapaxes(0, axis)[high + 1 :] = OUTSIDE_HU
+    image = flip_array(image, geometry.canonical_flips())
+    grid = geometry.canonical()
+
+    corners = [grid.lps_to_index(corner) for corner in lungs.box_lps_mm(_LUNG_MARGIN_MM)]
+    first, last = np.rint(corners).clip(min=0).astype(int)
+    for axis in range(3):
+        slices_along_axis = image.swapaxes(0, axis)
+        slices_along_axis[: first[axis]] = OUTSIDE_HU
+        slices_along_axis[last[axis] + 1 :] = OUTSIDE_HU
+
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "scan.nii")
         write_volume(path, image, grid)
