@@ -186,3 +186,18 @@ export function maskWhere(values, test) {
   }
   return mask;
 }
+
+/**
+ * Return the number of a mask's voxels at each index along an axis.
+ * @param {Uint8Array} mask
+ * @param {Zyx} shape
+ * @param {number} axis
+ */
+export function countAlong(mask, shape, axis) {
+  const stride = stridesOf(shape)[axis];
+  const counts = range(shape[axis]).fill(0);
+  for (let offset = 0; offset < mask.length; offset++) {
+    if (mask[offset]) counts[Math.floor(offset / stride) % shape[axis]]++;
+  }
+  return counts;
+}

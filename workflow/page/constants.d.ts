@@ -67,9 +67,23 @@ export const NORMALIZED_RANGE: number;
 
 export const AIR_BELOW_HU: number;
 export const SOFT_TISSUE_ABOVE_HU: number;
-/** With less enclosed air than this, a scan shows no lungs. */
+/** Gas in the bowel is darker than this; parenchyma isn't. */
+export const GAS_BELOW_HU: number;
+/** A voxel is inside the body if that lies on this many of its four sides. */
+export const MIN_BODY_SIDES: number;
+/** A region's density is judged this far from its walls. */
+export const LUNG_WALL_VOX: number;
+/** At least this fraction of a lung is denser than gas. */
+export const MIN_PARENCHYMA_FRACTION: number;
+/** Every part of the lungs reaches above this fraction of the largest one's volume. */
+export const LUNG_BASE_FRACTION: number;
+/** The neck begins where the air's cross-section falls to this fraction of its largest. */
+export const NECK_AREA_FRACTION: number;
+/** The apices end at most this far above that. */
+export const APEX_HEIGHT_MM: number;
+/** If the largest region like lung is smaller, a scan shows no lungs. */
 export const MIN_LUNG_VOLUME_MM3: number;
-/** Enclosed air is lung if it has this fraction of the largest component's volume. */
+/** Every part of the lungs has this fraction of the largest one's volume. */
 export const MIN_LUNG_VOLUME_FRACTION: number;
 /** In a slice, a component counts for the convex hull if it has this fraction of the largest. */
 export const MIN_LUNG_AREA_FRACTION: number;
@@ -80,8 +94,12 @@ export const LUNG_CROP_MARGIN_MM: number;
 export const LUNG_SPACING_MM: number;
 /** Nodules are segmented up to this far beyond the lungs' convex hulls. */
 export const SEARCH_MARGIN_VOX: number;
-/** A smaller field of view can't hold both lungs. */
-export const MIN_CHEST_WIDTH_MM: number;
+export const MIN_PLAUSIBLE_LUNGS_ML: number;
+export const MAX_PLAUSIBLE_LUNGS_ML: number;
+/** Each side should have this fraction of the lungs' volume. */
+export const MIN_SIDE_FRACTION: number;
+/** With more lung than this on the image's sides, the field of view cuts the lungs. */
+export const MAX_EDGE_AREA_CM2: number;
 /** With more lung than this in the first or last slice, the scan is partial. */
 export const MAX_END_SLICE_AREA_CM2: number;
 export const MAX_THIN_SLICE_SPACING_MM: number;

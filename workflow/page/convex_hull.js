@@ -4,12 +4,13 @@ import { TOLERANCE_VOX } from "./geometry.js";
 /** @typedef {{x: number, y: number}} Pixel */
 
 /**
- * Return each row's first and last pixel in the convex hull; no rows if it is under 3 pixels across.
+ * Return each row's first and last pixel in the convex hull; no rows if the hull is thin or a line.
  * @param {Pixel[]} pixels Sorted by y, then by x.
  * @returns {{y: number, firstX: number, lastX: number}[]}
  */
 export function convexHullRows(pixels) {
   const corners = [...halfHull(pixels), ...halfHull(pixels.toReversed())];
+  if (corners.length < 3) return [];
   const cornersX = corners.map(({ x }) => x);
   const cornersY = corners.map(({ y }) => y);
   const top = Math.min(...cornersY);

@@ -100,8 +100,7 @@ export function fillHoles(mask, shape) {
   // An empty border connects all of the background that isn't enclosed.
   const paddedShape = shape.map((side) => side + 2);
   const padded = crop(mask, shape, { start: [-1, -1, -1], shape: paddedShape });
-  const background = maskWhere(padded, (value) => value === 0);
-  const { labels } = labelComponents(background, paddedShape);
+  const { labels } = labelComponents(invert(padded), paddedShape);
   const outsideLabel = labels[0];
   const filled = maskWhere(labels, (label) => label !== outsideLabel);
   return crop(filled, paddedShape, { start: [1, 1, 1], shape });
@@ -129,6 +128,21 @@ export function dilate(mask, shape, iterations) {
     }
   }
   return dilated;
+}
+
+/**
+ * Return a mask without the voxels that touch its background. The image's edge doesn't erode it.
+ * @param {Uint8Array} mask
+ * @param {Zyx} shape
+ * @param {number} iterations
+ */
+export function erode(mask, shape, iterations) {
+  return invert(dilate(invert(mask), shape, iterations));
+}
+
+/** @param {Uint8Array} mask */
+function invert(mask) {
+  return maskWhere(mask, (value) => value === 0);
 }
 
 /**

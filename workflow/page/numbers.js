@@ -74,3 +74,17 @@ export function logit(probability) {
 export function range(length) {
   return Array.from({ length }, (_, i) => i);
 }
+
+/**
+ * Return the first bin of a histogram at which a fraction of its total is reached.
+ * @param {number[]} counts
+ * @param {number} fraction
+ */
+export function quantileIndex(counts, fraction) {
+  const wanted = fraction * sum(counts);
+  let cumulative = 0;
+  return counts.findIndex((count) => {
+    cumulative += count;
+    return cumulative >= wanted;
+  });
+}

@@ -1,0 +1,234 @@
+// Segment the lungs in a CT by thresholding, as in quorum.images.lungs.
+//
+// Lung is air inside the body that has the density of parenchyma. It may be open to the air outside,
+// through an airway or where the field of view cuts it.
+/** @import { Components } from "./morphology.js" */
+/** @import { ResampledImage } from "./resampling.js" */
+/** @import { Grid, Volume, Zyx } from "./types.js" */
+import { AXES, countAlong, crop, maskWhere, ravelIndex, take } from "./arrays.js";
+import {
+  AIR_BELOW_HU, APEX_HEIGHT_MM, GAS_BELOW_HU, LUNG_BASE_FRACTION, LUNG_CLOSING_RADIUS_MM,
+  LUNG_WALL_VOX, MIN_BODY_SIDES, MIN_LUNG_AREA_FRACTION, MIN_LUNG_VOLUME_FRACTION,
+  MIN_LUNG_VOLUME_MM3, MIN_PARENCHYMA_FRACTION, NECK_AREA_FRACTION, SOFT_TISSUE_ABOVE_HU,
+} from "./constants.js";
+import { convexHullRows } from "./convex_hull.js";
+import { distanceTransform, erode, labelComponents } from "./morphology.js";
+import { clamp, maximum, product, quantileIndex, range } from "./numbers.js";
+
+/**
+ * Return the aerated lungs with their vessels, nodules, bronchi and trachea; null if there are none.
+ * @param {ResampledImage} image In HU, with voxels of about 2 mm.
+ * @returns {Uint8Array | null}
+ */
+export function findLungMask(image) {
+  const { data, shape, spacingMm } = image;
+  const air = maskWhere(data, (hu) => hu < AIR_BELOW_HU);
+  const openAir = connectedToSides(air, shape);
+  const inBody = withinBody(image);
+  const innerAir = maskWhere(air, (isAir, i) => isAir > 0 && (inBody[i] > 0 || !openAir[i]));
+  const regions = labelComponents(innerAir, shape);
+  const sizes = lungLikeSizes(regions, image, inBody);
+  if (maximum(sizes) * product(spacingMm) < MIN_LUNG_VOLUME_MM3) return null;
+
+  const lungs = selectLungs({ labels: regions.labels, sizes }, shape);
+  const isOpen = lungs.some((isLung, offset) => isLung && openAir[offset]);
+  if (isOpen) {
+    // An open airway leads on to the throat and the sinuses.
+    lungs.fill(0, ravelIndex([firstSliceAboveLungs(lungs, image), 0, 0], shape));
+  }
+  return closeGaps(lungs, image);
+}
+
+/**
+ * Return the column with half of the soft tissue on each side. A lung can be missing.
+ * @param {Volume} image
+ */
+export function bodyMidline({ data, shape }) {
+  const softTissue = maskWhere(data, (hu) => hu > SOFT_TISSUE_ABOVE_HU);
+  return quantileIndex(countAlong(softTissue, shape, 2), 0.5);
+}
+
+/**
+ * Return the lungs, each filled up to its convex hull in every slice: a mass at the wall is inside.
+ * @param {Uint8Array} lungs
+ * @param {Grid} grid
+ * @param {number} midline
+ */
+export function fillConvexHulls(lungs, { shape }, midline) {
+  const [depth, height, width] = shape;
+  const sides = [
+    { startX: 0, sideWidth: midline },
+    { startX: midline, sideWidth: width - midline },
+  ];
+  const filled = lungs.slice();
+  for (let z = 0; z < depth; z++) {
+    for (const { startX, sideWidth } of sides) {
+      const box = { start: [z, 0, startX], shape: [1, height, sideWidth] };
+      const pixels = pixelsOfLargeComponents(crop(lungs, shape, box), box.shape);
+      for (const { y, firstX, lastX } of convexHullRows(pixels)) {
+        const rowStart = ravelIndex([z, y, startX], shape);
+        filled.fill(1, rowStart + firstX, rowStart + lastX + 1);
+      }
+    }
+  }
+  return filled;
+}
+
+/**
+ * Return a slice's pixels, row by row, without small components such as the trachea.
+ * @param {Uint8Array} slice
+ * @param {number[]} shape 1, height, width.
+ */
+function pixelsOfLargeComponents(slice, shape) {
+  const width = shape[2];
+  const { labels, sizes } = labelComponents(slice, shape);
+  const minSize = Math.max(1, MIN_LUNG_AREA_FRACTION * maximum(sizes));
+  const pixels = [];
+  for (let offset = 0; offset < labels.length; offset++) {
+    if (sizes[labels[offset]] < minSize) continue;
+    pixels.push({ x: offset % width, y: Math.floor(offset / width) });
+  }
+  return pixels;
+}
+
+/**
+ * Return the components of a mask that touch the image's front, back, right or left.
+ * @param {Uint8Array} mask
+ * @param {Zyx} shape
+ */
+function connectedToSides(mask, shape) {
+  const [depth, height, width] = shape;
+  const { labels, sizes } = labelComponents(mask, shape);
+  const frontAndBack = take(labels, shape, [range(depth), [0, height - 1], range(width)]);
+  const rightAndLeft = take(labels, shape, [range(depth), range(height), [0, width - 1]]);
+  const touchesSide = sizes.map(() => false);
+  for (const label of [...frontAndBack, ...rightAndLeft]) touchesSide[label] = true;
+  return maskWhere(labels, (label) => label > 0 && touchesSide[label]);
+}
+
+/**
+ * Return the voxels that have the body on most sides: in front, behind, left and right.
+ * @param {ResampledImage} image
+ */
+function withinBody({ data, coverage, shape }) {
+  // Beyond the field of view, the image only repeats its rim: that is no body.
+  const softTissue = maskWhere(data, (hu, i) => hu > SOFT_TISSUE_ABOVE_HU && coverage[i] > 0);
+  // The erosion removes the table's shell and blankets.
+  const { labels, sizes } = labelComponents(erode(softTissue, shape, 1), shape);
+  const bodyLabel = sizes.indexOf(maximum(sizes), 1);
+  const numSides = new Uint8Array(data.length);
+
+  /**
+   * Count a side for each voxel of a ray from where it meets the body.
+   * @param {number} start
+   * @param {number} stride
+   * @param {number} length
+   */
+  function castRay(start, stride, length) {
+    let isBehindBody = false;
+    for (let i = 0; i < length; i++) {
+      const offset = start + i * stride;
+      isBehindBody ||= labels[offset] === bodyLabel;
+      if (isBehindBody) numSides[offset]++;
+    }
+  }
+
+  const [depth, height, width] = shape;
+  for (let z = 0; z < depth; z++) {
+    for (let y = 0; y < height; y++) {
+      castRay(ravelIndex([z, y, 0], shape), 1, width);
+      castRay(ravelIndex([z, y, width - 1], shape), -1, width);
+    }
+    for (let x = 0; x < width; x++) {
+      castRay(ravelIndex([z, 0, x], shape), width, height);
+      castRay(ravelIndex([z, height - 1, x], shape), -width, height);
+    }
+  }
+  return maskWhere(numSides, (count, i) => count >= MIN_BODY_SIDES && coverage[i] > 0);
+}
+
+/**
+ * Return the number of voxels of each region of air; 0 for gas, and outside the body.
+ * @param {Components} regions
+ * @param {Volume} image
+ * @param {Uint8Array} inBody
+ */
+function lungLikeSizes({ labels, sizes }, image, inBody) {
+  const air = maskWhere(labels, (label) => label > 0);
+  const core = erode(air, image.shape, LUNG_WALL_VOX);
+  const numInBody = new Int32Array(sizes.length);
+  const numInCore = new Int32Array(sizes.length);
+  const numParenchyma = new Int32Array(sizes.length);
+  for (let offset = 0; offset < labels.length; offset++) {
+    const label = labels[offset];
+    if (label === 0) continue;
+    numInBody[label] += inBody[offset];
+    numInCore[label] += core[offset];
+    if (core[offset] && image.data[offset] > GAS_BELOW_HU) numParenchyma[label]++;
+  }
+  return sizes.map((size, label) => {
+    const isInBody = numInBody[label] > size / 2;
+    const isParenchyma = numParenchyma[label] > MIN_PARENCHYMA_FRACTION * numInCore[label];
+    return isInBody && isParenchyma ? size : 0;
+  });
+}
+
+/**
+ * Return the largest region, and the large ones that reach above its base, as the bowel doesn't.
+ * @param {Components} regions
+ * @param {Zyx} shape
+ */
+function selectLungs({ labels, sizes }, shape) {
+  const largestSize = maximum(sizes);
+  const largestLabel = sizes.indexOf(largestSize);
+  const largest = maskWhere(labels, (label) => label === largestLabel);
+  const baseSlice = quantileIndex(countAlong(largest, shape, 0), LUNG_BASE_FRACTION);
+  const isLung = sizes.map(() => false);
+  for (const label of labels.subarray(ravelIndex([baseSlice, 0, 0], shape))) {
+    isLung[label] = sizes[label] >= MIN_LUNG_VOLUME_FRACTION * largestSize;
+  }
+  return maskWhere(labels, (label) => isLung[label]);
+}
+
+/**
+ * @param {Uint8Array} lungs
+ * @param {Grid} grid
+ */
+function firstSliceAboveLungs(lungs, { shape, spacingMm }) {
+  const areas = countAlong(lungs, shape, 0);
+  const largestArea = maximum(areas);
+  let neck = areas.indexOf(largestArea);
+  while (neck < areas.length && areas[neck] >= NECK_AREA_FRACTION * largestArea) neck++;
+  return neck + Math.ceil(APEX_HEIGHT_MM / spacingMm[0]);
+}
+
+/**
+ * Return a mask closed with a ball, which takes in vessels and nodules.
+ *
+ * The closing works on every other voxel, which takes an eighth of the time.
+ * @param {Uint8Array} mask
+ * @param {Grid} grid
+ */
+function closeGaps(mask, { shape, spacingMm }) {
+  const coarseSpacingMm = spacingMm.map((mm) => 2 * mm);
+  const padding = coarseSpacingMm.map((mm) => Math.ceil(LUNG_CLOSING_RADIUS_MM / mm) + 1);
+  // The edges are repeated, so that a lung that the scan cuts off isn't eroded there.
+  const toCoarse = AXES.map((axis) => {
+    const side = Math.ceil(shape[axis] / 2);
+    return range(side + 2 * padding[axis]).map((i) => 2 * clamp(i - padding[axis], 0, side - 1));
+  });
+  const toFine = AXES.map((axis) =>
+    range(shape[axis]).map((i) => Math.floor(i / 2) + padding[axis]),
+  );
+  const coarseShape = toCoarse.map((indices) => indices.length);
+
+  /** @param {Uint8Array} coarseMask */
+  function farFrom(coarseMask) {
+    const { squaredMm2 } = distanceTransform(coarseMask, coarseShape, coarseSpacingMm);
+    return maskWhere(squaredMm2, (squared) => squared > LUNG_CLOSING_RADIUS_MM ** 2);
+  }
+
+  const outsideDilation = farFrom(take(mask, shape, toCoarse));
+  const closed = take(farFrom(outsideDilation), coarseShape, toFine);
+  return closed.map((value, offset) => value | mask[offset]);
+}
