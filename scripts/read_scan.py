@@ -149,7 +149,8 @@ def main(argv=None):
 
     torch.set_num_threads(args.threads)
     scan, about = open_series(args.image, args.series_uid)
-    models, lungs = read_models(args, about["data_kind"]), lungs_of(scan)
+    models = read_models(args, about["data_kind"])
+    lungs = lungs_of(scan, is_required=not (args.point_lps_mm or args.box_lps_mm))
     outline_model, rating_model, detector = map(models.get, ("outline", "rating", "detection"))
     least = LEAST if args.min_probability is None else args.min_probability
     marks = find_nodules(detector, scan, least) if detector else None

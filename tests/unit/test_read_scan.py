@@ -569,6 +569,14 @@ def test_a_scan_without_lungs_is_refused(run, tmp_path):
         predict(run, path, tmp_path / "out", "--whole-scan")
 
 
+def test_a_click_works_without_lungs_and_the_report_warns(run, tmp_path, monkeypatch):
+    monkeypatch.setattr("quorum.prediction.findings.predict_region", draw_cube)
+    path = chest(tmp_path / "head.nii.gz", has_lungs=False)
+    found = predict(run, path, tmp_path / "out", "--point-lps-mm", "70", "0", "0")
+    assert found["is_outlined"].tolist() == [True]
+    assert "<li>No lungs found" in (tmp_path / "out" / "report.html").read_text()
+
+
 def test_a_ball_has_its_diameter_volume_and_solid_part():
     z, y, x = np.ogrid[-12:13, -12:13, -12:13]
     distance = np.sqrt(z**2 + y**2 + (x / 1.25) ** 2)

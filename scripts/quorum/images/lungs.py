@@ -1,126 +1,243 @@
-"""Find the lungs in a chest CT."""
+"""Find the lungs in a CT. workflow/page/lungs.js does the same in a browser.
+
+The thresholds are choices, checked on public chest and whole-body CTs on a grid of 2 mm.
+"""
 
 import functools
+from collections.abc import Sequence
+from typing import NamedTuple
 
 import edt
 import numpy as np
+from numpy.typing import NDArray
 from scipy import ndimage
 from scipy.spatial import ConvexHull
 
 from quorum.core.errors import InputError
-from quorum.images.geometry import tight_box, whole_geometry
-from quorum.images.scans import read_grid
+from quorum.images.geometry import Geometry, tight_box, whole_geometry
+from quorum.images.scans import Scan, read_grid
+
+Mask = NDArray[np.bool_]
+Image = NDArray[np.int16]
 
 # ASSUME: lung is below -500 HU on a grid of about 2 mm (half-way between lung and soft tissue).
 AIR_HU = -500
-# ASSUME: an adult's lungs have more than 0.5 litres in a chest CT, also if it is cut off; each
-# counted part has at least a tenth of the largest (a collapsed lung, but no bowel gas).
-MIN_VOLUME_MM3, MIN_SHARE = 5e5, 0.1
-# ASSUME: closing by 12 mm includes vessels, and nodules up to that size at the wall; larger ones
-# still have their inner part inside.
-CLOSING_MM = 12.0
 MARGIN_MM = 14.0  # around the lungs
 # ASSUME: soft tissue is above -300 HU (choice)
-SOFT_HU = -300
+_SOFT_HU = -300
+# ASSUME: a lung has the body on three of its four sides, even where the field of view cuts it.
+_MIN_BODY_SIDES = 3
+# ASSUME: two voxels away from its walls, a fifth of a lung is above -925 HU, even with emphysema.
+# Gas in the bowel is not (choice).
+_WALL_VOX = 2
+_GAS_HU = -925
+_MIN_PARENCHYMA_SHARE = 0.2
+# ASSUME: an infant's lungs hold more than 50 ml of air (choice)
+_MIN_VOLUME_MM3 = 5e4
+# ASSUME: every other part of the lungs has a tenth of the largest one's volume, and reaches above
+# that one's lowest quarter, which the bowel doesn't (choice).
+_MIN_VOLUME_SHARE = 0.1
+_BASE_SHARE = 0.25
+# ASSUME: the apices end within 20 mm of where the air's cross-section falls to 4 % of its largest.
+_NECK_AREA_SHARE = 0.04
+_APEX_MM = 20.0
+# ASSUME: closing by 12 mm includes vessels, and nodules up to that size at the wall; larger ones
+# still have their inner part inside.
+_CLOSING_MM = 12.0
 # ASSUME: in an axial slice, parts of a lung have at least a fifth of its largest one; the trachea
 # hasn't (choice).
-MIN_PART = 0.2
+_MIN_AREA_SHARE = 0.2
+
+
+class LungCrop(NamedTuple):
+    """The part of a scan around its lungs. All arrays are (z, y, x)."""
+
+    image_hu: Image
+    lungs: Mask
+    """With everything that a mass at their wall can hide; see `fill_sides`."""
+    coverage: Mask
+    geometry: Geometry
 
 
 @functools.lru_cache(maxsize=2)
-def read_whole(scan, spacing_mm: float) -> tuple:
-    """Return a Scan on a coarse grid: image, int16 [HU], coverage, uint8, and the grid.
+def read_whole(scan: Scan, spacing_mm: float) -> tuple[Image, NDArray[np.uint8], Geometry]:
+    """Return a scan on a coarse grid: the image in HU, its coverage, and the grid.
 
     The last two scans are kept, because reading one takes seconds. Don't change the arrays.
     """
     grid = whole_geometry(scan.raster.geometry, spacing_mm)
-    return *read_grid(scan, grid), grid
+    image_hu, coverage = read_grid(scan, grid)
+    return image_hu, coverage, grid
 
 
-def read_lungs(scan, spacing_mm: float) -> tuple:
-    """Return the part of a Scan around its lungs, on a coarse grid.
+def read_lungs(scan: Scan, spacing_mm: float) -> LungCrop:
+    """Return the part of a scan around its lungs, on a grid of this spacing.
 
-    Returns
-    -------
-    image : int16 (z, y, x) [HU]
-    lungs : bool, same shape
-        With everything that a mass at their wall can hide (see `fill_sides`).
-    coverage : bool, same shape
-    geometry : Geometry
+    Raises:
+        InputError: If the scan shows no lungs.
     """
-    image, coverage, grid = read_whole(scan, float(spacing_mm))
-    lungs = fill_sides(find_lungs(image, grid.spacing_mm), body_middle(image)) & (coverage > 0)
-    part = tight_box(lungs, margin=int(np.ceil(MARGIN_MM / spacing_mm)))
-    geometry = grid.part([(side.start, side.stop) for side in part])
-    return image[part], lungs[part], coverage[part] > 0, geometry
+    image_hu, coverage, grid = read_whole(scan, float(spacing_mm))
+    is_covered = coverage > 0
+    lungs = find_lungs(image_hu, grid.spacing_mm, is_covered)
+    lungs = fill_sides(lungs, body_middle(image_hu)) & is_covered
+    box = tight_box(lungs, margin=int(np.ceil(MARGIN_MM / spacing_mm)))
+    geometry = grid.part([(side.start, side.stop) for side in box])
+    return LungCrop(image_hu[box], lungs[box], is_covered[box], geometry)
 
 
-def find_lungs(image_hu: np.ndarray, spacing_mm) -> np.ndarray:
-    """Return the lungs with their vessels and nodules: bool (z, y, x), like the image [HU].
+def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | None = None) -> Mask:
+    """Return the aerated lungs with their vessels, nodules, bronchi and trachea.
 
-    Air that isn't connected to the sides of the image; bronchi and the trachea are included.
+    Lung is air inside the body that has the density of parenchyma. It may be open to the air
+    outside, through an airway or where the field of view cuts it.
+
+    Args:
+        image_hu: A CT (z, y, x) with voxels of about 2 mm; z points to the head.
+        spacing_mm: Size of a voxel along z, y and x.
+        coverage: Where the scanner measured; by default, everywhere.
+
+    Returns:
+        A mask of the image's shape.
+
+    Raises:
+        InputError: If the image shows no lungs.
     """
-    labels, _ = ndimage.label(image_hu < AIR_HU)
-    sizes = np.bincount(labels.ravel())
-    sides = (labels[:, [0, -1]].ravel(), labels[:, :, [0, -1]].ravel())
-    sizes[np.unique(np.concatenate([[0], *sides]))] = 0
-    if sizes.max() * np.prod(spacing_mm) < MIN_VOLUME_MM3:
+    air = image_hu < AIR_HU
+    open_air = _connected_to_sides(air)
+    if coverage is None:
+        coverage = np.ones(image_hu.shape, bool)
+    # Beyond the field of view, the image only repeats its rim: that is no body.
+    in_body = _within_body((image_hu > _SOFT_HU) & coverage) & coverage
+    labels, _ = ndimage.label(air & (in_body | ~open_air))
+    sizes = _lung_like_sizes(labels, image_hu, in_body)
+    largest_mm3 = sizes.max() * np.prod(spacing_mm)
+    if largest_mm3 < _MIN_VOLUME_MM3:
         raise InputError(
-            f"no lungs were found (the largest enclosed air has "
-            f"{sizes.max() * np.prod(spacing_mm) / 1e3:.0f} ml)",
+            f"no lungs were found (the largest region like lung has {largest_mm3 / 1e3:.0f} ml)",
             "a CT scan of the chest in HU",
-            "choose another series",
+            "choose another series, or give a nodule's place with --point-lps-mm",
         )
-    lungs = (sizes >= MIN_SHARE * sizes.max())[labels]
-    return close(lungs, CLOSING_MM, spacing_mm)
+    lungs = _select_lungs(labels, sizes)
+    if (lungs & open_air).any():
+        # An open airway leads on to the throat and the sinuses.
+        lungs[_first_slice_above_lungs(lungs, spacing_mm[0]) :] = False
+    return _close(lungs, spacing_mm)
 
 
-def body_middle(image_hu: np.ndarray) -> int:
+def body_middle(image_hu: Image) -> int:
     """Return the column in the middle of the body: a lung can be missing."""
-    amount = np.cumsum((image_hu > SOFT_HU).sum((0, 1)))
-    return int(np.searchsorted(amount, amount[-1] / 2))
+    return _quantile_index((image_hu > _SOFT_HU).sum(axis=(0, 1)), 0.5)
 
 
-def fill_sides(lungs: np.ndarray, middle: int) -> np.ndarray:
+def fill_sides(lungs: Mask, middle: int) -> Mask:
     """Return the lungs, each filled up to its convex hull in every axial slice.
 
-    A mass at the wall, or one that divides the lung, is then inside. `middle` is the column between
-    both lungs.
+    A mass at the wall, or one that divides the lung, is then inside.
+
+    Args:
+        lungs: A mask (z, y, x).
+        middle: The column between both lungs.
     """
     filled = lungs.copy()
-    for plane, found in zip(lungs, filled, strict=True):
-        for side in (slice(None, middle), slice(middle, None)):
-            labels, _ = ndimage.label(plane[:, side])
-            sizes = np.bincount(labels.ravel())
-            sizes[0] = 0
-            points = np.argwhere((sizes >= max(MIN_PART * sizes.max(), 1))[labels])
-            if _spans_an_area(points):
-                edges = ConvexHull(points).equations
-                grid = np.indices(labels.shape).reshape(2, -1)
-                inside = (edges[:, :2] @ grid + edges[:, 2:] < 1e-6).all(0)
-                found[:, side] |= inside.reshape(labels.shape)
+    for plane in filled:
+        _fill_hull(plane[:, :middle])
+        _fill_hull(plane[:, middle:])
     return filled
 
 
-def _spans_an_area(points: np.ndarray) -> bool:
-    """Return whether pixels (n, 2) have a hull to fill: Qhull refuses points on one line."""
-    if len(points) == 0 or np.ptp(points, axis=0).min() < 2:
-        return False
-    return bool(np.linalg.matrix_rank(points - points[0]) == 2)
+def _quantile_index(counts: NDArray[np.intp], share: float) -> int:
+    cumulative = np.cumsum(counts)
+    return int(np.searchsorted(cumulative, share * cumulative[-1]))
 
 
-def close(mask: np.ndarray, reach_mm: float, spacing_mm) -> np.ndarray:
-    """Return a mask closed with a ball: gaps narrower than twice the reach are filled.
+def _connected_to_sides(mask: Mask) -> Mask:
+    labels, num_labels = ndimage.label(mask)
+    is_connected = np.zeros(num_labels + 1, bool)
+    is_connected[labels[:, [0, -1], :]] = True
+    is_connected[labels[:, :, [0, -1]]] = True
+    is_connected[0] = False
+    return is_connected[labels]
+
+
+def _within_body(soft_tissue: Mask) -> Mask:
+    """Return the voxels that have the body on most sides: in front, behind, left and right."""
+    # The erosion removes the table's shell and blankets.
+    tissue = ndimage.binary_erosion(soft_tissue, border_value=1)
+    labels, _ = ndimage.label(tissue)
+    body = tissue & (labels == np.bincount(labels[tissue], minlength=1).argmax())
+    num_sides = np.zeros(body.shape, np.uint8)
+    for axis in (1, 2):
+        num_sides += np.logical_or.accumulate(body, axis)
+        num_sides += np.flip(np.logical_or.accumulate(np.flip(body, axis), axis), axis)
+    return num_sides >= _MIN_BODY_SIDES
+
+
+def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) -> NDArray[np.intp]:
+    """Return the number of voxels of each region of air; 0 for gas, and outside the body."""
+    num_labels = labels.max() + 1
+
+    def count(mask: Mask) -> NDArray[np.intp]:
+        return np.bincount(labels[mask], minlength=num_labels)
+
+    air = labels > 0
+    core = ndimage.binary_erosion(air, iterations=_WALL_VOX, border_value=1)
+    sizes = count(air)
+    is_in_body = count(air & in_body) > sizes / 2
+    is_parenchyma = count(core & (image_hu > _GAS_HU)) > _MIN_PARENCHYMA_SHARE * count(core)
+    return np.where(is_in_body & is_parenchyma, sizes, 0)
+
+
+def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp]) -> Mask:
+    """Return the largest region, and the large ones beside it."""
+    areas = (labels == sizes.argmax()).sum(axis=(1, 2))
+    is_above_base = np.zeros(len(sizes), bool)
+    is_above_base[labels[_quantile_index(areas, _BASE_SHARE) :]] = True
+    is_large = sizes >= _MIN_VOLUME_SHARE * sizes.max()
+    return (is_large & is_above_base)[labels]
+
+
+def _first_slice_above_lungs(lungs: Mask, slice_spacing_mm: float) -> int:
+    areas = lungs.sum(axis=(1, 2))
+    neck = int(areas.argmax())
+    while neck < len(areas) and areas[neck] >= _NECK_AREA_SHARE * areas.max():
+        neck += 1
+    return neck + int(np.ceil(_APEX_MM / slice_spacing_mm))
+
+
+def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
+    """Return a mask closed with a ball: gaps narrower than its diameter are filled.
 
     The ball moves on every other voxel, which takes an eighth of the time.
     """
-    reach_vox = [int(np.ceil(reach_mm / step / 2)) + 1 for step in spacing_mm]
+    coarse_spacing_mm = tuple(2 * step for step in spacing_mm)
+    pads = [int(np.ceil(_CLOSING_MM / step)) + 1 for step in coarse_spacing_mm]
     # The ends are repeated, so that a lung that the scan cuts off isn't eroded there.
-    wide = np.pad(mask[::2, ::2, ::2], [(n, n) for n in reach_vox], mode="edge")
+    coarse = np.pad(mask[::2, ::2, ::2], [(pad, pad) for pad in pads], mode="edge")
     # SciPy takes four times as long for whole lungs (but less for nodules, and in 2D).
-    options = {"anisotropy": tuple(2 * np.array(spacing_mm)), "parallel": 1}
-    near = edt.edt(~wide, **options) <= reach_mm
-    closed = edt.edt(near, **options) > reach_mm
-    for axis, (n, side) in enumerate(zip(reach_vox, mask.shape, strict=True)):
-        closed = np.take(closed, np.arange(side) // 2 + n, axis)
+    dilated = edt.edt(~coarse, anisotropy=coarse_spacing_mm, parallel=1) <= _CLOSING_MM
+    closed = edt.edt(dilated, anisotropy=coarse_spacing_mm, parallel=1) > _CLOSING_MM
+    for axis, pad in enumerate(pads):
+        closed = np.take(closed, np.arange(mask.shape[axis]) // 2 + pad, axis)
     return mask | closed
+
+
+def _fill_hull(plane: Mask) -> None:
+    """Fill the convex hull of the large parts of a 2D mask, in place."""
+    if not plane.any():
+        return
+    labels, _ = ndimage.label(plane)
+    sizes = np.bincount(labels[plane])
+    points = np.argwhere((sizes >= _MIN_AREA_SHARE * sizes.max())[labels])
+    if not _spans_an_area(points):
+        return
+    edges = ConvexHull(points).equations
+    pixels = np.indices(plane.shape).reshape(2, -1)
+    distances = edges[:, :2] @ pixels + edges[:, 2:]
+    plane |= (distances < 1e-6).all(axis=0).reshape(plane.shape)
+
+
+def _spans_an_area(points: NDArray[np.intp]) -> bool:
+    """Return whether pixels (n, 2) have a hull to fill: Qhull refuses points on one line."""
+    if np.ptp(points, axis=0).min() < 2:
+        return False
+    return bool(np.linalg.matrix_rank(points - points[0]) == 2)

@@ -22,13 +22,19 @@ MIN_CHEST_MM = 200.0
 # ASSUME: masses reach up to 8 mm beyond their lung's convex hull (a tumour of 39 mm at the wall was
 # outlined with a Dice of 0.91, and of 0.88 with 4 mm)
 BESIDE_VOX = 4
+# ASSUME: an adult's lungs have 1 to 10 litres, and each side at least 15 % of that (choice)
+MIN_PLAUSIBLE_ML = 1000
+MAX_PLAUSIBLE_ML = 10000
+MIN_SIDE_SHARE = 0.15
+# ASSUME: lungs of more than 5 cm2 on the image's sides are cut by the field of view (choice)
+MAX_EDGE_CM2 = 5.0
 
 
 class Lungs(NamedTuple):
     """Both lungs: bool (z, y, x), on this grid, whose axes point to +z, +y, +x.
 
     `middle` is the column in the middle of the body: a lung can be missing. `reach` is where
-    nodules can be: in the lungs' convex hulls or close to them.
+    nodules can be: in the lungs' convex hulls or close to them; anywhere if the lungs are in doubt.
     """
 
     mask: np.ndarray
@@ -55,26 +61,52 @@ class Lungs(NamedTuple):
         return self.geometry.index_to_lps(low), self.geometry.index_to_lps(high)
 
 
-def lungs_of(scan) -> Lungs:
+def lungs_of(scan, *, is_required: bool = True) -> Lungs:
     """Return a scan's lungs; none if it is too small to show both.
 
-    InputError if it is wide enough and shows none.
+    InputError if it is wide enough and shows none, unless they aren't required.
     """
-    image, _, geometry = read_whole(scan, SPACING_MM)
+    image, coverage, geometry = read_whole(scan, SPACING_MM)
     middle = body_middle(image)
     try:
-        lungs = find_lungs(image, geometry.spacing_mm)
+        lungs = find_lungs(image, geometry.spacing_mm, coverage > 0)
     except InputError:
-        if min(image.shape[1:]) * SPACING_MM >= MIN_CHEST_MM:
+        if is_required and min(image.shape[1:]) * SPACING_MM >= MIN_CHEST_MM:
             raise
         return Lungs(np.zeros(image.shape, bool), geometry, middle, np.ones(image.shape, bool))
+    if _doubts(lungs, middle):
+        return Lungs(lungs, geometry, middle, np.ones(image.shape, bool))
     reach = ndimage.binary_dilation(fill_sides(lungs, middle), iterations=BESIDE_VOX)
     return Lungs(lungs, geometry, middle, reach)
 
 
+def _doubts(mask: np.ndarray, middle: int) -> list[str]:
+    """Return why these may not be the patient's whole lungs, a sentence each."""
+    if not mask.any():
+        return ["No lungs found: this looks like a part of a scan, or no chest."]
+    volume_ml = mask.sum() * SPACING_MM**3 / 1000
+    right_share = mask[:, :, :middle].sum() / mask.sum()
+    doubts = []
+    if volume_ml < MIN_PLAUSIBLE_ML:
+        doubts.append(
+            f"Only {volume_ml:.0f} ml of lung were found: a child, a partial scan, collapsed "
+            "lungs, or a mistake. The rest wasn’t searched."
+        )
+    if volume_ml > MAX_PLAUSIBLE_ML:
+        doubts.append(f"Implausible lungs of {volume_ml:.0f} ml: findings may lie outside them.")
+    if min(right_share, 1 - right_share) < MIN_SIDE_SHARE:
+        side = "right" if right_share < 0.5 else "left"
+        doubts.append(
+            f"Little or no aerated lung was found on the {side}: it may be removed, collapsed, or "
+            "filled by fluid or tumour. What holds no air wasn’t searched."
+        )
+    return doubts
+
+
 def limits_of(scan, about: dict, lungs: Lungs) -> list:
     """Return what limits the reading of a scan, a sentence each; `about` is from `open_series`."""
-    spacing_mm, notes = scan.raster.geometry.spacing_mm[0], []
+    spacing_mm = scan.raster.geometry.spacing_mm[0]
+    notes = _doubts(lungs.mask, lungs.middle)
     if round(spacing_mm, 2) > MAX_SPACING_MM:
         notes.append(f"Thick slices, {spacing_mm:.3g} mm apart: small nodules can be missed, and "
                      "volumes are imprecise.")  # fmt: skip
@@ -83,8 +115,9 @@ def limits_of(scan, about: dict, lungs: Lungs) -> list:
            if area > MAX_END_CM2]  # fmt: skip
     if cut:
         notes.append(f"Partial scan: the lungs continue beyond its {' and '.join(cut)} end.")
-    if not lungs.mask.any():
-        notes.append("No lungs found: this looks like a part of a scan.")
+    num_edge_voxels = lungs.mask[:, [0, -1], :].sum() + lungs.mask[:, :, [0, -1]].sum()
+    if num_edge_voxels * SPACING_MM**2 / 100 > MAX_EDGE_CM2:
+        notes.append("The field of view cuts the lungs: a part of them isn’t shown.")
     if about["reason"]:
         notes.append(f"About the series: {about['reason']}.")
     if contrast := header_of(scan, ["ContrastBolusAgent"]).get("ContrastBolusAgent"):

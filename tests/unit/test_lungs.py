@@ -1,0 +1,49 @@
+"""Lungs are found in drawn bodies that are open, cut, small, or hold other air."""
+
+import numpy as np
+import pytest
+
+from quorum.images.lungs import Image, find_lungs
+
+_SPACING_MM = (2.0, 2.0, 2.0)
+_LUNG_HU = -850
+
+
+def _body() -> Image:
+    """Return an abdomen, two lungs, and a head whose throat ends blindly."""
+    image = np.full((130, 60, 90), -1000, np.int16)
+    image[:, 5:55, 5:85] = 30
+    image[40:90, 12:48, 12:40] = _LUNG_HU
+    image[40:90, 12:48, 50:78] = _LUNG_HU
+    image[80:84, 28:32, 40:50] = -1000
+    image[80:125, 28:32, 43:47] = -1000
+    return image
+
+
+@pytest.mark.parametrize("opening", [86, 120], ids=["tracheostomy", "nose"])
+def test_lungs_are_found_behind_an_open_airway(opening: int) -> None:
+    image = _body()
+    image[opening : opening + 3, :30, 43:47] = -1000
+    lungs = find_lungs(image, _SPACING_MM)
+    assert lungs[image == _LUNG_HU].all()
+    assert not lungs[:, :4].any()
+    assert not lungs[105:].any()
+
+
+def test_a_lung_that_the_field_of_view_cuts_is_found() -> None:
+    image = _body()[:, :, :70]
+    lungs = find_lungs(image, _SPACING_MM)
+    assert lungs[image == _LUNG_HU].all()
+    assert not lungs[:, :4].any()
+
+
+@pytest.mark.parametrize("content_hu", [-1000, -800], ids=["gas", "faeces"])
+def test_bowel_is_not_lung(content_hu: int) -> None:
+    image = _body()
+    image[2:30, 12:48, 12:78] = content_hu
+    assert np.array_equal(find_lungs(image, _SPACING_MM), find_lungs(_body(), _SPACING_MM))
+
+
+def test_an_infants_lungs_are_found() -> None:
+    image = _body()[::2, ::2, ::2]
+    assert find_lungs(image, _SPACING_MM)[image == _LUNG_HU].all()
