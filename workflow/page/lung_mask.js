@@ -7,9 +7,19 @@
 /** @import { Grid, Volume, Zyx } from "./types.js" */
 import { AXES, countAlong, crop, maskWhere, ravelIndex, take } from "./arrays.js";
 import {
-  AIR_BELOW_HU, APEX_HEIGHT_MM, GAS_BELOW_HU, LUNG_BASE_FRACTION, LUNG_CLOSING_RADIUS_MM,
-  LUNG_WALL_VOX, MIN_BODY_SIDES, MIN_LUNG_AREA_FRACTION, MIN_LUNG_VOLUME_FRACTION,
-  MIN_LUNG_VOLUME_MM3, MIN_PARENCHYMA_FRACTION, NECK_AREA_FRACTION, SOFT_TISSUE_ABOVE_HU,
+  AIR_BELOW_HU,
+  APEX_HEIGHT_MM,
+  GAS_BELOW_HU,
+  LUNG_BASE_FRACTION,
+  LUNG_CLOSING_RADIUS_MM,
+  LUNG_WALL_VOX,
+  MIN_BODY_SIDES,
+  MIN_LUNG_AREA_FRACTION,
+  MIN_LUNG_VOLUME_FRACTION,
+  MIN_LUNG_VOLUME_MM3,
+  MIN_PARENCHYMA_FRACTION,
+  NECK_AREA_FRACTION,
+  SOFT_TISSUE_ABOVE_HU,
 } from "./constants.js";
 import { convexHullRows } from "./convex_hull.js";
 import { distanceTransform, erode, labelComponents } from "./morphology.js";

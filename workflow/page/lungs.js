@@ -3,8 +3,14 @@
 /** @import { Grid, Lps, Side, Volume } from "./types.js" */
 import { AXES, countAlong, crop } from "./arrays.js";
 import {
-  LUNG_CROP_MARGIN_MM, LUNG_SPACING_MM, MAX_EDGE_AREA_CM2, MAX_END_SLICE_AREA_CM2,
-  MAX_PLAUSIBLE_LUNGS_ML, MAX_THIN_SLICE_SPACING_MM, MIN_PLAUSIBLE_LUNGS_ML, MIN_SIDE_FRACTION,
+  LUNG_CROP_MARGIN_MM,
+  LUNG_SPACING_MM,
+  MAX_EDGE_AREA_CM2,
+  MAX_END_SLICE_AREA_CM2,
+  MAX_PLAUSIBLE_LUNGS_ML,
+  MAX_THIN_SLICE_SPACING_MM,
+  MIN_PLAUSIBLE_LUNGS_ML,
+  MIN_SIDE_FRACTION,
   SEARCH_MARGIN_VOX,
 } from "./constants.js";
 import { coveringGrid, cropVolume, lpsToIndex } from "./geometry.js";
