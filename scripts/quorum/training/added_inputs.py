@@ -2,134 +2,168 @@
 
 The position has three channels:
 
-z   -1 at the lowest slice of the full series, 1 at its highest
-y   LPS y / 200 mm, positive towards the back
-x   LPS x / 200 mm, positive towards the left
+    z   -1 at the lowest slice of the full series, 1 at its highest
+    y   LPS y / 200 mm, positive towards the back
+    x   LPS x / 200 mm, positive towards the left
 
 Clinical data are channels with constant values. The first is 1 and represents the image. A number
 has two channels (whether it is known, and its z-score over the training samples), a text has one
 for each value in the training samples. Zeros mean unknown or left out.
 """
 
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import torch
+from numpy.typing import ArrayLike
+from torch import Tensor
 
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
+from quorum.samples.shards import SampleSet
+from quorum.training.batches import Draw
+from quorum.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
+from quorum.training.store import Store
 
 # ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the
-# chest, about 200 mm from the skin (choice; the cubes come without lung outlines). A chest CT
-# covers the lung from top to bottom, so z is a fraction of the series.
+# chest, about 200 mm from the skin (choice; the cubes come without lung masks). A chest CT covers
+# the lung from top to bottom, so z is a fraction of the series.
 HALF_WIDTH_MM = 200.0
 
 
-def sample_positions(centers_lps_mm, series_uids, *, slices, spacing_mm: float) -> np.ndarray:
-    """Return each sample's position (z, y, x) and its change per voxel: float32 (n, 2, 3)."""
-    ends = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
-    if lacking := sorted(set(series_uids) - set(ends.index)):
-        raise InputError(
-            f"the series {lacking[0]} ({len(lacking)} in all) has no slices in the table",
-            "slices.parquet of the same cohort",
-            "recreate it with list_series",
-        )
-    bottom, top = ends.loc[list(series_uids)].to_numpy().T
-    half_height_mm = np.maximum((top - bottom) / 2, spacing_mm)
-    x, y, z = np.asarray(centers_lps_mm, float).reshape(-1, 3).T
-    place = [(z - (top + bottom) / 2) / half_height_mm, y / HALF_WIDTH_MM, x / HALF_WIDTH_MM]
-    width = np.full_like(half_height_mm, HALF_WIDTH_MM)
-    step = [spacing_mm / half_height_mm, spacing_mm / width, spacing_mm / width]
-    return np.stack([np.stack(place, 1), np.stack(step, 1)], 1).astype(np.float32)
+def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | None) -> None:
+    """Add the column `position` to the samples, if the settings use it as an input.
 
+    Args:
+        samples: The samples; every store made of them afterwards has the column.
+        settings: The experiment's settings.
+        slices: Table `slices`, which says where each series begins and ends.
 
-def add_positions(samples, settings: dict, slices_paths):
-    """Add the column `position`, which becomes input channels, if the plan's inputs need it."""
-    if settings["inputs"] != "position":
+    Raises:
+        InputError: If the table is needed but missing, or lacks a series.
+    """
+    if settings.inputs != "position":
         return
-    if not slices_paths:
+    if slices is None:
         raise InputError(
             "the experiment needs the position as an input, but there is no table of slices",
             "slices.parquet of list_series",
             "add --slices",
         )
     samples.columns["position"] = sample_positions(
-        samples.center_lps_mm,
-        [str(uid) for uid in samples.series_uid],
-        slices=read_table(slices_paths[0], "slices"),
+        samples.columns["center_lps_mm"],
+        [str(uid) for uid in samples.columns["series_uid"]],
+        slices=read_table(slices, "slices"),
         spacing_mm=samples.spacing_mm,
     )
 
 
-def crop_positions(position, shape_vox, draw, crop_vox) -> torch.Tensor:
-    """Return each crop's position, mirrored if it is flipped: float32 (batch, 3)."""
-    sides = torch.tensor([crop_vox, shape_vox], dtype=torch.float32)
-    moved = draw.start + (sides[0] - sides[1]) / 2
-    center, step = position.unbind(1)
-    found = center + moved * step
-    return torch.where(draw.is_flipped, -found, found)
+def sample_positions(
+    centers_lps_mm: ArrayLike, series_uids: Sequence[str], *, slices: pd.DataFrame, spacing_mm: float
+) -> FloatArray:
+    """Return each sample's position (z, y, x) and its change per voxel: float32 (n, 2, 3).
+
+    Raises:
+        InputError: If the table `slices` lacks a series.
+    """
+    ends_mm = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
+    if missing := sorted(set(series_uids) - set(ends_mm.index)):
+        raise InputError(
+            f"the series {missing[0]} ({len(missing)} in all) has no slices in the table",
+            "slices.parquet of the same cohort",
+            "recreate it with list_series",
+        )
+    bottom_mm, top_mm = ends_mm.loc[list(series_uids)].to_numpy().T
+    half_height_mm = np.maximum((top_mm - bottom_mm) / 2, spacing_mm)
+    half_width_mm = np.full_like(half_height_mm, HALF_WIDTH_MM)
+    half_size_mm = np.stack([half_height_mm, half_width_mm, half_width_mm], 1)
+
+    x_mm, y_mm, z_mm = np.asarray(centers_lps_mm, float).reshape(-1, 3).T
+    offset_mm = np.stack([z_mm - (top_mm + bottom_mm) / 2, y_mm, x_mm], 1)
+    return np.stack([offset_mm / half_size_mm, spacing_mm / half_size_mm], 1).astype(np.float32)
 
 
-def with_columns(image, store, draw, crop_vox):
-    """Return images with positions and clinical data as channels, if the store has them."""
-    more = []
+def crop_positions(
+    position: Tensor, shape_vox: Sequence[int], draw: Draw, crop_vox: Sequence[int]
+) -> Tensor:
+    """Return each crop's position, mirrored if it is flipped: float32 (batch, 3).
+
+    Args:
+        position: The samples' rows of `sample_positions`, (batch, 2, 3).
+        shape_vox: Size of the samples.
+        draw: Where the crops begin.
+        crop_vox: Size of the crops.
+    """
+    size_difference = torch.tensor(crop_vox, dtype=torch.float32) - torch.tensor(shape_vox)
+    offset_vox = draw.start + size_difference / 2
+    sample_center, change_per_voxel = position.unbind(1)
+    crop_center = sample_center + offset_vox * change_per_voxel
+    return torch.where(draw.is_flipped, -crop_center, crop_center)
+
+
+def fit_clinical(
+    samples: SampleSet, names: Sequence[str], indices: Sequence[int]
+) -> dict[str, ClinicalColumn]:
+    """Return how each named column becomes channels, fitted on the training samples `indices`.
+
+    Raises:
+        InputError: If a name isn't that of a column with one value per sample.
+    """
+    scalar_columns = sorted(name for name, column in samples.columns.items() if column.ndim == 1)
+    encodings: dict[str, ClinicalColumn] = {}
+    for name in names:
+        check_name(name, scalar_columns, "column of single values", "correct train_model.clinical")
+        encodings[name] = _fit_column(samples.columns[name][list(indices)])
+    return encodings
+
+
+def add_clinical(samples: SampleSet, clinical: Mapping[str, ClinicalColumn]) -> None:
+    """Add the column `clinical` to the samples, if a run uses any clinical data."""
+    if not clinical:
+        return
+    channels: list[Array] = [np.ones((len(samples), 1))]
+    for name, encoding in clinical.items():
+        channels.append(_encode_column(samples.columns[name], encoding))
+    samples.columns["clinical"] = np.concatenate(channels, 1).astype(np.float32)
+
+
+def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:
+    """Return the number of channels of each input, in order: the image, then the columns."""
+    return {"image": 1} | {name: encoding.num_channels for name, encoding in clinical.items()}
+
+
+def append_channels(images: Tensor, store: Store, draw: Draw, crop_vox: Sequence[int]) -> Tensor:
+    """Return crops (batch, channel, z, y, x) with the store's position and clinical data, if any."""
+    values = []
     if "position" in store.columns:
         position = store.columns["position"][draw.sample]
-        more.append(crop_positions(position, store.shape_vox, draw, crop_vox))
+        values.append(crop_positions(position, store.shape_vox, draw, crop_vox))
     if "clinical" in store.columns:
-        more.append(store.columns["clinical"][draw.sample])
-    if not more:
-        return image
-    spread = torch.cat(more, 1).to(image.device)[..., None, None, None]
-    return torch.cat([image, spread.expand(-1, -1, *image.shape[2:])], 1)
+        values.append(store.columns["clinical"][draw.sample])
+    if not values:
+        return images
+    channels = torch.cat(values, 1).to(images.device)[..., None, None, None]
+    return torch.cat([images, channels.expand(-1, -1, *images.shape[2:])], 1)
 
 
-def describe_columns(samples, names: list, indices: list) -> dict:
-    """Return how columns are converted to channels, by name, based on the training samples."""
-    found, single = {}, sorted(key for key, one in samples.columns.items() if one.ndim == 1)
-    for name in names:
-        check_name(name, single, "column of single values", "correct train_model.clinical")
-        chosen = samples.columns[name][indices]
-        if chosen.dtype.kind in "biuf":
-            spread = np.nan_to_num(np.nanstd(chosen.astype(float))) or 1.0
-            mean = np.nan_to_num(np.nanmean(chosen.astype(float)))
-            found[name] = {"mean": float(mean), "spread": float(spread)}
-        else:
-            found[name] = {"values": sorted({str(value) for value in chosen} - {""})}
-    return found
+def _fit_column(values: Array) -> ClinicalColumn:
+    is_numeric = values.dtype.kind in "biuf"
+    if not is_numeric:
+        categories = {str(value) for value in values} - {""}
+        return CategoricalColumn(values=tuple(sorted(categories)))
+    numbers = values.astype(float)
+    mean = float(np.nan_to_num(np.nanmean(numbers)))
+    spread = float(np.nan_to_num(np.nanstd(numbers)))
+    return NumericColumn(mean=mean, spread=spread or 1.0)
 
 
-def widths_of(described: dict) -> dict:
-    """Return the number of channels of each input, in order: the image, then the columns."""
-    return {"image": 1, **{name: len(one.get("values", "12")) for name, one in described.items()}}
-
-
-def add_clinical(samples, described: dict | None):
-    """Add the column `clinical` to a SampleSet if the plan uses it, and so to every store of it."""
-    if not described:
-        return
-    parts = [np.ones((len(samples), 1))]
-    for name, one in described.items():
-        values = samples.columns[name]
-        if "values" in one:
-            parts.append(values.astype(str)[:, None] == np.array(one["values"], str))
-        else:
-            scaled = (values.astype(float) - one["mean"]) / one["spread"]
-            parts.append(np.nan_to_num(np.stack([np.isfinite(scaled), scaled], 1)))
-    samples.columns["clinical"] = np.concatenate(parts, 1).astype(np.float32)
-
-
-def without_each(task, predict, store) -> pd.DataFrame:
-    """Return a network's measures with each input left out in turn, and with none left out."""
-    rows, start = [], task.num_image_channels()
-    for name, width in {"nothing": 0, **widths_of(task.plan["clinical"])}.items():
-        part = slice(start, start + width)
-
-        def predict_without(inputs, *more, part=part):
-            inputs = inputs.clone()
-            inputs[:, part] = 0
-            return predict(inputs, *more)
-
-        measures = task.validate(predict_without, store)
-        rows += [{"left_out": name, "measure": key, "value": v} for key, v in measures.items()]
-        start += width
-    return pd.DataFrame(rows)
+def _encode_column(values: Array, encoding: ClinicalColumn) -> Array:
+    if isinstance(encoding, CategoricalColumn):
+        one_hot: Array = values.astype(str)[:, None] == np.array(encoding.values, str)
+        return one_hot
+    z_scores = (values.astype(float) - encoding.mean) / encoding.spread
+    return np.nan_to_num(np.stack([np.isfinite(z_scores), z_scores], 1))

@@ -1,54 +1,63 @@
-"""Random augmentation of a batch, on the device: intensity, noise, and elastic deformation.
+"""Augment a batch on its device: intensity, noise, and elastic deformation.
 
-Random numbers come from generators seeded by the step's number; see quorum.training.batches.
+The random choices are made beforehand; see `quorum.training.batches.Draw`.
 """
 
-import numpy as np
+from collections.abc import Sequence
+
 import torch
+from torch import Tensor
+from torch.nn import functional
+
+from quorum.training.batches import Draw
 
 
-def draw_displacement(elastic: dict, shape, seeds):
-    """Return displacements of control points [voxels]: (batch, 3, gz, gy, gx), or nothing."""
-    most = elastic["max_displacement_vox"]
-    if most == 0:
-        return torch.empty(0)
-    points = [max(2, side // elastic["grid_vox"] + 1) for side in shape[1:]]
-    drawn = np.random.default_rng(seeds).uniform(-most, most, (shape[0], 3, *points))
-    return torch.from_numpy(drawn.astype(np.float32))
+def deform(places: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
+    """Return where each voxel of the deformed crops comes from.
 
+    The deformation is invertible as long as the displacement is below half the distance between
+    control points.
 
-def bend(places, displacement) -> list:
-    """Return the position of every voxel in the deformed crops: three float32 (batch, z, y, x).
-
-    Invertible, as long as the displacement is below half the distance between control points.
     Source: Simard 2003 (10.1109/ICDAR.2003.1227801), on a coarse grid.
+
+    Args:
+        places: The voxels' coordinates along z, y and x; they broadcast to (batch, z, y, x).
+        displacement: Of the control points [voxels], (batch, 3, gz, gy, gx).
+
+    Returns:
+        The coordinates along z, y and x: three float32 (batch, z, y, x).
     """
-    sides = torch.broadcast_shapes(*(one.shape for one in places))[1:]
-    moved = torch.nn.functional.interpolate(
-        displacement, size=sides, mode="trilinear", align_corners=True
+    crop_vox = torch.broadcast_tensors(*places)[0].shape[1:]
+    field = functional.interpolate(
+        displacement, size=crop_vox, mode="trilinear", align_corners=True
     )
-    return [along + moved[:, axis] for axis, along in enumerate(places)]
+    return [coordinate + field[:, axis] for axis, coordinate in enumerate(places)]
 
 
-def sample_image(images, places, reach: int):
-    """Return crops, stored with `reach` voxels around them, sampled between voxels [HU]."""
-    sides = images.shape[2:]
+def interpolate_image(images: Tensor, places: Sequence[Tensor], margin_vox: int) -> Tensor:
+    """Return the images' values between voxels, float32 (batch, channel, z, y, x).
+
+    Args:
+        images: Crops with a margin on every side.
+        places: The result of `deform`, relative to the crops without their margin.
+        margin_vox: The width of the margin.
+    """
     grid = [
-        (one + reach) * (2 / max(1, side - 1)) - 1 for one, side in zip(places, sides, strict=True)
+        (coordinate + margin_vox) * (2 / max(1, side - 1)) - 1
+        for coordinate, side in zip(places, images.shape[2:], strict=True)
     ]
-    grid = torch.stack(grid[::-1], dim=-1)  # grid_sample expects x, y, z
-    return torch.nn.functional.grid_sample(
-        images.float(), grid, mode="bilinear", padding_mode="border", align_corners=True
+    grid_xyz = torch.stack(grid[::-1], dim=-1)
+    return functional.grid_sample(
+        images.float(), grid_xyz, mode="bilinear", padding_mode="border", align_corners=True
     )
 
 
-def change_intensity(hu, draw, lowest: float):
-    """Scale values above the lowest, shift them, and add noise: float32, same shape."""
+def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
+    """Return float32 images (batch, channel, z, y, x) scaled about `lowest_hu`, shifted and noisy."""
     if draw.scale.any() or draw.shift_hu.any():
-        scale, shift_hu = (
-            one.to(hu.device).view(-1, 1, 1, 1, 1) for one in (draw.scale, draw.shift_hu)
-        )
-        hu = (hu - lowest) * (1 + scale) + lowest + shift_hu
+        scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
+        shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)
+        hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
     if draw.noise_hu > 0:
         generator = torch.Generator(hu.device).manual_seed(draw.noise_seed)
         noise = torch.randn(hu.shape, generator=generator, device=hu.device)
@@ -56,7 +65,7 @@ def change_intensity(hu, draw, lowest: float):
     return hu
 
 
-def normalise(hu, window):
-    """Clip HU to a window and scale it to -1 .. 1; in place, float32."""
+def normalize(hu: Tensor, window: tuple[float, float]) -> Tensor:
+    """Clip a float32 image to a window and scale that to -1 .. 1, in place."""
     lower, upper = window
     return hu.clamp_(lower, upper).sub_((lower + upper) / 2).mul_(2 / (upper - lower))

@@ -1,138 +1,249 @@
-"""Training steps and their batches, as pure functions of (seed, step, rank).
+"""The random choices of each batch, as a pure function of seed, batch number and process.
 
-Batches are drawn on the CPU from a generator seeded by (seed, step, rank), so a resumed run has the
+They are made on the CPU, by generators that are seeded for each batch. So a resumed run has the
 same batches as an uninterrupted one.
 """
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
+from enum import IntEnum
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 import torch
+from numpy.typing import ArrayLike
+from torch import Tensor
 
-from quorum.samples.consensus import reader_indices
-from quorum.training.augmentation import draw_displacement
-from quorum.training.store import Store, StreamedStore, read_each
+from quorum.config.training import ElasticConfig, TrainingConfig
+from quorum.core.arrays import IntArray
+from quorum.training.store import Store, StreamedStore
+from quorum.training.workers import map_in_workers
 
-# Names of independent random streams: additional draws in one don't change the others.
-ORDER, CROPS, NOISE, DROPOUT, ELASTIC, MARKS = range(6)
+if TYPE_CHECKING:
+    from quorum.training.task import AnyTask
+
 AXES = ("z", "y", "x")
-# By `reader_bits` and a number from 0: which reader that is, of those who outlined a sample.
-NTH_READER = np.array([(reader_indices(bits) + [0] * 8)[:8] for bits in range(256)])
+
+_MAX_READERS = 8
 # ASSUME: number of steps that each worker process reads ahead.
-READ_AHEAD = 4
+_PREFETCHED_STEPS = 4
 
 
-class Steps:
-    """The remaining steps of a run, from `first`, each with its number and (store, draw) pairs."""
+def _readers_in(bits: int) -> list[int]:
+    readers = [reader for reader in range(_MAX_READERS) if bits >> reader & 1]
+    return readers + [0] * (_MAX_READERS - len(readers))
 
-    def __init__(self, task, store, seed, ranks=(0, 1), first=0):
-        self.task, self.store, self.seed = task, store, seed
-        self.ranks, self.first = ranks, first
-        self.pins_memory = False
-        if isinstance(store, StreamedStore):
-            # Worker processes can't use CUDA: they read to the CPU, and the run moves each batch.
-            self.store = store.to("cpu")
-            self.pins_memory = torch.device(store.device).type == "cuda"
 
-    def __len__(self):
-        """Return the number of remaining steps."""
-        return self.task.settings["max_steps"] - self.first
+NTH_READER = np.array([_readers_in(bits) for bits in range(2**_MAX_READERS)])
+"""`NTH_READER[reader_bits, n]` is the n-th of the readers who drew a sample; all count from 0."""
 
-    def __getitem__(self, row: int):
-        """Return a step's number and batches."""
-        step, count = self.first + row, self.task.settings["accumulate_batches"]
-        return step, [self.batch(step * count + part) for part in range(count)]
 
-    def batch(self, number: int):
-        """Return batch `number`: a store with its samples, and the draw."""
-        draw = self.task.draw(self.store, seed=self.seed, number=number, ranks=self.ranks)
-        return self.task.read(self.store, draw)
+class Stream(IntEnum):
+    """Independent streams of random numbers: more draws from one don't change the others."""
 
-    def loaded(self, workers: int):
-        """Yield the steps; if samples are streamed, worker processes read them ahead."""
-        num_workers, options = 0, {}
-        if isinstance(self.store, StreamedStore):
-            num_workers = max(1, workers)
-            options = {"prefetch_factor": READ_AHEAD, "pin_memory": self.pins_memory}
-        return read_each(self.__getitem__, range(len(self)), num_workers, **options)
+    ORDER = 0
+    CROPS = 1
+    NOISE = 2
+    DROPOUT = 3
+    ELASTIC = 4
+    PLACES = 5
+    """For a task that moves crops to places of its own choice."""
+
+
+class BatchKey(NamedTuple):
+    """Identifies a batch. All of its randomness follows from this."""
+
+    seed: int
+    """The run's seed."""
+    number: int
+    """How many batches this process had before it."""
+    rank: int = 0
+    """The number of the process."""
+    world_size: int = 1
+    """The number of processes."""
+
+    @property
+    def global_number(self) -> int:
+        """Its number among the batches of all processes."""
+        return self.number * self.world_size + self.rank
+
+    def seeds(self, stream: Stream) -> list[int]:
+        """Return the entropy for one of the batch's generators."""
+        return [self.seed, self.number, self.rank, int(stream)]
+
+    def rng(self, stream: Stream) -> np.random.Generator:
+        """Return one of the batch's generators, in its initial state."""
+        return np.random.default_rng(self.seeds(stream))
+
+    def torch_seed(self, stream: Stream) -> int:
+        """Return the seed for a generator of torch."""
+        return int(np.random.SeedSequence(self.seeds(stream)).generate_state(1)[0])
+
+
+Sampler: TypeAlias = Callable[[Store, int, BatchKey], IntArray]
+"""Chooses the rows of a store for a batch of a given size."""
 
 
 @dataclass
 class Draw:
-    """The samples of a batch, and how each is cropped and augmented."""
+    """The samples of a batch, and how each is cropped and augmented. All tensors are on the CPU."""
 
-    sample: torch.Tensor  # int64 (batch,)
-    start: torch.Tensor  # int64 (batch, 3): first voxel of the crop, (z, y, x)
-    is_flipped: torch.Tensor  # bool (batch, 3)
-    hidden: torch.Tensor  # int64 (batch, 2): slices hidden at the coverage's lower and upper end
-    reader: torch.Tensor  # int64 (batch,), for the target `random_reader`
-    scale: torch.Tensor  # float32 (batch,)
-    shift_hu: torch.Tensor  # float32 (batch,)
+    sample: Tensor
+    """Rows of the store: int64 (batch,)."""
+    start: Tensor
+    """First voxel of each crop, (z, y, x): int64 (batch, 3)."""
+    is_flipped: Tensor
+    """bool (batch, 3)."""
+    hidden: Tensor
+    """Slices to hide at the lower and the upper end of the coverage: int64 (batch, 2)."""
+    reader: Tensor
+    """The reader, from 0, for the target `random_reader`: int64 (batch,)."""
+    scale: Tensor
+    """Relative change of contrast: float32 (batch,)."""
+    shift_hu: Tensor
+    """Shift of the intensities [HU]: float32 (batch,)."""
     noise_hu: float = 0.0
+    """Standard deviation of the added noise [HU]."""
     noise_seed: int = 0
-    # float32 (batch, 3, gz, gy, gx): of control points, in voxels; empty without deformation
-    displacement: torch.Tensor = field(default_factory=lambda: torch.empty(0))
+    displacement: Tensor = field(default_factory=lambda: torch.empty(0))
+    """Of the control points [voxels]: float32 (batch, 3, gz, gy, gx); empty for no deformation."""
 
 
-def plain_draw(sample, start, is_flipped=None) -> Draw:
-    """Return a draw without randomness: the given samples, cropped at `start`."""
-    sample = torch.as_tensor(sample, dtype=torch.int64)
-    zeros = torch.zeros(len(sample))
-    flips = torch.zeros((len(sample), 3), dtype=torch.bool) if is_flipped is None else is_flipped
-    hidden = torch.zeros((len(sample), 2), dtype=torch.int64)
-    start = torch.as_tensor(start, dtype=torch.int64).reshape(len(sample), 3)
-    return Draw(sample, start, flips, hidden, torch.zeros_like(sample), zeros, zeros)
+def plain_draw(
+    sample: ArrayLike | Tensor, start: ArrayLike | Tensor, is_flipped: Tensor | None = None
+) -> Draw:
+    """Return a draw without randomness: the rows `sample`, cropped at `start` (batch, 3)."""
+    rows = torch.as_tensor(sample, dtype=torch.int64)
+    size = len(rows)
+    if is_flipped is None:
+        is_flipped = torch.zeros((size, 3), dtype=torch.bool)
+    return Draw(
+        sample=rows,
+        start=torch.as_tensor(start, dtype=torch.int64).reshape(size, 3),
+        is_flipped=is_flipped,
+        hidden=torch.zeros((size, 2), dtype=torch.int64),
+        reader=torch.zeros_like(rows),
+        scale=torch.zeros(size),
+        shift_hu=torch.zeros(size),
+    )
 
 
-def draw_batch(store: Store, settings: dict, crop_vox, *, seed: int, number: int, ranks=(0, 1)):
-    """Return the draw of batch `number` on rank `ranks[0]` of `ranks[1]`: a pure function."""
-    size = settings["batch_size"]
-    sample = visit_order(len(store), size, seed=seed, number=number, ranks=ranks)
-    if settings["privacy"]["epsilon"]:
-        sample = by_chance(store.columns["patient"].numpy(), size, [seed, number, ranks[0], ORDER])
-        size = len(sample)
-    generator = np.random.default_rng([seed, number, ranks[0], CROPS])
-    spare, most = np.array(store.shape_vox) - crop_vox, np.array(settings["max_shift_vox"])
-    shift = generator.integers(-most, most + 1, (size, 3))
+def sample_by_epoch(store: Store, batch_size: int, key: BatchKey) -> IntArray:
+    """Return the rows of a batch, such that each epoch visits every sample once, in a new order."""
+    visits = key.global_number * batch_size + np.arange(batch_size)
+    epochs, places = np.divmod(visits, len(store))
+    rows = np.empty(batch_size, np.int64)
+    for epoch in np.unique(epochs).tolist():
+        order = np.random.default_rng([key.seed, epoch, int(Stream.ORDER)]).permutation(len(store))
+        rows[epochs == epoch] = order[places[epochs == epoch]]
+    return rows
+
+
+def random_draw(store: Store, rows: IntArray, settings: TrainingConfig, key: BatchKey) -> Draw:
+    """Return random crops and augmentations for some rows of a store."""
+    size = len(rows)
+    rng = key.rng(Stream.CROPS)
+    start = _random_starts(store, rows, settings, rng)
+
+    may_flip = np.array([axis in settings.flip_axes for axis in AXES])
+    is_flipped = (rng.random((size, 3)) < 0.5) & may_flip
+    hidden = rng.integers(0, settings.max_hidden_end_slices + 1, (size, 2))
+
+    num_readers = store.columns["num_readers"].numpy()[rows]
+    reader_bits = store.columns["reader_bits"].numpy()[rows]
+    reader = NTH_READER[reader_bits, (rng.random(size) * num_readers).astype(np.int64)]
+
+    intensity = settings.intensity
+    scale = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_scale)
+    shift_hu = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_shift_hu)
+
+    return Draw(
+        sample=torch.from_numpy(rows),
+        start=torch.from_numpy(start),
+        is_flipped=torch.from_numpy(is_flipped),
+        hidden=torch.from_numpy(hidden),
+        reader=torch.from_numpy(reader),
+        scale=torch.from_numpy(scale),
+        shift_hu=torch.from_numpy(shift_hu),
+        noise_hu=intensity.noise_hu,
+        noise_seed=key.torch_seed(Stream.NOISE),
+        displacement=_random_displacement(settings.elastic, size, settings.train_crop_vox, key),
+    )
+
+
+class Step(NamedTuple):
+    """What one optimizer step needs from the samples."""
+
+    number: int
+    """The number of the step, from 0."""
+    draws: list[tuple[Store, Draw]]
+    """For each of its batches, the result of `Task.read_batch`."""
+
+
+@dataclass
+class Steps:
+    """The steps of a run from `first` on, as a sequence."""
+
+    task: "AnyTask"
+    store: Store
+    seed: int
+    rank: int = 0
+    world_size: int = 1
+    first: int = 0
+
+    def __post_init__(self) -> None:
+        self._pins_memory = False
+        if isinstance(self.store, StreamedStore):
+            # Worker processes can't use CUDA: they read to the CPU, and the run moves each batch.
+            self._pins_memory = torch.device(self.store.device).type == "cuda"
+            self.store = self.store.to("cpu")
+
+    def __len__(self) -> int:
+        return self.task.settings.max_steps - self.first
+
+    def __getitem__(self, index: int) -> Step:
+        step = self.first + index
+        batches_per_step = self.task.settings.accumulate_batches
+        draws = []
+        for number in range(step * batches_per_step, (step + 1) * batches_per_step):
+            key = BatchKey(self.seed, number, self.rank, self.world_size)
+            draws.append(self.task.read_batch(self.store, self.task.sample_batch(self.store, key)))
+        return Step(step, draws)
+
+    def prefetch(self, num_workers: int) -> Iterator[Step]:
+        """Yield the steps. If the samples are streamed, at least one worker reads them ahead."""
+        if not isinstance(self.store, StreamedStore):
+            return map_in_workers(self.__getitem__, range(len(self)), num_workers=0)
+        return map_in_workers(
+            self.__getitem__,
+            range(len(self)),
+            num_workers=max(1, num_workers),
+            prefetch_factor=_PREFETCHED_STEPS,
+            pin_memory=self._pins_memory,
+        )
+
+
+def _random_starts(
+    store: Store, rows: IntArray, settings: TrainingConfig, rng: np.random.Generator
+) -> IntArray:
+    crop_vox = np.array(settings.train_crop_vox)
+    max_shift = np.array(settings.max_shift_vox)
+    spare = np.array(store.shape_vox) - crop_vox
+    shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
+
     # Crops of a sample that is smaller than the others move less, to stay in it.
-    own = np.clip(store.columns["size_vox"].numpy()[sample] - crop_vox, 0, spare)
-    shift = np.rint(shift * (own / np.maximum(spare, 1))).astype(int)
-    start = np.clip(spare // 2 + shift, 0, spare)
-    may_flip = np.array([axis in settings["flip_axes"] for axis in AXES])
-    is_flipped = (generator.random((size, 3)) < 0.5) & may_flip
-    hidden = generator.integers(0, settings["max_hidden_end_slices"] + 1, (size, 2))
-    counts, bits = (store.columns[n].numpy()[sample] for n in ("num_readers", "reader_bits"))
-    reader = NTH_READER[bits, (generator.random(size) * counts).astype(np.int64)]
-    intensity = settings["intensity"]
-    highest = np.float32([[intensity["max_scale"]], [intensity["max_shift_hu"]]])
-    scale, shift_hu = generator.uniform(-1, 1, (2, size)).astype(np.float32) * highest
-    noise_seed = int(np.random.SeedSequence([seed, number, ranks[0], NOISE]).generate_state(1)[0])
-    seeds = [seed, number, ranks[0], ELASTIC]
-    displacement = draw_displacement(settings["elastic"], (size, *crop_vox), seeds)
-    drawn = (sample, start, is_flipped, hidden, reader, scale, shift_hu)
-    return Draw(*map(torch.from_numpy, drawn), intensity["noise_hu"], noise_seed, displacement)
+    spare_in_sample = np.clip(store.columns["size_vox"].numpy()[rows] - crop_vox, 0, spare)
+    shift = np.rint(shift * (spare_in_sample / np.maximum(spare, 1))).astype(int)
+    starts: IntArray = np.clip(spare // 2 + shift, 0, spare)
+    return starts
 
 
-def by_chance(patients, size: int, seeds: list) -> np.ndarray:
-    """Return a batch that each patient is in by chance, independently, `size` of them on average.
-
-    Each is there with one sample. Privacy accounting requires this. `patients` has each sample's.
-    """
-    generator, chosen = np.random.default_rng(seeds), np.zeros(0, int)
-    order = generator.permutation(len(patients))
-    one_each = order[np.unique(patients[order], return_index=True)[1]]
-    # ASSUME: an empty batch is drawn again; with 16 patients on average, it is one in 9 million.
-    while not len(chosen):
-        chosen = one_each[generator.random(len(one_each)) < size / len(one_each)]
-    return chosen
-
-
-def visit_order(num_samples: int, size: int, *, seed: int, number: int, ranks) -> np.ndarray:
-    """Return which samples batch `number` visits: int64 (size,)."""
-    visits = (number * ranks[1] + ranks[0]) * size + np.arange(size)
-    epochs, places = np.divmod(visits, num_samples)
-    orders = {
-        epoch: np.random.default_rng([seed, epoch, ORDER]).permutation(num_samples)
-        for epoch in set(epochs.tolist())
-    }
-    return np.array([orders[e][p] for e, p in zip(epochs.tolist(), places.tolist(), strict=True)])
+def _random_displacement(
+    elastic: ElasticConfig, batch_size: int, crop_vox: tuple[int, ...], key: BatchKey
+) -> Tensor:
+    limit = elastic.max_displacement_vox
+    if limit == 0:
+        return torch.empty(0)
+    num_points = [max(2, side // elastic.grid_vox + 1) for side in crop_vox]
+    displacement = key.rng(Stream.ELASTIC).uniform(-limit, limit, (batch_size, 3, *num_points))
+    return torch.from_numpy(displacement.astype(np.float32))

@@ -1,148 +1,219 @@
 """Cut crops out of a store on its device, with the same indices for image and masks."""
 
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import torch
+from torch import Tensor
 
+from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.training.added_inputs import with_columns
-from quorum.training.augmentation import bend, change_intensity, normalise, sample_image
+from quorum.training.added_inputs import append_channels
+from quorum.training.augmentation import change_intensity, deform, interpolate_image, normalize
 from quorum.training.batches import Draw, plain_draw
 from quorum.training.store import Store, StreamedStore
 
-BATCH = 8
+EVALUATION_BATCH_SIZE = 8
+"""Crops per batch outside training."""
 
 
-def training_crop(settings: dict) -> tuple:
-    """Return the size of training crops: (z, y, x) in voxels."""
-    return tuple(settings["training_crop_vox"] or settings["crop_vox"])
+class Crops(NamedTuple):
+    """A batch of crops."""
+
+    inputs: Tensor
+    """The image scaled to -1 .. 1, then the added inputs: float32 (batch, channel, z, y, x)."""
+    masks: dict[str, Tensor]
+    """The store's arrays besides image and coverage, by name: (batch, .., z, y, x)."""
+    is_valid: Tensor
+    """Which voxels are covered and not hidden: bool (batch, z, y, x)."""
 
 
-def check_size(settings: dict, shape_vox):
-    """Raise an InputError if a crop is larger than the samples."""
-    if any(side > whole for side, whole in zip(settings["crop_vox"], shape_vox, strict=True)):
+class CenterCrops(NamedTuple):
+    """Some samples of a store, and the fields of their central `Crops`."""
+
+    part: Store
+    inputs: Tensor
+    masks: dict[str, Tensor]
+    is_valid: Tensor
+
+
+def check_size(settings: TrainingConfig, shape_vox: Sequence[int]) -> None:
+    """Check that the crop fits into samples of this size (z, y, x).
+
+    Raises:
+        InputError: If it doesn't.
+    """
+    if any(side > whole for side, whole in zip(settings.crop_vox, shape_vox, strict=True)):
         raise InputError(
-            f"the crop {list(settings['crop_vox'])} is larger than the samples, {list(shape_vox)}",
+            f"the crop {list(settings.crop_vox)} is larger than the samples, {list(shape_vox)}",
             "a crop that fits into the stored samples",
             "reduce train_model.crop_vox, or increase make_samples.shape_vox",
         )
 
 
-def middle_crops(store, settings: dict, *, flip=(False, False, False)):
-    """Yield the samples' central crops in batches: the samples, and the results of `cut_batch`."""
-    crop_vox = tuple(settings["crop_vox"])
-    middle = [(whole - side) // 2 for whole, side in zip(store.shape_vox, crop_vox, strict=True)]
-    for first in range(0, len(store), BATCH):
-        part = store.part(first, min(first + BATCH, len(store)))
-        flips = torch.tensor([list(flip)] * len(part))
-        draw = plain_draw(torch.arange(len(part)), [middle] * len(part), flips)
-        yield part, *cut_batch(*read_crops(part, draw, crop_vox), crop_vox, settings)
+def center_crops(
+    store: Store, settings: TrainingConfig, *, flip: Sequence[bool] = (False, False, False)
+) -> Iterator[CenterCrops]:
+    """Yield the central `crop_vox` of all samples in batches, flipped along (z, y, x) if asked."""
+    crop_vox = settings.crop_vox
+    start = [(whole - side) // 2 for whole, side in zip(store.shape_vox, crop_vox, strict=True)]
+    for first in range(0, len(store), EVALUATION_BATCH_SIZE):
+        part = store.part(first, min(first + EVALUATION_BATCH_SIZE, len(store)))
+        is_flipped = torch.tensor([list(flip)] * len(part))
+        draw = plain_draw(torch.arange(len(part)), [start] * len(part), is_flipped)
+        loaded, loaded_draw = read_crops(part, draw, crop_vox)
+        yield CenterCrops(part, *crop_batch(loaded, loaded_draw, crop_vox, settings))
 
 
-def read_crops(store, draw: Draw, crop_vox) -> tuple:
-    """Return a store with only a draw's crops, and the draw for it; in memory, both unchanged."""
+def read_crops(store: Store, draw: Draw, crop_vox: Sequence[int]) -> tuple[Store, Draw]:
+    """Return a store that has a draw's crops in memory, and the draw that refers to it."""
     if not isinstance(store, StreamedStore):
         return store, draw
-    reach = reach_of(draw)
-    boxes = torch.stack([draw.start - reach, draw.start + torch.tensor(crop_vox) + reach], 1)
-    found = store.crops(draw.sample, boxes, torch.stack(visible_box(store, draw), 1))
-    return found, replace(draw, sample=torch.arange(len(found)))
+    margin = _deformation_margin(draw)
+    lower = draw.start - margin
+    upper = draw.start + torch.tensor(crop_vox) + margin
+    boxes = torch.stack([lower, upper], 1)
+    visible_boxes = torch.stack(_visible_box(store, draw), 1)
+    loaded = store.read_boxes(draw.sample, boxes, visible_boxes)
+    return loaded, replace(draw, sample=torch.arange(len(loaded)))
 
 
-def reach_of(draw: Draw) -> int:
-    """Return how many voxels around the crops are needed to deform them."""
-    return int(draw.displacement.abs().max().ceil()) if draw.displacement.numel() else 0
+def crop_batch(
+    store: Store, draw: Draw, crop_vox: Sequence[int], settings: TrainingConfig
+) -> Crops:
+    """Cut a draw's crops out of a store, and augment them.
 
-
-def cut_batch(store: Store, draw: Draw, crop_vox, settings: dict):
-    """Cut a batch out of the store, with the same indices for image and masks.
-
-    Return the inputs, float32 (batch, channel, z, y, x), -1 to 1; the other arrays by name; and
-    which voxels are covered and not hidden. Others repeat the nearest of these, so that the image
+    Where the image isn't covered or is hidden, it repeats the nearest valid voxel, so that it
     reveals as little as possible about its coverage.
     """
-    arrays, device = store.arrays, store.arrays["image"].device
-    sample, shape_vox = draw.sample.to(device), arrays["image"].shape[-3:]
-    *visible, low, high, first = corners_of(store, draw).to(device)
-    flips, steps = by_axis(draw.is_flipped).to(device), steps_along(crop_vox, device)
-    places = [torch.where(flip, one.flip(0), one) for flip, one in zip(flips, steps, strict=True)]
+    images = store.arrays["image"]
+    cropper = _Cropper(store, draw, images.device)
+    places = _flipped_coordinates(crop_vox, draw.is_flipped, images.device)
+
     if draw.displacement.numel():
-        bent, reach = bend(places, draw.displacement.to(device)), reach_of(draw)
-        around = [one - reach for one in steps_along([n + 2 * reach for n in crop_vox], device)]
-        index = flat_index(around, visible, first, shape_vox)
-        hu = sample_image(gather(arrays["image"], sample, index), bent, reach)
-        places = [one.round().long() for one in bent]
+        margin = _deformation_margin(draw)
+        padded_vox = [side + 2 * margin for side in crop_vox]
+        padded_places = [axis - margin for axis in _coordinates(padded_vox, images.device)]
+        padded = cropper.gather(images, cropper.flat_index(padded_places, cropper.visible))
+        deformed = deform(places, draw.displacement.to(images.device))
+        hu = interpolate_image(padded, deformed, margin)
+        places = [coordinate.round().long() for coordinate in deformed]
     else:
-        index = flat_index(places, visible, first, shape_vox)
-        hu = gather(arrays["image"], sample, index).float()
-    index = flat_index(places, (low, high), first, shape_vox)
-    masks = {name: gather(one, sample, index) for name, one in arrays.items() if name != "image"}
-    counts = is_between(places, visible) & masks.pop("coverage").bool()
-    if settings["inputs"] == "coverage":
-        inputs = counts[:, None].float() * 2 - 1
+        hu = cropper.gather(images, cropper.flat_index(places, cropper.visible)).float()
+
+    index = cropper.flat_index(places, cropper.whole)
+    masks = {
+        name: cropper.gather(array, index)
+        for name, array in store.arrays.items()
+        if name != "image"
+    }
+    is_valid = cropper.visible.contains(places) & masks.pop("coverage").bool()
+
+    if settings.inputs == "coverage":
+        inputs = is_valid[:, None].float() * 2 - 1
     else:
-        window = settings["hu_window"]
-        inputs = normalise(change_intensity(hu, draw, window[0]), window)
-    return with_columns(inputs, store, draw, crop_vox), masks, counts
+        window = settings.hu_window
+        inputs = normalize(change_intensity(hu, draw, lowest_hu=window[0]), window)
+    return Crops(append_channels(inputs, store, draw, crop_vox), masks, is_valid)
 
 
-def visible_box(store, draw: Draw) -> tuple:
-    """Return the corners (batch, 3) of what remains, at least half, after hiding end slices."""
+class _Box(NamedTuple):
+    """One box per crop. Corners are int64 (3, batch, 1, 1, 1); `upper` is past the last voxel."""
+
+    lower: Tensor
+    upper: Tensor
+
+    def contains(self, places: Sequence[Tensor]) -> Tensor:
+        z, y, x = (
+            (places[axis] >= self.lower[axis]) & (places[axis] < self.upper[axis])
+            for axis in range(3)
+        )
+        return z & (y & x)
+
+
+class _Cropper:
+    """Looks up voxels of a draw's samples by their coordinates within the crops.
+
+    As all coordinates are relative to the crops, crops that were read alone give exactly the same
+    numbers as whole samples in memory.
+    """
+
+    def __init__(self, store: Store, draw: Draw, device: torch.device) -> None:
+        origin = torch.zeros_like(draw.start)
+        end = origin + torch.tensor(store.shape_vox)
+        has_only_crops = "corner" in store.columns
+        stored_origin = store.columns["corner"][draw.sample] if has_only_crops else origin
+        corners = [*_visible_box(store, draw), origin, end, stored_origin]
+        # One copy to the device for all of them.
+        relative = torch.stack([_by_axis(corner - draw.start) for corner in corners]).to(device)
+
+        self.visible = _Box(relative[0], relative[1])
+        self.whole = _Box(relative[2], relative[3])
+        self._stored_origin = relative[4]
+        self._stored_vox = store.arrays["image"].shape[-3:]
+        self._rows = draw.sample.to(device)
+
+    def flat_index(self, places: Sequence[Tensor], box: _Box) -> Tensor:
+        """Return the nearest voxels in a box, in a flattened volume: int32 (batch, z, y, x)."""
+        z, y, x = (self._stored_coordinate(places[axis], box, axis) for axis in range(3))
+        _, height, width = self._stored_vox
+        return z * (height * width) + (y * width + x)
+
+    def gather(self, array: Tensor, index: Tensor) -> Tensor:
+        """Return the values of an array (n, .., z, y, x) at a `flat_index`: (batch, .., z, y, x)."""
+        channel_shape = array.shape[1:-3]
+        num_channels = channel_shape.numel()
+        channels = torch.arange(num_channels, device=self._rows.device)
+        volume_starts = (self._rows[:, None] * num_channels + channels) * self._stored_vox.numel()
+        # 32 bits are enough for 8,000 cubes.
+        dtype = torch.int32 if array.numel() < 1 << 31 else torch.int64
+        flat = volume_starts.to(dtype)[:, :, None, None, None] + index[:, None].to(dtype)
+        values = array.reshape(-1).index_select(0, flat.reshape(-1))
+        return values.view(len(self._rows), *channel_shape, *index.shape[1:])
+
+    def _stored_coordinate(self, coordinate: Tensor, box: _Box, axis: int) -> Tensor:
+        in_box = torch.minimum(torch.maximum(coordinate, box.lower[axis]), box.upper[axis] - 1)
+        stored = (in_box - self._stored_origin[axis]).clamp(0, self._stored_vox[axis] - 1)
+        # 32 bits take a quarter of the time.
+        return stored.to(torch.int32)
+
+
+def _deformation_margin(draw: Draw) -> int:
+    """Return how many voxels around the crops are needed to deform them."""
+    if not draw.displacement.numel():
+        return 0
+    return int(draw.displacement.abs().max().ceil())
+
+
+def _visible_box(store: Store, draw: Draw) -> tuple[Tensor, Tensor]:
+    """Return the corners (batch, 3) of what remains of the coverage after hiding end slices."""
     box = store.columns["coverage_box"][draw.sample].long()
-    lower, upper = box[:, :3].clone(), box[:, 3:].clone()
+    lower = box[:, :3].clone()
+    upper = box[:, 3:].clone()
     # ASSUME: hidden ends leave at least half of the slices (a nodule of 3 slices stays a nodule).
-    most = (upper[:, 0] - lower[:, 0]) // 4
-    lower[:, 0] += torch.minimum(draw.hidden[:, 0], most)
-    upper[:, 0] -= torch.minimum(draw.hidden[:, 1], most)
+    max_hidden = (upper[:, 0] - lower[:, 0]) // 4
+    lower[:, 0] += torch.minimum(draw.hidden[:, 0], max_hidden)
+    upper[:, 0] -= torch.minimum(draw.hidden[:, 1], max_hidden)
     return lower, upper
 
 
-def corners_of(store, draw: Draw):
-    """Return corners relative to the crops: int64 (5, 3, batch, 1, 1, 1).
-
-    They are the lower and upper one of the visible part, those of the sample, and the lower one of
-    what the store has of it. As all places are relative, crops that were read alone give exactly
-    the same numbers as samples in memory.
-    """
-    begin = torch.zeros_like(draw.start)
-    held = store.columns["corner"][draw.sample] if "corner" in store.columns else begin
-    corners = *visible_box(store, draw), begin, begin + torch.tensor(store.shape_vox), held
-    return torch.stack([by_axis(corner - draw.start) for corner in corners])
-
-
-def by_axis(values):
-    """Return values (batch, 3) along z, y and x apart: (3, batch, 1, 1, 1)."""
+def _by_axis(values: Tensor) -> Tensor:
+    """Turn (batch, 3) into (3, batch, 1, 1, 1), which broadcasts with coordinates."""
     return values.T[..., None, None, None]
 
 
-def steps_along(sides, device) -> list:
-    """Return the voxels along z, y and x from 0: int64 (z, 1, 1), (y, 1) and (x,)."""
-    z, y, x = (torch.arange(side, device=device) for side in sides)
+def _coordinates(shape_vox: Sequence[int], device: torch.device) -> list[Tensor]:
+    """Return the voxels' coordinates along z, y and x: int64 (z, 1, 1), (y, 1) and (x,)."""
+    z, y, x = (torch.arange(side, device=device) for side in shape_vox)
     return [z[:, None, None], y[:, None], x]
 
 
-def is_between(places, corners):
-    """Return whether places are between two corners: bool (batch, z, y, x)."""
-    z, y, x = ((one >= a) & (one < b) for one, a, b in zip(places, *corners, strict=True))
-    return z & (y & x)
-
-
-def flat_index(places, corners, first, shape_vox):
-    """Return the index into flattened arrays, int32 (batch, z, y, x), of places between corners."""
-    # 32 bits take a quarter of the time.
-    z, y, x = (
-        (torch.minimum(torch.maximum(one, a), b - 1) - c).clamp(0, side - 1).to(torch.int32)
-        for one, a, b, c, side in zip(places, *corners, first, shape_vox, strict=True)
-    )
-    return z * (shape_vox[1] * shape_vox[2]) + (y * shape_vox[2] + x)
-
-
-def gather(array, sample, index):
-    """Return the values (batch, .., z, y, x) of samples at an index (batch, z, y, x) into each."""
-    channels, volume = array.shape[1:-3].numel(), array.shape[-3:].numel()
-    first = sample[:, None] * channels + torch.arange(channels, device=sample.device)
-    # 32 bits are enough for 8,000 cubes.
-    width = torch.int32 if array.numel() < 1 << 31 else torch.int64
-    flat = (first * volume).to(width)[:, :, None, None, None] + index[:, None].to(width)
-    found = array.reshape(-1).index_select(0, flat.reshape(-1))
-    return found.view(len(sample), *array.shape[1:-3], *index.shape[1:])
+def _flipped_coordinates(
+    crop_vox: Sequence[int], is_flipped: Tensor, device: torch.device
+) -> list[Tensor]:
+    flips = _by_axis(is_flipped).to(device)
+    return [
+        torch.where(flips[axis], coordinate.flip(0), coordinate)
+        for axis, coordinate in enumerate(_coordinates(crop_vox, device))
+    ]

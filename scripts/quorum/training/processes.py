@@ -1,7 +1,4 @@
-"""The processes of a run: how they start and communicate, and limits on their memory and time.
-
-Exceeded limits become one-line errors.
-"""
+"""The processes of a run: how they start and communicate, and one-line errors if one is lost."""
 
 import contextlib
 import logging
@@ -10,143 +7,85 @@ import os
 import signal
 import sys
 import warnings
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from datetime import timedelta
+from typing import TYPE_CHECKING, TypeVar, cast
 
-import psutil
 import torch
+from torch import Tensor
 
 from quorum.core.errors import InputError
 from quorum.training.devices import choose_device
 
-SIGNS = ("can't allocate memory", "not enough memory", "out of memory", "could not create a memory")
-MEGABYTE = 2**20
-# ASSUME: a worker process that returns no sample for 15 minutes never will (choice).
-SAMPLES_S = 900.0
-# ASSUME: same for another process of the same run; each waits for the slowest one at every step.
-PEERS = timedelta(minutes=30)
-PEER_SIGNS = ("gloo", "NCCL", "c10d")
+if TYPE_CHECKING:
+    from lightning_fabric import Fabric
+
 # Named, because Python's default differs by version. A fork shares the samples and starts at once,
 # but macOS' system libraries don't survive it, and Windows has none.
 START_METHOD = "fork" if sys.platform == "linux" else "spawn"
 
+# ASSUME: a worker process that returns no sample for 15 minutes never will (choice).
+WORKER_TIMEOUT_S = 900.0
+# ASSUME: same for another process of the same run; each waits for the slowest one at every step.
+PEER_TIMEOUT = timedelta(minutes=30)
 
-def is_out_of_memory(error: BaseException) -> bool:
-    """Return whether an error means that memory ran out, on a GPU or a CPU."""
-    if isinstance(error, MemoryError | torch.OutOfMemoryError):
-        return True
-    return isinstance(error, RuntimeError) and any(sign in str(error).lower() for sign in SIGNS)
-
-
-def memory_mb(device: str) -> tuple:
-    """Return the free and total memory of a device [MiB]."""
-    if device == "cpu":
-        memory = psutil.virtual_memory()
-        free, whole = memory.available, memory.total
-    else:
-        free, whole = torch.cuda.mem_get_info()
-    return free // MEGABYTE, whole // MEGABYTE
+_BACKEND_NAMES = ("gloo", "NCCL", "c10d")
+_Value = TypeVar("_Value")
 
 
-def used_mb() -> int:
-    """Return the memory used by this process [MiB]."""
-    return psutil.Process().memory_info().rss // MEGABYTE
+@dataclass(frozen=True)
+class ProcessGroup:
+    """The processes that train one run together, one per GPU, as one of them sees them.
+
+    Attributes:
+        device: This process's device.
+        fabric: What connects it to the others; None if it is alone.
+    """
+
+    device: torch.device
+    fabric: "Fabric | None" = None
+
+    @property
+    def rank(self) -> int:
+        """The number of this process, from 0."""
+        return self.fabric.global_rank if self.fabric else 0
+
+    @property
+    def world_size(self) -> int:
+        """The number of processes."""
+        return self.fabric.world_size if self.fabric else 1
+
+    @property
+    def is_main(self) -> bool:
+        """Whether this is the first process, which writes all files."""
+        return self.rank == 0
+
+    def broadcast(self, value: _Value) -> _Value:
+        """Return the first process's value."""
+        return self.fabric.broadcast(value) if self.fabric else value
+
+    def all_reduce(self, tensors: Sequence[Tensor]) -> None:
+        """Replace tensors by their mean over all processes, in place.
+
+        Gradients go through this too, because `DistributedDataParallel` allows only one loss.
+        """
+        if self.fabric is None:
+            return
+        flat = torch.cat([tensor.flatten() for tensor in tensors])
+        mean = cast(Tensor, self.fabric.all_reduce(flat))
+        parts = torch.split(mean, [tensor.numel() for tensor in tensors])
+        for tensor, part in zip(tensors, parts, strict=True):
+            tensor.copy_(part.view(tensor.shape))
 
 
-@contextlib.contextmanager
-def memory_told(device: str, when: str, fix: str):
-    """Turn running out of memory in a block into a one-line error; `fix` says what would help."""
-    try:
-        yield
-    except (MemoryError, RuntimeError) as error:
-        if not is_out_of_memory(error):
-            raise
-        if isinstance(error, MemoryError) or "CPUAllocator" in str(error):
-            device = "cpu"  # a job on a GPU can run out of the host's memory too
-        free_mb, whole_mb = memory_mb(device)
-        raise InputError(
-            f"memory ran out {when} ({_one_line(error)})",
-            f"enough {device} memory ({free_mb} of {whole_mb} MiB free now)",
-            fix,
-        ) from error
-
-
-@contextlib.contextmanager
-def bounded_memory(limit_mb: int):
-    """Limit this process to that much additional memory, before the kernel kills something."""
-    if sys.platform != "linux":
-        raise InputError(
-            "the largest batch for a CPU can't be found on this system",
-            "Linux, which can limit the memory of a trial step",
-            "run without --find-batch-size",
-        )
-    import resource
-
-    before = resource.getrlimit(resource.RLIMIT_AS)
-    own = psutil.Process().memory_info().vms
-    highest = own + limit_mb * MEGABYTE
-    if before[1] != resource.RLIM_INFINITY:
-        highest = min(highest, before[1])
-    resource.setrlimit(resource.RLIMIT_AS, (highest, before[1]))
-    try:
-        yield
-    finally:
-        resource.setrlimit(resource.RLIMIT_AS, before)
-
-
-@contextlib.contextmanager
-def lost_processes_told():
-    """Raise an InputError if worker processes or other GPUs' processes are lost."""
-    try:
-        yield
-    except RuntimeError as error:
-        first = (str(error).splitlines() or [""])[0]
-        if first.startswith("DataLoader timed out"):
-            _kill_workers()
-            raise InputError(
-                f"the data loading processes returned nothing ({first})",
-                f"samples within {SAMPLES_S:g} s",
-                "check for full memory or a disk that doesn't respond, then run again: it resumes "
-                "from the last checkpoint (fewer --threads start fewer processes)",
-            ) from error
-        if first.startswith("DataLoader worker (pid"):
-            _kill_workers()
-            # The signal that ended the worker can be in an earlier error.
-            is_chained = isinstance(error.__cause__, RuntimeError)
-            cause = _one_line(error.__cause__ if is_chained else error)
-            raise InputError(
-                f"a data loading process died ({cause})",
-                "processes that last until the end",
-                "give the job more memory if it was killed, or more shared memory after a bus "
-                "error, then run again: it resumes from the last checkpoint",
-            ) from error
-        if isinstance(error, torch.distributed.DistError) or any(s in first for s in PEER_SIGNS):
-            raise InputError(
-                f"another process of this run was lost ({_one_line(error)})",
-                f"a response from each within {PEERS}",
-                "check the others' output, then run again: it resumes from the last checkpoint",
-            ) from error
-        raise
-
-
-def _kill_workers() -> None:
-    # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler would
-    # raise again for each one that is killed.
-    if sys.platform != "win32":
-        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    for child in multiprocessing.active_children():
-        child.kill()
-
-
-def _one_line(error: BaseException) -> str:
-    """Return an error's whole message, without torch's C++ stack: NCCL names the cause last."""
-    message = str(error).partition("Exception raised from")[0]
-    return " ".join(message.split()) or type(error).__name__
-
-
-def launch(devices: int = 1, nodes: int = 1):
-    """Launch a run's other processes, one per GPU; return the Fabric that connects them."""
+def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
+    """Start a run's other processes, one per GPU, and return this one's view of the group."""
     device = choose_device()
-    # Imported here, because it takes seconds and baselines and scores don't need it.
+    if devices * nodes == 1:
+        return ProcessGroup(device)
+
+    # Imported here, because it takes seconds.
     from lightning_fabric import Fabric
     from lightning_fabric.plugins.environments import LightningEnvironment, SLURMEnvironment
     from lightning_fabric.strategies import DDPStrategy
@@ -157,21 +96,63 @@ def launch(devices: int = 1, nodes: int = 1):
         warnings.filterwarnings("ignore", message=".*`srun` command is available.*")
         # With one SLURM task, Lightning launches the processes; with several, they already exist.
         on_slurm = SLURMEnvironment.detect() and int(os.environ.get("SLURM_NTASKS", "1")) > 1
+        environment = SLURMEnvironment(auto_requeue=False) if on_slurm else LightningEnvironment()
         fabric = Fabric(
             accelerator=device.type,
-            strategy="auto" if devices * nodes == 1 else DDPStrategy(timeout=PEERS),
+            strategy=DDPStrategy(timeout=PEER_TIMEOUT),
             devices=devices,
             num_nodes=nodes,
-            plugins=[SLURMEnvironment(auto_requeue=False) if on_slurm else LightningEnvironment()],
+            plugins=[environment],
         )
         fabric.launch()
-    return fabric
+    return ProcessGroup(fabric.device, fabric)
 
 
-def share(fabric, tensors: list):
-    """Replace tensors by their mean over all processes; DDP's wrapper allows only one loss."""
-    if fabric.world_size > 1:
-        together = fabric.all_reduce(torch.cat([one.flatten() for one in tensors]))
-        parts = together.split([one.numel() for one in tensors])
-        for one, part in zip(tensors, parts, strict=True):
-            one.copy_(part.view(one.shape))
+@contextlib.contextmanager
+def explaining_lost_processes() -> Iterator[None]:
+    """Turn the loss of a worker process, or of another GPU's process, into an `InputError`."""
+    try:
+        yield
+    except RuntimeError as error:
+        first_line = str(error).partition("\n")[0]
+        if first_line.startswith("DataLoader timed out"):
+            _kill_workers()
+            raise InputError(
+                f"the data loading processes returned nothing ({first_line})",
+                f"samples within {WORKER_TIMEOUT_S:g} s",
+                "check for full memory or a disk that doesn't respond, then run again: it resumes "
+                "from the last checkpoint (fewer --threads start fewer processes)",
+            ) from error
+        if first_line.startswith("DataLoader worker (pid"):
+            _kill_workers()
+            # The signal that ended the worker can be in an earlier error.
+            cause = error.__cause__ if isinstance(error.__cause__, RuntimeError) else error
+            raise InputError(
+                f"a data loading process died ({one_line(cause)})",
+                "processes that last until the end",
+                "give the job more memory if it was killed, or more shared memory after a bus "
+                "error, then run again: it resumes from the last checkpoint",
+            ) from error
+        names_backend = any(name in first_line for name in _BACKEND_NAMES)
+        if names_backend or isinstance(error, torch.distributed.DistError):
+            raise InputError(
+                f"another process of this run was lost ({one_line(error)})",
+                f"a response from each within {PEER_TIMEOUT}",
+                "check the others' output, then run again: it resumes from the last checkpoint",
+            ) from error
+        raise
+
+
+def one_line(error: BaseException) -> str:
+    """Return an error's whole message, without torch's C++ stack: NCCL names the cause last."""
+    message = str(error).partition("Exception raised from")[0]
+    return " ".join(message.split()) or type(error).__name__
+
+
+def _kill_workers() -> None:
+    # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler would
+    # raise again for each one that is killed.
+    if sys.platform != "win32":
+        signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    for child in multiprocessing.active_children():
+        child.kill()

@@ -1,4 +1,4 @@
-"""Samples for training: all in memory on the device, or read from shards batch by batch.
+"""Samples for training: all in memory on the device, or read from the shards batch by batch.
 
 In memory, a nodule's cube takes 4 bytes per voxel (image int16, readers and coverage uint8; two
 more with STAPLE): 1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Of larger sets, only the
@@ -12,216 +12,240 @@ import hashlib
 import math
 import os
 import shutil
-import signal
 import sys
 import tempfile
-import traceback
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from multiprocessing.reduction import ForkingPickler
 from pathlib import Path
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import torch
-from torch.multiprocessing.reductions import reduce_tensor
+from torch import Tensor
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.training import processes
-from quorum.training.processes import lost_processes_told
+from quorum.samples.shards import SampleSet
+from quorum.training import memory
+from quorum.training.processes import explaining_lost_processes
+from quorum.training.workers import map_in_workers
 
-ARRAYS = ("image", "readers", "coverage")
-# Needed by every draw and crop; position, clinical data and patient only if they were added.
-COMMON = (
-    "num_readers", "reader_bits", "coverage_box", "size_vox", "sha256", "position", "clinical",
-    "patient",
-)  # fmt: skip
-# Socket paths have at most 103 bytes (macOS; Linux: 107), minus what multiprocessing appends.
-MAX_SOCKET_FOLDER_BYTES = 103 - len("/pymp-12345678/listener-12345678")
-# Smaller sets are read faster than worker processes start.
-MIN_SAMPLES_FOR_WORKERS = 64
-SMALL_VOX = 64 * 64  # such as digits: there can be many thousands
-# ASSUME: samples may use half of the available memory; the rest is for the network.
-MEMORY_SHARE = 0.5
-# What a voxel of a CT needs with all its masks, including those computed from them.
+Device: TypeAlias = torch.device | str
+
+DEFAULT_ARRAYS = ("image", "readers", "coverage")
+COMMON_COLUMNS = (
+    "num_readers",
+    "reader_bits",
+    "coverage_box",
+    "size_vox",
+    "sha256",
+    "position",
+    "clinical",
+)
+"""What every draw and crop needs. `position` and `clinical` exist only if they were added."""
+
 BYTES_PER_VOX = 7
+"""What a voxel of a CT needs with all its masks, including those computed from them."""
+
+# Smaller sets are read faster than worker processes start.
+_MIN_SAMPLES_FOR_WORKERS = 64
+# Samples up to this size, such as digits, come in many thousands, and are read all at once.
+_SMALL_SAMPLE_VOX = 64 * 64
+# ASSUME: samples may use half of the available memory; the rest is for the network.
+_MEMORY_SHARE = 0.5
 # Other jobs on a node also use its disk: require 10 % more space than the shards need.
-ROOM = 1.1
+_DISK_MARGIN = 1.1
+
+
+class Store(ABC):
+    """Some samples of a study, as tensors.
+
+    Attributes:
+        sample_id: The name of each sample.
+        arrays: Tensors (n, .., z, y, x) by name, as stored in the shards; all on one device.
+        columns: Tensors (n, ..) of numbers by name; always on the CPU.
+        shape_vox: Size of whole samples, (z, y, x).
+    """
+
+    sample_id: list[str]
+    arrays: dict[str, Tensor]
+    columns: dict[str, Tensor]
+    shape_vox: tuple[int, ...]
+
+    def __len__(self) -> int:
+        return len(self.sample_id)
+
+    @abstractmethod
+    def to(self, device: Device) -> "Store":
+        """Return the store with its arrays on another device."""
+
+    @abstractmethod
+    def part(self, first: int, stop: int) -> "Store":
+        """Return the samples from `first` to before `stop`."""
+
+
+class Stores(NamedTuple):
+    """The samples that a run trains on, and those that it is validated on."""
+
+    train: Store
+    validation: Store
 
 
 @dataclass
-class Store:
-    """Samples in memory, or only crops of them."""
+class MemoryStore(Store):
+    """Samples in memory, or only crops of them, which then begin at the column `corner`.
 
-    sample_id: list
-    arrays: dict  # name to a tensor (n, .., z, y, x), as stored in the shards; all on one device
-    columns: dict  # name to a tensor (n, ..) of numbers; always in the CPU's memory
-    shape_vox: tuple = ()  # of whole samples, (z, y, x); crops begin at the column `corner`
+    By default, the arrays are whole samples of one size, and every reader drew each of them.
+    """
 
-    def __post_init__(self):
-        """By default, the arrays are whole samples of the same size."""
-        self.shape_vox = self.shape_vox or tuple(next(iter(self.arrays.values())).shape[-3:])
-        own = {"size_vox": torch.tensor(self.shape_vox).expand(len(self), 3)}
+    sample_id: list[str]
+    arrays: dict[str, Tensor]
+    columns: dict[str, Tensor]
+    shape_vox: tuple[int, ...] = ()
+
+    def __post_init__(self) -> None:
+        if not self.shape_vox:
+            any_array = next(iter(self.arrays.values()))
+            self.shape_vox = tuple(any_array.shape[-3:])
+        defaults = {"size_vox": torch.tensor(self.shape_vox).expand(len(self), 3)}
         if "num_readers" in self.columns:
-            own["reader_bits"] = (1 << self.columns["num_readers"].int()) - 1
-        self.columns = {**own, **self.columns}
+            defaults["reader_bits"] = (1 << self.columns["num_readers"].int()) - 1
+        self.columns = defaults | self.columns
 
-    def __len__(self):
-        """Return the number of samples."""
-        return len(self.sample_id)
+    def to(self, device: Device) -> "MemoryStore":
+        """Return the store with its arrays on another device."""
+        arrays = {name: array.to(device, non_blocking=True) for name, array in self.arrays.items()}
+        return replace(self, arrays=arrays)
 
-    def to(self, device):
-        """Return the store on another device."""
-        moved = {name: one.to(device, non_blocking=True) for name, one in self.arrays.items()}
-        return replace(self, arrays=moved)
-
-    def pin_memory(self):
+    def pin_memory(self) -> "MemoryStore":
         """Return the store in page-locked memory, so that copies to a GPU run asynchronously."""
-        return replace(self, arrays={name: one.pin_memory() for name, one in self.arrays.items()})
+        arrays = {name: array.pin_memory() for name, array in self.arrays.items()}
+        return replace(self, arrays=arrays)
 
-    def part(self, first: int, last: int):
-        """Return the samples from `first` to before `last`."""
-        arrays = {name: one[first:last] for name, one in self.arrays.items()}
-        columns = {name: one[first:last] for name, one in self.columns.items()}
-        return Store(self.sample_id[first:last], arrays, columns, self.shape_vox)
+    def part(self, first: int, stop: int) -> "MemoryStore":
+        """Return the samples from `first` to before `stop`."""
+        arrays = {name: array[first:stop] for name, array in self.arrays.items()}
+        columns = {name: column[first:stop] for name, column in self.columns.items()}
+        return MemoryStore(self.sample_id[first:stop], arrays, columns, self.shape_vox)
 
 
-class StreamedStore:
-    """The same as Store, but arrays are read from the shards when they are needed, and kept."""
+class StreamedStore(Store):
+    """Samples whose arrays stay in the shards until they are needed.
 
-    def __init__(self, samples, indices, *, arrays=ARRAYS, columns=(), device="cpu"):
-        self.samples, self.indices, self.device = samples, list(indices), device
-        self.names = {"arrays": arrays, "columns": columns}
-        self.sample_id = [str(samples.sample_id[k]) for k in self.indices]
-        self.columns = read_columns(samples, self.indices, columns)
+    `read_boxes` reads only crops. `arrays` reads the whole samples, and keeps them.
+    """
+
+    def __init__(
+        self,
+        samples: SampleSet,
+        indices: Sequence[int],
+        *,
+        arrays: Sequence[str] = DEFAULT_ARRAYS,
+        columns: Sequence[str] = (),
+        device: Device = "cpu",
+    ) -> None:
+        self.samples = samples
+        self.indices = list(indices)
+        self.device = device
+        self.sample_id = _sample_ids(samples, self.indices)
+        self.columns = _read_columns(samples, self.indices, columns)
         self.shape_vox = tuple(samples.shape_vox)
-
-    def __len__(self):
-        """Return the number of samples."""
-        return len(self.indices)
+        self._array_names = arrays
+        self._column_names = columns
 
     @functools.cached_property
-    def arrays(self) -> dict:
+    def arrays(self) -> dict[str, Tensor]:  # type: ignore[override]
         """The whole samples' arrays, on the device."""
-        return load_store(self.samples, self.indices, device=self.device, **self.names).arrays
+        store = load_store(self.samples, self.indices, arrays=self._array_names, device=self.device)
+        return store.arrays
 
-    def to(self, device):
+    def to(self, device: Device) -> "StreamedStore":
         """Return a store that loads its samples to another device."""
-        return StreamedStore(self.samples, self.indices, device=device, **self.names)
+        return self._streamed(self.indices, device)
 
-    def part(self, first: int, last: int):
-        """Return the samples from `first` to before `last`."""
+    def part(self, first: int, stop: int) -> Store:
+        """Return the samples from `first` to before `stop`."""
         if "arrays" in vars(self):
-            # They are loaded, and may have been changed since: a scan can be restored, for example.
-            loaded = Store(self.sample_id, self.arrays, self.columns, self.shape_vox)
-            return loaded.part(first, last)
-        some = self.indices[first:last]
-        return StreamedStore(self.samples, some, device=self.device, **self.names)
+            # They are loaded, and a task may have changed them since.
+            loaded = MemoryStore(self.sample_id, self.arrays, self.columns, self.shape_vox)
+            return loaded.part(first, stop)
+        return self._streamed(self.indices[first:stop], self.device)
 
-    def crops(self, rows, boxes, within) -> Store:
-        """Return boxes (n, 2, 3) of the samples `rows`; images repeat the edges of `within`."""
+    def read_boxes(self, rows: Tensor, boxes: Tensor, visible_boxes: Tensor) -> MemoryStore:
+        """Read one box out of each of some samples.
+
+        Args:
+            rows: The samples, int64 (n,).
+            boxes: Their lower corners and those past their upper ones, int64 (n, 2, 3).
+            visible_boxes: Beyond these, the image repeats its edge; int64 (n, 2, 3).
+        """
+        indices = [self.indices[row] for row in rows.tolist()]
         arrays = {}
-        for name in self.names["arrays"]:
-            parts = [
-                self.samples.crop(name, self.indices[row], *box, edge if name == "image" else None)
-                for row, box, edge in zip(rows.tolist(), boxes.numpy(), within.numpy(), strict=True)
-            ]
-            arrays[name] = torch.from_numpy(np.stack(parts)).to(self.device)
-        columns = {name: one[rows] for name, one in self.columns.items()} | {"corner": boxes[:, 0]}
-        return Store([self.sample_id[row] for row in rows], arrays, columns, self.shape_vox)
+        for name in self._array_names:
+            crops = []
+            for index, box, visible in zip(indices, boxes.numpy(), visible_boxes.numpy(), strict=True):
+                within = visible if name == "image" else None
+                crops.append(self.samples.crop(name, index, box[0], box[1], within))
+            arrays[name] = torch.from_numpy(np.stack(crops)).to(self.device)
+
+        columns = {name: column[rows] for name, column in self.columns.items()}
+        columns["corner"] = boxes[:, 0]
+        sample_ids = [self.sample_id[row] for row in rows.tolist()]
+        return MemoryStore(sample_ids, arrays, columns, self.shape_vox)
+
+    def _streamed(self, indices: Sequence[int], device: Device) -> "StreamedStore":
+        return StreamedStore(
+            self.samples,
+            indices,
+            arrays=self._array_names,
+            columns=self._column_names,
+            device=device,
+        )
 
 
-def read_each(read, items, num_workers: int, **options):
-    """Yield what `read` returns for each item; worker processes read ahead, if there are any."""
-    # Without worker processes, the timeout must be 0.
-    wait_s = processes.SAMPLES_S if num_workers else 0.0
-    options |= {"num_workers": num_workers, "timeout": wait_s, "worker_init_fn": start_worker}
-    options["collate_fn"] = functools.partial(read_or_error, read)
-    if num_workers:
-        options["multiprocessing_context"] = processes.START_METHOD
-    for found in torch.utils.data.DataLoader(items, batch_size=None, **options):
-        if isinstance(found, Exception):
-            raise found
-        yield found
+def load_store(
+    samples: SampleSet,
+    indices: Sequence[int],
+    *,
+    arrays: Sequence[str] = DEFAULT_ARRAYS,
+    columns: Sequence[str] = (),
+    device: Device = "cpu",
+    workers: int = 0,
+) -> MemoryStore:
+    """Read some samples into memory.
 
+    Args:
+        samples: The shards.
+        indices: Which of their samples to read.
+        arrays: The arrays to read.
+        columns: The numeric columns to read besides `COMMON_COLUMNS`.
+        device: Where the arrays go.
+        workers: Number of processes that read, if there are enough samples for them.
 
-def read_or_error(read, item):
-    """Return what is read, or a worker's error: DataLoader would change its type and message."""
-    try:
-        return read(item)
-    except Exception as error:
-        if torch.utils.data.get_worker_info() is None:
-            raise
-        return _sendable(error)
-
-
-def _sendable(error: Exception) -> Exception:
-    """Return an error with its traceback as a note, in a form that reaches the main process."""
-    frames = "".join(traceback.format_exception(error))
-    try:
-        ForkingPickler.loads(ForkingPickler.dumps(error))
-    except Exception:  # whatever its class raises; the queue would drop it, and the run would wait
-        error = RuntimeError(f"{type(error).__name__}: {error}")
-    error.add_note(f"In a data loading process:\n{frames}")
-    return error
-
-
-def start_worker(_):
-    """Set up a worker process that reads samples: ignore SIGTERM, and use a short socket path.
-
-    SIGTERM is sent to a job's whole process group, but workers are needed until the checkpoint is
-    written; they always end with the main process. Tensors are passed through a socket in the
-    temporary folder. If its path is too long, as a cluster's $TMPDIR can be, they would be lost
-    without an error, and the run would hang. Small tensors are copied, which is quicker.
+    Raises:
+        InputError: If the samples lack one of the columns.
     """
-    ForkingPickler.register(torch.Tensor, lambda one: (
-        (torch.from_numpy, (one.numpy(),)) if one.nbytes < 1 << 20 else reduce_tensor(one)
-    ))  # fmt: skip
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    if len(os.fsencode(tempfile.gettempdir())) > MAX_SOCKET_FOLDER_BYTES:
-        tempfile.tempdir = "/tmp"
+    indices = list(indices)
+    is_many = len(indices) >= _MIN_SAMPLES_FOR_WORKERS
+    if is_many and math.prod(samples.shape_vox) <= _SMALL_SAMPLE_VOX:
+        tensors = {
+            name: torch.from_numpy(samples.all_arrays(name, indices)).to(device) for name in arrays
+        }
+    else:
+        tensors = _read_one_by_one(samples, indices, arrays, device, workers if is_many else 0)
+    sample_ids = _sample_ids(samples, indices)
+    return MemoryStore(sample_ids, tensors, _read_columns(samples, indices, columns))
 
 
-def load_store(samples, indices, *, arrays=ARRAYS, columns=(), device="cpu", workers=0):
-    """Read the chosen samples of a SampleSet into memory, as a Store; small samples all at once."""
-    names = [str(samples.sample_id[k]) for k in indices]
-    if len(indices) >= MIN_SAMPLES_FOR_WORKERS and math.prod(samples.shape_vox) <= SMALL_VOX:
-        found = {name: torch.from_numpy(samples.all_arrays(name, indices)) for name in arrays}
-        return Store(names, found, read_columns(samples, indices, columns)).to(device)
-    found = dict.fromkeys(arrays)
-    num_workers = workers if len(indices) >= MIN_SAMPLES_FOR_WORKERS else 0
-    read = functools.partial(read_arrays, samples, arrays)
-    with lost_processes_told():
-        for row, one in enumerate(read_each(read, list(indices), num_workers)):
-            for name, array in one.items():
-                if row == 0:
-                    shape = (len(indices), *array.shape)
-                    found[name] = torch.empty(shape, dtype=array.dtype, device=device)
-                found[name][row].copy_(array)
-    return Store(names, found, read_columns(samples, indices, columns))
-
-
-def read_arrays(samples, names, index: int) -> dict:
-    """Return a sample's arrays by name."""
-    return {name: torch.from_numpy(samples.array(name, index)) for name in names}
-
-
-def read_columns(samples, indices, names) -> dict:
-    """Return the chosen samples' numeric columns by name, including COMMON."""
-    if missing := set(names) - set(samples.columns):
-        raise InputError(f"the samples have no {min(missing)}", "a data set that has it",
-                         "choose another experiment for this data set")  # fmt: skip
-    names = [*(name for name in COMMON if name in samples.columns), *names]
-    return {name: torch.from_numpy(samples.columns[name][indices]) for name in names}
-
-
-def store_digest(*stores) -> str:
-    """Return a digest of ids, arrays and columns; the shards know that of each sample's arrays."""
-    total = hashlib.sha256()
+def store_digest(*stores: Store) -> str:
+    """Return a SHA-256 of the samples' ids and columns; the column `sha256` covers their arrays."""
+    digest = hashlib.sha256()
     for store in stores:
-        total.update(" ".join(store.sample_id).encode())
-        for name, values in sorted(store.columns.items()):
-            total.update(name.encode() + values.numpy().tobytes())
-    return total.hexdigest()
+        digest.update(" ".join(store.sample_id).encode())
+        for name, column in sorted(store.columns.items()):
+            digest.update(name.encode() + column.numpy().tobytes())
+    return digest.hexdigest()
 
 
 def fits_memory(
@@ -243,37 +267,78 @@ def fits_memory(
         num_processes: The job's processes on this host; each loads all samples.
         bytes_per_vox: Size of a voxel in all arrays together.
     """
-    host_mb = processes.memory_mb("cpu")[0]
+    host_mb = memory.device_memory("cpu").free_mb
     if memory_mb:
         host_mb = min(host_mb, memory_mb)
-    device_mb = processes.memory_mb(device)[0]
+    device_mb = memory.device_memory(device).free_mb
     available_mb = min(host_mb / num_processes, device_mb)
-    needed_mb = num_samples * math.prod(shape_vox) * bytes_per_vox / processes.MEGABYTE
-    return needed_mb <= MEMORY_SHARE * available_mb
+    needed_mb = num_samples * math.prod(shape_vox) * bytes_per_vox / memory.MEGABYTE
+    return needed_mb <= _MEMORY_SHARE * available_mb
 
 
-def near_samples(samples):
-    """Return the samples with their shards copied to the node's local disk, if it has enough space.
+def copy_to_local_disk(samples: SampleSet) -> SampleSet:
+    """Return the samples with their shards copied to the node's local disk, if it has the space.
 
     Clusters set $TMPDIR to that disk. /tmp doesn't count: it is the default on every machine, and
     often in memory. Each process has its own copies, which are deleted when it ends.
     """
-    if sys.platform == "darwin":  # always sets $TMPDIR, to the disk that has the shards
+    if sys.platform == "darwin":
+        # macOS always sets $TMPDIR, to the disk that has the shards.
         return samples
-    folder = Path(os.environ.get("TMPDIR", "/tmp"))
-    if not folder.is_dir() or folder.resolve() == Path("/tmp").resolve():
+    local_disk = Path(os.environ.get("TMPDIR", "/tmp"))
+    if not local_disk.is_dir() or local_disk.resolve() == Path("/tmp").resolve():
         return samples
     size_mb = sum(Path(path).stat().st_size for path in samples.paths) / 1e6
-    free_mb = shutil.disk_usage(folder).free / 1e6
-    if size_mb * ROOM > free_mb:
-        LOG.info("shards of %.1f MB not copied: %.1f MB are free in %s", size_mb, free_mb, folder)
+    free_mb = shutil.disk_usage(local_disk).free / 1e6
+    if size_mb * _DISK_MARGIN > free_mb:
+        LOG.info(
+            "shards of %.1f MB not copied: %.1f MB are free in %s", size_mb, free_mb, local_disk
+        )
         return samples
-    place = Path(tempfile.mkdtemp(prefix="quorum_shards_", dir=folder))
-    atexit.register(shutil.rmtree, place, ignore_errors=True)
+
+    folder = Path(tempfile.mkdtemp(prefix="quorum_shards_", dir=local_disk))
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
     samples.close()
-    near = copy.copy(samples)
-    names = (f"{k:02d}_{Path(path).name}" for k, path in enumerate(samples.paths))
-    pairs = zip(samples.paths, names, strict=True)
-    near.paths = [shutil.copyfile(path, str(place / name)) for path, name in pairs]
-    LOG.info("%d shards, %.1f MB, copied to %s", len(near.paths), size_mb, place)
-    return near
+    local_samples = copy.copy(samples)
+    local_samples.paths = [
+        shutil.copyfile(path, str(folder / f"{number:02d}_{Path(path).name}"))
+        for number, path in enumerate(samples.paths)
+    ]
+    LOG.info("%d shards, %.1f MB, copied to %s", len(samples.paths), size_mb, folder)
+    return local_samples
+
+
+def _sample_ids(samples: SampleSet, indices: list[int]) -> list[str]:
+    return [str(samples.sample_id[index]) for index in indices]
+
+
+def _read_one_by_one(
+    samples: SampleSet, indices: list[int], names: Sequence[str], device: Device, num_workers: int
+) -> dict[str, Tensor]:
+    stacked: dict[str, Tensor] = {}
+    read = functools.partial(_read_arrays, samples, names)
+    with explaining_lost_processes():
+        for row, arrays in enumerate(map_in_workers(read, indices, num_workers)):
+            for name, array in arrays.items():
+                if row == 0:
+                    shape = (len(indices), *array.shape)
+                    stacked[name] = torch.empty(shape, dtype=array.dtype, device=device)
+                stacked[name][row].copy_(array)
+    return stacked
+
+
+def _read_arrays(samples: SampleSet, names: Sequence[str], index: int) -> dict[str, Tensor]:
+    return {name: torch.from_numpy(samples.array(name, index)) for name in names}
+
+
+def _read_columns(
+    samples: SampleSet, indices: list[int], names: Sequence[str]
+) -> dict[str, Tensor]:
+    if missing := set(names) - set(samples.columns):
+        raise InputError(
+            f"the samples have no {min(missing)}",
+            "a data set that has it",
+            "choose another experiment for this data set",
+        )
+    common = [name for name in COMMON_COLUMNS if name in samples.columns]
+    return {name: torch.from_numpy(samples.columns[name][indices]) for name in [*common, *names]}

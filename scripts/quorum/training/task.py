@@ -11,9 +11,14 @@ from torch.optim import Optimizer
 
 from quorum.config.training import TrainingConfig
 from quorum.core.settings import Settings
-from quorum.networks.blocks.joined import NUM_FEATURES, join_columns, join_encoder
+from quorum.networks import count_inputs
+from quorum.networks.blocks.added_inputs import (
+    NUM_ENCODER_FEATURES,
+    add_clinical_branch,
+    add_encoder_features,
+)
 from quorum.samples.shards import SampleSet
-from quorum.training.added_inputs import NUM_POSITION_CHANNELS, clinical_widths
+from quorum.training.added_inputs import clinical_widths
 from quorum.training.batches import BatchKey, Draw, Sampler, random_draw, sample_by_epoch
 from quorum.training.crops import read_crops
 from quorum.training.optimizers import build_optimizer
@@ -104,11 +109,7 @@ class Task(Generic[BatchT, CalibrationT]):
 
     def num_image_channels(self) -> int:
         """Return the number of input channels for the image and, if it is used, its position."""
-        if self.settings.inputs == "coverage":
-            return 1
-        if self.settings.inputs == "position":
-            return self.run.num_channels + NUM_POSITION_CHANNELS
-        return self.run.num_channels
+        return count_inputs(self.settings.inputs, self.run.num_channels)
 
     def num_inputs(self) -> int:
         """Return the number of the network's input channels, without clinical data."""
@@ -129,7 +130,9 @@ class Task(Generic[BatchT, CalibrationT]):
         network = self._build_with_encoder()
         if self.run.clinical:
             widths = list(clinical_widths(self.run.clinical).values())
-            join_columns(network, widths, self.num_outputs(), first=self.num_image_channels())
+            network = add_clinical_branch(
+                network, widths, self.num_outputs(), first_channel=self.num_image_channels()
+            )
 
         dimensions = self.settings.network.dimensions
         has_2d_layers = any(isinstance(module, nn.Conv2d) for module in network.modules())
@@ -222,8 +225,8 @@ class Task(Generic[BatchT, CalibrationT]):
         num_inputs = self.num_inputs()
         if self.run.encoder is None:
             return self.settings.network.build(num_inputs, self.num_outputs())
-        network = self.settings.network.build(num_inputs + NUM_FEATURES, self.num_outputs())
-        return join_encoder(network, self.run.encoder, self.run.num_channels, num_inputs)
+        network = self.settings.network.build(num_inputs + NUM_ENCODER_FEATURES, self.num_outputs())
+        return add_encoder_features(network, self.run.encoder, self.run.num_channels)
 
 
 AnyTask: TypeAlias = Task[Any, Any]

@@ -1,0 +1,35 @@
+"""What each input of a network with clinical data contributes."""
+
+import functools
+
+import pandas as pd
+from torch import Tensor
+
+from quorum.training.added_inputs import clinical_widths
+from quorum.training.precision import Predict
+from quorum.training.store import Store
+from quorum.training.task import AnyTask
+
+
+def leave_inputs_out(task: AnyTask, predict: Predict, store: Store) -> pd.DataFrame:
+    """Return the task's validation metrics with no input left out, and with each in turn.
+
+    Returns:
+        Columns `left_out` (`nothing`, `image`, or a clinical column), `measure` and `value`.
+    """
+    rows = []
+    first_channel = task.num_image_channels()
+    widths = {"nothing": 0} | clinical_widths(task.run.clinical)
+    for name, width in widths.items():
+        channels = slice(first_channel, first_channel + width)
+        metrics = task.validate(functools.partial(_predict_without, predict, channels), store)
+        for measure, value in metrics.items():
+            rows.append({"left_out": name, "measure": measure, "value": value})
+        first_channel += width
+    return pd.DataFrame(rows)
+
+
+def _predict_without(predict: Predict, channels: slice, inputs: Tensor, *more: Tensor) -> Tensor:
+    inputs = inputs.clone()
+    inputs[:, channels] = 0
+    return predict(inputs, *more)
