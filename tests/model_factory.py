@@ -1,12 +1,11 @@
-"""A small cohort, split and plan for tests of the rules from plan_experiment on.
+"""A small cohort with its split, and tiny experiments to train on it.
 
-from model_factory import make_cohort, train_flags
-cohort = make_cohort(tmp_path)             # two shards, 10 patients in 5 folds, 2 in the test set
-plan = cohort.plan("tiny", method="threshold")
+Example:
+    cohort = make_cohort(tmp_path)  # 10 patients in 5 folds, and 2 in the test set
+    experiment = cohort.write_experiment("tiny", max_steps=2)
+    model = load_model(cohort.train(experiment, tmp_path / "run"))
 """
 
-import copy
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,18 +14,21 @@ import pandas as pd
 import yaml
 from shard_factory import make_shard
 
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.images.geometry import Geometry
+from quorum.samples.grid import PLACES, marked_places
+from quorum.samples.sample import Sample
+from quorum.samples.shard_writer import ShardWriter
+from quorum.training.experiments import complete_experiment
+from quorum.training.run_spec import RunSpec
+
 ROOT = Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(ROOT / "scripts"))
-
-from quorum.core.schema import load_yaml, merge  # noqa: E402
-from quorum.images.geometry import Geometry  # noqa: E402
-from quorum.samples.grid import PLACES, marked_places  # noqa: E402
-from quorum.samples.sample import Sample  # noqa: E402
-from quorum.samples.shard_writer import ShardWriter  # noqa: E402
-
 SHAPE = (20, 40, 40)
 NUM_FOLDS = 5
 SITE = "here"
+
+# Overrides every default that the tests depend on.
 TINY = {
     "network": {
         "name": "unet3d",
@@ -59,107 +61,161 @@ TINY = {
 }
 
 
-def tiny_settings(**changes) -> dict:
-    """Return the default block train_model with tiny sizes, and with changes applied.
+def tiny_settings(**changes) -> TrainingConfig:
+    """Return the block train_model with tiny sizes, changed as by an experiment's file."""
+    return TrainingConfig.parse(TINY, "TINY").with_changes(changes, "the test's changes")
 
-    TINY overrides every default that these tests depend on.
-    """
-    base = load_yaml(ROOT / "config" / "config.yaml")["train_model"]
-    return copy.deepcopy(merge(merge(base, TINY), changes))
+
+def tiny_experiment(name="tiny", consensus="majority", **changes) -> Experiment:
+    """Return an experiment with `tiny_settings`, checked as by plan_experiment."""
+    experiment = Experiment(name=name, consensus=consensus, settings=tiny_settings(**changes))
+    return complete_experiment(experiment)
+
+
+def tiny_run_spec(name="tiny", consensus="majority", **changes) -> RunSpec:
+    """Return a run of `tiny_experiment` on phantoms; `.replace(...)` changes its other fields."""
+    return RunSpec(experiment=tiny_experiment(name, consensus, **changes), data_kind="phantom")
+
+
+def tiny_task(**changes):
+    """Return the task of `tiny_run_spec`."""
+    run = tiny_run_spec(**changes)
+    return run.settings.task.create(run)
 
 
 def made_store(readers, image, num_readers=1, coverage=1):
     """Return a store of nodules from arrays (n, z, y, x); a boolean image is bright where true."""
-    import torch  # not needed by most tests
+    # Most tests don't need torch.
+    import torch
 
-    from quorum.training.store import Store
+    from quorum.training.store import MemoryStore
 
-    image = np.where(image, 400, -1000) if image.dtype == bool else image
+    if image.dtype == bool:
+        image = np.where(image, 400, -1000)
+    count, *shape = readers.shape
     arrays = {
         "image": image.astype(np.int16)[:, None],
         "readers": readers.astype(np.uint8)[:, None],
+        "coverage": np.broadcast_to(coverage, readers.shape).astype(np.uint8),
     }
-    arrays["coverage"] = np.broadcast_to(coverage, readers.shape).astype(np.uint8)
-    count, *shape = readers.shape
-    columns = {"num_readers": np.broadcast_to(num_readers, count).copy()}
-    columns["coverage_box"] = np.array([[0, 0, 0, *shape]] * count)
-    made = [{k: torch.from_numpy(v) for k, v in one.items()} for one in (arrays, columns)]
-    return Store([f"nodule{k}" for k in range(count)], *made)
+    columns = {
+        "num_readers": np.broadcast_to(num_readers, count).copy(),
+        "coverage_box": np.array([[0, 0, 0, *shape]] * count),
+    }
+    return MemoryStore(
+        sample_id=[f"nodule{number}" for number in range(count)],
+        arrays={name: torch.from_numpy(array) for name, array in arrays.items()},
+        columns={name: torch.from_numpy(column) for name, column in columns.items()},
+    )
 
 
 @dataclass
 class Cohort:
-    """Paths of a small cohort in one folder."""
+    """The files of a small cohort in one folder."""
 
     folder: Path
-    shards: list
+    shards: list[Path]
     splits: Path
 
-    def plan(self, name="tiny", consensus="majority", **changes) -> Path:
-        """Write a plan and return its path."""
+    def write_experiment(self, name="tiny", consensus="majority", **changes) -> Path:
+        """Write a `tiny_experiment` as plan_experiment would, and return its path."""
         path = self.folder / f"{name}.yaml"
-        plan = {"name": name, "consensus": consensus, "settings": tiny_settings(**changes)}
-        path.write_text(yaml.safe_dump(plan))
+        path.write_text(yaml.safe_dump(tiny_experiment(name, consensus, **changes).to_dict()))
         return path
 
-    def train_flags(self, plan: Path, out: Path, *, fold=0, seed=0) -> list:
-        """Return train_model's flags for one run that writes to `out`."""
-        return [
-            *("--plan", str(plan), "--splits", str(self.splits), "--shards", *self.shards),
-            *("--fold", str(fold), "--num-folds", str(NUM_FOLDS), "--seed", str(seed)),
-            *("--threads", "1", "--checkpoints", str(out / "checkpoints")),
-            *("--out-model", str(out / "model.pt"), "--out-history", str(out / "history.csv")),
-            *("--out-record", str(out / "record.json")),
-        ]
+    def train_arguments(self, experiment: Path, out: Path, *, fold=0, seed=0) -> dict:
+        """Return the arguments of the step train_model for one run that writes into `out`."""
+        return {
+            "experiment": experiment,
+            "splits": self.splits,
+            "shards": self.shards,
+            "fold": fold,
+            "num_folds": NUM_FOLDS,
+            "seed": seed,
+            "checkpoints": out / "checkpoints",
+            "out_model": out / "model.pt",
+            "out_history": out / "history.csv",
+            "out_record": out / "record.json",
+        }
 
-    def predict_flags(self, plan: Path, out: Path, *, offsets=(0, 4)) -> list:
-        """Return predict_samples' flags for the model in `out`."""
-        return [
-            *("--plan", str(plan), "--models", str(out / "model.pt")),
-            *("--splits", str(self.splits), "--shards", *self.shards),
-            *("--click-offsets-mm", *map(str, offsets), "--flips", "True", "--seed", "0"),
-            *("--threads", "1", "--out-predictions", str(out / "predictions.h5")),
-        ]
+    def train_flags(self, experiment: Path, out: Path, *, fold=0, seed=0) -> list[str]:
+        """Return the same as flags, for scripts/train_model.py."""
+        flags = []
+        for name, value in self.train_arguments(experiment, out, fold=fold, seed=seed).items():
+            values = value if isinstance(value, list) else [value]
+            flags += ["--" + name.replace("_", "-"), *map(str, values)]
+        return flags
+
+    def train(self, experiment: Path, out: Path, **arguments) -> Path:
+        """Run the step train_model, with some arguments replaced; return the model's path."""
+        from quorum.steps.train_model import train_model
+
+        train_model(**self.train_arguments(experiment, out) | arguments)
+        return out / "model.pt"
+
+
+def make_cohort(folder: Path, **shard_options) -> Cohort:
+    """Write two shards, and a split of 12 patients with two nodules each."""
+    options = {"shape": SHAPE, "seed": 1, **shard_options}
+    shards = [
+        Path(make_shard(folder / f"shard0{number}.h5", 12, first=12 * number, **options))
+        for number in (0, 1)
+    ]
+    patients = [f"TEST-{number:04d}" for number in range(12)]
+    parts = [f"fold{number % NUM_FOLDS}" for number in range(10)] + ["test", "test"]
+    return Cohort(folder, shards, _write_splits(folder, patients, parts, num_nodules=2))
 
 
 def make_images(folder: Path, shape=(12, 32, 36), *, num_channels=2, is_flat=False) -> Cohort:
     """Write five whole images of five patients, one per fold, with a liver and a tumour inside it.
 
-    Two readers outlined them; the second one's liver is smaller, and there is no tumour in the last
-    image. In 2D, they are colour photographs.
+    Two readers segmented them; the second one's liver is smaller, and there is no tumour in the
+    last image. In 2D, they are colour photographs.
     """
-    shape, spacing_mm = ((1, 64, 48), (1, 2, 2)) if is_flat else (shape, (3.0, 1.5, 1.5))
-    about = {"spacing_mm": spacing_mm, "made_by": {}, "structures": ["liver", "tumour"]}
-    path, kind = folder / "images.h5", np.uint8 if is_flat else np.int16
-    with ShardWriter(path, about | {"shape_vox": shape}, (PLACES,)) as writer:
-        for k in range(NUM_FOLDS):
-            readers = np.zeros((2, *shape), np.uint8)
-            liver, tumour = readers[:, *(slice(side // 4, -(side // 4) or None) for side in shape)]
-            liver |= 1
-            liver[:, 4:] |= 2
-            tumour[:, 6:12, 6 : 12 + k] |= 3 * (k < NUM_FOLDS - 1)
-            noise = np.random.default_rng(k).normal(0, 5, (num_channels, *shape))
+    spacing_mm = (3.0, 1.5, 1.5)
+    dtype = np.int16
+    if is_flat:
+        shape = (1, 64, 48)
+        spacing_mm = (1, 2, 2)
+        dtype = np.uint8
+
+    path = folder / "images.h5"
+    patients = [f"p{number}" for number in range(NUM_FOLDS)]
+    structures = ["liver", "tumour"]
+    with ShardWriter(
+        path, spacing_mm=spacing_mm, shape_vox=shape, structures=structures, fields=(PLACES,)
+    ) as writer:
+        for number, patient in enumerate(patients):
+            readers = _liver_and_tumour(shape, number)
+            noise = np.random.default_rng(number).normal(0, 5, (num_channels, *shape))
             image = 100 + 60 * (readers > 0).sum(0) + noise
-            geometry = Geometry.regular(shape, spacing_mm)
-            labels = {"places": marked_places(readers)}
-            writer.add(Sample(f"case{k}", f"p{k}", image.astype(kind), readers, 2,
-                              geometry=geometry, labels=labels))  # fmt: skip
-    splits = folder / "splits.csv"
-    parts = [f"fold{k}" for k in range(NUM_FOLDS)]
-    frame = pd.DataFrame({"patient_id": [f"p{k}" for k in range(NUM_FOLDS)], "part": parts})
-    frame.assign(site=SITE, num_nodules=1).to_csv(splits, index=False)
-    return Cohort(folder, [str(path)], splits)
+            sample = Sample(
+                sample_id=f"case{number}",
+                patient_id=patient,
+                image=image.astype(dtype),
+                readers=readers,
+                num_readers=2,
+                geometry=Geometry.regular(shape, spacing_mm),
+                labels={"places": marked_places(readers)},
+            )
+            writer.add(sample)
+    parts = [f"fold{number}" for number in range(NUM_FOLDS)]
+    return Cohort(folder, [path], _write_splits(folder, patients, parts, num_nodules=1))
 
 
-def make_cohort(folder: Path, **options) -> Cohort:
-    """Write two shards, and a split of 12 patients with two nodules each."""
-    settings = {"shape": SHAPE, "seed": 1, **options}
-    shards = [
-        str(make_shard(folder / f"shard0{k}.h5", 12, first=12 * k, **settings)) for k in (0, 1)
-    ]
-    parts = [f"fold{k % NUM_FOLDS}" if k < 10 else "test" for k in range(12)]
-    patients = [f"TEST-{k:04d}" for k in range(12)]
-    splits = folder / "splits.csv"
-    frame = pd.DataFrame({"patient_id": patients, "part": parts, "site": SITE, "num_nodules": 2})
-    frame.to_csv(splits, index=False)
-    return Cohort(folder, shards, splits)
+def _liver_and_tumour(shape, number: int) -> np.ndarray:
+    readers = np.zeros((2, *shape), np.uint8)
+    middle = [slice(side // 4, -(side // 4) or None) for side in shape]
+    liver, tumour = readers[:, *middle]
+    liver |= 0b01
+    liver[:, 4:] |= 0b10
+    if number < NUM_FOLDS - 1:
+        tumour[:, 6:12, 6 : 12 + number] |= 0b11
+    return readers
+
+
+def _write_splits(folder: Path, patients: list[str], parts: list[str], num_nodules: int) -> Path:
+    path = folder / "splits.csv"
+    columns = {"patient_id": patients, "part": parts, "site": SITE, "num_nodules": num_nodules}
+    pd.DataFrame(columns).to_csv(path, index=False)
+    return path

@@ -17,18 +17,21 @@ def sigterm_kept():
 
 
 @contextlib.contextmanager
-def told_to_end(number: int):
-    """Send SIGTERM during the n-th validation in the block, counted from 1."""
-    from quorum.tasks.segmentation import calibrate  # imports torch, which most tests don't need
+def sigterm_in_validation(number: int):
+    """Send SIGTERM at the start of the block's n-th validation on nodules, counted from 1."""
+    # This imports torch, which most tests don't need.
+    from quorum.tasks.segmentation.task import NoduleTask
 
-    calls, score = [], calibrate.mean_dice
+    validate = NoduleTask.validate
+    num_calls = 0
 
-    def told(*args):
-        calls.append(args)
-        if len(calls) == number:
+    def validate_with_sigterm(*args):
+        nonlocal num_calls
+        num_calls += 1
+        if num_calls == number:
             signal.raise_signal(signal.SIGTERM)
-        return score(*args)
+        return validate(*args)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(calibrate, "mean_dice", told)
+        patch.setattr(NoduleTask, "validate", validate_with_sigterm)
         yield

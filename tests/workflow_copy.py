@@ -7,8 +7,6 @@ import sys
 from pathlib import Path
 
 import yaml
-from forked_snakemake import run_forked
-from warm_python import warm_variables
 
 from quorum.core.yaml_files import load_yaml, merge
 
@@ -33,8 +31,8 @@ compare_experiments: {bootstrap_resamples: 100}
 experiments: [ball, unet3d]
 """
 
-FEW_STEPS = {key: value for key, value in yaml.safe_load(TINY)["train_model"].items()
-             if key != "network"}  # fmt: skip
+FEW_STEPS = yaml.safe_load(TINY)["train_model"]
+del FEW_STEPS["network"]
 
 
 def change(path: Path, settings: dict):
@@ -59,12 +57,12 @@ def environment_of(variables: dict) -> dict:
     return {**os.environ, "PATH": path, "OMP_NUM_THREADS": "1", **variables}
 
 
-def call(folder: Path, *words, **variables) -> subprocess.CompletedProcess:
+def call(folder: Path, *argv, **variables) -> subprocess.CompletedProcess:
     """Run a program of this environment in `folder` and return its output."""
     return subprocess.run(
-        [str(word) for word in words],
+        [str(word) for word in argv],
         cwd=folder,
-        env=environment_of(warm_variables() | variables),
+        env=environment_of(variables),
         text=True,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -74,9 +72,13 @@ def call(folder: Path, *words, **variables) -> subprocess.CompletedProcess:
 
 def snakemake(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
     """Run Snakemake in `folder`."""
-    words = [str(flag) for flag in flags]
-    status, output = run_forked(folder, words, environment_of(warm_variables() | variables))
-    return subprocess.CompletedProcess(words, status, output)
+    return call(folder, sys.executable, "-m", "snakemake", *flags, **variables)
+
+
+def quorum(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
+    """Run the command `quorum` of the project in `folder`."""
+    variables = {"PYTHONPATH": str(folder / "scripts"), **variables}
+    return call(folder, sys.executable, "-m", "quorum", *flags, **variables)
 
 
 def tiny(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:

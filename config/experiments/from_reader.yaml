@@ -1,6 +1,6 @@
 # Nodules in whole scans that were corrected in the browser, starting from the reader's outlines.
 network: {name: compact_unet}
-start_from: {weights: reader}
+start_from: {weights: pretrained}
 crop_vox: [40, 48, 48]
 hu_window: [-1000.0, 400.0]
 flip_axes: [z, y, x]

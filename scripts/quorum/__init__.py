@@ -1,12 +1,35 @@
-"""Quorum: from radiologists' annotations of public medical images to trained, evaluated models."""
+"""Quorum: from readers' marks on medical images to trained, evaluated, explained models.
+
+The public names:
+
+- `read_scan` finds, segments and rates the nodules in a chest CT.
+- `load_model` opens a trained model.
+- `SampleDataset` is a PyTorch data set of a study's samples.
+- `InputError` is what they raise for input that the user can fix.
+"""
 
 import importlib
+from typing import TYPE_CHECKING
 
-__version__ = "0.1.0"
+if TYPE_CHECKING:
+    from quorum.core.errors import InputError
+    from quorum.prediction.reading import read_scan
+    from quorum.samples.dataset import SampleDataset
+    from quorum.training.model_files import load_model
+
+__version__ = "1.0.0"
+__all__ = ["InputError", "SampleDataset", "load_model", "read_scan"]
+
+_MODULE_BY_NAME = {
+    "InputError": "quorum.core.errors",
+    "SampleDataset": "quorum.samples.dataset",
+    "load_model": "quorum.training.model_files",
+    "read_scan": "quorum.prediction.reading",
+}
 
 
-def __getattr__(name: str):
-    """Return `SampleDataset`, imported when it is asked for: torch takes seconds."""
-    if name == "SampleDataset":
-        return importlib.import_module("quorum.samples.dataset").SampleDataset
-    raise AttributeError(f"module 'quorum' has no attribute {name!r}")
+def __getattr__(name: str) -> object:
+    """Import a public name when it is first used: torch takes seconds, and most jobs need none."""
+    if name not in _MODULE_BY_NAME:
+        raise AttributeError(f"module 'quorum' has no attribute {name!r}")
+    return getattr(importlib.import_module(_MODULE_BY_NAME[name]), name)

@@ -20,7 +20,7 @@ import train_model
 from needs import ROOT
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
-from terminations import told_to_end
+from terminations import sigterm_in_validation
 
 from quorum.samples.shards import open_shards
 from quorum.training import processes
@@ -115,7 +115,7 @@ def test_a_job_that_is_ended_resumes_on_the_gpu(cohort, cpu_run, tmp_path, caplo
     caplog.set_level(logging.INFO)
     flags = [*cohort.train_flags(cohort.plan(), tmp_path), "--loading", loading]
     with simulated_gpu():
-        with told_to_end(1):
+        with sigterm_in_validation(1):
             assert train_model.main(flags) == EXIT_TEMPORARY
         assert train_model.main(flags) == 0
     assert "resuming after step 3" in caplog.text

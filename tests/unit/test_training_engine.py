@@ -16,7 +16,7 @@ import pytest
 import torch
 from model_factory import ROOT, SHAPE, tiny_settings
 from shard_factory import make_shard
-from terminations import told_to_end
+from terminations import sigterm_in_validation
 from train_model import main
 
 from quorum.core.errors import InputError
@@ -491,7 +491,7 @@ def test_told_to_end_within_a_validation(cohort, tmp_path, which):
     plan = cohort.plan("told", **settings)
     assert main(cohort.train_flags(plan, tmp_path / "calm")) == 0
     flags = cohort.train_flags(plan, tmp_path / "told")
-    with told_to_end(which):
+    with sigterm_in_validation(which):
         assert main(flags) == fitting.EXIT_TEMPORARY
     folder = next((tmp_path / "told" / "checkpoints").iterdir())
     assert int(list_checkpoints(folder)[0].name[4:12]) == 2 * which
@@ -508,7 +508,7 @@ def test_the_validation_that_is_made_up_for_may_be_the_last(cohort, tmp_path):
     settings = {"max_steps": 50, "validate_every_steps": 2, "optimizer": slow}
     plan = cohort.plan("stalled", patience_validations=1, **settings)
     flags = cohort.train_flags(plan, tmp_path)
-    with told_to_end(2):
+    with sigterm_in_validation(2):
         assert main(flags) == fitting.EXIT_TEMPORARY
     assert main(flags) == 0
     assert len(pd.read_csv(tmp_path / "history.csv")) == 4
@@ -526,7 +526,7 @@ def test_a_cube_that_breaks_while_it_is_streamed_stays_one_sentence(cohort, tmp_
 
 def test_a_run_goes_on_from_the_folder_that_is_named(cohort, tmp_path, caplog):
     plan, other = cohort.plan("resumed"), cohort.plan("another", max_steps=7)
-    with told_to_end(1):
+    with sigterm_in_validation(1):
         assert main(cohort.train_flags(plan, tmp_path / "first")) == fitting.EXIT_TEMPORARY
     elsewhere = tmp_path / "elsewhere"
     shutil.move(next((tmp_path / "first" / "checkpoints").iterdir()), elsewhere)

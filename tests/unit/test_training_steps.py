@@ -12,7 +12,7 @@ import pytest
 import torch
 from lightning_fabric.plugins.environments import LightningEnvironment, SLURMEnvironment
 from model_factory import tiny_settings
-from terminations import told_to_end
+from terminations import sigterm_in_validation
 from train_model import main
 
 from quorum.cohort.split import run_parts, samples_of
@@ -125,7 +125,7 @@ def test_a_loss_that_is_no_number_names_its_nodules_and_the_checkpoint(
 @pytest.mark.parametrize("what", ["code", "data"])
 def test_other_code_or_data_is_another_run(cohort, tmp_path, monkeypatch, what):
     plan = cohort.plan("keyed")
-    with told_to_end(1):
+    with sigterm_in_validation(1):
         assert main(cohort.train_flags(plan, tmp_path)) == fitting.EXIT_TEMPORARY
     folder = next((tmp_path / "checkpoints").iterdir())
     flags = cohort.train_flags(plan, tmp_path / "second")
@@ -169,7 +169,7 @@ def test_energy_of_all_sessions_is_added_up(cohort, tmp_path, monkeypatch):
     monkeypatch.setattr(training, "EnergyMeter", Meter)
     monkeypatch.setattr(training, "save_checkpoint", note)
     plan = cohort.plan("energy")
-    with told_to_end(1):
+    with sigterm_in_validation(1):
         assert main(cohort.train_flags(plan, tmp_path)) == fitting.EXIT_TEMPORARY
     in_first = len(saved)
     assert main(cohort.train_flags(plan, tmp_path)) == 0

@@ -9,7 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 import pandas as pd
 import pytest
 import torch
-from terminations import told_to_end
+from terminations import sigterm_in_validation
 from train_model import main as train
 
 from quorum.core.errors import InputError
@@ -111,7 +111,7 @@ def test_features_are_frozen_then_learn_and_a_killed_run_is_the_undisturbed_one(
     given = ["--start", str(tmp_path / "fold0" / "model.pt")]
     plan, outs = cohort.plan("second", **changes), [tmp_path / "calm", tmp_path / "told"]
     assert train([*cohort.train_flags(plan, outs[0]), *given]) == 0
-    with told_to_end(1):
+    with sigterm_in_validation(1):
         assert train([*cohort.train_flags(plan, outs[1]), *given]) != 0
     state = torch.load(next(outs[1].rglob("step*.pt")), weights_only=True)["weights"]["network"]
     before = torch.load(tmp_path / "fold0" / "model.pt", weights_only=True)["weights"]

@@ -1,0 +1,1 @@
+"""Baselines to compare networks with: simple rules, and nnU-Net."""

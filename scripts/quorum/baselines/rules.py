@@ -10,198 +10,312 @@
 The last two measure how much the borders of cut-out volumes give away.
 """
 
+import abc
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import ClassVar, Self
 
 import numpy as np
+from numpy.typing import ArrayLike
 from scipy import ndimage
 
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.settings import Settings
 from quorum.samples.clicks import click_points
 from quorum.samples.consensus import dice
+from quorum.samples.shards import SampleSet
+from quorum.training.model_files import BaselineNumbers
 
 # ASSUME: candidate thresholds, HU: from lung to soft tissue in steps of 50.
-THRESHOLDS_HU = np.arange(-800, 1, 50)
+THRESHOLDS_HU = tuple(range(-800, 1, 50))
 # ASSUME: candidate radii for a component, as percentiles of the training radii.
 RADIUS_PERCENTILES = (50, 75, 90, 97)
 # ASSUME: candidate axes of an ellipsoid, as fractions of the extent predicted from the box's sides.
 FACTORS = np.linspace(0.5, 1.5, 21)
-SEARCH_MM = 3.0
-SMALLEST_AXIS_VOX = 1.0
+
+# How far from a click below the threshold a component may be.
+_SEARCH_MM = 3.0
+_MIN_AXIS_VOX = 1.0
+# Every value of an int16 image reaches it.
+_NO_THRESHOLD_HU = -32768
+_TRAINING_DICE = "training_dice"
 
 
-@dataclass
+@dataclass(frozen=True)
 class Case:
-    """A nodule as input for a baseline; voxels are 1 mm unless `spacing_mm` says otherwise."""
+    """A nodule as a baseline sees it. Positions are in voxels along z, y, x."""
 
-    image: np.ndarray  # int16 (z, y, x) [HU]
-    coverage: np.ndarray  # bool (z, y, x)
-    box: np.ndarray  # int (2, 3): first covered voxel and one past the last
-    click: np.ndarray  # float (3,) in voxels
-    center: np.ndarray  # the same, only for the oracle
-    diameter_mm: float  # only for the oracle
+    image: Array
+    """int16 (z, y, x) [HU]."""
+    coverage: BoolArray
+    """Where the image has data: (z, y, x)."""
+    box: IntArray
+    """(2, 3): the first covered voxel, and the one after the last."""
+    click: FloatArray
+    center: FloatArray
+    """The nodule's true centre, which only the oracle may apply."""
+    diameter_mm: float
+    """Likewise, its true diameter."""
     spacing_mm: float = 1.0
-    reference: np.ndarray | None = None  # bool (z, y, x), only for fitting
 
 
-def load_case(cubes, index: int, click) -> Case:
-    """Return a nodule as input for a baseline, with its click in voxels (z, y, x)."""
+@dataclass(frozen=True, kw_only=True)
+class TrainingCase(Case):
+    """A nodule to fit a baseline on."""
+
+    reference: BoolArray
+    """The mask to reproduce: (z, y, x), False where not covered."""
+
+
+def load_case(cubes: SampleSet, index: int, click: ArrayLike) -> Case:
+    """Return a nodule with a click, which is in voxels (z, y, x)."""
     return Case(
         image=cubes.image(index)[0],
         coverage=cubes.coverage(index) > 0,
-        box=np.asarray(cubes.coverage_box[index]).reshape(2, 3),
+        box=cubes.coverage_box[index].reshape(2, 3),
         click=np.asarray(click, float),
         # The stored cube is centred on the nodule.
         center=(np.array(cubes.shape_vox) - 1) / 2,
-        diameter_mm=float(cubes.diameter_mm[index]),
+        diameter_mm=float(cubes.columns["diameter_mm"][index]),
         spacing_mm=cubes.spacing_mm,
     )
 
 
-def load_cases(cubes, indices, *, seed: int, consensus) -> list:
-    """Return nodules with their reference, clicked at the centre of one reader's outline."""
+def load_cases(
+    cubes: SampleSet, indices: Iterable[int], *, seed: int, consensus: Consensus
+) -> list[TrainingCase]:
+    """Return nodules with their reference, clicked at the centre of one reader's mask."""
     cases = []
-    for k in indices:
-        case = load_case(cubes, k, click_points(cubes, k, offsets_mm=[0], seed=seed)[0])
-        case.reference = cubes.consensus(k, consensus)[0] & case.coverage
-        cases.append(case)
+    for index in indices:
+        click = click_points(cubes, index, offsets_mm=[0], seed=seed)[0]
+        case = load_case(cubes, index, click)
+        reference = cubes.consensus(index, consensus)[0] & case.coverage
+        cases.append(TrainingCase(**vars(case), reference=reference))
     return cases
 
 
-def fit_baseline(method: str, cases: list) -> dict:
-    """Return the parameters with the best mean Dice on the training cases, and `training_dice`."""
-    numbers = FITS[method](cases)
-    found = [dice(apply_baseline(method, numbers, case), case.reference) for case in cases]
-    return {**numbers, "training_dice": float(np.nanmean(found))}
+def fit_baseline(method: str, cases: Sequence[TrainingCase]) -> BaselineNumbers:
+    """Return the parameters with the best mean Dice on the cases, and that as `training_dice`."""
+    baseline = BASELINES[method].fit(cases)
+    return baseline.to_dict() | {_TRAINING_DICE: baseline.mean_dice(cases)}
 
 
-def apply_baseline(method: str, numbers: dict, case: Case) -> np.ndarray:
-    """Return the baseline's mask of one nodule: bool (z, y, x), False where not covered."""
-    return MASKS[method](case, numbers) & case.coverage
+def apply_baseline(method: str, numbers: Mapping[str, object], case: Case) -> BoolArray:
+    """Return a baseline's mask of one nodule: (z, y, x), False where not covered.
 
-
-def distance_squared(shape, center, half_axes) -> np.ndarray:
-    """Return the squared distance from `center` in units of `half_axes`: float (z, y, x)."""
-    axes = np.ogrid[tuple(slice(side) for side in shape)]
-    parts = [((a - c) / h) ** 2 for a, c, h in zip(axes, center, half_axes, strict=True)]
-    return parts[0] + parts[1] + parts[2]
-
-
-def click_component(case: Case, threshold_hu: float, radius_mm: float) -> np.ndarray:
-    """Return the component above a threshold at the click, within a ball around it.
-
-    If the click itself is below the threshold, use the nearest component within 3 mm; if there is
-    none, return an empty mask.
+    Raises:
+        InputError: If `numbers` aren't what `fit_baseline` returns for this method.
     """
-    mask = np.zeros(case.image.shape, bool)
-    reach = int(np.ceil(radius_mm / case.spacing_mm)) + 1
-    seat = np.floor(case.click + 0.5).astype(int)
-    window = tuple(
-        slice(max(0, c - reach), min(side, c + reach + 1))
-        for c, side in zip(seat, mask.shape, strict=True)
-    )
-    shift = np.array([w.start for w in window])
-    above = (case.image[window] >= threshold_hu) & case.coverage[window]
-    squared = distance_squared(above.shape, case.click - shift, np.full(3, 1 / case.spacing_mm))
-    labels, _ = ndimage.label(above & (squared <= radius_mm**2))
-    found = np.where(labels > 0, squared, np.inf)
-    at = tuple(np.clip(seat - shift, 0, np.array(above.shape) - 1))
-    if not labels[at]:
-        at = np.unravel_index(np.argmin(found), found.shape)
-        if found[at] > SEARCH_MM**2:
-            return mask
-    mask[window] = labels == labels[at]
-    return mask
+    parameters = {name: value for name, value in numbers.items() if name != _TRAINING_DICE}
+    baseline = BASELINES[method].parse(parameters, origin=f"the baseline {method}")
+    return baseline.segment(case) & case.coverage
 
 
-def box_radius(case: Case, coefficients) -> np.ndarray:
-    """Return the distance from the covered box's centre in units of the ellipsoid's half axes.
+class Baseline(Settings):
+    """A rule that segments a nodule. Its fields are its fitted parameters."""
 
-    It is a float (z, y, x); the coefficients, (4, 3), are from `fit_axes`.
+    @classmethod
+    @abc.abstractmethod
+    def fit(cls, cases: Sequence[TrainingCase]) -> Self:
+        """Return the rule with the parameters that suit these nodules best."""
+
+    @abc.abstractmethod
+    def segment(self, case: Case) -> BoolArray:
+        """Return the nodule's mask, (z, y, x). It may extend beyond the covered voxels."""
+
+    def mean_dice(self, cases: Sequence[TrainingCase]) -> float:
+        """Return the mean Dice with the references, within the covered voxels."""
+        scores = [dice(self.segment(case) & case.coverage, case.reference) for case in cases]
+        return float(np.nanmean(scores))
+
+
+class Threshold(Baseline):
+    """The component above a threshold at the click, within a ball around it.
+
+    If the click itself is below the threshold, it is the nearest component within 3 mm. If there
+    is none, the mask is empty.
     """
-    lower, upper = np.asarray(case.box, float)
-    axes = np.maximum(np.append(1.0, upper - lower) @ coefficients, SMALLEST_AXIS_VOX)
-    return np.sqrt(distance_squared(case.image.shape, (lower + upper - 1) / 2, axes / 2))
+
+    threshold_hu: float
+    """The lowest value inside the mask [HU]."""
+    radius_mm: float
+    """Radius of the ball [mm]."""
+
+    @classmethod
+    def fit(cls, cases: Sequence[TrainingCase]) -> Self:
+        """Try every threshold and radius. Of equally good ones, the largest win."""
+        radii_mm = np.percentile([case.diameter_mm / 2 for case in cases], RADIUS_PERCENTILES)
+        candidates = [
+            cls(threshold_hu=threshold_hu, radius_mm=radius_mm)
+            for threshold_hu in reversed(THRESHOLDS_HU)
+            for radius_mm in np.unique(radii_mm)[::-1]
+        ]
+        return max(candidates, key=lambda candidate: candidate.mean_dice(cases))
+
+    def segment(self, case: Case) -> BoolArray:
+        """Return the component. Only a window around the click is searched."""
+        reach_vox = int(np.ceil(self.radius_mm / case.spacing_mm)) + 1
+        clicked_voxel = np.floor(case.click + 0.5).astype(int)
+        start = np.maximum(clicked_voxel - reach_vox, 0)
+        stop = np.minimum(clicked_voxel + reach_vox + 1, case.image.shape)
+        window = tuple(map(slice, start, stop))
+
+        is_bright = (case.image[window] >= self.threshold_hu) & case.coverage[window]
+        voxels_per_mm = np.full(3, 1 / case.spacing_mm)
+        squared_mm2 = _squared_distances(is_bright.shape, case.click - start, voxels_per_mm)
+        labels, _ = ndimage.label(is_bright & (squared_mm2 <= self.radius_mm**2))
+
+        mask = np.zeros(case.image.shape, bool)
+        seed_voxel = tuple(np.clip(clicked_voxel - start, 0, np.array(labels.shape) - 1))
+        if not labels[seed_voxel]:
+            to_components_mm2 = np.where(labels > 0, squared_mm2, np.inf)
+            seed_voxel = np.unravel_index(np.argmin(to_components_mm2), labels.shape)
+            if to_components_mm2[seed_voxel] > _SEARCH_MM**2:
+                return mask
+        mask[window] = labels == labels[seed_voxel]
+        return mask
 
 
-def fit_axes(cases) -> np.ndarray:
-    """Return a least squares fit of nodules' extents to the sides of their covered boxes.
+class Ball(Baseline):
+    """A ball of one size at the click."""
+
+    diameter_mm: float
+    """Its diameter [mm]."""
+
+    @classmethod
+    def fit(cls, cases: Sequence[TrainingCase]) -> Self:
+        """Take the median diameter."""
+        return cls(diameter_mm=np.median([case.diameter_mm for case in cases]))
+
+    def segment(self, case: Case) -> BoolArray:
+        """Return the ball."""
+        return _ball(case, case.click, self.diameter_mm)
+
+
+class OracleBall(Baseline):
+    """A ball with the nodule's true diameter at its true centre."""
+
+    @classmethod
+    def fit(cls, cases: Sequence[TrainingCase]) -> Self:
+        """There is nothing to fit."""
+        return cls()
+
+    def segment(self, case: Case) -> BoolArray:
+        """Return the ball."""
+        return _ball(case, case.center, case.diameter_mm)
+
+
+class CoverageEllipsoid(Baseline):
+    """An ellipsoid at the centre of the covered box, with axes predicted from the box's sides."""
+
+    candidate_thresholds_hu: ClassVar[tuple[int, ...]] = (_NO_THRESHOLD_HU,)
+
+    axes: tuple[tuple[float, float, float], ...]
+    """The coefficients of `fit_axes`."""
+    factor: float
+    """What the predicted axes are multiplied by."""
+    threshold_hu: float
+    """The lowest value inside the mask [HU]."""
+
+    @classmethod
+    def fit(cls, cases: Sequence[TrainingCase]) -> Self:
+        """Fit the axes, then try every factor and threshold."""
+        coefficients = fit_axes(cases)
+        thresholds_hu = np.array(cls.candidate_thresholds_hu)
+        scores = [ellipsoid_dice(case, coefficients, thresholds_hu) for case in cases]
+        mean_scores = np.nanmean(scores, axis=0)
+        row, column = np.unravel_index(np.argmax(mean_scores), mean_scores.shape)
+        return cls(
+            axes=coefficients.tolist(),
+            factor=float(FACTORS[row]),
+            threshold_hu=float(thresholds_hu[column]),
+        )
+
+    def segment(self, case: Case) -> BoolArray:
+        """Return the voxels of the ellipsoid that reach the threshold."""
+        is_inside = _ellipsoid_radius(case, np.array(self.axes)) <= self.factor
+        return is_inside & (case.image >= self.threshold_hu)
+
+
+class CoverageThreshold(CoverageEllipsoid):
+    """A threshold within such an ellipsoid."""
+
+    candidate_thresholds_hu: ClassVar[tuple[int, ...]] = THRESHOLDS_HU
+
+
+BASELINES: dict[str, type[Baseline]] = {
+    "threshold": Threshold,
+    "ball": Ball,
+    "ball_oracle": OracleBall,
+    "coverage_ellipsoid": CoverageEllipsoid,
+    "coverage_threshold": CoverageThreshold,
+}
+"""The baselines by the value of the setting `method`."""
+
+
+def fit_axes(cases: Sequence[TrainingCase]) -> FloatArray:
+    """Fit nodules' extents to the sides of their covered boxes, by least squares.
 
     A cut-out's slices end where the nodule does, but its rows and columns about 20 mm farther out,
-    so a single factor for all axes would miss what the sides give away. The result, float (4, 3) in
-    voxels, has the constants in row 0, then the factors of the box's sides, for extents in z, y, x.
+    so a single factor for all axes would miss what the sides give away.
+
+    Returns:
+        (4, 3), in voxels: a row of constants, then one per side of the box; a column for each
+        extent along z, y, x.
     """
-    sides, extents = [], []
+    sides = []
+    extents = []
     for case in cases:
-        at = np.argwhere(case.reference)
-        if len(at):
-            lower, upper = np.asarray(case.box, float)
-            sides.append(np.append(1.0, upper - lower))
-            extents.append(at.max(0) - at.min(0) + 1.0)
-    return np.linalg.lstsq(np.array(sides), np.array(extents), rcond=None)[0]
+        voxels = np.argwhere(case.reference)
+        if len(voxels):
+            sides.append(_one_and_sides(case))
+            extents.append(voxels.max(0) - voxels.min(0) + 1.0)
+    coefficients: FloatArray = np.linalg.lstsq(np.array(sides), np.array(extents), rcond=None)[0]
+    return coefficients
 
 
-def fit_threshold(cases) -> dict:
-    """Return the HU threshold and radius with the best mean Dice."""
-    radii = [case.diameter_mm / 2 for case in cases]
-    best = (-1.0, 0.0, 0.0)
-    for radius in sorted(set(np.percentile(radii, RADIUS_PERCENTILES))):
-        for threshold in THRESHOLDS_HU:
-            masks = (click_component(case, threshold, radius) for case in cases)
-            found = [dice(m, c.reference) for m, c in zip(masks, cases, strict=True)]
-            best = max(best, (float(np.nanmean(found)), float(threshold), float(radius)))
-    return {"threshold_hu": best[1], "radius_mm": best[2]}
+def ellipsoid_dice(case: TrainingCase, coefficients: FloatArray, thresholds_hu: Array) -> FloatArray:
+    """Return the Dice of every ellipsoid: (`FACTORS`, thresholds), the thresholds ascending.
 
-
-def ellipsoid_dice(case: Case, coefficients, thresholds) -> np.ndarray:
-    """Return the Dice for every factor and threshold: float (factors, thresholds).
-
-    A single histogram over (distance, HU) is enough for all of them.
+    One histogram over distance and HU is enough for all of them.
     """
-    radius, hu = box_radius(case, coefficients)[case.coverage], case.image[case.coverage]
-    inside = case.reference[case.coverage]
-    rows = np.searchsorted(FACTORS, radius, side="left")
-    columns = np.searchsorted(thresholds, hu, side="right")
-    shape = (len(FACTORS) + 1, len(thresholds) + 1)
-    counts = np.zeros((2, *shape), int)
-    np.add.at(counts[0], (rows, columns), 1)
-    np.add.at(counts[1], (rows[inside], columns[inside]), 1)
-    # Inside the ellipsoid: rows up to the factor's; above the threshold: columns from its own on.
-    sums = [c.cumsum(0)[:-1, ::-1].cumsum(1)[:, ::-1][:, 1:] for c in counts]
-    total = sums[0] + case.reference.sum()
-    return np.where(total > 0, 2 * sums[1] / np.maximum(total, 1), np.nan)
+    radii = _ellipsoid_radius(case, coefficients)[case.coverage]
+    rows = np.searchsorted(FACTORS, radii, side="left")
+    columns = np.searchsorted(thresholds_hu, case.image[case.coverage], side="right")
+
+    def count_in_masks(selection: BoolArray | slice) -> IntArray:
+        histogram = np.zeros((len(FACTORS) + 1, len(thresholds_hu) + 1), int)
+        np.add.at(histogram, (rows[selection], columns[selection]), 1)
+        within_factor = histogram.cumsum(0)[:-1]
+        from_threshold_on = within_factor[:, ::-1].cumsum(1)[:, ::-1]
+        return from_threshold_on[:, 1:]
+
+    total_sizes = count_in_masks(slice(None)) + case.reference.sum()
+    overlaps = count_in_masks(case.reference[case.coverage])
+    return np.where(total_sizes > 0, 2 * overlaps / np.maximum(total_sizes, 1), np.nan)
 
 
-def fit_ellipsoid(cases, thresholds=(-32768,)) -> dict:
-    """Return the axes, factor and threshold (if several are given) with the best Dice."""
-    coefficients, offered = fit_axes(cases), np.array(thresholds)
-    found = np.nanmean([ellipsoid_dice(case, coefficients, offered) for case in cases], axis=0)
-    row, column = np.unravel_index(np.argmax(found), found.shape)
-    chosen = {"factor": float(FACTORS[row]), "threshold_hu": float(thresholds[column])}
-    return {"axes": coefficients.tolist(), **chosen}
+def _one_and_sides(case: Case) -> FloatArray:
+    start, stop = case.box.astype(float)
+    return np.append(1.0, stop - start)
 
 
-def ellipsoid_mask(case: Case, numbers: dict) -> np.ndarray:
-    """Return the scaled ellipsoid, above the threshold: bool (z, y, x)."""
-    radius = box_radius(case, np.array(numbers["axes"]))
-    return (radius <= numbers["factor"]) & (case.image >= numbers["threshold_hu"])
+def _ellipsoid_radius(case: Case, coefficients: FloatArray) -> FloatArray:
+    """Return each voxel's distance from the box's centre, in units of the predicted half axes."""
+    start, stop = case.box.astype(float)
+    axes_vox = np.maximum(_one_and_sides(case) @ coefficients, _MIN_AXIS_VOX)
+    return np.sqrt(_squared_distances(case.image.shape, (start + stop - 1) / 2, axes_vox / 2))
 
 
-def ball_at(case: Case, center, diameter_mm: float) -> np.ndarray:
-    """Return a ball in the image of a case: bool (z, y, x)."""
+def _ball(case: Case, center: FloatArray, diameter_mm: float) -> BoolArray:
     radius_vox = diameter_mm / 2 / case.spacing_mm
-    return distance_squared(case.image.shape, center, np.ones(3)) <= radius_vox**2
+    return _squared_distances(case.image.shape, center, np.ones(3)) <= radius_vox**2
 
 
-FITS = {
-    "threshold": fit_threshold,
-    "ball": lambda cases: {"diameter_mm": float(np.median([case.diameter_mm for case in cases]))},
-    "ball_oracle": lambda cases: {},
-    "coverage_ellipsoid": fit_ellipsoid,
-    "coverage_threshold": lambda cases: fit_ellipsoid(cases, THRESHOLDS_HU),
-}
-MASKS = {
-    "threshold": lambda case, n: click_component(case, n["threshold_hu"], n["radius_mm"]),
-    "ball": lambda case, n: ball_at(case, case.click, n["diameter_mm"]),
-    "ball_oracle": lambda case, n: ball_at(case, case.center, case.diameter_mm),
-    "coverage_ellipsoid": ellipsoid_mask,
-    "coverage_threshold": ellipsoid_mask,
-}
+def _squared_distances(shape: tuple[int, ...], center: FloatArray, units: FloatArray) -> FloatArray:
+    """Return each voxel's squared distance from `center`, with one unit of length per axis."""
+    indices = np.indices(shape, sparse=True)
+    along_z, along_y, along_x = ((indices[axis] - center[axis]) / units[axis] for axis in range(3))
+    squared: FloatArray = along_z**2 + along_y**2 + along_x**2
+    return squared

@@ -9,14 +9,14 @@ from quorum.core.settings import Settings
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 class TaskConfig(Settings):
     """What a network learns. Each task subclasses this, with settings of its own.
 
     The workflow reads this class in every dry run, so its module imports neither torch nor pandas.
-    `make_task` imports the code that trains and scores.
+    `create` imports the code that trains and scores.
     """
 
     name: str
@@ -30,7 +30,7 @@ class TaskConfig(Settings):
     """Whether explain_predictions can make heat maps of its predictions."""
 
     @abstractmethod
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network.
 
         Raises:

@@ -45,7 +45,7 @@ AUTO_KEYS = (
 )
 """The settings that may be `auto`: the rule plan_experiment then chooses them from the samples."""
 
-_DEFAULT_LOSSES = {"dice": 1.0, "cross_entropy": 1.0}
+_DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
 
 
 class PretrainedConfig(Settings):
@@ -275,6 +275,13 @@ class TrainingConfig(Settings):
         """The size of the crops in training, whether or not `training_crop_vox` is set."""
         return self.training_crop_vox or self.crop_vox
 
+    def plugin_modules(self) -> list[str]:
+        """Return the modules of the plugins that these settings name, for a digest of the code."""
+        plugins = [type(self.task), type(self.network), *map(LOSSES.get, self.losses)]
+        if self.strategy is not None:
+            plugins.append(type(self.strategy))
+        return [plugin.__module__ for plugin in plugins]
+
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
         """Return these settings with some of them changed, as by an experiment's file.
 
@@ -318,7 +325,8 @@ class TrainingConfig(Settings):
     @field_validator("losses")
     @classmethod
     def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
-        return _DEFAULT_LOSSES | losses
+        # Sorted, so that the order in a file can't change the last digits of their sum.
+        return dict(sorted((_DEFAULT_LOSSES | losses).items()))
 
     @field_validator("losses")
     @classmethod

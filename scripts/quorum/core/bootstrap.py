@@ -1,151 +1,242 @@
-"""Means over nodules with bootstrap confidence intervals over patients."""
+"""Confidence intervals and p values by the percentile bootstrap (Efron and Tibshirani 1993).
 
+Whole patients are resampled, because the samples of one patient are not independent.
+
+A resample is a row of weights: how often each sample counts. So any statistic that can be weighted
+gets an interval in two steps:
+
+    weights = Bootstrap(resamples=2000, seed=0).weights(patients)
+    estimate = Estimate.from_resamples(weighted_auc(scores, is_positive, weights))
+"""
+
+import dataclasses
 import functools
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
-INTERVAL = (2.5, 97.5)  # percentiles: 95 %
-COVERAGE = 0.95
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.tables import Row
+
+INTERVAL = (2.5, 97.5)
+"""The percentiles at the ends of a 95 % confidence interval."""
+
+SIGNIFICANCE_LEVEL = 0.05
+
 # ASSUME: below 10 patients there is no interval, because the bootstrap would understate the spread
 # (Davison and Hinkley 1997, section 2.5: a bootstrap only knows the values it was given).
 MIN_PATIENTS = 10
 
 
-@functools.lru_cache(maxsize=8)
-def patient_weights(num_patients: int, *, resamples: int, seed: int) -> np.ndarray:
-    """Return how often each patient is drawn in each resample: int64 (resamples, patients)."""
-    # Cached, so that all rows of a table use the same draw.
-    generator = np.random.default_rng(seed)
-    shares = np.full(num_patients, 1 / num_patients)
-    weights = generator.multinomial(num_patients, shares, resamples)
-    weights.setflags(write=False)
-    return weights
+@dataclass(frozen=True)
+class Estimate:
+    """A statistic with its 95 % confidence interval. The ends are nan if it has none."""
+
+    value: float
+    low: float
+    high: float
+
+    @staticmethod
+    def from_resamples(values: FloatArray) -> "Estimate":
+        """Return the estimate from a statistic's value for each row of `Bootstrap.weights`."""
+        if not np.isfinite(values[1:]).any():
+            return Estimate(float(values[0]), np.nan, np.nan)
+        low, high = np.nanpercentile(values[1:], INTERVAL)
+        return Estimate(float(values[0]), float(low), float(high))
+
+    def as_row(self) -> Row:
+        """Return the fields as columns of a table."""
+        return dataclasses.asdict(self)
 
 
-def bootstrap_mean(values, patients, **chance) -> dict:
-    """Return value, low and high of the mean over nodules, num_nodules and num_patients.
+@dataclass(frozen=True)
+class CohortEstimate(Estimate):
+    """An estimate with the numbers of samples and patients behind it."""
 
-    Values that are nan are left out. Source: Efron and Tibshirani 1993, percentile interval;
-    resampling patients, because nodules of the same patient are not independent.
+    num_nodules: int
+    num_patients: int
+
+
+@dataclass(frozen=True)
+class Difference(Estimate):
+    """An estimated difference with its two-sided p value, which is nan without an interval."""
+
+    p_value: float
+
+    @staticmethod
+    def from_resamples(values: FloatArray) -> "Difference":
+        """Return the difference from its value for each row of `Bootstrap.weights`."""
+        estimate = Estimate.from_resamples(values)
+        return Difference(estimate.value, estimate.low, estimate.high, two_sided_p(values))
+
+
+@dataclass(frozen=True)
+class Bootstrap:
+    """A way to resample patients. The same patients always get the same resamples."""
+
+    resamples: int = 2000
+    seed: int = 0
+
+    def patient_weights(self, num_patients: int) -> IntArray:
+        """Return how often each patient is drawn: (resamples, patients), read-only."""
+        return _draw_patients(num_patients, self.resamples, self.seed)
+
+    def weights(self, patients: ArrayLike) -> IntArray:
+        """Return how often each sample counts: once in the first row, then as in each resample.
+
+        Args:
+            patients: Each sample's patient.
+
+        Returns:
+            (1 + resamples, samples); below `MIN_PATIENTS`, only the first row.
+        """
+        names, patient_numbers = np.unique(np.asarray(patients, str), return_inverse=True)
+        rows = np.ones((1, len(names)), np.int64)
+        if len(names) >= MIN_PATIENTS:
+            rows = np.concatenate([rows, self.patient_weights(len(names))])
+        return rows[:, patient_numbers]
+
+    def interval(
+        self, terms: Array, patients: ArrayLike, statistic: Callable[[FloatArray], FloatArray]
+    ) -> tuple[float, float]:
+        """Return the 95 % interval of a statistic that is a function of sums over samples.
+
+        Args:
+            terms: What each sample adds to the sums: (samples, ...).
+            patients: Each sample's patient.
+            statistic: Turns the sums of all resamples, (resamples, ...), into one value each.
+
+        Returns:
+            The lower and upper end; nan below `MIN_PATIENTS`, or if most resamples have no value.
+        """
+        names, patient_numbers = np.unique(np.asarray(patients, str), return_inverse=True)
+        if len(names) < MIN_PATIENTS:
+            return np.nan, np.nan
+        flat_terms = terms.reshape(len(terms), -1)
+        patient_sums = np.zeros((len(names), flat_terms.shape[1]))
+        np.add.at(patient_sums, patient_numbers, flat_terms)
+        sums = self.patient_weights(len(names)) @ patient_sums
+        values = statistic(sums.reshape(self.resamples, *terms.shape[1:]))
+        values = values[np.isfinite(values)]
+        if 2 * len(values) < self.resamples:
+            return np.nan, np.nan
+        low, high = np.percentile(values, INTERVAL)
+        return float(low), float(high)
+
+    def mean(self, values: ArrayLike, patients: ArrayLike) -> CohortEstimate:
+        """Return the mean over samples. Values that are nan are left out, and not counted."""
+        is_known = np.isfinite(np.asarray(values, float))
+        known_values = np.asarray(values, float)[is_known]
+        known_patients = np.asarray(patients)[is_known]
+        terms = np.stack([known_values, np.ones_like(known_values)], axis=1)
+        low, high = self.interval(terms, known_patients, lambda sums: sums[:, 0] / sums[:, 1])
+        return CohortEstimate(
+            value=float(known_values.mean()) if len(known_values) else np.nan,
+            low=low,
+            high=high,
+            num_nodules=len(known_values),
+            num_patients=len(np.unique(known_patients)),
+        )
+
+    def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
+        """Return the mean of paired differences, one per sample."""
+        weights = self.weights(patients)
+        return Difference.from_resamples(weights @ np.asarray(differences) / weights.sum(1))
+
+
+def two_sided_p(differences: FloatArray) -> float:
+    """Return the p value of no difference, given the difference for each row of the weights.
+
+    That is twice the share of resamples on the other side of 0. If there is none, the normal
+    distribution says how far away 0 is, because many comparisons need small p values. It is nan
+    without resamples.
     """
-    values, patients = np.asarray(values, float), np.asarray(patients)
-    kept = np.isfinite(values)
-    values, patients = values[kept], patients[kept]
-    counts = {"num_nodules": len(values), "num_patients": len(np.unique(patients))}
-    terms = np.stack([values, np.ones_like(values)], axis=1)
-    low, high = interval(terms, patients, lambda sums: sums[:, 0] / sums[:, 1], **chance)
-    value = float(values.mean()) if len(values) else np.nan
-    return {"value": value, "low": low, "high": high, **counts}
+    from scipy.stats import norm
+
+    resampled = differences[1:][np.isfinite(differences[1:])]
+    if not len(resampled):
+        return np.nan
+    smallest_p = 2 / (len(resampled) + 1)
+    num_beyond_zero = min((resampled <= 0).sum(), (resampled >= 0).sum())
+    if num_beyond_zero:
+        return float(min(1, (1 + num_beyond_zero) * smallest_p))
+    spread = resampled.std()
+    if not spread:
+        return 0.0
+    return float(min(smallest_p, 2 * norm.sf(abs(resampled.mean()) / spread)))
 
 
-def interval(terms: np.ndarray, patients, statistic, *, resamples: int, seed: int) -> tuple:
-    """Return the ends of the 95 % bootstrap interval over patients for a statistic of summed terms.
+def significant_signs(differences: Sequence[Difference]) -> list[int | None]:
+    """Return which differences are significantly above 0 (1), below (-1) or neither (0).
 
-    `terms` are (nodules, ...), and `statistic` gets their sums, (resamples, ...). Both ends are nan
-    below MIN_PATIENTS, or if most resamples have no value.
+    With many comparisons, some intervals exclude 0 by chance alone, so all of them are corrected
+    together (Holm 1979). A difference without a p value, for want of patients, gets None.
     """
-    names, owner = np.unique(np.asarray(patients, str), return_inverse=True)
-    if len(names) < MIN_PATIENTS:
-        return np.nan, np.nan
-    flat = terms.reshape(len(terms), -1)
-    by_patient = np.zeros((len(names), flat.shape[1]))
-    np.add.at(by_patient, owner, flat)
-    weights = patient_weights(len(names), resamples=resamples, seed=seed)
-    summed = (weights @ by_patient).reshape(resamples, *terms.shape[1:])
-    found = statistic(summed)
-    found = found[np.isfinite(found)]
-    if 2 * len(found) < resamples:
-        return np.nan, np.nan
-    low, high = np.percentile(found, INTERVAL)
-    return float(low), float(high)
+    from statsmodels.stats.multitest import multipletests
+
+    p_values = np.array([difference.p_value for difference in differences], float)
+    tested = np.flatnonzero(np.isfinite(p_values))
+    signs: list[int | None] = [None] * len(differences)
+    if len(tested):
+        rejections = multipletests(p_values[tested], SIGNIFICANCE_LEVEL, method="holm")[0]
+        for index, is_significant in zip(tested, rejections, strict=True):
+            signs[index] = int(np.sign(differences[index].value)) if is_significant else 0
+    return signs
 
 
-def each_once(scores: pd.DataFrame) -> list:
-    """Return the scores of several runs in parts that contain each sample once.
+def weighted_auc(
+    scores: ArrayLike, is_positive: ArrayLike, weights: Array, is_pair: BoolArray | None = None
+) -> FloatArray:
+    """Return the area under the ROC curve for each row of weights.
+
+    That is the share of pairs in which the positive sample has the higher score; a tie is half.
+
+    Args:
+        scores: Each sample's score.
+        is_positive: Each sample's label.
+        weights: (rows, samples), as from `Bootstrap.weights`.
+        is_pair: Which pairs count, (positives, negatives); by default all.
+
+    Returns:
+        (rows,); nan for a row without a pair.
+    """
+    scores = np.asarray(scores)
+    positives = np.flatnonzero(is_positive)
+    negatives = np.flatnonzero(np.logical_not(is_positive))
+    outcomes = np.sign(scores[positives][:, None] - scores[negatives])
+    is_counted = np.broadcast_to(1.0 if is_pair is None else is_pair.astype(float), outcomes.shape)
+
+    def sum_over_pairs(pair_values: FloatArray) -> FloatArray:
+        sums: FloatArray = ((weights[:, positives] @ pair_values) * weights[:, negatives]).sum(1)
+        return sums
+
+    num_won = sum_over_pairs(is_counted * (outcomes + 1) / 2)
+    num_pairs = sum_over_pairs(is_counted)
+    return np.divide(num_won, num_pairs, out=np.full(len(weights), np.nan), where=num_pairs > 0)
+
+
+def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
+    """Split the scores of several runs into parts that contain each sample once.
 
     In cross-validation, a part is a seed with all its folds. On the test set, every fold's model
     predicts all samples, so each run is a part.
+
+    Args:
+        scores: Any table with the columns `sample_id`, `fold` and `seed`.
     """
     is_repeated = scores.groupby("sample_id")["fold"].nunique().gt(1).any()
     keys = ["seed", "fold"] if is_repeated else ["seed"]
     return [part for _, part in scores.groupby(keys)]
 
 
-def weights_of(patients, *, resamples: int, seed: int) -> np.ndarray:
-    """Return how often each nodule counts: as it is in the first row, then in each resample.
-
-    Without resamples below MIN_PATIENTS: int64 (1 or 1 + resamples, nodules).
-    """
-    names, owner = np.unique(np.asarray(patients, str), return_inverse=True)
-    rows = np.ones((1, len(names)), np.int64)
-    if len(names) >= MIN_PATIENTS:
-        drawn = patient_weights(len(names), resamples=resamples, seed=seed)
-        rows = np.concatenate([rows, drawn])
-    return rows[:, owner]
-
-
-def pairs_won(score, is_positive, weights, is_pair=1.0) -> np.ndarray:
-    """Return the share of pairs in which the positive one has the higher score; a tie is half.
-
-    Over all pairs that is the area under the ROC curve. There is one share per draw of the weights,
-    (draws, n), or nan if it has no pair. `is_pair`, (positives, negatives): which pairs count.
-    """
-    score, high, low = np.asarray(score), np.flatnonzero(is_positive), np.flatnonzero(~is_positive)
-    gap = np.sign(score[high][:, None] - score[low])
-    counts = np.broadcast_to(np.asarray(is_pair, float), gap.shape)
-    won, all_pairs = (
-        ((weights[:, high] @ pairs) * weights[:, low]).sum(1)
-        for pairs in (counts * (gap + 1) / 2, counts)
-    )
-    return np.divide(won, all_pairs, out=np.full(len(weights), np.nan), where=all_pairs > 0)
-
-
-def ends_of(values) -> dict:
-    """Return a statistic and its interval from its value in each row of `weights_of`."""
-    ends = (np.nan, np.nan)
-    if np.isfinite(values[1:]).any():
-        ends = np.nanpercentile(values[1:], INTERVAL)
-    return {"value": float(values[0]), "low": float(ends[0]), "high": float(ends[1])}
-
-
-def chance_of(values) -> float:
-    """Return the two-sided p value for a difference of 0, given its value in each row of weights.
-
-    That is twice the share of resamples on the other side of 0. If there is none, the normal
-    distribution says how far away it is, because many comparisons need small p values. nan without
-    resamples.
-    """
-    from scipy.stats import norm
-
-    drawn = values[1:][np.isfinite(values[1:])]
-    if not len(drawn):
-        return np.nan
-    beyond, least = min((drawn <= 0).sum(), (drawn >= 0).sum()), 2 / (len(drawn) + 1)
-    if beyond:
-        return float(min(1, (1 + beyond) * least))
-    spread = drawn.std()
-    return float(min(least, 2 * norm.sf(abs(drawn.mean()) / spread))) if spread else 0.0
-
-
-def mean_gain(differences, patients) -> dict:
-    """Return the mean of paired differences with its interval and p value, for `clear_signs`."""
-    weights = weights_of(patients, resamples=2000, seed=0)
-    means = weights @ differences / weights.sum(1)
-    return ends_of(means) | {"p_value": chance_of(means)}
-
-
-def clear_signs(rows: list) -> list:
-    """Return which differences are clearly above 0 (1), below (-1) or neither (0).
-
-    None if there are too few patients. The rows have `value` and `p_value`. With many comparisons,
-    some intervals exclude 0 by chance alone, so all of them are corrected together (Holm 1979).
-    """
-    from statsmodels.stats.multitest import multipletests
-
-    p_values = np.array([np.nan if row["p_value"] is None else row["p_value"] for row in rows])
-    is_tested, is_clear = np.isfinite(p_values), np.zeros(len(rows), bool)
-    if is_tested.any():
-        is_clear[is_tested] = multipletests(p_values[is_tested], 1 - COVERAGE, method="holm")[0]
-    signs = [int(np.sign(row["value"])) * bool(c) for row, c in zip(rows, is_clear, strict=True)]
-    return [sign if tested else None for sign, tested in zip(signs, is_tested, strict=True)]
+# Cached, because all rows of a table use the same draw.
+@functools.lru_cache(maxsize=8)
+def _draw_patients(num_patients: int, resamples: int, seed: int) -> IntArray:
+    generator = np.random.default_rng(seed)
+    probabilities = np.full(num_patients, 1 / num_patients)
+    weights = generator.multinomial(num_patients, probabilities, resamples)
+    weights.setflags(write=False)
+    return weights

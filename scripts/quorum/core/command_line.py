@@ -9,6 +9,7 @@ import contextlib
 import functools
 import gc
 import inspect
+import itertools
 import json
 import logging
 import os
@@ -55,15 +56,36 @@ def call_with_flags(step: Callable[..., _Result], flags: Sequence[object]) -> _R
     return step(**parse_flags(step, flags))
 
 
-def parse_flags(step: Callable[..., object], flags: Sequence[object]) -> dict[str, Any]:
-    """Return the arguments that `call_with_flags` would pass to a step."""
+def parse_flags(
+    step: Callable[..., object],
+    flags: Sequence[object],
+    *,
+    program: str | None = None,
+    unknown_to: str | None = None,
+) -> dict[str, Any]:
+    """Return the arguments that `call_with_flags` would pass to a step.
+
+    Args:
+        step: A function with typed parameters.
+        flags: The command line without the program's name.
+        program: The program's name in the help.
+        unknown_to: A parameter that gets all flags that the step doesn't know, instead of an error.
+    """
+    signature = inspect.signature(step)
 
     @functools.wraps(step)
     def collect_arguments(*args: object, **kwargs: object) -> dict[str, Any]:
-        return dict(inspect.signature(step).bind(*args, **kwargs).arguments)
+        return dict(signature.bind(*args, **kwargs).arguments)
 
     argv = [str(flag) for flag in flags]
-    return tyro.cli(collect_arguments, args=argv, config=_FLAG_STYLE)
+    if unknown_to is None:
+        return tyro.cli(collect_arguments, args=argv, prog=program, config=_FLAG_STYLE)
+
+    # tyro would change the order and spelling of foreign flags, so it only gets to see ours.
+    own_flags = {f"--{name.replace('_', '-')}" for name in signature.parameters}
+    own_argv, other_argv = _separate_flags(argv, own_flags)
+    arguments = tyro.cli(collect_arguments, args=own_argv, prog=program, config=_FLAG_STYLE)
+    return arguments | {unknown_to: other_argv}
 
 
 def json_flag(parse: Callable[[object], object]) -> object:
@@ -111,6 +133,21 @@ def as_command() -> Iterator[None]:
     finally:
         # Spares a last collection of all objects as Python exits.
         gc.freeze()
+
+
+def _separate_flags(argv: list[str], own_flags: set[str]) -> tuple[list[str], list[str]]:
+    """Split a command line into these flags, with one value each, and all the rest."""
+    own: list[str] = []
+    others: list[str] = []
+    remaining = iter(argv)
+    for word in remaining:
+        if word in own_flags:
+            own += [word, *itertools.islice(remaining, 1)]
+        elif word.partition("=")[0] in own_flags or word in ("-h", "--help"):
+            own.append(word)
+        else:
+            others.append(word)
+    return own, others
 
 
 @contextlib.contextmanager

@@ -127,13 +127,15 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
         )
 
     meaning = _meaning(field)
+    # Settings hold tuples, but users write lists.
+    reason = problem["msg"].removeprefix("Value error, ").replace("tuple", "list")
     if problem["type"] == "missing" and str(problem["loc"][-1]) == keys[-1]:
         block = ".".join(keys[:-1]) or "the top level"
         return InputError(f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add it")
 
     return InputError(
         f"{origin} has {problem['input']!r} at {place}",
-        f"{meaning} ({problem['msg'].removeprefix('Value error, ')})",
+        f"{meaning} ({reason})",
         f"correct it ({_REFERENCE} lists every key with its values)",
     )
 
@@ -167,9 +169,13 @@ def _nested_model(annotation: Any) -> type[BaseModel] | None:
 
 def _meaning(field: FieldInfo | None) -> str:
     """Return the first paragraph of a field's docstring, as part of a sentence."""
-    if field is None or not field.description:
+    if field is None:
         return "a valid value"
-    first_paragraph = " ".join(field.description.split("\n\n")[0].split())
+    block = _nested_model(field.annotation)
+    description = field.description or (block.__doc__ if block else None)
+    if not description:
+        return "a valid value"
+    first_paragraph = " ".join(description.split("\n\n")[0].split())
     first_word = first_paragraph.split()[0]
     if first_word.istitle():
         first_paragraph = first_paragraph[0].lower() + first_paragraph[1:]

@@ -1,0 +1,1 @@
+"""Scores, confidence intervals and tests: models against readers, each other and papers."""

@@ -7,12 +7,14 @@ memory is allocated for it.
 import contextlib
 import functools
 import math
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any, BinaryIO
 
 import pydicom
 from pydicom import uid
-from pydicom.dataset import Dataset
+from pydicom.dataset import Dataset, FileDataset
 from pydicom.filereader import read_dataset
 
 from quorum.images.jpeg_decoder import register_jpeg_decoder
@@ -22,50 +24,96 @@ from quorum.images.limits import (
     check_bounds,
     check_inflated_size,
     check_pixel_bytes,
+    count_frames,
     unreadable,
 )
 
 # Here, because whatever decodes pixels has opened the file with this module.
 register_jpeg_decoder()
 
-MAX_FILE_BYTES = 4 << 30  # an enhanced series of 2,000 slices in one file takes 1 GB
-DEFERRED_BYTES = 1 << 20  # longer values are not read with the header
-MAX_FIRST_BYTES = 256  # a data set's first element is a length, character set, type or UID
+STACK_MODALITIES = ("CT", "MR", "PT")
+"""The modalities whose series are stacks of slices."""
+MASK_MODALITIES = ("SEG", "RTSTRUCT")
 
-STACKS = ("CT", "MR", "PT")  # modalities whose series are stacks of slices
-MASKS = ("SEG", "RTSTRUCT")
-IDENTITY = (
-    "SOPClassUID", "SOPInstanceUID", "SeriesInstanceUID", "StudyInstanceUID", "PatientID",
-    "Modality", "QualityControlImage", "SeriesDescription", "StudyDate", "Rows",
-    # What a SEG or RTSTRUCT outlines, and in which series.
-    "SegmentSequence", "StructureSetROISequence", "ReferencedSeriesSequence",
+# An enhanced series of 2,000 slices in one file takes 1 GB.
+_MAX_FILE_BYTES = 4 << 30
+# Longer values are not read with the header.
+_DEFERRED_BYTES = 1 << 20
+# A data set's first element is a length, character set, type or UID.
+_MAX_FIRST_ELEMENT_BYTES = 256
+# PS3.10 section 7.1: any 128 bytes, then these letters.
+_PREAMBLE_BYTES = 128
+_PREFIX = b"DICM"
+
+_IDENTITY_KEYWORDS = (
+    "SOPClassUID",
+    "SOPInstanceUID",
+    "SeriesInstanceUID",
+    "StudyInstanceUID",
+    "PatientID",
+    "Modality",
+    "QualityControlImage",
+    "SeriesDescription",
+    "StudyDate",
+    "Rows",
+    # What a SEG or RTSTRUCT segments, and in which series.
+    "SegmentSequence",
+    "StructureSetROISequence",
+    "ReferencedSeriesSequence",
     "ReferencedFrameOfReferenceSequence",
-)  # fmt: skip
-GEOMETRY = (
-    *IDENTITY, "ImageType", "InstanceNumber", "ImagePositionPatient",
-    "ImageOrientationPatient", "PixelSpacing", "ImagerPixelSpacing", "SliceThickness",
-    "Columns", "NumberOfFrames", "SamplesPerPixel", "PhotometricInterpretation", "BitsAllocated",
-    "BitsStored", "PixelRepresentation", "RescaleSlope", "RescaleIntercept", "PixelPaddingValue",
-    "PixelPaddingRangeLimit", "Manufacturer", "ConvolutionKernel",
-    "SharedFunctionalGroupsSequence", "PerFrameFunctionalGroupsSequence",
-)  # fmt: skip
+)
+_SLICE_KEYWORDS = (
+    *_IDENTITY_KEYWORDS,
+    "ImageType",
+    "InstanceNumber",
+    "ImagePositionPatient",
+    "ImageOrientationPatient",
+    "PixelSpacing",
+    "ImagerPixelSpacing",
+    "SliceThickness",
+    "Columns",
+    "NumberOfFrames",
+    "SamplesPerPixel",
+    "PhotometricInterpretation",
+    "BitsAllocated",
+    "BitsStored",
+    "PixelRepresentation",
+    "RescaleSlope",
+    "RescaleIntercept",
+    "PixelPaddingValue",
+    "PixelPaddingRangeLimit",
+    "Manufacturer",
+    "ConvolutionKernel",
+    "SharedFunctionalGroupsSequence",
+    "PerFrameFunctionalGroupsSequence",
+)
 
 
 @dataclass(frozen=True)
 class SliceHeader:
-    """A slice's header, without its pixels; missing values are None or nan."""
+    """A slice's header, without its pixels. Missing values are None or nan.
+
+    Attributes:
+        path: The file, as the table `files` names it.
+        frame_index: The frame of an enhanced multi-frame file; None for a file with one slice.
+        is_localizer: Whether it is an overview to plan the scan with.
+        position_lps_mm: ImagePositionPatient: the centre of the first pixel.
+        orientation: The direction of increasing column index, then that of row index.
+        pixel_spacing_mm: Between rows, then between columns; of an X-ray, on its detector.
+        padding_value: Signed like the pixels, however the header stored it.
+    """
 
     path: str
-    frame_index: int | None  # of an enhanced multi-frame file; None for a file with one slice
+    frame_index: int | None
     series_uid: str
     sop_instance_uid: str
     modality: str
     is_phantom: bool
-    is_localizer: bool  # an overview to plan the scan with
+    is_localizer: bool
     instance_number: int | None
-    position_lps_mm: tuple  # ImagePositionPatient: centre of the first pixel
-    orientation: tuple  # directions of increasing column index, then of row index
-    pixel_spacing_mm: tuple  # between rows, then between columns; of an X-ray, on its detector
+    position_lps_mm: tuple[float, ...]
+    orientation: tuple[float, ...]
+    pixel_spacing_mm: tuple[float, ...]
     slice_thickness_mm: float
     num_rows: int
     num_columns: int
@@ -73,98 +121,129 @@ class SliceHeader:
     photometric: str
     slope: float
     intercept: float
-    padding_value: int | None  # signed like the pixels, however the header stored it
+    padding_value: int | None
     padding_limit: int | None
     transfer_syntax: str
     manufacturer: str
     kernel: str
 
+    @property
+    def shape(self) -> tuple[int, int]:
+        """The numbers of rows and columns."""
+        return self.num_rows, self.num_columns
 
-def read_identity(path) -> Dataset:
-    """Return the few elements of a DICOM file that identify it (IDENTITY); raises BadFile."""
-    with open_header(path, IDENTITY) as (_, header):
-        for keyword in IDENTITY:
+
+def read_identity(path: str | Path) -> Dataset:
+    """Return the few elements of a DICOM file that identify it; raises BadFile."""
+    with open_header(path, _IDENTITY_KEYWORDS) as (_, header):
+        # Parses each element now, so that a damaged one fails here.
+        for keyword in _IDENTITY_KEYWORDS:
             header.get(keyword)
     return header
 
 
-def read_headers(path, name: str) -> list:
-    """Return the SliceHeader of each slice in a file; one, except for enhanced multi-frame CT."""
-    with open_header(path, GEOMETRY) as (stream, header):
+def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
+    """Return the header of each slice in a file: one, except for enhanced multi-frame files.
+
+    Args:
+        path: The file.
+        name: What the headers call it.
+
+    Raises:
+        BadFile: If it is damaged, too large, or ends before its pixels do.
+    """
+    with open_header(path, _SLICE_KEYWORDS) as (stream, header):
         check_bounds(header)
         check_pixel_bytes(stream, header)
-        if "PerFrameFunctionalGroupsSequence" in header:
-            count = len(header.PerFrameFunctionalGroupsSequence)
-            if count != int(header.get("NumberOfFrames") or 1):
-                raise ValueError(f"{count} frames described, {header.NumberOfFrames} claimed")
-            return [slice_header(header, name, frame) for frame in range(count)]
-        if int(header.get("NumberOfFrames") or 1) > 1:
-            raise BadFile("film", f"{header.NumberOfFrames} pictures without positions")
-        return [slice_header(header, name, None)]
+        num_frames = count_frames(header)
+        if "PerFrameFunctionalGroupsSequence" not in header:
+            if num_frames > 1:
+                raise BadFile("film", f"{num_frames} pictures without positions")
+            return [slice_header(header, name, None)]
+        num_described = len(header.PerFrameFunctionalGroupsSequence)
+        if num_described != num_frames:
+            raise ValueError(f"{num_described} frames described, {num_frames} claimed")
+        return [slice_header(header, name, frame) for frame in range(num_frames)]
 
 
-def read_whole(path) -> Dataset:
-    """Return all of a file that passes the checks of `open_header`."""
+def read_dicom(path: str | Path) -> FileDataset:
+    """Return all of a file that passes the checks of `open_header`; raises BadFile."""
     with open_header(path, ["Modality"]) as (stream, _):
         return read_elements(stream)
 
 
 @contextlib.contextmanager
-def open_header(path, keywords):
+def open_header(
+    path: str | Path, keywords: Iterable[str]
+) -> Iterator[tuple[BinaryIO, FileDataset]]:
     """Yield a file's stream, left at the pixels, and the requested elements before them.
 
-    The file must start like DICOM (PS3.10), or like a bare data set. Errors of pydicom are a
-    BadFile, also within the block, because it parses an element when it is used.
+    Raises:
+        BadFile: If the file starts neither like DICOM (PS3.10) nor like a bare data set, and for
+            errors of pydicom: also within the block, because it parses an element when it is used.
     """
     with unreadable(), open(path, "rb") as stream:
-        start, size = stream.read(132), Path(path).stat().st_size
-        has_preamble = start[128:] == b"DICM"
-        if not has_preamble and not is_bare(start):
+        start = stream.read(_PREAMBLE_BYTES + len(_PREFIX))
+        has_preamble = start[_PREAMBLE_BYTES:] == _PREFIX
+        if not has_preamble and not _is_bare_data_set(start):
             raise BadFile("not DICOM", "no DICM after the first 128 bytes")
-        if size > MAX_FILE_BYTES:
-            raise BadFile("size beyond bounds", f"{size} bytes, more than {MAX_FILE_BYTES}")
-        stream.seek(132 if has_preamble else 0)
-        meta = read_dataset(stream, False, True, stop_when=lambda tag, *_: tag.group != 2)
-        if has_preamble and not meta.get("TransferSyntaxUID"):
+        num_bytes = Path(path).stat().st_size
+        if num_bytes > _MAX_FILE_BYTES:
+            raise BadFile("size beyond bounds", f"{num_bytes} bytes, more than {_MAX_FILE_BYTES}")
+
+        if not has_preamble:
+            stream.seek(0)
+        transfer_syntax = _read_file_meta(stream).get("TransferSyntaxUID")
+        if has_preamble and not transfer_syntax:
             raise BadFile("unreadable", "the header has no transfer syntax")
-        if meta.get("TransferSyntaxUID") == uid.DeflatedExplicitVRLittleEndian:
+        if transfer_syntax == uid.DeflatedExplicitVRLittleEndian:
             check_inflated_size(stream)
-        tags = [pydicom.datadict.keyword_dict[name] for name in keywords]  # quicker than by name
-        only = {"specific_tags": tags, "defer_size": DEFERRED_BYTES, "stop_before_pixels": True}
-        yield stream, read_elements(stream, **only)
+
+        # pydicom is quicker with tags than with keywords.
+        tags = [pydicom.datadict.keyword_dict[keyword] for keyword in keywords]
+        header = read_elements(stream, tags=tags, defer_bytes=_DEFERRED_BYTES, with_pixels=False)
+        yield stream, header
 
 
-def is_bare(start: bytes) -> bool:
-    """Return whether a file starts with its first element, as old exports do.
+def read_elements(
+    stream: BinaryIO,
+    *,
+    tags: list[int] | None = None,
+    defer_bytes: int | None = None,
+    with_pixels: bool = True,
+) -> FileDataset:
+    """Return a file's data set, without any check.
 
-    That is a short one of group 0002 or 0008: its length, or its type and then its length.
+    Args:
+        stream: The file. If it has no preamble and file header, its pixels count as uncompressed.
+        tags: The elements to read; by default all.
+        defer_bytes: Longer values are read only when they are used.
+        with_pixels: Whether to read on into PixelData.
     """
-    has_type = start[4:6].isalpha() and start[4:6].isupper()
-    length = int.from_bytes(start[6:8] if has_type else start[4:8], "little")
-    is_first = start[:2] in (b"\x02\x00", b"\x08\x00") and start[3:4] == b"\x00"
-    return is_first and 0 < length <= MAX_FIRST_BYTES
-
-
-def read_elements(stream, **only) -> Dataset:
-    """Return a file's data set; without preamble and file header, its pixels are uncompressed."""
     stream.seek(0)
-    data = pydicom.dcmread(stream, force=True, **only)
-    if "TransferSyntaxUID" not in data.file_meta:
-        is_implicit, _ = data.original_encoding
+    dataset = pydicom.dcmread(
+        stream,
+        force=True,
+        specific_tags=tags,
+        defer_size=defer_bytes,
+        stop_before_pixels=not with_pixels,
+    )
+    if "TransferSyntaxUID" not in dataset.file_meta:
+        is_implicit, _ = dataset.original_encoding
         syntax = uid.ImplicitVRLittleEndian if is_implicit else uid.ExplicitVRLittleEndian
-        data.file_meta.TransferSyntaxUID = syntax
-    return data
+        dataset.file_meta.TransferSyntaxUID = syntax
+    return dataset
 
 
 def slice_header(header: Dataset, name: str, frame: int | None) -> SliceHeader:
     """Return one slice's header; `frame` selects a frame of an enhanced file (PS3.3 A.38)."""
-    grouped = functools.partial(group_value, header, frame)
-    rescale = functools.partial(grouped, "PixelValueTransformationSequence")
-    # Only CT needs them, to give HU; MR rarely has them.
-    slope, intercept = (math.nan, math.nan) if header.get("Modality") == "CT" else (1.0, 0.0)
-    thickness = grouped("PixelMeasuresSequence", "SliceThickness")
+    value = functools.partial(frame_value, header, frame)
+    # Only CT needs a rescale, to give HU; MR rarely has one.
+    is_ct = header.get("Modality") == "CT"
+    slope = value("PixelValueTransformationSequence", "RescaleSlope")
+    intercept = value("PixelValueTransformationSequence", "RescaleIntercept")
+    spacing = value("PixelMeasuresSequence", "PixelSpacing") or header.get("ImagerPixelSpacing")
     kernel = header.get("ConvolutionKernel") or ""
-    spacing = grouped("PixelMeasuresSequence", "PixelSpacing") or header.get("ImagerPixelSpacing")
     return SliceHeader(
         path=name,
         frame_index=frame,
@@ -173,56 +252,51 @@ def slice_header(header: Dataset, name: str, frame: int | None) -> SliceHeader:
         modality=str(header.get("Modality", "")),
         is_phantom=is_phantom(header),
         is_localizer="LOCALIZER" in (header.get("ImageType") or ()),
-        instance_number=number(header.get("InstanceNumber"), int) if frame is None else frame + 1,
-        position_lps_mm=numbers(grouped("PlanePositionSequence", "ImagePositionPatient"), 3),
-        orientation=numbers(grouped("PlaneOrientationSequence", "ImageOrientationPatient"), 6),
-        pixel_spacing_mm=numbers(spacing, 2),
-        slice_thickness_mm=number(thickness, float, math.nan),
+        instance_number=_instance_number(header) if frame is None else frame + 1,
+        position_lps_mm=_floats(value("PlanePositionSequence", "ImagePositionPatient"), 3),
+        orientation=_floats(value("PlaneOrientationSequence", "ImageOrientationPatient"), 6),
+        pixel_spacing_mm=_floats(spacing, 2),
+        slice_thickness_mm=_float(value("PixelMeasuresSequence", "SliceThickness"), math.nan),
         num_rows=int(header.Rows),
         num_columns=int(header.Columns),
         samples_per_pixel=int(header.get("SamplesPerPixel") or 1),
         photometric=str(header.get("PhotometricInterpretation", "")),
-        slope=number(rescale("RescaleSlope"), float, slope),
-        intercept=number(rescale("RescaleIntercept"), float, intercept),
-        padding_value=padding(header, "PixelPaddingValue"),
-        padding_limit=padding(header, "PixelPaddingRangeLimit"),
+        slope=_float(slope, default=math.nan if is_ct else 1.0),
+        intercept=_float(intercept, default=math.nan if is_ct else 0.0),
+        padding_value=_padding(header, "PixelPaddingValue"),
+        padding_limit=_padding(header, "PixelPaddingRangeLimit"),
         transfer_syntax=str(header.file_meta.TransferSyntaxUID),
         manufacturer=str(header.get("Manufacturer", "")),
         kernel=kernel if isinstance(kernel, str) else " ".join(map(str, kernel)),
     )
 
 
-def padding(header: Dataset, keyword: str) -> int | None:
-    """Return PixelPaddingValue or its limit, with the pixels' signedness; None if missing."""
-    value = header.get(keyword)
-    if value is None:
-        return None
-    if isinstance(value, bytes):  # not decoded
-        value = int.from_bytes(value[:2], "little")
-    bits = int(header.BitsAllocated)
-    stored = int(header.get("BitsStored") or bits)
-    return as_pixel(int(value), bits, stored, bool(header.PixelRepresentation))
+def frame_value(header: Dataset, frame: int | None, group: str, keyword: str) -> Any:
+    """Return an element's value, or None.
 
-
-def group_value(header: Dataset, frame: int | None, group: str, keyword: str):
-    """Return an element; for an enhanced file, from its frame's or the shared functional group."""
+    Args:
+        header: A file's data set.
+        frame: The frame of an enhanced file; None for other files.
+        group: The functional group in which an enhanced file has it, for this frame or for all.
+        keyword: The element.
+    """
     if frame is None:
         return header.get(keyword)
     per_frame = header.PerFrameFunctionalGroupsSequence[frame]
-    for item in (per_frame, *header.get("SharedFunctionalGroupsSequence", [])):
-        if group in item:
-            return item[group][0].get(keyword)
+    for groups in (per_frame, *header.get("SharedFunctionalGroupsSequence", [])):
+        if group in groups:
+            return groups[group][0].get(keyword)
     return None
 
 
 def is_phantom(header: Dataset) -> bool:
     """Return whether a file is a phantom, by QualityControlImage or description."""
-    about = str(header.get("SeriesDescription", "")).upper()
-    return "PHANTOM" in about or str(header.get("QualityControlImage", "")).upper() == "YES"
+    description = str(header.get("SeriesDescription", "")).upper()
+    return "PHANTOM" in description or str(header.get("QualityControlImage", "")).upper() == "YES"
 
 
-def marked_series(header: Dataset) -> str:
-    """Return the UID of the series that a SEG or RTSTRUCT outlines; its own if it names none."""
+def referenced_series_uid(header: Dataset) -> str:
+    """Return the UID of the series that a SEG or RTSTRUCT segments; its own if it names none."""
     try:
         if header.Modality == "SEG":
             return str(header.ReferencedSeriesSequence[0].SeriesInstanceUID)
@@ -232,12 +306,16 @@ def marked_series(header: Dataset) -> str:
         return str(header.get("SeriesInstanceUID"))
 
 
-def structure_names(header: Dataset) -> list:
+def structure_names(header: Dataset) -> list[str]:
     """Return the names of the structures in a SEG or RTSTRUCT."""
-    segments, outlines = header.get("SegmentSequence"), header.get("StructureSetROISequence")
-    # Number 0 is what lies around the segments.
-    names = [one.get("SegmentLabel") for one in segments or () if one.get("SegmentNumber") != 0]
-    return [str(name) for name in names + [one.get("ROIName") for one in outlines or ()]]
+    names = []
+    for segment in header.get("SegmentSequence") or ():
+        is_background = segment.get("SegmentNumber") == 0
+        if not is_background:
+            names.append(str(segment.get("SegmentLabel")))
+    for roi in header.get("StructureSetROISequence") or ():
+        names.append(str(roi.get("ROIName")))
+    return names
 
 
 def as_pixel(value: int, bits_allocated: int, bits_stored: int, is_signed: bool) -> int:
@@ -249,20 +327,65 @@ def as_pixel(value: int, bits_allocated: int, bits_stored: int, is_signed: bool)
     value %= 1 << bits_allocated
     if not is_signed:
         return value
-    for bits in (bits_allocated, bits_stored):
-        signed = value - (1 << bits) if value >= 1 << (bits - 1) else value
-        if -(1 << (bits_stored - 1)) <= signed < 1 << (bits_stored - 1):
-            return signed
-    return signed
+    signed = _twos_complement(value, bits_allocated)
+    limit = 1 << (bits_stored - 1)
+    if -limit <= signed < limit:
+        return signed
+    return _twos_complement(value, bits_stored)
 
 
-def number(value, kind, missing=None):
-    """Return an element's value as a number, or `missing` if there is none."""
-    return missing if value is None or str(value).strip() == "" else kind(value)
+def _twos_complement(value: int, bits: int) -> int:
+    return value - (1 << bits) if value >= 1 << (bits - 1) else value
 
 
-def numbers(value, count: int) -> tuple:
-    """Return an element's values as floats; all nan if it is missing or has another count."""
+def _is_bare_data_set(start: bytes) -> bool:
+    """Return whether a file starts with its first element, as old exports do.
+
+    That is a short one of group 0002 or 0008: its length, or its type and then its length.
+    """
+    has_type = start[4:6].isalpha() and start[4:6].isupper()
+    length = int.from_bytes(start[6:8] if has_type else start[4:8], "little")
+    has_early_tag = start[:2] in (b"\x02\x00", b"\x08\x00") and start[3:4] == b"\x00"
+    return has_early_tag and 0 < length <= _MAX_FIRST_ELEMENT_BYTES
+
+
+def _read_file_meta(stream: BinaryIO) -> Dataset:
+    return read_dataset(
+        stream,
+        is_implicit_VR=False,
+        is_little_endian=True,
+        stop_when=lambda tag, *_: tag.group != 2,
+    )
+
+
+def _padding(header: Dataset, keyword: str) -> int | None:
+    """Return PixelPaddingValue or its limit, with the pixels' signedness."""
+    value = header.get(keyword)
+    if value is None:
+        return None
+    # pydicom leaves it undecoded if it can't tell its type.
+    if isinstance(value, bytes):
+        value = int.from_bytes(value[:2], "little")
+    bits_allocated = int(header.BitsAllocated)
+    bits_stored = int(header.get("BitsStored") or bits_allocated)
+    return as_pixel(int(value), bits_allocated, bits_stored, bool(header.PixelRepresentation))
+
+
+def _instance_number(header: Dataset) -> int | None:
+    value = header.get("InstanceNumber")
+    return None if _is_empty(value) else int(value)
+
+
+def _float(value: Any, default: float) -> float:
+    return default if _is_empty(value) else float(value)
+
+
+def _floats(value: Any, count: int) -> tuple[float, ...]:
+    """Return an element's values; all nan if it is missing or has another count."""
     if value is None or isinstance(value, str) or len(value) != count:
         return (math.nan,) * count
-    return tuple(float(member) for member in value)
+    return tuple(float(number) for number in value)
+
+
+def _is_empty(value: object) -> bool:
+    return value is None or not str(value).strip()

@@ -1,105 +1,151 @@
 """DICOM headers, stored after the images are deleted, and the patient data in them."""
 
+import dataclasses
 import functools
 import json
 import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
 
 import pandas as pd
 import pyarrow.parquet as pq
 import pydicom
 from pydicom.dataelem import RawDataElement, convert_raw_data_element
+from pydicom.dataset import Dataset
 
+from quorum.core.table_schemas import column_names
+from quorum.core.yaml_files import Block
 from quorum.images.dicom_files import read_elements
 from quorum.images.dicom_pixels import local_path
+from quorum.images.limits import UNDEFINED_LENGTH
 
-MAX_VALUE_BYTES = 1 << 16  # longer values are bulk data: overlays, private blobs
 UNKNOWN = "not known"
-SEX = {"F": "female", "M": "male", "O": "other"}
-YEARS = {"D": 1 / 365.25, "W": 7 / 365.25, "M": 1 / 12, "Y": 1.0}
+
+# Longer values are bulk data: overlays, private blobs.
+_MAX_VALUE_BYTES = 1 << 16
+_SEXES = {"F": "female", "M": "male", "O": "other"}
+_YEARS_PER_UNIT = {"D": 1 / 365.25, "W": 7 / 365.25, "M": 1 / 12, "Y": 1.0}
+
+# Tags as DICOM JSON writes them (PS3.6).
+_TRANSFER_SYNTAX_UID = "00020010"
+_PATIENT_SEX = "00100040"
+_PATIENT_AGE = "00101010"
+_CONTRAST_BOLUS_AGENT = "00180010"
 
 
-def header_rows(slices: list, root) -> list:
-    """Return rows of the table `headers` for rows of `series_slices`; volumes have no header."""
-    files, keys = {}, ("images_uid", "series_uid", "slice_index", "sop_instance_uid")
-    for row in slices:
-        if row["kind"] == "dicom":
-            files.setdefault(row["path"], {key: row[key] for key in keys})
-    return [row | {"header": header_json(local_path(root, path))} for path, row in files.items()]
+@dataclass(frozen=True)
+class Demographics:
+    """What a header says about the patient and the contrast agent.
+
+    A missing agent proves nothing: LIDC-IDRI's anonymised headers mostly omit it if none was
+    given, but some omit it although one was.
+    """
+
+    sex: str
+    age_years: float | None
+    contrast: str
 
 
-def header_json(path) -> str:
+def header_table(slices: pd.DataFrame, root: str | Path) -> pd.DataFrame:
+    """Return the table `headers` for rows of `series_slices`; volumes have no header.
+
+    Args:
+        slices: Rows of the table `series_slices`.
+        root: The folder that their paths are relative to.
+    """
+    files = slices[slices["kind"] == "dicom"].drop_duplicates("path", ignore_index=True)
+    headers = [header_json(local_path(root, path)) for path in files["path"]]
+    return files.assign(header=headers)[column_names("headers")]
+
+
+def header_json(path: str | Path) -> str:
     """Return a file's header as DICOM JSON (PS3.18 annex F), on one line.
 
     Invalid and long values are left out. TransferSyntaxUID isn't part of a data set, but is added
     because it is needed to read the header back.
     """
     with open(path, "rb") as stream:
-        data = read_elements(stream, stop_before_pixels=True, defer_size=MAX_VALUE_BYTES)
-    for element in list(data.keys()):
-        length = getattr(data.get_item(element), "length", 0) or 0
-        if length > MAX_VALUE_BYTES and length != 0xFFFFFFFF:
-            del data[element]
-    encodings, content = data.original_character_set, {}
-    encodings = (encodings,) if isinstance(encodings, str) else tuple(encodings)
-    for tag in list(data.keys()):
-        element = data.get_item(tag)
-        # What a private element means, others of its data set say.
-        is_alone = not tag.is_private and getattr(element, "VR", None) not in (None, "UN")
-        if isinstance(element, RawDataElement) and is_alone:
-            content |= element_json(element._replace(value_tell=0), encodings)
-            del data[tag]
-    content |= data.to_json_dict(suppress_invalid_tags=True)
-    content["00020010"] = {"vr": "UI", "Value": [str(data.file_meta.TransferSyntaxUID)]}
+        dataset = read_elements(stream, defer_bytes=_MAX_VALUE_BYTES, with_pixels=False)
+    _remove_bulk_data(dataset)
+    content = _pop_independent_elements(dataset)
+    content |= dataset.to_json_dict(suppress_invalid_tags=True)
+    transfer_syntax = str(dataset.file_meta.TransferSyntaxUID)
+    content[_TRANSFER_SYNTAX_UID] = {"vr": "UI", "Value": [transfer_syntax]}
     return json.dumps(content, separators=(",", ":"), sort_keys=True)
 
 
+def read_demographics(paths: Iterable[str | Path]) -> pd.DataFrame:
+    """Return `series_uid` and `Demographics` of every series in tables `headers`.
+
+    They come from each series' first header.
+    """
+    rows = []
+    for path in paths:
+        table = pq.read_table(path, columns=["series_uid", "header"])
+        for index, series_uid in table["series_uid"].to_pandas().drop_duplicates().items():
+            demographics = header_demographics(table["header"][index].as_py())
+            rows.append({"series_uid": series_uid, **dataclasses.asdict(demographics)})
+    columns = ["series_uid", *(field.name for field in dataclasses.fields(Demographics))]
+    return pd.DataFrame(rows, columns=columns).drop_duplicates("series_uid")
+
+
+def header_demographics(text: str) -> Demographics:
+    """Return sex, age and contrast agent from a header in DICOM JSON."""
+    header = json.loads(text)
+    has_agent = bool(_first_text(header, _CONTRAST_BOLUS_AGENT).strip())
+    return Demographics(
+        sex=_SEXES.get(_first_text(header, _PATIENT_SEX).strip().upper(), UNKNOWN),
+        age_years=age_years(_first_text(header, _PATIENT_AGE)),
+        contrast="named in the header" if has_agent else "none named",
+    )
+
+
+def age_years(text: str | None) -> float | None:
+    """Return an age string (such as 067Y or 010M) in years; None if it is invalid or zero."""
+    match = re.fullmatch(r"(\d+)([DWMY])", text or "")
+    if match is None or int(match[1]) == 0:
+        return None
+    return int(match[1]) * _YEARS_PER_UNIT[match[2]]
+
+
+def _first_text(header: Block, tag: str) -> str:
+    values = header.get(tag, {}).get("Value") or [None]
+    return str(values[0] or "")
+
+
+def _remove_bulk_data(dataset: Dataset) -> None:
+    for tag in list(dataset.keys()):
+        length = getattr(dataset.get_item(tag), "length", 0) or 0
+        if length > _MAX_VALUE_BYTES and length != UNDEFINED_LENGTH:
+            del dataset[tag]
+
+
+def _pop_independent_elements(dataset: Dataset) -> Block:
+    """Remove the elements that can be converted on their own, and return them in DICOM JSON."""
+    character_set = dataset.original_character_set
+    encodings = (character_set,) if isinstance(character_set, str) else tuple(character_set)
+    content: Block = {}
+    for tag in list(dataset.keys()):
+        element = dataset.get_item(tag)
+        # What a private element means, or one without a type, others of its data set say.
+        is_independent = not tag.is_private and getattr(element, "VR", None) not in (None, "UN")
+        if isinstance(element, RawDataElement) and is_independent:
+            content |= _element_json(element._replace(value_tell=0), encodings)
+            del dataset[tag]
+    return content
+
+
 @functools.lru_cache(maxsize=10_000)
-def element_json(element: RawDataElement, encodings: tuple) -> dict:
+def _element_json(raw_element: RawDataElement, encodings: tuple[str, ...]) -> Block:
     """Return an element in DICOM JSON by its tag, or nothing if it is invalid.
 
     The slices of a series share most of their elements, so most are converted once.
     """
     with pydicom.config.strict_reading():
         try:
-            found = convert_raw_data_element(element, encoding=list(encodings))
-            return {found.tag.json_key: found.to_json_dict(None, 1024)}
+            element = convert_raw_data_element(raw_element, encoding=list(encodings))
+            content = element.to_json_dict(bulk_data_element_handler=None, bulk_data_threshold=1024)
         except Exception:
             return {}
-
-
-def value_of(header: dict, tag: str):
-    """Return the first value of an element of a DICOM JSON header, or None."""
-    return (header.get(tag, {}).get("Value") or [None])[0]
-
-
-def age_years(text) -> float | None:
-    """Return an age string (such as 067Y or 010M) in years; None if it is invalid."""
-    found = re.fullmatch(r"(\d+)([DWMY])", str(text or ""))
-    return int(found[1]) * YEARS[found[2]] if found and int(found[1]) else None
-
-
-def header_facts(text: str) -> dict:
-    """Return sex, age and contrast agent from one header.
-
-    Source: DICOM PS3.6: PatientSex (0010,0040), PatientAge (0010,1010), ContrastBolusAgent
-    (0018,0010). A missing agent proves nothing: LIDC-IDRI's anonymised headers mostly omit it if
-    none was given, but some omit it although one was.
-    """
-    header = json.loads(text)
-    agent = str(value_of(header, "00180010") or "").strip()
-    return {
-        "sex": SEX.get(str(value_of(header, "00100040") or "").strip().upper(), UNKNOWN),
-        "age_years": age_years(value_of(header, "00101010")),
-        "contrast": "named in the header" if agent else "none named",
-    }
-
-
-def read_facts(paths) -> pd.DataFrame:
-    """Return these data for every series in tables `headers`, from its first header."""
-    rows = []
-    for path in paths:
-        table = pq.read_table(path, columns=["series_uid", "header"])
-        for place, uid in table["series_uid"].to_pandas().drop_duplicates().items():
-            rows.append({"series_uid": uid, **header_facts(table["header"][place].as_py())})
-    columns = ["series_uid", "sex", "age_years", "contrast"]
-    return pd.DataFrame(rows, columns=columns).drop_duplicates("series_uid")
+    return {element.tag.json_key: content}

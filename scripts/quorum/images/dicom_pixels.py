@@ -1,108 +1,142 @@
 """Read the HU values of selected slices, and find padding pixels."""
 
-from functools import partial
-from itertools import groupby
-from operator import attrgetter
+import functools
+import itertools
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import Protocol
 
 import numpy as np
 import pandas as pd
-import scipy  # loads its parts on first use
+import scipy  # Loads its parts on first use.
+from numpy.typing import NDArray
+from pydicom.dataset import Dataset
 from pydicom.pixels import get_decoder, iter_pixels, pixel_array
-from pydicom.uid import DeflatedExplicitVRLittleEndian as DEFLATED
+from pydicom.uid import DeflatedExplicitVRLittleEndian
 
+from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError, reading
-from quorum.images.dicom_files import open_header, read_headers, read_dicom
-from quorum.images.geometry import Geometry
+from quorum.images.dicom_files import SliceHeader, open_header, read_dicom, read_headers
+from quorum.images.geometry import Geometry, Range
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_bounds, unreadable
 
-SIZE = ("Rows", "Columns", "NumberOfFrames", "BitsAllocated", "BitsStored", "PixelRepresentation")
 # ASSUME: below -1500 HU, nothing was measured: air is -1000, noise reaches at most -1300, and
 # scanners fill the area outside their circle with -2000 to -3072 without always declaring it
-# (LIDC-IDRI-0001 declares -2000 but contains -1024 x 1 - 1024 = -2048 HU)
+# (LIDC-IDRI-0001 declares -2000 but contains -1024 x 1 - 1024 = -2048 HU).
 PADDING_BELOW_HU = -1500.0
-SAME_SHARE = 1e-3  # rounding of interpolated shares
+
+# An interpolated pixel is measured if all of it is, but for rounding.
+_MIN_MEASURED_SHARE = 1 - 1e-3
+_SIZE_KEYWORDS = (
+    "Rows",
+    "Columns",
+    "NumberOfFrames",
+    "BitsAllocated",
+    "BitsStored",
+    "PixelRepresentation",
+)
 
 
-def read_slices_hu(slices: pd.DataFrame, *, row_range, column_range, root=""):
-    """Return a box of a DICOM series, float32 (z, y, x) [HU], and where it is padding, bool.
+class _SliceRow(Protocol):
+    """The columns of the table `series_slices` that reading a slice takes."""
 
-    Only the files of `slices` are opened: rows of the table series_slices from one series, in the
-    desired order, with paths relative to `root`. `row_range` and `column_range` (start, stop) lie
-    within the slices.
+    path: str
+    frame_index: int | None
+    num_rows: int
+    num_columns: int
+    slope: float
+    intercept: float
+    padding_value: int | None
+    padding_limit: int | None
 
-    Each slice has its own slope and intercept. Padding is where the scanner measured nothing: the
-    declared value or range, and in CT everything below PADDING_BELOW_HU.
+
+def read_slices_hu(
+    slices: pd.DataFrame, *, row_range: Range, column_range: Range, root: str | Path = ""
+) -> tuple[NDArray[np.float32], BoolArray]:
+    """Read a box of a DICOM series. Each slice has its own slope and intercept.
+
+    Args:
+        slices: Rows of the table `series_slices` from one series, in the desired order. Only their
+            files are opened.
+        row_range: Within the slices.
+        column_range: Within the slices.
+        root: The folder that their paths are relative to.
+
+    Returns:
+        The values (z, y, x) [HU], and where they are padding. There, the scanner measured nothing:
+        the declared value or range, and in CT everything below `PADDING_BELOW_HU`.
+
+    Raises:
+        InputError: If a file is damaged, or has changed since it was checked.
     """
-    (row0, row1), (column0, column1) = row_range, column_range
-    shape, box = (len(slices), row1 - row0, column1 - column0), np.s_[row0:row1, column0:column1]
-    hu, is_padding = np.empty(shape, np.float32), np.zeros(shape, bool)
-    rows = slices.reset_index(drop=True).itertuples()
-    for path, few in groupby(rows, attrgetter("path")):
-        entries = list(few)
-        num_rows, num_columns = entries[0].num_rows, entries[0].num_columns
-        if min(row0, column0) < 0 or row1 > num_rows or column1 > num_columns:
-            raise ValueError(f"rows {row_range}, columns {column_range} exceed {path}")
-        for entry, stored, is_unused in read_stored(local_path(root, path), entries):
-            place = entry.Index
-            hu[place] = stored[box] * np.float64(entry.slope) + entry.intercept
-            is_padding[place] = is_unused[box]
+    first_row, stop_row = row_range
+    first_column, stop_column = column_range
+    box = np.s_[first_row:stop_row, first_column:stop_column]
+    hu = np.empty((len(slices), stop_row - first_row, stop_column - first_column), np.float32)
+    is_padding = np.zeros(hu.shape, bool)
+    for index, (row, stored, is_declared_padding) in enumerate(_read_planes(slices, root)):
+        exceeds_slice = stop_row > row.num_rows or stop_column > row.num_columns
+        if min(first_row, first_column) < 0 or exceeds_slice:
+            raise ValueError(f"rows {row_range}, columns {column_range} exceed {row.path}")
+        hu[index] = stored[box] * np.float64(row.slope) + row.intercept
+        is_padding[index] = is_declared_padding[box]
     if "modality" not in slices or slices["modality"].isin(["CT"]).all():
         is_padding |= hu < PADDING_BELOW_HU
     return hu, is_padding
 
 
-def read_straight_hu(slices: pd.DataFrame, raster, box, root=""):
-    """Do the same as `read_slices_hu` for a tilted series, with each slice shifted to its place.
+def read_upright_hu(
+    slices: pd.DataFrame, *, first_px: Sequence[int], shape: Sequence[int], root: str | Path = ""
+) -> tuple[NDArray[np.float32], BoolArray]:
+    """Read a box of a tilted series like `read_slices_hu`, each slice shifted to its place.
 
-    `box` is ((start, stop) of rows and columns) on its upright grid, a quorum.images.scans.Raster.
-    Source: scipy's linear interpolation.
+    Args:
+        slices: As for `read_slices_hu`. They are shifted by `shift_px`, with linear interpolation.
+        first_px: The box's first row and column, as pixels of the series' first slice.
+        shape: Its numbers of rows and columns. What lies outside a slice is padding.
+        root: The folder that the slices' paths are relative to.
     """
-    whole = [(0, int(slices[name].iloc[0])) for name in ("num_rows", "num_columns")]
-    hu, is_padding = read_slices_hu(slices, row_range=whole[0], column_range=whole[1], root=root)
-    shape = tuple(stop - start for start, stop in box)
-    first = np.add([start for start, _ in box], (raster.row0, raster.column0))
-    moved, is_outside, transform = [], [], scipy.ndimage.affine_transform
-    for plane, padding, shift in zip(hu, is_padding, slices["shift_px"], strict=True):
-        move = partial(transform, matrix=(1, 1), offset=first - shift, output_shape=shape)
-        known = move((~padding).astype(np.float32), order=1, mode="grid-constant")
-        moved.append(move(plane, order=1, mode="nearest"))
-        is_outside.append(known < 1 - SAME_SHARE)
-    return np.stack(moved), np.stack(is_outside)
+    first = slices.iloc[0]
+    hu, is_padding = read_slices_hu(
+        slices,
+        row_range=(0, int(first["num_rows"])),
+        column_range=(0, int(first["num_columns"])),
+        root=root,
+    )
+    upright_hu = np.empty((len(slices), *shape), np.float32)
+    is_outside = np.empty(upright_hu.shape, bool)
+    for index, shift_px in enumerate(slices["shift_px"]):
+        shift = functools.partial(
+            scipy.ndimage.affine_transform,
+            matrix=(1, 1),
+            offset=np.subtract(first_px, shift_px),
+            output_shape=tuple(shape),
+            order=1,
+        )
+        upright_hu[index] = shift(hu[index], mode="nearest")
+        measured_share = shift((~is_padding[index]).astype(np.float32), mode="grid-constant")
+        is_outside[index] = measured_share < _MIN_MEASURED_SHARE
+    return upright_hu, is_outside
 
 
-def read_stored(path: Path, entries: list):
-    """Yield each entry of one file, with its stored values (y, x) and where these are padding."""
-    with (
-        reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
-        open_header(path, SIZE) as (_, header),
-    ):
-        check_bounds(header)
-        if (header.Rows, header.Columns) != (entries[0].num_rows, entries[0].num_columns):
-            raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
-        # Only a file with a preamble and without deflation can be read frame by frame.
-        is_plain = header.preamble and header.file_meta.TransferSyntaxUID != DEFLATED
-        frames = None if pd.isna(entries[0].frame_index) else [int(e.frame_index) for e in entries]
-        found = iter_pixels(path if is_plain else read_dicom(path), indices=frames, raw=True)
-        for entry, stored in zip(entries, found, strict=True):
-            if stored.shape != (header.Rows, header.Columns):
-                raise ValueError(f"its pixels have the shape {stored.shape}")
-            yield entry, drop_unused_bits(stored, header), find_padding(stored, entry)
-
-
-def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
+def read_picture(path: Path) -> tuple[Array, Geometry]:
     """Return a DICOM file with one picture, such as an X-ray: (channel, 1, y, x), and its geometry.
 
-    More is brighter, also in a file where it is darker (MONOCHROME1). Padding is nan. Raises
-    BadFile.
+    More is brighter, also in a file where it is darker (MONOCHROME1). Padding is nan.
+
+    Raises:
+        BadFile: If it is damaged, or has several pictures.
     """
     header, geometry = read_picture_header(path)
     with unreadable():
-        data = read_dicom(path)
-        stored = pixel_array(data, raw=header.samples_per_pixel == 1)
-    if stored.ndim == 3:
+        dataset = read_dicom(path)
+        stored = pixel_array(dataset, raw=header.samples_per_pixel == 1)
+    has_colours = stored.ndim == 3
+    if has_colours:
         return np.moveaxis(stored, -1, 0)[:, None], geometry
-    is_padding, values = find_padding(stored, header), drop_unused_bits(stored, data)
+
+    is_padding = _find_padding(stored, header.padding_value, header.padding_limit)
+    values = _drop_unused_bits(stored, dataset)
     if (header.slope, header.intercept) != (1, 0):
         values = (values * header.slope + header.intercept).astype(np.float32)
     if header.photometric == "MONOCHROME1":
@@ -112,28 +146,17 @@ def read_picture(path: Path) -> tuple[np.ndarray, Geometry]:
     return values[None, None], geometry
 
 
-def read_picture_header(path: Path) -> tuple:
-    """Return SliceHeader and geometry of a file's only picture; its spacing is 1 by default."""
-    header, *others = read_headers(path, path.name)
-    if others:
-        raise BadFile("several pictures", f"{len(others) + 1} frames, one expected")
-    spacing = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
-    return header, Geometry.regular((1, header.num_rows, header.num_columns), (1.0, *spacing))
+def read_picture_header(path: Path) -> tuple[SliceHeader, Geometry]:
+    """Return header and geometry of a file's only picture, like `read_picture`.
 
-
-def find_padding(stored: np.ndarray, entry) -> np.ndarray:
-    """Return where stored values are the declared padding value or range: bool (y, x)."""
-    if pd.isna(entry.padding_value):
-        return np.zeros(stored.shape, bool)
-    other = entry.padding_value if pd.isna(entry.padding_limit) else entry.padding_limit
-    low, high = sorted((int(entry.padding_value), int(other)))
-    return (stored >= low) & (stored <= high)
-
-
-def drop_unused_bits(stored: np.ndarray, header) -> np.ndarray:
-    """Return only the BitsStored bits; old scanners keep overlays in the bits above."""
-    unused = stored.dtype.itemsize * 8 - int(header.get("BitsStored") or header.BitsAllocated)
-    return (stored << unused) >> unused if unused > 0 else stored
+    Its spacing is 1 if the header has none.
+    """
+    headers = read_headers(path, path.name)
+    if len(headers) > 1:
+        raise BadFile("several pictures", f"{len(headers)} frames, one expected")
+    header = headers[0]
+    spacing_mm = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
+    return header, Geometry.regular((1, *header.shape), (1.0, *spacing_mm))
 
 
 def missing_decoder(transfer_syntax: str) -> str | None:
@@ -147,8 +170,12 @@ def missing_decoder(transfer_syntax: str) -> str | None:
     return f"install one of its decoders: {'; '.join(decoder.missing_dependencies)}"
 
 
-def local_path(root, path: str) -> Path:
-    """Return the file that `path` refers to, which must be below `root`."""
+def local_path(root: str | Path, path: str) -> Path:
+    """Return the file that a table's `path` refers to.
+
+    Raises:
+        InputError: If there is a root, and the path leads out of it.
+    """
     if str(root) and (Path(path).is_absolute() or ".." in Path(path).parts):
         raise InputError(
             f"the table of files contains {path!r}",
@@ -156,3 +183,51 @@ def local_path(root, path: str) -> Path:
             "recreate the table with the rule find_images",
         )
     return Path(root, path)
+
+
+def _read_planes(
+    slices: pd.DataFrame, root: str | Path
+) -> Iterator[tuple[_SliceRow, Array, BoolArray]]:
+    """Yield each slice's row, its stored values (y, x), and where these are declared padding."""
+    for path, rows in itertools.groupby(slices.itertuples(index=False), key=lambda row: row.path):
+        yield from _read_file(local_path(root, path), list(rows))
+
+
+def _read_file(path: Path, rows: list[_SliceRow]) -> Iterator[tuple[_SliceRow, Array, BoolArray]]:
+    with (
+        reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
+        open_header(path, _SIZE_KEYWORDS) as (_, header),
+    ):
+        check_bounds(header)
+        shape = (header.Rows, header.Columns)
+        if shape != (rows[0].num_rows, rows[0].num_columns):
+            raise BadFile("changed", f"now {header.Rows} x {header.Columns} pixels")
+
+        # Only a file with a preamble and without deflation can be read frame by frame.
+        is_deflated = header.file_meta.TransferSyntaxUID == DeflatedExplicitVRLittleEndian
+        source = path if header.preamble and not is_deflated else read_dicom(path)
+        frame_indices = [row.frame_index for row in rows]
+        frames = None if pd.isna(frame_indices[0]) else np.array(frame_indices, int).tolist()
+        for row, stored in zip(rows, iter_pixels(source, indices=frames, raw=True), strict=True):
+            if stored.shape != shape:
+                raise ValueError(f"its pixels have the shape {stored.shape}")
+            is_padding = _find_padding(stored, row.padding_value, row.padding_limit)
+            yield row, _drop_unused_bits(stored, header), is_padding
+
+
+def _find_padding(stored: Array, value: int | None, range_limit: int | None) -> BoolArray:
+    """Return where stored values are the declared padding value, or in the declared range."""
+    if value is None or pd.isna(value):
+        return np.zeros(stored.shape, bool)
+    if range_limit is None or pd.isna(range_limit):
+        range_limit = value
+    low, high = sorted((int(value), int(range_limit)))
+    return (stored >= low) & (stored <= high)
+
+
+def _drop_unused_bits(stored: Array, header: Dataset) -> Array:
+    """Return only the BitsStored bits; old scanners keep overlays in the bits above."""
+    num_unused = stored.dtype.itemsize * 8 - int(header.get("BitsStored") or header.BitsAllocated)
+    if num_unused <= 0:
+        return stored
+    return (stored << num_unused) >> num_unused

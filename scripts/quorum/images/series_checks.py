@@ -1,6 +1,6 @@
 """Check one DICOM series: from its files to a finding and the rows that its pixels are read by."""
 
-from functools import partial
+import functools
 from pathlib import Path
 from statistics import mode
 
@@ -8,12 +8,17 @@ import numpy as np
 import pandas as pd
 from pydicom.uid import UID
 
+from quorum.config.samples import ImageChecksConfig
+from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
-from quorum.images import series_faults as faults
-from quorum.images.dicom_files import read_headers
+from quorum.core.tables import Row
+from quorum.images.dicom_files import SliceHeader, read_headers
 from quorum.images.dicom_pixels import local_path, read_slices_hu
+from quorum.images.findings import CheckedSeries, Decision, SeriesFinding, excluded
 from quorum.images.limits import BadFile
+from quorum.images.series_faults import only_slices, why_not_even, why_unusable
 from quorum.images.series_geometry import (
+    GAP_SHARE,
     MAX_OFF_AXIS_DEG,
     Stack,
     covered_z,
@@ -21,75 +26,87 @@ from quorum.images.series_geometry import (
     off_axis_deg,
 )
 
-LATENT_NAME = "latent.h5"  # stored with a phantom's slices
-OF_HEADER = (  # columns of series_slices copied from a slice's header
-    "path", "frame_index", "sop_instance_uid", "modality", "num_rows", "num_columns", "slope",
-    "intercept", "padding_value", "padding_limit",
-)  # fmt: skip
-# The same limits as in config/config.yaml.
-LIMITS = {"max_spacing_deviation": 0.02, "max_tilt_deg": 0.5, "num_expected": None}
+LATENT_NAME = "latent.h5"
+"""The file beside a phantom's slices that holds its true surfaces."""
+
 NO_NODULES = pd.DataFrame(columns=["sample_id", "center_z_mm", "min_z_mm", "max_z_mm"], dtype=float)
+"""The `nodules` of an axial CT that nobody annotated."""
+
+# How far a nodule's cube extends from its centre along z: 20 mm for (40, 80, 80) voxels of 1 mm,
+# and 5 mm for the resampling kernel on thick slices. It only affects the wording of a finding;
+# coverage is always computed exactly, whatever the cube's size.
+_NEAR_NODULE_MM = 25.0
 
 
-def check_dicom(files: pd.DataFrame, nodules: pd.DataFrame | None, root, limits: dict = LIMITS):
-    """Return the finding on a series of DICOM files, and its rows of series_slices if it is used.
+def check_dicom(
+    files: pd.DataFrame,
+    nodules: pd.DataFrame | None,
+    root: str | Path,
+    config: ImageChecksConfig,
+    num_expected: int | None = None,
+) -> CheckedSeries:
+    """Accept, repair or exclude a series of DICOM files; the step check_images says how.
 
-    `files` are its rows of the table files, `nodules` the places in it, an axial CT (may be empty),
-    or None for a series of any kind.
+    Args:
+        files: Its rows of the table `files`.
+        nodules: The nodules in it, with the columns of `NO_NODULES`; it must then be an axial CT.
+            None for a series of any kind.
+        root: The folder that the files' paths are relative to.
+        config: Limits on its geometry.
+        num_expected: Its number of files according to a public index, if there is one.
     """
-    images_uid, data_kind = files.images_uid.iloc[0], files.data_kind.iloc[0]
-    finding = {"num_expected": limits["num_expected"] if data_kind == "scan" else None}
-    headers = []
-    for name in files.path:
+    first_file = files.iloc[0]
+    if first_file.data_kind != "scan":
+        num_expected = None
+    measurements: Row = {"num_expected": num_expected}
+
+    images = []
+    for path in files.path:
         try:
-            headers += read_headers(local_path(root, name), name)
+            images += read_headers(local_path(root, path), path)
         except BadFile as error:
-            fault = f"{error.reason}: {name} ({error.detail}); download that file again"
-            return excluded(finding, fault), []
-    headers, num_aside = faults.set_aside(headers)
-    finding |= header_facts(headers)
-    if fault := faults.why_unusable(headers, images_uid, data_kind, is_chest=nodules is not None):
-        return excluded(finding, fault), []
-    nodules = NO_NODULES if nodules is None else nodules
+            reason = f"{error.reason}: {path} ({error.detail}); download that file again"
+            return excluded(reason, measurements)
+
+    headers = only_slices(images)
+    measurements |= _measure_headers(headers)
+    is_axial_ct = nodules is not None
+    if fault := why_unusable(
+        headers, first_file.images_uid, first_file.data_kind, is_axial_ct=is_axial_ct
+    ):
+        return excluded(fault, measurements)
+
+    same_pixels = functools.partial(_have_same_pixels, root=root)
     try:
-        stack = make_stack(headers, partial(same_pixels, root), limits["max_spacing_deviation"])
+        stack = make_stack(headers, same_pixels, config.max_spacing_deviation)
     except (ValueError, InputError) as error:
-        return excluded(finding, f"duplicate or single slices: {error}"), []
-    finding |= stack_facts(stack)
-    if fault := faults.why_not_even(stack) or why_not_readable(stack, nodules, root):
-        return excluded(finding, fault), []
-    is_tilted, notes = stack.tilt_deg > limits["max_tilt_deg"], []
-    if num_aside:
-        notes.append(f"{num_aside} images set aside that aren't slices, such as a localizer")
-    if is_tilted:
-        notes.append(f"tilted by {stack.tilt_deg:.1f} degrees: its slices are shifted upright")
-    finding |= judge_stack(stack, nodules, finding, notes)
-    if finding["decision"] == "excluded":
-        return finding, []
-    return finding, slice_rows(stack, files.iloc[0], root, is_tilted=is_tilted)
+        return excluded(f"duplicate or single slices: {error}", measurements)
+    measurements |= _measure_stack(stack)
+    if nodules is None:
+        nodules = NO_NODULES
+    if fault := why_not_even(stack) or _why_undecodable(stack, nodules, root):
+        return excluded(fault, measurements)
+
+    is_tilted = stack.tilt_deg > config.max_tilt_deg
+    finding = _judge_stack(
+        stack,
+        nodules,
+        measurements,
+        num_aside=len(images) - len(headers),
+        num_expected=num_expected,
+        is_tilted=is_tilted,
+    )
+    if finding.decision == "excluded":
+        return CheckedSeries(finding, slices=[])
+    return CheckedSeries(finding, _slice_rows(stack, first_file, root, is_tilted=is_tilted))
 
 
-def excluded(finding: dict, reason: str) -> dict:
-    """Return a finding that excludes the series."""
-    return {**finding, "decision": "excluded", "reason": reason}
-
-
-def same_pixels(root, one, other) -> bool:
-    """Return whether two slices have the same HU values."""
-    if (one.num_rows, one.num_columns) != (other.num_rows, other.num_columns):
-        return False
-    whole = {"row_range": (0, one.num_rows), "column_range": (0, one.num_columns)}
-    hu, _ = read_slices_hu(pd.DataFrame([vars(one), vars(other)]), **whole, root=root)
-    return bool(np.array_equal(*hu))
-
-
-def header_facts(headers: list) -> dict:
-    """Return the columns of a finding that depend only on the headers."""
+def _measure_headers(headers: list[SliceHeader]) -> Row:
     first = headers[0]
-    has_geometry = bool(np.all(np.isfinite(first.orientation))) and any(first.orientation)
+    has_orientation = bool(np.all(np.isfinite(first.orientation))) and any(first.orientation)
     return {
         "orientation": list(first.orientation),
-        "off_axis_deg": off_axis_deg(first.orientation) if has_geometry else None,
+        "off_axis_deg": off_axis_deg(first.orientation) if has_orientation else None,
         "pixel_spacing_mm": first.pixel_spacing_mm[0],
         "column_spacing_mm": first.pixel_spacing_mm[1],
         "num_rows": first.num_rows,
@@ -104,53 +121,77 @@ def header_facts(headers: list) -> dict:
     }
 
 
-def stack_facts(stack: Stack) -> dict:
-    """Return the columns of a finding that depend on the order of the slices."""
-    z_mm = slice_z(stack)
+def _measure_stack(stack: Stack) -> Row:
     return {
         "num_slices": len(stack.headers),
         "num_missing": stack.num_missing,
-        "num_doubled": stack.num_same + stack.num_different,
+        "num_doubled": stack.num_doubled,
         "num_doubled_different": stack.num_different,
         "num_uneven": stack.num_uneven,
-        "min_z_mm": z_mm[0],
-        "max_z_mm": z_mm[-1],
+        "min_z_mm": stack.z_mm[0],
+        "max_z_mm": stack.z_mm[-1],
         "slice_spacing_mm": stack.spacing_mm,
         "max_gap_mm": float(np.diff(stack.distances_mm).max()),
         "tilt_deg": stack.tilt_deg,
     }
 
 
-def slice_z(stack: Stack) -> np.ndarray:
-    """Return the z of each slice's first pixel (n,), mm, as used by annotations."""
-    return np.array([header.position_lps_mm[2] for header in stack.headers])
+def _read_hu(header: SliceHeader, root: str | Path) -> Array:
+    hu, _ = read_slices_hu(
+        pd.DataFrame([vars(header)]),
+        row_range=(0, header.num_rows),
+        column_range=(0, header.num_columns),
+        root=root,
+    )
+    return hu
 
 
-def why_not_readable(stack: Stack, nodules: pd.DataFrame, root):
+def _have_same_pixels(first: SliceHeader, second: SliceHeader, *, root: str | Path) -> bool:
+    return np.array_equal(_read_hu(first, root), _read_hu(second, root))
+
+
+def _why_undecodable(stack: Stack, nodules: pd.DataFrame, root: str | Path) -> str | None:
     """Return which compressed slice can't be decoded, or None.
 
     For uncompressed files, the length shows that they are complete. Compressed slices near a nodule
     are decoded once, as there is no other way to tell.
     """
-    for header, z_mm in zip(stack.headers, slice_z(stack), strict=True):
-        is_near = (np.abs(nodules.center_z_mm - z_mm) <= faults.REACH_MM).any()
-        if is_near and UID(header.transfer_syntax).is_encapsulated:  # PS3.5 A.4
+    centers_mm = nodules["center_z_mm"].to_numpy(float)
+    for header, z_mm in zip(stack.headers, stack.z_mm, strict=True):
+        is_near_nodule = (np.abs(centers_mm - z_mm) <= _NEAR_NODULE_MM).any()
+        if is_near_nodule and UID(header.transfer_syntax).is_encapsulated:
             try:
-                pixel = {"row_range": (0, 1), "column_range": (0, 1)}
-                read_slices_hu(pd.DataFrame([vars(header)]), **pixel, root=root)
+                _read_hu(header, root)
             except InputError as error:
                 return f"unreadable: {error.what}; download that file again"
     return None
 
 
-def judge_stack(stack: Stack, nodules: pd.DataFrame, finding: dict, notes: list) -> dict:
-    """Return decision, reason and uncovered_nodules of valid slices, with notes on repairs."""
-    z_mm, rise, is_repaired = slice_z(stack), stack.rise, bool(notes)
-    if off_axis_deg(stack.headers[0].orientation) > MAX_OFF_AXIS_DEG:
-        # Sagittal and coronal slices share their z; they have no nodules, but can have gaps.
-        z_mm, rise = stack.distances_mm, 1.0
-    covered = covered_z(z_mm, stack.lower_mm * rise, stack.upper_mm * rise, stack.spacing_mm)
-    missed = faults.uncovered_in_z(nodules, z_mm, covered, stack.spacing_mm)
+def _judge_stack(
+    stack: Stack,
+    nodules: pd.DataFrame,
+    measurements: Row,
+    *,
+    num_aside: int,
+    num_expected: int | None,
+    is_tilted: bool,
+) -> SeriesFinding:
+    """Return the finding on valid slices, with a note on everything unusual."""
+    z_mm, covered_mm = _covered_intervals(stack)
+    has_gaps = len(covered_mm) > 1
+    has_gap_near_nodule = _has_gap_near_nodule(nodules, covered_mm)
+    uncovered = _uncovered_nodules(nodules, z_mm, covered_mm, stack.spacing_mm)
+    num_found = len(stack.headers) + stack.num_doubled
+    if num_expected is None:
+        num_expected = _count_by_instance_numbers(stack)
+
+    notes = []
+    if num_found < num_expected:
+        notes.append(f"only {num_found} of its {num_expected} slices found")
+    if num_aside:
+        notes.append(f"{num_aside} images set aside that aren't slices, such as a localizer")
+    if is_tilted:
+        notes.append(f"tilted by {stack.tilt_deg:.1f} degrees: its slices are shifted upright")
     if stack.num_same:
         notes.append(f"{stack.num_same} duplicate slices dropped")
     if stack.num_different:
@@ -158,51 +199,113 @@ def judge_stack(stack: Stack, nodules: pd.DataFrame, finding: dict, notes: list)
             f"{stack.num_different} slices dropped that share their position with a different one: "
             "kept is the one whose InstanceNumber fits its neighbours, else the lower"
         )
-    if len(covered) > 1:
-        is_repaired = faults.has_gap_in_reach(nodules, covered)
-        where = "near a nodule, left uncovered" if is_repaired else "away from nodules"
-        where = where if len(nodules) else "left uncovered"
-        gaps = ", ".join(f"{gap:.4g}" for gap in covered[1:, 0] - covered[:-1, 1])
-        notes.append(f"{len(covered) - 1} gaps ({gaps} mm) {where}")
+    if has_gaps:
+        notes.append(_describe_gaps(covered_mm, len(nodules), has_gap_near_nodule))
     if stack.num_uneven:
         notes.append(f"{stack.num_uneven} uneven steps: each slice keeps its own position")
-    if missed:
-        notes.append(f"{len(missed)} of {len(nodules)} nodules lie outside the slices")
-        is_repaired = True
-    decision = "repaired" if is_repaired or finding["num_doubled"] else "accepted"
-    num_found = len(stack.headers) + finding["num_doubled"]
-    if num_found < (num_expected := expected_slices(stack, finding)):
-        notes.insert(0, f"only {num_found} of its {num_expected} slices found")
-        decision = "partial"
-    if missed and len(missed) == len(nodules):
+    if uncovered:
+        notes.append(f"{len(uncovered)} of {len(nodules)} nodules lie outside the slices")
+
+    decision: Decision = "accepted"
+    if uncovered and len(uncovered) == len(nodules):
         decision = "excluded"
-    reason = "; ".join(notes) or None
-    return {"decision": decision, "reason": reason, "uncovered_nodules": missed}
+    elif num_found < num_expected:
+        decision = "partial"
+    elif num_aside or is_tilted or stack.num_doubled or has_gap_near_nodule or uncovered:
+        decision = "repaired"
+    return SeriesFinding(decision, "; ".join(notes) or None, measurements, uncovered)
 
 
-def expected_slices(stack: Stack, finding: dict) -> int:
-    """Return how many slices a series has: from the public index, or else by their numbers."""
-    # Phantoms are always complete: they only cover a slab by design.
-    if finding["num_expected"] is None and not stack.headers[0].is_phantom:
-        # ASSUME: numbers from 1 on count a series' slices; others may count a whole examination.
-        numbers = [header.instance_number or 0 for header in stack.headers]
-        return max(numbers) - (min(numbers) if min(numbers) > len(numbers) else 1) + 1
-    return finding["num_expected"] or 0
+def _covered_intervals(stack: Stack) -> tuple[FloatArray, FloatArray]:
+    """Return the slices' z (n,), and the intervals of z that they cover (m, 2)."""
+    if off_axis_deg(stack.headers[0].orientation) > MAX_OFF_AXIS_DEG:
+        # Sagittal and coronal slices share their z; they have no nodules, but can have gaps.
+        z_mm = stack.distances_mm
+        rise = 1.0
+    else:
+        z_mm = stack.z_mm
+        rise = stack.rise
+    return z_mm, covered_z(z_mm, stack.lower_mm * rise, stack.upper_mm * rise, stack.spacing_mm)
 
 
-def slice_rows(stack: Stack, entry, root, *, is_tilted: bool) -> list:
-    """Return the rows of the table `series_slices` for a stack; `entry` is a row of its files."""
-    shifts_px = stack.shifts_px().tolist() if is_tilted else [None] * len(stack.headers)
-    latent = Path(entry.path).with_name(LATENT_NAME)
-    has_latent = entry.data_kind == "phantom" and local_path(root, str(latent)).is_file()
-    same = {name: getattr(entry, name) for name in ("images_uid", "series_uid", "data_kind")}
-    same |= {"kind": "dicom", "row0": 0, "column0": 0, "num_slices": 1, "is_cut_out": False}
-    same |= {"slice_direction": stack.direction.tolist(), "slice_spacing_mm": stack.spacing_mm}
+def _has_gap_near_nodule(nodules: pd.DataFrame, covered_mm: FloatArray) -> bool:
+    centers_mm = nodules["center_z_mm"].to_numpy(float)[:, None]
+    starts_below = covered_mm[:-1, 1] < centers_mm + _NEAR_NODULE_MM
+    ends_above = covered_mm[1:, 0] > centers_mm - _NEAR_NODULE_MM
+    return bool((starts_below & ends_above).any())
+
+
+def _describe_gaps(covered_mm: FloatArray, num_nodules: int, is_near_nodule: bool) -> str:
+    gaps_mm = covered_mm[1:, 0] - covered_mm[:-1, 1]
+    gaps = f"{len(gaps_mm)} gaps ({', '.join(f'{gap_mm:.4g}' for gap_mm in gaps_mm)} mm)"
+    if num_nodules == 0:
+        return f"{gaps} left uncovered"
+    if is_near_nodule:
+        return f"{gaps} near a nodule, left uncovered"
+    return f"{gaps} away from nodules"
+
+
+def _uncovered_nodules(
+    nodules: pd.DataFrame, z_mm: FloatArray, covered_mm: FloatArray, spacing_mm: float
+) -> list[str]:
+    """Return the IDs of the nodules whose contours lie outside the slices.
+
+    A nodule is covered if one interval contains it from its lowest to its highest contour, and both
+    lie on a slice (within a tenth of the spacing). So it is uncovered if it contains a gap, extends
+    beyond the series, or its contours lie half a step off the slices.
+    """
+    tolerance_mm = GAP_SHARE * spacing_mm
+    lowest_mm = nodules["min_z_mm"].to_numpy(float)[:, None]
+    highest_mm = nodules["max_z_mm"].to_numpy(float)[:, None]
+    starts_inside = covered_mm[:, 0] <= lowest_mm + tolerance_mm
+    ends_inside = highest_mm - tolerance_mm <= covered_mm[:, 1]
+    is_covered = (starts_inside & ends_inside).any(axis=1)
+    for end_mm in (lowest_mm, highest_mm):
+        is_covered &= np.abs(z_mm - end_mm).min(axis=1) <= tolerance_mm
+    return list(nodules["sample_id"][~is_covered])
+
+
+def _count_by_instance_numbers(stack: Stack) -> int:
+    """Return how many slices a series should have; 0 for a phantom, which only covers a slab."""
+    if stack.headers[0].is_phantom:
+        return 0
+    # ASSUME: numbers from 1 on count a series' slices; others may count a whole examination.
+    numbers = [header.instance_number or 0 for header in stack.headers]
+    first_number = min(numbers) if min(numbers) > len(numbers) else 1
+    return max(numbers) - first_number + 1
+
+
+def _slice_rows(stack: Stack, file: pd.Series, root: str | Path, *, is_tilted: bool) -> list[Row]:
+    """Return a stack's rows of the table `series_slices`; `file` is one of its rows of `files`."""
+    shifts_px = stack.shifts_px().tolist()
+    latent_path = str(Path(file.path).with_name(LATENT_NAME))
+    has_latent = file.data_kind == "phantom" and local_path(root, latent_path).is_file()
+    series_columns: Row = {
+        "images_uid": file.images_uid,
+        "series_uid": file.series_uid,
+        "data_kind": file.data_kind,
+        "kind": "dicom",
+        "row0": 0,
+        "column0": 0,
+        "num_slices": 1,
+        "is_cut_out": False,
+        "slice_direction": stack.direction.tolist(),
+        "slice_spacing_mm": stack.spacing_mm,
+        "latent": latent_path if has_latent else None,
+    }
     return [
         {
-            **same,
-            **{name: getattr(header, name) for name in OF_HEADER},
-            "latent": str(latent) if has_latent else None,
+            **series_columns,
+            "path": header.path,
+            "frame_index": header.frame_index,
+            "sop_instance_uid": header.sop_instance_uid,
+            "modality": header.modality,
+            "num_rows": header.num_rows,
+            "num_columns": header.num_columns,
+            "slope": header.slope,
+            "intercept": header.intercept,
+            "padding_value": header.padding_value,
+            "padding_limit": header.padding_limit,
             "slice_index": index,
             "position_lps_mm": list(header.position_lps_mm),
             "orientation": list(header.orientation),
@@ -210,7 +313,7 @@ def slice_rows(stack: Stack, entry, root, *, is_tilted: bool) -> list:
             "column_spacing_mm": header.pixel_spacing_mm[1],
             "slice_lower_mm": stack.lower_mm[index],
             "slice_upper_mm": stack.upper_mm[index],
-            "shift_px": shifts_px[index],
+            "shift_px": shifts_px[index] if is_tilted else None,
         }
         for index, header in enumerate(stack.headers)
     ]

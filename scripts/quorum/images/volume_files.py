@@ -6,142 +6,221 @@ SimpleITK reads them, and nibabel the voxels of NIfTI files.
 import gzip
 import math
 import re
+from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
+import pandas as pd
 import SimpleITK as sitk
+from numpy.typing import NDArray
 
+from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import reading
 from quorum.images.dicom_pixels import PADDING_BELOW_HU, local_path
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Box, Geometry
 from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
 
-NIFTI = (".nii.gz", ".nii")
-SUFFIXES = (".mhd", ".mha", *NIFTI, ".nrrd")
-MAX_VALUES = 1 << 30  # four channels of 1,000 slices of 512 x 512
-MAX_VOLUME_BYTES = 2 << 30  # LIDC-IDRI's largest series has 764 slices of 512 x 512: 0.4 GB
-HEADER_BYTES = 1 << 16
+_NIFTI_SUFFIXES = (".nii.gz", ".nii")
+SUFFIXES = (".mhd", ".mha", *_NIFTI_SUFFIXES, ".nrrd")
+
+# Four channels of 1,000 slices of 512 x 512.
+_MAX_VALUES = 1 << 30
+# LIDC-IDRI's largest series has 764 slices of 512 x 512: 0.4 GB.
+_MAX_VOLUME_BYTES = 2 << 30
+_MAX_HEADER_BYTES = 1 << 16
+_BLOCK_BYTES = 1 << 20
+
 # How a .mhd, .mha or .nrrd header names the file with its voxels.
-DATA_FILE = re.compile(
-    r"^\s*(?:ElementDataFile\s*[=:]|data ?file\s*:)[ \t]*(.*?)[ \t]*$", re.I | re.M
+_DATA_FILE_LINE = re.compile(
+    r"^\s*(?:ElementDataFile\s*[=:]|data ?file\s*:)[ \t]*(.*?)[ \t]*$", re.IGNORECASE | re.MULTILINE
 )
-DATA_KEY = re.compile("ElementDataFile|data ?file", re.I)
-# Bytes per voxel. 8-bit volumes are masks: HU don't fit.
-HU_TYPES = {
-    sitk.sitkInt16: 2, sitk.sitkUInt16: 2, sitk.sitkInt32: 4, sitk.sitkFloat32: 4,
-    sitk.sitkInt64: 8, sitk.sitkFloat64: 8,
-}  # fmt: skip
+_DATA_FILE_KEY = re.compile("ElementDataFile|data ?file", re.IGNORECASE)
+
+# The types that can hold HU. Volumes of 8 bits are masks.
+_BYTES_PER_HU = {
+    sitk.sitkInt16: 2,
+    sitk.sitkUInt16: 2,
+    sitk.sitkInt32: 4,
+    sitk.sitkFloat32: 4,
+    sitk.sitkInt64: 8,
+    sitk.sitkFloat64: 8,
+}
 
 
-def open_volume(path: Path) -> sitk.ImageFileReader:
-    """Return a reader that has read a volume's header; raises BadFile if it is unreadable."""
-    check_data_file(path)
+class ImageHeader(NamedTuple):
+    """An image file's number of channels, and its geometry as stored; 2D images have z = 1."""
+
+    num_channels: int
+    geometry: Geometry
+
+
+def read_any_header(path: Path) -> ImageHeader:
+    """Return the header of a volume file with any axes and values; raises BadFile."""
+    return _describe(_open_volume(path))
+
+
+def read_volume_header(path: str | Path) -> Geometry:
+    """Return the geometry of a 3D volume in HU, as stored; raises BadFile for any other file."""
+    reader = _open_volume(Path(path))
+    num_channels, geometry = _describe(reader)
+    if reader.GetDimension() != 3 or num_channels != 1:
+        raise BadFile("no volume", f"{reader.GetDimension()} axes, {num_channels} channels")
+    if reader.GetPixelID() not in _BYTES_PER_HU:
+        pixel_type = sitk.GetPixelIDValueAsString(reader.GetPixelID())
+        raise BadFile("no HU", f"its voxels are {pixel_type}, as in a mask")
+    if math.prod(geometry.shape) * _BYTES_PER_HU[reader.GetPixelID()] > _MAX_VOLUME_BYTES:
+        raise BadFile("size beyond bounds", f"claims {geometry.shape} voxels")
+    return geometry
+
+
+def read_voxels(path: Path, box: Box | None = None) -> tuple[Array, Geometry]:
+    """Return a volume's voxels (channel, z, y, x), or a box of them, and its whole geometry.
+
+    Raises:
+        BadFile: If the file is damaged or too large.
+    """
+    reader = _open_volume(path)
+    num_channels, geometry = _describe(reader)
+    box = box or [(0, length) for length in geometry.shape]
+    shape = tuple(int(stop - start) for start, stop in box)
+    has_components = reader.GetNumberOfComponents() > 1
+    errors = (*PARSE_ERRORS, MemoryError)
+    try:
+        if _is_nifti(path) and not has_components:
+            array = _read_nifti(path, math.prod(reader.GetSize()), box)
+        else:
+            if shape != geometry.shape:
+                reader.SetExtractIndex([int(start) for start, _ in box[::-1]])
+                reader.SetExtractSize(shape[::-1])
+            array = sitk.GetArrayFromImage(reader.Execute())
+    except errors as error:
+        raise BadFile("truncated", _itk_message(error)) from error
+    if has_components:
+        array = np.moveaxis(array, -1, 0)
+    return array.reshape(num_channels, *shape), geometry
+
+
+def read_volume_hu(
+    volume: pd.Series, box: Box, root: str | Path
+) -> tuple[NDArray[np.float32], BoolArray]:
+    """Read a box of a CT volume.
+
+    Args:
+        volume: Its row of the table `series_slices`.
+        box: In the file's own voxels.
+        root: The folder that its path is relative to.
+
+    Returns:
+        The values (z, y, x) [HU], and where they are padding: nan, or below `PADDING_BELOW_HU`,
+        outside the scanner's circle.
+
+    Raises:
+        InputError: If the file is damaged, or has changed since it was checked.
+    """
+    path = local_path(root, volume.path)
+    checked_shape = (volume.num_slices, volume.num_rows, volume.num_columns)
+    with reading(f"the voxels of {path}", "a complete volume file", FETCH_AGAIN, BadFile):
+        if read_volume_header(path).shape != checked_shape:
+            raise BadFile("changed", "it now has another size")
+        voxels, _ = read_voxels(path, box)
+    hu = voxels[0].astype(np.float32)
+    # False for nan.
+    is_measured = hu >= PADDING_BELOW_HU
+    return np.nan_to_num(hu, copy=False), ~is_measured
+
+
+def check_size(lengths: Sequence[int]) -> None:
+    """Raise BadFile if axes of these lengths have more values than we read into memory."""
+    if not 0 < math.prod(lengths) <= _MAX_VALUES:
+        claimed = " x ".join(str(length) for length in lengths)
+        raise BadFile("size beyond bounds", f"claims {claimed} values, at most {_MAX_VALUES}")
+
+
+def _is_nifti(path: Path) -> bool:
+    return path.name.lower().endswith(_NIFTI_SUFFIXES)
+
+
+def _open_volume(path: Path) -> sitk.ImageFileReader:
+    """Return a reader that has read a volume's header."""
+    if not _is_nifti(path):
+        _check_data_file(path)
     reader = sitk.ImageFileReader()
     reader.SetFileName(str(path))
     try:
         reader.ReadImageInformation()
     except RuntimeError as error:
         if "orthonormal" in str(error):
-            detail = "its slices aren't perpendicular to their stack, as after a gantry tilt; "
-            raise BadFile("sheared", detail + "convert its DICOM files with dcm2niix") from error
-        raise BadFile("unreadable", itk_message(error)) from error
+            detail = (
+                "its slices aren't perpendicular to their stack, as after a gantry tilt; "
+                "convert its DICOM files with dcm2niix"
+            )
+            raise BadFile("sheared", detail) from error
+        raise BadFile("unreadable", _itk_message(error)) from error
     return reader
 
 
-def describe(reader: sitk.ImageFileReader) -> tuple[int, Geometry]:
-    """Return a volume's number of channels and its geometry as stored; 2D images have z = 1."""
-    size, num_channels = reader.GetSize(), reader.GetNumberOfComponents()
-    if len(size) > 4 or (len(size) == 4 and num_channels > 1):
-        raise BadFile("too many axes", f"{len(size)} axes with {num_channels} values per voxel")
-    check_size((*size, num_channels))
-    num_channels = size[3] if len(size) == 4 else num_channels
+def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
+    size = reader.GetSize()
+    num_axes = len(size)
+    num_components = reader.GetNumberOfComponents()
+    if num_axes > 4 or (num_axes == 4 and num_components > 1):
+        raise BadFile("too many axes", f"{num_axes} axes with {num_components} values per voxel")
+    check_size((*size, num_components))
+
+    # A 2D image gets a third axis, and a fourth axis becomes channels.
+    num_channels = size[3] if num_axes == 4 else num_components
+    size_xyz = (*size, 1)[:3]
+    spacing_xyz_mm = (*reader.GetSpacing(), 1.0)[:3]
+    origin_lps_mm = (*reader.GetOrigin(), 0.0)[:3]
+    if not min(spacing_xyz_mm) > 0:
+        raise BadFile("no spacing", f"its voxels are {spacing_xyz_mm} mm (x, y, z)")
     direction = np.eye(3)
-    known = min(len(size), 3)
-    direction[:known, :known] = np.reshape(reader.GetDirection(), (len(size),) * 2)[:known, :known]
-    shape, spacing = (*size, 1)[:3], (*reader.GetSpacing(), 1.0)[:3]
-    if not min(spacing) > 0:
-        raise BadFile("no spacing", f"its voxels are {spacing} mm (x, y, z)")
-    origin = (*reader.GetOrigin(), 0.0)[:3]
-    return num_channels, Geometry.regular(shape[::-1], spacing[::-1], origin, direction)
+    stored_direction = np.reshape(reader.GetDirection(), (num_axes, num_axes))
+    direction[:num_axes, :num_axes] = stored_direction[:3, :3]
+    geometry = Geometry.regular(size_xyz[::-1], spacing_xyz_mm[::-1], origin_lps_mm, direction)
+    return ImageHeader(num_channels, geometry)
 
 
-def check_size(sizes):
-    """Raise BadFile if a file claims more values than we read into memory."""
-    if not 0 < math.prod(sizes) <= MAX_VALUES:
-        claimed = " x ".join(str(size) for size in sizes)
-        raise BadFile("size beyond bounds", f"claims {claimed} values, at most {MAX_VALUES}")
-
-
-def read_volume_header(path) -> Geometry:
-    """Return the geometry of a 3D volume in HU, as stored; raises BadFile for any other file."""
-    reader = open_volume(Path(path))
-    num_channels, geometry = describe(reader)
-    if reader.GetDimension() != 3 or num_channels != 1:
-        raise BadFile("no volume", f"{reader.GetDimension()} axes, {num_channels} channels")
-    if reader.GetPixelID() not in HU_TYPES:
-        kind = sitk.GetPixelIDValueAsString(reader.GetPixelID())
-        raise BadFile("no HU", f"its voxels are {kind}, as in a mask")
-    if math.prod(geometry.shape) * HU_TYPES[reader.GetPixelID()] > MAX_VOLUME_BYTES:
-        raise BadFile("size beyond bounds", f"claims {geometry.shape} voxels")
-    return geometry
-
-
-def read_voxels(path: Path, box=None) -> tuple[np.ndarray, Geometry]:
-    """Return a volume's voxels (channel, z, y, x), or a box of them, and its whole geometry."""
-    reader = open_volume(path)
-    num_channels, geometry = describe(reader)
-    box = box or [(0, length) for length in geometry.shape]
-    shape = tuple(int(stop - start) for start, stop in box)
-    try:
-        if path.name.lower().endswith(NIFTI) and reader.GetNumberOfComponents() == 1:
-            array = read_nifti(path, math.prod(reader.GetSize()), box)
-        else:
-            if shape != geometry.shape:
-                reader.SetExtractIndex([int(start) for start, _ in box[::-1]])
-                reader.SetExtractSize(shape[::-1])
-            array = sitk.GetArrayFromImage(reader.Execute())
-    except (*PARSE_ERRORS, MemoryError) as error:
-        raise BadFile("truncated", itk_message(error)) from error
-    if reader.GetNumberOfComponents() > 1:
-        array = np.moveaxis(array, -1, 0)
-    return array.reshape(num_channels, *shape), geometry
-
-
-def read_nifti(path: Path, num_values: int, box) -> np.ndarray:
+def _read_nifti(path: Path, num_values: int, box: Box) -> Array:
     """Return a NIfTI file's voxels in a box (.., z, y, x).
 
     SimpleITK would read nan as 0, and the end of a truncated file too.
     """
     import nibabel
 
-    with (gzip.open if path.name.lower().endswith(".gz") else open)(path, "rb") as stream:
-        head = stream.read(nibabel.Nifti2Header.sizeof_hdr)
-        is_second = nibabel.Nifti2Header.may_contain_header(head)
-        kind = nibabel.Nifti2Image if is_second else nibabel.Nifti1Image
-        header = kind.header_class(head[: kind.header_class.sizeof_hdr], check=False)
-        expected = int(header.get_data_offset()) + num_values * header.get_data_dtype().itemsize
-        content = head + stream.read(max(expected - len(head), 0))
-        num_more = 0
-        while stream.read(1 << 20) and num_more < MAX_VOLUME_BYTES:  # up to the checksum at the end
-            num_more += 1 << 20
-    if len(content) < expected:
-        raise BadFile("truncated", f"only {len(content)} of {expected} bytes exist")
-    stored = kind.from_bytes(content).dataobj
-    array = stored[tuple(slice(*ends) for ends in box[::-1][: stored.ndim])]
+    is_compressed = path.name.lower().endswith(".gz")
+    with gzip.open(path) if is_compressed else open(path, "rb") as stream:
+        start = stream.read(nibabel.Nifti2Header.sizeof_hdr)
+        is_nifti2 = nibabel.Nifti2Header.may_contain_header(start)
+        image_class = nibabel.Nifti2Image if is_nifti2 else nibabel.Nifti1Image
+        header_class = image_class.header_class
+        header = header_class(start[: header_class.sizeof_hdr], check=False)
+        num_bytes = int(header.get_data_offset()) + num_values * header.get_data_dtype().itemsize
+        content = start + stream.read(max(num_bytes - len(start), 0))
+        # gzip verifies its checksum only at the end of the file.
+        for _ in range(_MAX_VOLUME_BYTES // _BLOCK_BYTES):
+            if not stream.read(_BLOCK_BYTES):
+                break
+    if len(content) < num_bytes:
+        raise BadFile("truncated", f"only {len(content)} of {num_bytes} bytes exist")
+
+    stored = image_class.from_bytes(content).dataobj
+    box_xyz = tuple(slice(*ends) for ends in box[::-1])
+    array = stored[box_xyz[: stored.ndim]]
     return np.ascontiguousarray(array.T, array.dtype.newbyteorder("="))
 
 
-def check_data_file(path: Path):
+def _check_data_file(path: Path) -> None:
     """Raise BadFile if a text header refers to a file outside its own folder."""
-    if path.name.lower().endswith(NIFTI):
-        return
     with unreadable(), open(path, "rb") as stream:
-        head = stream.read(HEADER_BYTES).decode("latin-1").replace("\r", "")
-    names = DATA_FILE.findall(head)
-    if not names and not (head.startswith("NRRD") and "\n\n" in head):
-        raise BadFile("unreadable", f"no complete header in its first {HEADER_BYTES} bytes")
+        header = stream.read(_MAX_HEADER_BYTES).decode("latin-1").replace("\r", "")
+    names = _DATA_FILE_LINE.findall(header)
+    is_attached_nrrd = header.startswith("NRRD") and "\n\n" in header
+    if not names and not is_attached_nrrd:
+        raise BadFile("unreadable", f"no complete header in its first {_MAX_HEADER_BYTES} bytes")
     # ITK takes the first that it understands, in more spellings than ours.
-    if len(DATA_KEY.findall(head)) != len(names) or len(names) > 1:
+    if len(_DATA_FILE_KEY.findall(header)) != len(names) or len(names) > 1:
         raise BadFile("unreadable", "its header names the file of its voxels more than once")
     for name in names:
         is_beside = Path(name).name == name and (path.parent / name).is_file()
@@ -149,23 +228,7 @@ def check_data_file(path: Path):
             raise BadFile("unreadable", f"its header names {name[:80]!r}, not a file next to it")
 
 
-def read_volume_hu(entry, box, root):
-    """Return a box of one volume file, float32 (z, y, x) [HU], and where it is padding, bool.
-
-    `entry` is the volume's row of the table series_slices, with a path relative to `root`.
-    `box` is (start, stop) of z, y and x in the file's own voxels. Padding is nan, and
-    what lies below PADDING_BELOW_HU, outside the scanner's circle.
-    """
-    path = local_path(root, entry.path)
-    with reading(f"the voxels of {path}", "a complete volume file", FETCH_AGAIN, BadFile):
-        if read_volume_header(path).shape != (entry.num_slices, entry.num_rows, entry.num_columns):
-            raise BadFile("changed", "it now has another size")
-        hu = read_voxels(path, box)[0][0].astype(np.float32)
-    is_padding = ~(hu >= PADDING_BELOW_HU)  # nan is neither
-    return np.nan_to_num(hu, copy=False), is_padding
-
-
-def itk_message(error) -> str:
+def _itk_message(error: Exception) -> str:
     """Return the last line of an ITK error, which says what happened."""
     lines = [line.strip() for line in str(error).splitlines() if line.strip()]
-    return lines[-1][:300] if lines else type(error).__name__
+    return lines[-1] if lines else type(error).__name__

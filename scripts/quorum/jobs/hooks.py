@@ -47,7 +47,7 @@ def load_study(config: Block) -> Study:
 def start_run(workflow: "Workflow", study: Study) -> None:
     """Lock the results folders and record the run's events, or stop if it can't run safely."""
     with one_line_errors():
-        _require_shared_disk_for_test_set(workflow, study)
+        check_test_set_is_logged(workflow, study)
         check_slurm(workflow)
         for each in study.with_needed_studies():
             lock_results(each.config.results)
@@ -93,7 +93,12 @@ def _prepend_to(variable: str, folder: Path) -> None:
     os.environ[variable] = os.pathsep.join([str(folder), *others])
 
 
-def _require_shared_disk_for_test_set(workflow: "Workflow", study: Study) -> None:
+def check_test_set_is_logged(workflow: "Workflow", study: Study) -> None:
+    """Check that an access to the test set would be logged.
+
+    Raises:
+        InputError: If the study opens the test set, and its jobs share no disk.
+    """
     shared = {usage.name for usage in workflow.storage_settings.shared_fs_usage}
     if study.config.compare_with_readers.opens_test_set and "INPUT_OUTPUT" not in shared:
         raise InputError(

@@ -84,7 +84,9 @@ class SnakemakeCall:
             config = merge(config, read_config_file(Path(path)))
         for assignment in known.config:
             key, _, value = assignment.partition("=")
-            with reading(f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError):
+            with reading(
+                f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError
+            ):
                 config = merge(config, {key: yaml.safe_load(value)})
         with contextlib.chdir(self.folder):
             return Study.from_config(config)

@@ -45,7 +45,8 @@ class Study:
             InputError: If a setting is wrong, or settings contradict each other.
         """
         source = DATASETS.parse(content.get("source", {"kind": "phantom"}))
-        source.check_root()
+        if source.root or source.series_rule == "find_images":
+            source.require_root()
         content = merge(source.study_defaults(), content)
         config = StudyConfig.parse(content, origin="the configuration")
         study = cls(config, _load_needed_study(config, depth), content)
@@ -80,7 +81,9 @@ class Study:
     def shards_on_disk(self) -> int:
         """How many shards' images may be on the disk at a time: all, unless they are streamed."""
         source = self.config.source
-        return source.concurrent_shards if source.is_streamed else self.config.plan_shards.num_shards
+        return (
+            source.concurrent_shards if source.is_streamed else self.config.plan_shards.num_shards
+        )
 
     @property
     def simulated_width_mm(self) -> float | None:
@@ -130,7 +133,9 @@ class Study:
 
     def _check_planned_network(self) -> None:
         """The test set of nodules may only be opened together with the network that it is for."""
-        if not (self.config.compare_with_readers.opens_test_set and self.config.source.is_lidc):
+        if not (
+            self.config.compare_with_readers.opens_test_set and self.config.source.is_lidc_nodules
+        ):
             return
         names = [each.name for each in self.experiments() if each.settings.task.predicts_masks]
         if names and planned_network() not in names:

@@ -1,30 +1,25 @@
-"""A small classifier with a built-in explanation: its logit is the mean of a class map.
+"""A small classifier with a built-in explanation."""
 
-Its blocks are of one kind: see blocks/units.py.
-"""
+from typing import TYPE_CHECKING
 
-from itertools import pairwise
+from typing_extensions import override
 
-from quorum.networks.blocks.convolution import Layers
-from quorum.networks.blocks.heads import Averaged
-from quorum.networks.blocks.units import Units, make_unit
+from quorum.config.network import NETWORKS
+from quorum.networks.blocks.stack_settings import StackConfig
 
-SOURCE = "Zhou 2016, class activation maps (arXiv 1512.04150); He 2016 (arXiv 1512.03385)"
-KEYS = {
-    "channels": [16, 32, 64], "strides": [2, 2, 1], "block": "residual", "activation": "relu",
-    "dropout": 0.1,
-}  # fmt: skip
-IS_CLASSIFIER = True
-ONE_VOXEL = True
-DIVISOR = "strides"
+if TYPE_CHECKING:
+    from torch import nn
 
 
-def build(network: dict, num_inputs: int, num_outputs: int):
-    """Return the network."""
-    layers, channels = Layers(network["dimensions"]), network["channels"]
-    units = (
-        make_unit(network["block"], layers, *pair, stride=stride, network=network)
-        for pair, stride in zip(pairwise([num_inputs, *channels]), network["strides"], strict=True)
-    )
-    features = Units(units, channels, network["strides"])
-    return Averaged(features, channels[-1], num_outputs, dimensions=layers.dimensions)
+@NETWORKS.register
+class ClassMapConfig(StackConfig):
+    """A small classifier whose logit is the mean of a class activation map."""
+
+    source = "Zhou 2016, class activation maps (arXiv 1512.04150); He 2016 (arXiv 1512.03385)"
+    kind = "classifier"
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.blocks.stack import stack_classifier
+
+        return stack_classifier(self, num_inputs, num_outputs)

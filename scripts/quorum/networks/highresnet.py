@@ -1,7 +1,35 @@
-"""HighRes3DNet: full resolution throughout, dilated residual blocks (MONAI's HighResNet)."""
+"""HighRes3DNet: MONAI's HighResNet."""
 
-SOURCE = "Li 2017, HighRes3DNet (arXiv 1707.01992)"
-KEYS = {"dropout": 0.0}
-MONAI = "HighResNet"
-ARGUMENTS = {"dropout_prob": "dropout"}
-OPTIONS = {"norm_type": ("instance", {"affine": True})}
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class HighResNetConfig(NetworkConfig):
+    """Dilated residual blocks, at full resolution throughout."""
+
+    source = "Li 2017, HighRes3DNet (arXiv 1707.01992)"
+
+    dropout: Dropout = 0.0
+    """Probability of dropout."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from monai.networks.nets import HighResNet
+
+        return HighResNet(
+            spatial_dims=self.dimensions,
+            in_channels=num_inputs,
+            out_channels=num_outputs,
+            dropout_prob=self.dropout,
+            norm_type=("instance", {"affine": True}),
+        )

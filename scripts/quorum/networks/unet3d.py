@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING, Literal
 
 from pydantic import NonNegativeInt
+from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape
@@ -36,10 +37,12 @@ class UNetConfig(NetworkConfig):
     norm: Literal["instance", "batch"] = "instance"
     """The normalisation. With `batch`, the network learns more from few steps."""
 
+    @override
     def total_stride(self) -> Shape:
         check_strides(self.name, self.channels, self.strides, between_levels=True)
         return multiply_strides(self.strides)
 
+    @override
     def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
         from monai.networks.nets import UNet
 

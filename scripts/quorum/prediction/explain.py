@@ -19,7 +19,7 @@ import numpy as np
 import torch
 from scipy import stats
 
-from quorum.networks.blocks.convolution import resize_like, spread_like
+from quorum.networks.blocks.tensors import resize_to, spread_like
 
 OCCLUSION_BATCH = 8
 RANDOMISED_SHARES = (0.25, 0.5, 0.75, 1.0)
@@ -94,7 +94,7 @@ def grad_cam(network, inputs, mask) -> np.ndarray | None:
     from monai.visualize import GradCAM
 
     def grow_to(size):
-        return lambda values: resize_like(values if values.ndim == 5 else values[:, :, None], size)
+        return lambda values: resize_to(values if values.ndim == 5 else values[:, :, None], size)
 
     layer = coarsest_layer(network, inputs)
     if not layer:
@@ -166,7 +166,7 @@ def prototype_map(network, inputs) -> np.ndarray | None:
         maps, _, alike = whole.evidence(inputs)
         shares = (whole.last.weight[0] * alike).clamp(min=0)
         found = (maps * shares[:, :, None, None, None]).sum(1, keepdim=True)
-        return resize_like(found, inputs.shape[2:])[0, 0].numpy()
+        return resize_to(found, inputs.shape[2:])[0, 0].numpy()
 
 
 def explain_crop(network, inputs, mask, *, methods, patch_vox) -> dict:

@@ -1,144 +1,180 @@
-"""Check that masks are aligned with the edges in the images; any misplaced mask fails.
+"""Check that masks are aligned with the edges in their images.
 
 At a nodule's edge, the contrast between voxels just inside and just outside the mask is largest.
 Over a set of nodules, this contrast must be highest with every mask at its stored position: not
 shifted along an axis, not mirrored, and not swapped with another nodule's.
 
-Only images and masks are used, so phantom and real cubes are treated the same.
+Only images and masks are used, so phantoms and real cubes are treated alike.
 """
+
+from collections.abc import Sequence
+from dataclasses import dataclass
 
 import numpy as np
 import scipy  # loads its parts on first use
 
+from quorum.core.arrays import Array, FloatArray
 from quorum.images.geometry import tight_box
-from quorum.samples.checks import Check
+from quorum.samples.checks import ALL_SHARDS, Check
 from quorum.samples.reader_masks import paste
 
-AXES = ("z", "y", "x")
 SHIFTS_VOX = (-2, -1, 0, 1, 2)
-# ASSUME: outside -1000 to 100 HU, contrast says nothing about a nodule's edge in lung (calcium and
-# bone would dominate)
-HU_RANGE = (-1000.0, 100.0)
-# ASSUME: fewer nodules prove nothing, because walls and vessels pull single masks aside
+# ASSUME: fewer nodules prove nothing, because walls and vessels pull single masks aside.
 MIN_NODULES = 10
+
+_AXIS_NAMES = ("z", "y", "x")
+# ASSUME: outside -1000 to 100 HU, contrast says nothing about a nodule's edge in the lung (calcium
+# and bone would dominate).
+_MIN_HU = -1000.0
+_MAX_HU = 100.0
 # ASSUME: a set's masks may be up to 0.3 voxels off their edges, or 2.5 standard errors for small
-# sets (readers draw on whole pixels; half a 1 mm voxel, or half a slice, exceeds this)
-MAX_OFFSET_VOX, MAX_OFFSET_SE = 0.3, 2.5
-# ASSUME: mirrored masks must lose any contrast, swapped ones at least 3 standard errors
-# (if stored mirrored, they would gain contrast; if already swapped, they would lose nothing)
-MIN_LOSS_SE = {"flip_z": 0.0, "flip_y": 0.0, "flip_x": 0.0, "exchange": 3.0}
-NUM_EXCHANGES = 5
+# sets (readers draw on whole pixels; half a 1 mm voxel, or half a slice, exceeds this).
+_MAX_OFFSET_VOX = 0.3
+_MAX_OFFSET_SE = 2.5
+# ASSUME: mirrored masks must lose some contrast. If they were stored mirrored, they would gain.
+_MIN_MIRRORED_LOSS_SE = 0.0
+# ASSUME: swapped masks must lose 3 standard errors. If they were stored swapped, they would lose
+# nothing.
+_MIN_SWAPPED_LOSS_SE = 3.0
+_NUM_SWAPS = 5
 
 
-def alignment_score(image, mask, coverage=None) -> float:
-    """Return the contrast across a mask's surface: mean HU one voxel inside minus one outside.
+@dataclass(frozen=True, eq=False)
+class _Nodule:
+    image: Array
+    mask: Array
+    coverage: Array | None
 
-    Values are clipped to HU_RANGE, and voxels without coverage ignored; nan if either side has no
-    voxels.
+    def contrast(self, mask: Array) -> float:
+        return alignment_score(self.image, mask, self.coverage)
+
+
+def judge_alignment(
+    images: Sequence[Array], masks: Sequence[Array], coverages: Sequence[Array | None]
+) -> list[Check]:
+    """Check the alignment of a set of nodules. A set that is too small to tell passes.
+
+    Args:
+        images: Each nodule's cube, (z, y, x) [HU].
+        masks: Its mask.
+        coverages: Where its image has data.
+
+    Returns:
+        `shift_z`, `shift_y`, `shift_x`: the masks fit best within 0.3 voxels of where they are, or
+        within 2.5 standard errors. `flip_z`, `flip_y`, `flip_x`: mirrored masks fit worse.
+        `exchange`: the masks of the next five nodules fit worse.
+    """
+    nodules = [_Nodule(*arrays) for arrays in zip(images, masks, coverages, strict=True)]
+    stored = [nodule.contrast(nodule.mask) for nodule in nodules]
+
+    checks = []
+    for axis, axis_name in enumerate(_AXIS_NAMES):
+        curves = [
+            _contrast_by_shift(nodule, axis, contrast)
+            for nodule, contrast in zip(nodules, stored, strict=True)
+        ]
+        checks.append(_judge_shift(axis_name, np.reshape(curves, (-1, len(SHIFTS_VOX)))))
+    for axis, axis_name in enumerate(_AXIS_NAMES):
+        mirrored = [nodule.contrast(np.flip(nodule.mask, axis)) for nodule in nodules]
+        checks.append(_judge_loss(f"flip_{axis_name}", stored, mirrored, _MIN_MIRRORED_LOSS_SE))
+    swapped = [_contrast_of_next_masks(nodules, index) for index in range(len(nodules))]
+    checks.append(_judge_loss("exchange", stored, swapped, _MIN_SWAPPED_LOSS_SE))
+    return checks
+
+
+def alignment_score(image: Array, mask: Array, coverage: Array | None = None) -> float:
+    """Return the contrast across a mask's surface: the mean one voxel inside minus one outside.
+
+    Values are clipped to -1000 to 100 HU, and voxels without coverage are ignored. If either side
+    has no voxel, the result is nan.
     """
     mask = np.asarray(mask, bool)
     box = tight_box(mask)
-    image, mask = np.asarray(image)[box], mask[box]
-    image = np.clip(image.astype(np.float32), *HU_RANGE)
-    inner = mask & ~scipy.ndimage.binary_erosion(mask, border_value=1)
-    outer = scipy.ndimage.binary_dilation(mask) & ~mask
+    mask = mask[box]
+    hu = np.clip(image[box].astype(np.float32), _MIN_HU, _MAX_HU)
+    inner_shell = mask & ~scipy.ndimage.binary_erosion(mask, border_value=1)
+    outer_shell = scipy.ndimage.binary_dilation(mask) & ~mask
     if coverage is not None:
-        known = np.asarray(coverage)[box] > 0
-        inner, outer = inner & known, outer & known
-    if not inner.any() or not outer.any():
+        is_covered = coverage[box] > 0
+        inner_shell &= is_covered
+        outer_shell &= is_covered
+    if not inner_shell.any() or not outer_shell.any():
         return float("nan")
-    return float(image[inner].mean() - image[outer].mean())
+    return float(hu[inner_shell].mean() - hu[outer_shell].mean())
 
 
-def shifted(mask: np.ndarray, axis: int, vox: int) -> np.ndarray:
-    """Return a mask shifted by whole voxels along an axis; what leaves the cube is lost."""
+def shifted(mask: Array, axis: int, shift_vox: int) -> Array:
+    """Return a mask shifted by whole voxels along an axis. What leaves the cube is lost."""
     start = np.zeros(mask.ndim, int)
-    start[axis] = vox
+    start[axis] = shift_vox
     return paste(mask, start, mask.shape)
 
 
-def nodule_scores(image, mask, coverage) -> dict:
-    """Return a nodule's contrast with its mask in place, shifted and mirrored.
-
-    By name: `own`; `z-2` .. `x+2`; `flip_z`, `flip_y`, `flip_x`: mirrored at the cube's centre.
-    """
-    mask = np.asarray(mask, bool)
-    scores = {"own": alignment_score(image, mask, coverage)}
-    for axis, name in enumerate(AXES):
-        for vox in SHIFTS_VOX:
-            if vox:
-                moved = shifted(mask, axis, vox)
-                scores[f"{name}{vox:+d}"] = alignment_score(image, moved, coverage)
-        scores[f"flip_{name}"] = alignment_score(image, np.flip(mask, axis), coverage)
-    return scores
+def peak_offset(curve: Sequence[float] | FloatArray) -> float:
+    """Return where a curve over `SHIFTS_VOX` peaks, interpolated with a parabola [voxels]."""
+    peak = int(np.argmax(curve))
+    if peak in (0, len(curve) - 1):
+        return float(SHIFTS_VOX[peak])
+    left, middle, right = curve[peak - 1 : peak + 2]
+    curvature = left - 2 * middle + right
+    correction = 0.5 * (left - right) / curvature if curvature else 0.0
+    return float(SHIFTS_VOX[peak] + correction)
 
 
-def peak_offset(values) -> float:
-    """Return where a curve over SHIFTS_VOX peaks, interpolated with a parabola [voxel]."""
-    best = int(np.argmax(values))
-    if best in (0, len(values) - 1):
-        return float(SHIFTS_VOX[best])
-    left, middle, right = values[best - 1 : best + 2]
-    bend = left - 2 * middle + right
-    return float(SHIFTS_VOX[best] + (0.5 * (left - right) / bend if bend else 0.0))
+def _contrast_by_shift(nodule: _Nodule, axis: int, stored_contrast: float) -> list[float]:
+    return [
+        nodule.contrast(shifted(nodule.mask, axis, shift)) if shift else stored_contrast
+        for shift in SHIFTS_VOX
+    ]
 
 
-def judge_alignment(images: list, masks: list, coverages: list) -> list:
-    """Return the Checks on a set of nodules: their images [HU], masks and coverages (z, y, x).
-
-    `shift_z`, `shift_y`, `shift_x`: the set's masks are within 0.3 voxels of the edges (or 2.5
-    standard errors, which is then `limit`); `flip_z`, `flip_y`, `flip_x`: mirrored masks fit worse;
-    `exchange`: the masks of the next 5 nodules fit worse. A set that is too small to tell passes.
-    """
-    scores, steps = [], range(1, min(NUM_EXCHANGES + 1, len(masks)))
-    for index, (image, mask, coverage) in enumerate(zip(images, masks, coverages, strict=True)):
-        others = [masks[(index + step) % len(masks)] for step in steps]
-        found = [alignment_score(image, other, coverage) for other in others]
-        mean = float(np.nanmean(found)) if np.isfinite(found).any() else np.nan
-        scores.append({**nodule_scores(image, mask, coverage), "exchange": mean})
-    shifts = [judge_shift(name, scores) for name in AXES]
-    return shifts + [judge_loss(name, scores) for name in MIN_LOSS_SE]
+def _contrast_of_next_masks(nodules: Sequence[_Nodule], index: int) -> float:
+    num_swaps = min(_NUM_SWAPS, len(nodules) - 1)
+    others = [nodules[(index + step) % len(nodules)] for step in range(1, num_swaps + 1)]
+    contrasts = [nodules[index].contrast(other.mask) for other in others]
+    return float(np.nanmean(contrasts)) if np.isfinite(contrasts).any() else np.nan
 
 
-def judge_shift(axis: str, scores: list) -> Check:
-    """Return whether the masks fit best at their stored position along an axis."""
-    names = [f"{axis}{vox:+d}" if vox else "own" for vox in SHIFTS_VOX]
-    table = np.array([[score[name] for name in names] for score in scores]).reshape(-1, len(names))
-    table = table[np.isfinite(table).all(axis=1)]
-    if len(table) < MIN_NODULES:
-        return too_few(f"shift_{axis}", len(table), MAX_OFFSET_VOX)
+def _judge_shift(axis_name: str, curves: FloatArray) -> Check:
+    """Check that masks fit best where they are, given the contrasts (nodule, shift)."""
+    name = f"alignment, shift_{axis_name}"
+    curves = curves[np.isfinite(curves).all(axis=1)]
+    if len(curves) < MIN_NODULES:
+        return _too_few_to_tell(name, len(curves), _MAX_OFFSET_VOX)
     # Faint nodules count as much as dense ones.
-    table = table / np.maximum(np.abs(table).max(axis=1, keepdims=True), 1.0)
-    offset, error = peak_offset(table.mean(axis=0)), offset_error(table)
-    limit = max(MAX_OFFSET_VOX, MAX_OFFSET_SE * error)
-    detail = f"the masks of {len(table)} nodules fit best {offset:+.2f} voxels away in {axis}"
-    return Check(f"alignment, shift_{axis}", "all", abs(offset) <= limit, offset, limit, detail)
+    curves = curves / np.maximum(np.abs(curves).max(axis=1, keepdims=True), 1.0)
+    offset = peak_offset(curves.mean(axis=0))
+    limit = max(_MAX_OFFSET_VOX, _MAX_OFFSET_SE * _offset_standard_error(curves))
+    detail = f"the masks of {len(curves)} nodules fit best {offset:+.2f} voxels away in {axis_name}"
+    return Check(name, ALL_SHARDS, abs(offset) <= limit, offset, limit, detail)
 
 
-def offset_error(table: np.ndarray) -> float:
-    """Return the standard error of the peak's position, by jackknife over nodules [voxel].
+def _offset_standard_error(curves: FloatArray) -> float:
+    """Return the standard error of the peak's position, by a jackknife over the nodules [voxels].
 
     Source: Efron 1982, The Jackknife, the Bootstrap and Other Resampling Plans, eq. 3.5.
     """
-    count, total = len(table), table.sum(axis=0)
-    places = np.array([peak_offset((total - row) / (count - 1)) for row in table])
-    return float(np.sqrt((count - 1) / count * ((places - places.mean()) ** 2).sum()))
+    count = len(curves)
+    total = curves.sum(axis=0)
+    offsets = np.array([peak_offset((total - curve) / (count - 1)) for curve in curves])
+    return float(np.sqrt((count - 1) / count * ((offsets - offsets.mean()) ** 2).sum()))
 
 
-def judge_loss(check: str, scores: list) -> Check:
-    """Return whether mirrored or swapped masks fit worse than the stored ones."""
-    pairs = np.array([[score["own"], score[check]] for score in scores]).reshape(-1, 2)
-    pairs, limit = pairs[np.isfinite(pairs).all(axis=1)], MIN_LOSS_SE[check]
-    if len(pairs) < MIN_NODULES:
-        return too_few(check, len(pairs), limit)
-    loss = pairs[:, 0] - pairs[:, 1]
-    error = max(float(loss.std(ddof=1)) / np.sqrt(len(loss)), 1e-6)
-    value = float(loss.mean() / error)
-    detail = f"contrast drops by {loss.mean():.0f} HU on average over {len(loss)} nodules"
-    return Check(f"alignment, {check}", "all", value >= limit, value, limit, detail)
+def _judge_loss(
+    change: str, stored: Sequence[float], changed: Sequence[float], min_loss_se: float
+) -> Check:
+    """Check that mirrored or swapped masks have less contrast than the stored ones."""
+    name = f"alignment, {change}"
+    losses = np.subtract(stored, changed)
+    losses = losses[np.isfinite(losses)]
+    if len(losses) < MIN_NODULES:
+        return _too_few_to_tell(name, len(losses), min_loss_se)
+    standard_error = max(float(losses.std(ddof=1)) / np.sqrt(len(losses)), 1e-6)
+    loss_se = float(losses.mean() / standard_error)
+    detail = f"contrast drops by {losses.mean():.0f} HU on average over {len(losses)} nodules"
+    return Check(name, ALL_SHARDS, loss_se >= min_loss_se, loss_se, min_loss_se, detail)
 
 
-def too_few(check: str, count: int, limit: float) -> Check:
-    """Return the check, without a value, of a set that is too small to tell."""
-    detail = f"{count} nodules; at least {MIN_NODULES} are needed"
-    return Check(f"alignment, {check}", "all", True, float("nan"), limit, detail)
+def _too_few_to_tell(name: str, num_nodules: int, limit: float) -> Check:
+    detail = f"{num_nodules} nodules; at least {MIN_NODULES} are needed"
+    return Check(name, ALL_SHARDS, True, float("nan"), limit, detail)

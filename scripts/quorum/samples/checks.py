@@ -1,29 +1,45 @@
-"""Data checks on samples. Each returns one Check per scope, with the result and its value."""
+"""Data checks on samples. Each function returns rows of the table `checks`, passed or not."""
 
 from collections import Counter
-from typing import NamedTuple
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
+import pandas as pd
 
+from quorum.core.arrays import FloatArray
 from quorum.samples.consensus import MAJORITY_LEVEL, STAPLE_THRESHOLD, level_mask
+from quorum.samples.shards import SampleSet
+
+NoduleSize: TypeAlias = Literal["large", "small"]
 
 SMALL_DIAMETER_MM = 8.0
-# Limits on the signed and absolute volume error on the grid, by size, as measured for 897 nodules
-# with four readers (tests/unit/test_resampling.py).
-MAX_SIGNED_BIAS = {"large": 0.01, "small": 0.02}
-MAX_ABSOLUTE_BIAS = {"large": 0.03}
+# Limits on the signed and the absolute error of a volume on the grid, as measured for 897 nodules
+# with four readers (test_resampling.py).
+MAX_SIGNED_BIAS: dict[NoduleSize, float] = {"large": 0.01, "small": 0.02}
+MAX_ABSOLUTE_BIAS: dict[NoduleSize, float] = {"large": 0.03}
+
+ALL_SHARDS = "all"
+"""The scope of a check that isn't of a single shard."""
+
 # ASSUME: a single nodule's error has a standard deviation of at most 5 % (measured: 3.5 % for the
 # consensus of nodules up to 8 mm), so means over fewer than 100 get 3 more standard errors.
-BIAS_DEVIATION, MANY_NODULES = 0.05, 100
+_VOLUME_ERROR_SD = 0.05
+_MANY_NODULES = 100
+_EXTRA_STANDARD_ERRORS = 3
 # ASSUME: below -1500 HU nothing was measured (air is -1000, noise reaches -1300).
-MIN_HU, MAX_HU = -1500, 32766
-# Cut-outs contain exactly the readers' voxels; on the grid, a mask can extend half a voxel further.
-MAX_UNCOVERED_SHARE = 0.02
-MAX_NAMED = 5
+_MIN_HU = -1500
+# Higher values were clipped to fit into an int16.
+_MAX_HU = 32766
+# Cut-outs contain exactly the readers' voxels. On the grid, a mask can extend half a voxel further.
+_MAX_UNCOVERED_SHARE = 0.02
+_MAX_OFF_CENTER_MM = 1e-3
+_MAX_NAMED = 5
 
 
 class Check(NamedTuple):
-    """One row of the table checks."""
+    """A row of the table `checks`."""
 
     check: str
     scope: str
@@ -33,159 +49,250 @@ class Check(NamedTuple):
     detail: str
 
 
-def none_of(check: str, scope: str, offenders: list, meaning: str) -> Check:
-    """Return a check that passes if the list of offenders is empty; it names the first ones."""
-    named = ", ".join(str(name) for name in offenders[:MAX_NAMED])
-    more = f" and {len(offenders) - MAX_NAMED} more" if len(offenders) > MAX_NAMED else ""
-    detail = f"{meaning}: {named}{more}" if offenders else meaning
-    return Check(check, scope, not offenders, float(len(offenders)), 0.0, detail)
+@dataclass(frozen=True)
+class ContentSummary:
+    """What the checks need of any sample's arrays."""
+
+    sample_id: str
+    has_stray_bits: bool
+    """Whether a voxel has the bit of a reader that the sample doesn't have."""
+    num_segmented_vox: int
+    num_uncovered_vox: int
+    """Segmented voxels without image data."""
+    min_intensity: float
+    max_intensity: float
 
 
-def check_patients(splits, samples) -> list:
-    """Return whether every patient of the samples is in exactly one part of the split."""
-    counts = splits.groupby("patient_id")["part"].nunique()
-    twice = sorted(counts.index[counts > 1])
-    absent = sorted(set(samples["patient_id"]) - set(splits["patient_id"]))
+@dataclass(frozen=True)
+class MaskSizes:
+    """The number of voxels in each mask of a nodule's cube."""
+
+    readers_vox: list[int]
+    majority_vox: int
+    staple_vox: int
+
+
+def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
+    """Read a sample's arrays, and return their counts and ranges."""
+    readers = samples.readers(index)
+    is_covered = samples.coverage(index) > 0
+    intensities = samples.image(index)
+    if not is_covered.all():
+        intensities = intensities[:, is_covered]
+    return ContentSummary(
+        sample_id=samples.sample_id[index],
+        has_stray_bits=bool((readers & ~samples.reader_bits[index]).any()),
+        num_segmented_vox=int(np.count_nonzero(readers)),
+        num_uncovered_vox=int(np.count_nonzero(readers * ~is_covered)),
+        min_intensity=float(intensities.min()) if intensities.size else 0,
+        max_intensity=float(intensities.max()) if intensities.size else 0,
+    )
+
+
+def measure_masks(cubes: SampleSet, index: int) -> MaskSizes:
+    """Read a nodule's masks, and return their sizes."""
+    readers = cubes.readers(index)[0]
+    num_readers = int(cubes.num_readers[index])
+    return MaskSizes(
+        readers_vox=[int((readers >> reader & 1).sum()) for reader in range(num_readers)],
+        majority_vox=int(level_mask(readers, num_readers, MAJORITY_LEVEL).sum()),
+        staple_vox=int((cubes.array("staple", index) >= STAPLE_THRESHOLD).sum()),
+    )
+
+
+def check_patients(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
+    """Check that every patient of the table `listed_samples` is in exactly one part of `splits`."""
+    num_parts = splits.groupby("patient_id")["part"].nunique()
+    in_several = sorted(num_parts.index[num_parts > 1])
+    in_none = sorted(set(listed["patient_id"]) - set(splits["patient_id"]))
     return [
-        none_of("patients in one part", "all", twice, "patients in two parts of the split"),
-        none_of("patients in the split", "all", absent, "patients of the cohort in no part"),
+        _expect_none(
+            "patients in one part", ALL_SHARDS, in_several, "patients in two parts of the split"
+        ),
+        _expect_none(
+            "patients in the split", ALL_SHARDS, in_none, "patients of the cohort in no part"
+        ),
     ]
 
 
-def check_classes(splits, samples) -> list:
-    """Return whether two classes are in several parts, so that they can be learned and scored."""
-    parts = samples.merge(splits, on="patient_id").groupby("class")["part"].nunique()
-    rare = ", ".join(sorted(parts.index[parts < 2])[:MAX_NAMED])
-    found, least = int((parts > 1).sum()), min(2, len(parts))
-    detail = f"can't be learned and scored, in only one part: {rare}" if rare else "all classes"
-    return [Check("classes in several parts", "all", found >= least, found, least, detail)]
+def check_classes(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
+    """Check that two classes are in several parts, so that they can be learned and scored."""
+    num_parts = listed.merge(splits, on="patient_id").groupby("class")["part"].nunique()
+    num_usable = int((num_parts > 1).sum())
+    num_needed = min(2, len(num_parts))
+    detail = "all classes"
+    if rare_classes := sorted(num_parts.index[num_parts < 2]):
+        names = ", ".join(rare_classes[:_MAX_NAMED])
+        detail = f"can't be learned and scored, in only one part: {names}"
+    is_passed = num_usable >= num_needed
+    name = "classes in several parts"
+    return [Check(name, ALL_SHARDS, is_passed, num_usable, num_needed, detail)]
 
 
-def check_counts(selected, sample_ids, dropped) -> list:
-    """Return whether every selected item is either in the shards or dropped for a reason."""
-    wanted, out = set(selected["sample_id"]), [*sample_ids, *dropped["sample_id"]]
-    twice = sorted(name for name, count in Counter(out).items() if count > 1)
-    reasons = dropped["reason"].value_counts().sort_index()
-    told = ", ".join(f"{count} {reason}" for reason, count in reasons.items()) or "none dropped"
-    vanished, extra = sorted(wanted - set(out)), sorted(set(out) - wanted)
+def check_counts(
+    listed: pd.DataFrame, sample_ids: Collection[str], dropped: pd.DataFrame
+) -> list[Check]:
+    """Check that every listed sample is either in a shard or dropped for a reason, once.
+
+    Args:
+        listed: Table `listed_samples`.
+        sample_ids: The samples in the shards.
+        dropped: Table `dropped_samples`.
+    """
+    listed_ids = set(listed["sample_id"])
+    outcomes = Counter([*sample_ids, *dropped["sample_id"]])
+    vanished = sorted(listed_ids - set(outcomes))
+    appeared = sorted(set(outcomes) - listed_ids)
+    repeated = sorted(sample_id for sample_id, count in outcomes.items() if count > 1)
+
+    reason_counts = dropped["reason"].value_counts().sort_index()
+    reasons = ", ".join(f"{count} {reason}" for reason, count in reason_counts.items())
+    num_usable = float(len(sample_ids))
     return [
-        none_of("none vanishes", "all", vanished, "selected, but neither in a shard nor dropped"),
-        none_of("none appears", "all", extra, "in a shard or dropped, but never selected"),
-        none_of("none twice", "all", twice, "more than once among shards and dropped"),
-        Check("some are usable", "all", len(sample_ids) > 0, float(len(sample_ids)), 1.0, told),
+        _expect_none(
+            "none vanishes", ALL_SHARDS, vanished, "selected, but neither in a shard nor dropped"
+        ),
+        _expect_none(
+            "none appears", ALL_SHARDS, appeared, "in a shard or dropped, but never selected"
+        ),
+        _expect_none("none twice", ALL_SHARDS, repeated, "more than once among shards and dropped"),
+        Check(
+            "some are usable", ALL_SHARDS, num_usable > 0, num_usable, 1.0, reasons or "none dropped"
+        ),
     ]
 
 
-def check_centres(cubes, scope: str) -> list:
-    """Return whether each cube is centred on its nodule, with axes towards +z, +y, +x."""
-    middle = (np.array(cubes.shape_vox[::-1]) - 1) / 2 * cubes.spacing_mm
+def check_content(
+    samples: SampleSet, scope: str, contents: Sequence[ContentSummary]
+) -> list[Check]:
+    """Check that a shard's masks, images and positions are complete, whatever they show."""
+    with_stray_bits = [content.sample_id for content in contents if content.has_stray_bits]
+    # Written so that nan, which is neither below nor above anything, counts as blank.
+    blank = [
+        content.sample_id
+        for content in contents
+        if not content.min_intensity < content.max_intensity
+    ]
+    geometries = np.hstack([samples.origin_lps_mm, samples.direction])
+    unplaced = list(samples.sample_id[~np.isfinite(geometries).all(axis=1)])
+
+    num_segmented = sum(content.num_segmented_vox for content in contents)
+    uncovered_share = sum(content.num_uncovered_vox for content in contents) / max(num_segmented, 1)
+    return [
+        _expect_none(
+            "readers counted",
+            scope,
+            with_stray_bits,
+            "bits of readers that the sample doesn't have",
+        ),
+        _expect_none("image there", scope, blank, "no covered voxel, constant, or not a number"),
+        _expect_none("geometry finite", scope, unplaced, "no position"),
+        Check(
+            "masks covered",
+            scope,
+            uncovered_share <= _MAX_UNCOVERED_SHARE,
+            uncovered_share,
+            _MAX_UNCOVERED_SHARE,
+            "share of the readers' voxels without image data",
+        ),
+    ]
+
+
+def check_centers(cubes: SampleSet, scope: str) -> list[Check]:
+    """Check that each cube is centred on its nodule, with axes towards +z, +y, +x."""
+    half_extent_xyz_mm = (np.array(cubes.shape_vox[::-1]) - 1) / 2 * cubes.spacing_mm
     directions = cubes.direction.reshape(-1, 3, 3)
-    centers = cubes.origin_lps_mm + directions @ middle
-    off = np.abs(centers - cubes.center_lps_mm).max(axis=1) > 1e-3
-    if len(cubes):
-        off |= (np.einsum("nii->ni", directions) <= 0.5).any(axis=1)
-    names = list(cubes.sample_id[off])
-    return [none_of("centred", scope, names, "not centred, or an axis reversed")]
+    centers_lps_mm = cubes.origin_lps_mm + directions @ half_extent_xyz_mm
+    off_center_mm = np.abs(centers_lps_mm - cubes.columns["center_lps_mm"]).max(axis=1)
+    is_turned = (directions.diagonal(axis1=1, axis2=2) <= 0.5).any(axis=1)
+    offenders = list(cubes.sample_id[(off_center_mm > _MAX_OFF_CENTER_MM) | is_turned])
+    return [_expect_none("centred", scope, offenders, "not centred, or an axis reversed")]
 
 
-def measure_sample(samples, index: int) -> dict:
-    """Return what the checks need to know about a sample: counts and ranges of its arrays."""
-    readers, covered = samples.readers(index), samples.coverage(index) > 0
-    inside = samples.image(index)[:, ... if covered.all() else covered]
-    return {
-        "stray_bits": int(np.count_nonzero(readers & ~samples.reader_bits[index])),
-        "marked": int(np.count_nonzero(readers)),
-        "uncovered": int(np.count_nonzero(readers * ~covered)),
-        "low": inside.min() if inside.size else 0,
-        "high": inside.max() if inside.size else 0,
-    }
-
-
-def measure_cube(cubes, index: int) -> dict:
-    """Return what the checks need to know about a nodule: as for any sample, plus mask sizes."""
-    readers, count = cubes.readers(index)[0], int(cubes.num_readers[index])
-    return {
-        **measure_sample(cubes, index),
-        "voxels": [int((readers >> k & 1).sum()) for k in range(count)],
-        "consensus": int(level_mask(readers, count, MAJORITY_LEVEL).sum()),
-        "staple": int((cubes.array("staple", index) >= STAPLE_THRESHOLD).sum()),
-    }
-
-
-def check_content(samples, scope: str, measures: list) -> list:
-    """Return whether a shard's masks and images are complete, whatever they show."""
-    names = samples.sample_id
-    pairs = list(zip(names, measures, strict=True))
-    stray = [name for name, found in pairs if found["stray_bits"]]
-    # nan compares as neither below nor above.
-    blank = [name for name, found in pairs if not found["low"] < found["high"]]
-    places = np.hstack([samples.origin_lps_mm, samples.direction])
-    lost = list(names[~np.isfinite(places).all(axis=1)])
-    marked, limit = sum(found["marked"] for found in measures), MAX_UNCOVERED_SHARE
-    share = sum(found["uncovered"] for found in measures) / max(marked, 1)
-    detail = "share of the readers' voxels without image data"
+def check_nodules(
+    cubes: SampleSet, scope: str, contents: Sequence[ContentSummary], sizes: Sequence[MaskSizes]
+) -> list[Check]:
+    """Check that the readers' and the majority's masks survived resampling, and the range of HU."""
+    lost_reader = []
+    lost_majority = []
+    for index, size in enumerate(sizes):
+        had_volume = cubes.columns["volume_native_mm3"][index][: len(size.readers_vox)] > 0
+        has_vanished = had_volume & (np.array(size.readers_vox) == 0)
+        if has_vanished.any() and not cubes.columns["is_truncated"][index]:
+            lost_reader.append(cubes.sample_id[index])
+        if size.majority_vox == 0 and cubes.columns["consensus_native_mm3"][index] > 0:
+            lost_majority.append(cubes.sample_id[index])
+    out_of_range = [
+        content.sample_id
+        for content in contents
+        if content.min_intensity < _MIN_HU or content.max_intensity > _MAX_HU
+    ]
     return [
-        none_of("readers counted", scope, stray, "bits of readers that the sample doesn't have"),
-        none_of("image there", scope, blank, "no covered voxel, constant, or not a number"),
-        none_of("geometry finite", scope, lost, "no position"),
-        Check("masks covered", scope, share <= limit, share, limit, detail),
+        _expect_none("readers kept", scope, lost_reader, "a reader's mask vanished on the grid"),
+        _expect_none(
+            "consensus kept", scope, lost_majority, "the majority's mask vanished on the grid"
+        ),
+        _expect_none(
+            "range of HU", scope, out_of_range, f"covered voxels outside {_MIN_HU} to {_MAX_HU} HU"
+        ),
     ]
 
 
-def check_nodules(cubes, scope: str, measures: list) -> list:
-    """Return whether readers' masks and consensus survived resampling, and HU are in range."""
-    lost, hollow, odd = [], [], []
-    for index, found in enumerate(measures):
-        name = cubes.sample_id[index]
-        native = cubes.volume_native_mm3[index][: len(found["voxels"])]
-        is_whole = not cubes.is_truncated[index]
-        if any(not n and v > 0 and is_whole for n, v in zip(found["voxels"], native, strict=True)):
-            lost.append(name)
-        if not found["consensus"] and cubes.consensus_native_mm3[index] > 0:
-            hollow.append(name)
-        if found["low"] < MIN_HU or found["high"] > MAX_HU:
-            odd.append(name)
-    return [
-        none_of("readers kept", scope, lost, "a reader's mask vanished on the grid"),
-        none_of("consensus kept", scope, hollow, "the majority's mask vanished on the grid"),
-        none_of("range of HU", scope, odd, f"covered voxels outside {MIN_HU} to {MAX_HU} HU"),
-    ]
+def check_volumes(volumes: pd.DataFrame) -> list[Check]:
+    """Check that the masks of the table `volumes` keep their volume, by reader and by size.
 
-
-def check_volumes(volumes) -> list:
-    """Return whether masks keep their volume, by reader and by size; truncated ones are counted."""
+    Nodules that are larger than their cube are only counted.
+    """
     checks = []
-    whole = volumes[~volumes["is_truncated"] & (volumes["volume_native_mm3"] > 0)]
-    for subject, rows in whole.groupby("subject", sort=True):
-        bias = (rows["volume_grid_mm3"] / rows["volume_native_mm3"] - 1).to_numpy(float)
+    comparable = volumes[~volumes["is_truncated"] & (volumes["volume_native_mm3"] > 0)]
+    for subject, rows in comparable.groupby("subject", sort=True):
+        errors = (rows["volume_grid_mm3"] / rows["volume_native_mm3"] - 1).to_numpy(float)
         is_small = rows["diameter_mm"].to_numpy(float) <= SMALL_DIAMETER_MM
-        for size, chosen in (("large", bias[~is_small]), ("small", bias[is_small])):
-            if len(chosen):
-                checks += bias_checks(f"{subject}, {size}", size, chosen)
-    truncated = volumes.loc[volumes["is_truncated"], "sample_id"].nunique()
+        if not is_small.all():
+            checks += bias_checks(f"{subject}, large", "large", errors[~is_small])
+        if is_small.any():
+            checks += bias_checks(f"{subject}, small", "small", errors[is_small])
+
+    num_truncated = volumes.loc[volumes["is_truncated"], "sample_id"].nunique()
     detail = "nodules larger than the cube: kept and marked, but not checked for volume"
-    return [*checks, Check("nodules truncated", "all", True, float(truncated), None, detail)]
-
-
-def bias_checks(scope: str, size: str, bias: np.ndarray) -> list:
-    """Return the checks on a set of relative volume errors."""
-    extra = 0.0 if len(bias) >= MANY_NODULES else 3 * BIAS_DEVIATION / np.sqrt(len(bias))
-    checks, error = [], "grid / native volume - 1"
-    for check, limits, value, what in (
-        ("volume, signed bias", MAX_SIGNED_BIAS, float(bias.mean()), error),
-        ("volume, absolute", MAX_ABSOLUTE_BIAS, float(np.abs(bias).mean()), f"|{error}|"),
-    ):
-        if size in limits:
-            limit, detail = limits[size] + extra, f"mean over {len(bias)} nodules of {what}"
-            checks.append(Check(check, scope, abs(value) <= limit, value, limit, detail))
+    checks.append(Check("nodules truncated", ALL_SHARDS, True, float(num_truncated), None, detail))
     return checks
 
 
-def check_staple(measures: list) -> list:
-    """Return how often STAPLE's mask has the majority's size; reported without a limit."""
-    sizes = [(found["staple"], found["consensus"]) for found in measures if found["consensus"]]
-    if not sizes:
+def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]:
+    """Check the mean of some nodules' relative errors of volume, signed and absolute."""
+    allowance = 0.0
+    if len(errors) < _MANY_NODULES:
+        allowance = _EXTRA_STANDARD_ERRORS * _VOLUME_ERROR_SD / np.sqrt(len(errors))
+
+    def check_mean(name: str, values: FloatArray, limit: float, formula: str) -> Check:
+        mean = float(values.mean())
+        detail = f"mean over {len(values)} nodules of {formula}"
+        return Check(name, scope, abs(mean) <= limit + allowance, mean, limit + allowance, detail)
+
+    formula = "grid / native volume - 1"
+    checks = [check_mean("volume, signed bias", errors, MAX_SIGNED_BIAS[size], formula)]
+    if size in MAX_ABSOLUTE_BIAS:
+        limit = MAX_ABSOLUTE_BIAS[size]
+        checks.append(check_mean("volume, absolute", np.abs(errors), limit, f"|{formula}|"))
+    return checks
+
+
+def check_staple(sizes: Sequence[MaskSizes]) -> list[Check]:
+    """Report how often STAPLE's mask has about the majority's size. There is no limit."""
+    ratios = [size.staple_vox / size.majority_vox for size in sizes if size.majority_vox]
+    if not ratios:
         return []
-    same = float(np.mean([abs(staple / vote - 1) <= 0.1 for staple, vote in sizes]))
+    similar_share = float(np.mean([abs(ratio - 1) <= 0.1 for ratio in ratios]))
     detail = "share of nodules where STAPLE's mask has the majority's size within 10 %"
-    return [Check("STAPLE like the vote", "all", True, same, None, detail)]
+    return [Check("STAPLE like the vote", ALL_SHARDS, True, similar_share, None, detail)]
+
+
+def _expect_none(check: str, scope: str, offenders: Sequence[str], meaning: str) -> Check:
+    """Return a check that passes if there is no offender. Otherwise it names the first ones."""
+    detail = meaning
+    if offenders:
+        detail += ": " + ", ".join(map(str, offenders[:_MAX_NAMED]))
+    if len(offenders) > _MAX_NAMED:
+        detail += f" and {len(offenders) - _MAX_NAMED} more"
+    return Check(check, scope, not offenders, float(len(offenders)), 0.0, detail)

@@ -3,6 +3,10 @@
 import hashlib
 
 import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+from quorum.core.arrays import FloatArray
+from quorum.samples.shards import SampleSet
 
 
 def nodule_generator(sample_id: str, seed: int) -> np.random.Generator:
@@ -11,26 +15,44 @@ def nodule_generator(sample_id: str, seed: int) -> np.random.Generator:
     return np.random.default_rng(int.from_bytes(digest[:8], "big"))
 
 
-def click_points(samples, index: int, *, offsets_mm, seed: int):
-    """Return the clicks on one nodule, one per offset: float64 (offsets, 3), voxels (z, y, x).
+def click_points(samples: SampleSet, index: int, *, offsets_mm: ArrayLike, seed: int) -> FloatArray:
+    """Return the clicks on one nodule.
 
-    They lie at distances `offsets_mm` from the centroid of a random reader's mask, all in one
-    random direction, inside the cube. If no mask has a voxel on this grid, from the cube's centre.
+    They start from the centroid of a random reader's mask, or from the cube's centre if no mask
+    has a voxel. All go in one random direction, and stay inside the cube.
+
+    Args:
+        samples: The cubes.
+        index: The nodule.
+        offsets_mm: Each click's distance from the centroid, (n,).
+        seed: With the nodule's id, it decides the reader and the direction.
+
+    Returns:
+        Fractional indices (z, y, x), (n, 3).
     """
     readers = samples.readers(index)[0]
+    last_voxel = np.array(readers.shape) - 1
     generator = nodule_generator(str(samples.sample_id[index]), seed)
-    order = generator.permutation(int(samples.num_readers[index]))
+    reader_order = generator.permutation(int(samples.num_readers[index]))
     # ASSUME: a user's click is like one reader's centre, shifted by 0 to 8 mm in any direction.
     direction = generator.normal(size=3)
     direction /= np.linalg.norm(direction)
-    masks = (np.argwhere(readers >> reader & 1) for reader in order)
-    middle = (np.array(readers.shape) - 1) / 2
-    center = next((voxels.mean(axis=0) for voxels in masks if len(voxels)), middle)
+
+    center = last_voxel / 2
+    for reader in reader_order:
+        voxels = np.argwhere(readers >> reader & 1)
+        if len(voxels):
+            center = voxels.mean(axis=0)
+            break
+
     points = center + np.asarray(offsets_mm, float)[:, None] * direction / samples.spacing_mm
-    return np.clip(points, 0, np.array(readers.shape) - 1)
+    clicks: FloatArray = np.clip(points, 0, last_voxel)
+    return clicks
 
 
-def crop_starts(points, crop_vox, cube_vox) -> np.ndarray:
-    """Return the first voxel of the crop around each point, kept inside the cube: int64 (n, 3)."""
-    starts = np.floor(np.asarray(points) + 0.5).astype(np.int64) - np.array(crop_vox) // 2
-    return np.clip(starts, 0, np.array(cube_vox) - np.array(crop_vox))
+def crop_starts(points: ArrayLike, crop_vox: ArrayLike, cube_vox: ArrayLike) -> NDArray[np.int64]:
+    """Return the first voxel of the crop around each point (n, 3), kept inside the cube."""
+    nearest_voxels = np.floor(np.asarray(points) + 0.5).astype(np.int64)
+    starts = nearest_voxels - np.asarray(crop_vox) // 2
+    inside: NDArray[np.int64] = np.clip(starts, 0, np.subtract(cube_vox, crop_vox))
+    return inside

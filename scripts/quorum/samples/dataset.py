@@ -1,51 +1,81 @@
 """Samples as a PyTorch dataset, for your own training loop."""
 
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+from typing import Any, Literal, TypeAlias
+
 import numpy as np
 import torch
 
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.samples.consensus import share_of_readers
 from quorum.samples.shards import open_shards
 
+Item: TypeAlias = dict[str, Any]
+"""A sample as the dictionary transforms of MONAI and TorchIO expect it."""
 
-class SampleDataset(torch.utils.data.Dataset):
-    """The samples of shards as dicts of tensors, ready for transforms of MONAI and TorchIO.
 
-    `target` is the content of `label`. `majority`, `staple`, a level such as 0.75 or one reader
-    (`reader1`): a mask, as in the configuration's `consensus`. `soft`: the fraction of readers.
-    `readers`: all of them as stored, bit k for reader k + 1.
+class SampleDataset(torch.utils.data.Dataset[Item]):
+    """The samples of shards as dicts of tensors, ready for the transforms of MONAI and TorchIO.
 
-    `crop_vox` (z, y, x) crops to the centre of each sample, where a nodule is. `columns` are
-    additional values per item, such as `diameter_mm`; `samples.columns` lists them. `transform` is
-    applied to each item. Use `samples.patient_id` to split by patient.
+    An item has `image` (float32, CT in HU), `label` and `coverage`, each (channel, z, y, x), and
+    `sample_id` and `patient_id`.
 
     Each process opens the shards itself, so any `DataLoader` with workers and samplers works. For
-    MONAI's random transforms, use `monai.data.DataLoader`, otherwise all workers draw the same
-    numbers; for TorchIO's, set `include=["image", "label"]`.
+    MONAI's random transforms, use `monai.data.DataLoader`, or all workers draw the same numbers.
+    For TorchIO's, set `include=["image", "label"]`.
+
+    Args:
+        paths: One or several shards of the rule make_samples.
+        target: What `label` holds. A mask, as in the setting `consensus`: `majority`, `staple`, a
+            share of the readers such as 0.75, or one reader (`reader1`). Or `soft`, the share of
+            the readers in each voxel. Or `readers`, all masks as stored: bit k is reader k + 1.
+        crop_vox: Crop to the middle of each sample, where a nodule is; along z, y, x.
+        columns: Further values for each item, such as `diameter_mm`. See `samples.columns`.
+        transform: Applied to each item.
+
+    Attributes:
+        samples: The opened shards. Use `samples.patient_id` to split by patient.
+
+    Raises:
+        InputError: If a shard can't be read, or the crop is larger than the samples.
     """
 
-    def __init__(self, paths, target="majority", crop_vox=None, *, columns=(), transform=None):
+    def __init__(
+        self,
+        paths: str | Path | Iterable[str | Path],
+        target: Consensus | Literal["soft", "readers"] = "majority",
+        crop_vox: Sequence[int] | None = None,
+        *,
+        columns: Iterable[str] = (),
+        transform: Callable[[Item], Item] | None = None,
+    ) -> None:
         self.samples = open_shards(paths)
-        self.target, self.columns, self.transform = target, tuple(columns), transform
-        whole = np.array(self.samples.shape_vox)
-        crop = whole if crop_vox is None else np.array(crop_vox)
-        if not (crop > 0).all() or not (crop <= whole).all():
+        self.target = target
+        self.columns = tuple(columns)
+        self.transform = transform
+
+        shape = np.array(self.samples.shape_vox)
+        crop = shape if crop_vox is None else np.array(crop_vox)
+        if (crop <= 0).any() or (crop > shape).any():
             raise InputError(
-                f"crop_vox is {tuple(crop_vox)}",
+                f"crop_vox is {tuple(crop.tolist())}",
                 f"at most the samples' size, {self.samples.shape_vox} (z, y, x)",
                 "choose a smaller crop",
             )
-        self.box = (whole - crop) // 2, (whole + crop) // 2
+        self._start = (shape - crop) // 2
+        self._stop = self._start + crop
 
-    def __len__(self):
-        """Return the number of samples."""
+    def __len__(self) -> int:
         return len(self.samples)
 
-    def __getitem__(self, index: int) -> dict:
-        """Return a sample: ids, columns, and float32 image (CT in HU), label and coverage."""
-        image, coverage = (self.samples.crop(n, index, *self.box) for n in ("image", "coverage"))
-        label = self.label(index)[:, *map(slice, *self.box)]
-        item = {
+    def __getitem__(self, index: int) -> Item:
+        image = self.samples.crop("image", index, self._start, self._stop)
+        coverage = self.samples.crop("coverage", index, self._start, self._stop)
+        label = self._whole_label(index)[:, *map(slice, self._start, self._stop)]
+        item: Item = {
             "image": torch.from_numpy(image.astype(np.float32)),
             "label": torch.from_numpy(label.copy()),
             "coverage": torch.from_numpy(coverage[None].astype(np.float32)),
@@ -54,10 +84,10 @@ class SampleDataset(torch.utils.data.Dataset):
             item[name] = self.samples.columns[name][index]
         return self.transform(item) if self.transform else item
 
-    def label(self, index: int) -> np.ndarray:
-        """Return the training target of a whole sample: (structure, z, y, x)."""
-        if self.target not in ("soft", "readers"):
-            return self.samples.consensus(index, self.target).astype(np.float32)
-        readers = self.samples.readers(index)
-        num_readers = max(int(self.samples.num_readers[index]), 1)
-        return readers if self.target == "readers" else share_of_readers(readers, num_readers)
+    def _whole_label(self, index: int) -> Array:
+        if self.target == "readers":
+            return self.samples.readers(index)
+        if self.target == "soft":
+            num_readers = max(int(self.samples.num_readers[index]), 1)
+            return share_of_readers(self.samples.readers(index), num_readers)
+        return self.samples.consensus(index, self.target).astype(np.float32)

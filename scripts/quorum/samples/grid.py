@@ -1,141 +1,203 @@
-"""Choose the common grid of a data set's samples from its images, as in nnU-Net."""
+"""The common grid of whole images: choose its voxel size as nnU-Net does, and resample to it.
 
+Source: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z.
+"""
+
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
+from quorum.core.arrays import FloatArray, ReaderBits
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import resample_all
 from quorum.samples.consensus import reader_indices
-from quorum.samples.sample import BOXES, Field, Sample
+from quorum.samples.fields import BOXES, SampleField
+from quorum.samples.sample import ImageSize, Sample
+
+PLACES = SampleField(
+    "places", "float64", BOXES, "voxel", "some segmented voxels, equally many per structure"
+)
+"""The field of whole images around which training crops are centred."""
+
+# ASSUME: this many segmented voxels per structure are enough to centre crops on (choice).
+_PLACES_PER_STRUCTURE = 32
 
 # ASSUME: an axis with three times the spacing of the others and a third of their voxels has thick
-# slices, and keeps them (Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z).
-THICK = 3
-THICK_PERCENTILE = 10
+# slices. Its spacing is a low percentile of the images' (nnU-Net).
+_ANISOTROPY = 3
+_THICK_SLICES_PERCENTILE = 10
 # ASSUME: a spacing within 1 % of the grid's needs no resampling (choice).
-SAME_SPACING = 0.01
-HALF = 0.5
+_SPACING_TOLERANCE = 0.01
 # ASSUME: a classifier on a CPU sees images of 64 x 64 x 32 voxels or 224 x 224 pixels (choice).
-WHOLE_VOXELS, WHOLE_PIXELS = 1 << 17, 224 * 224
-# ASSUME: however many images there are, each keeps 128 x 128 x 64 voxels for outlines (choice).
-LEAST_VOXELS = 1 << 20
-# ASSUME: this many outlined voxels per structure are enough to centre crops on (choice).
-NUM_PLACES = 32
-PLACES = Field(
-    "places", "float64", BOXES, "voxel", "some outlined voxels, equally many per structure"
-)
-# ASSUME: intensities inside the outlines matter (nnU-Net clips CT to these percentiles of them).
-PERCENTILES = (0.5, 99.5)
+_CLASSIFIER_VOXELS = 64 * 64 * 32
+_CLASSIFIER_PIXELS = 224 * 224
+# ASSUME: however many images there are, each keeps 128 x 128 x 64 voxels for its masks (choice).
+_MIN_SEGMENTATION_VOXELS = 128 * 128 * 64
+# ASSUME: intensities inside the masks matter (nnU-Net clips CT to these percentiles of them).
+_WINDOW_PERCENTILES = (0.5, 99.5)
+_SPACING_DECIMALS = 4
+_MIN_SHARE_INSIDE = 0.5
 
 
-def choose_spacing(sizes: list, max_megavoxels=None, *, is_seen_whole=False) -> tuple:
-    """Return a voxel size (z, y, x) for all images, and how it was chosen.
+class ChosenSpacing(NamedTuple):
+    """A voxel size along z, y and x, and in words how it was chosen."""
 
-    `sizes` are the images' (shape, spacing). Without outlines, a classifier sees whole images
-    (`is_seen_whole`), which have to be small.
+    spacing_mm: tuple[float, ...]
+    reason: str
+
+
+def choose_spacing(
+    sizes: Sequence[ImageSize], max_megavoxels: float | None = None, *, is_seen_whole: bool = False
+) -> ChosenSpacing:
+    """Choose one voxel size for all images of a data set.
+
+    Args:
+        sizes: Each image's size and spacing.
+        max_megavoxels: The most voxels in all images together [millions], for a quick run.
+        is_seen_whole: Whether a classifier sees the images whole, so that they must be small.
     """
-    shapes, spacings = map(np.array, zip(*sizes, strict=True))
-    found, shape = np.median(spacings, axis=0), np.median(shapes, axis=0)
-    worst = int(np.argmax(found))
-    others = np.delete(found, worst).max()
-    is_thick = found[worst] > THICK * others
-    if is_thick and shape[worst] * THICK < np.delete(shape, worst).min():
-        found[worst] = max(np.percentile(spacings[:, worst], THICK_PERCENTILE), others)
-    chosen, why = tuple(round(float(step), 4) for step in found), "chosen as in nnU-Net"
+    shapes_vox = np.array([shape_vox for shape_vox, _ in sizes])
+    spacings_mm = np.array([spacing_mm for _, spacing_mm in sizes])
+    spacing_mm = _nnunet_spacing(shapes_vox, spacings_mm)
+    reason = "chosen as in nnU-Net"
+
+    median_shape = np.median([shape_on_grid(*size, spacing_mm) for size in sizes], axis=0)
     if is_seen_whole:
-        chosen, why = coarser(sizes, chosen), "small enough for a classifier"
+        max_voxels = _CLASSIFIER_VOXELS if median_shape[0] > 1 else _CLASSIFIER_PIXELS
+        spacing_mm = _coarsen(spacing_mm, median_shape, max_voxels)
+        reason = "small enough for a classifier"
     elif max_megavoxels:
-        quick = coarser(sizes, chosen, max(LEAST_VOXELS, 1e6 * max_megavoxels / len(sizes)))
-        chosen, why = quick, why if quick == chosen else "coarse, for a quick first run"
-    ends = [" x ".join(f"{step:.3g}" for step in end) for end in (spacings.min(0), spacings.max(0))]
-    return chosen, f"{why}; the images have {' to '.join(dict.fromkeys(ends))}"
+        voxels_per_image = max(_MIN_SEGMENTATION_VOXELS, 1e6 * max_megavoxels / len(sizes))
+        coarse_spacing_mm = _coarsen(spacing_mm, median_shape, voxels_per_image)
+        if coarse_spacing_mm != spacing_mm:
+            spacing_mm = coarse_spacing_mm
+            reason = "coarse, for a quick first run"
+    return ChosenSpacing(spacing_mm, f"{reason}; the images have {_spacing_range(spacings_mm)}")
 
 
-def describe_grid(samples, about: dict) -> list:
-    """Return the rows of the table grid, from the table samples and the list's about.json."""
-    rows = [("spacing_mm", about["spacing_mm"], about["why"])]
-    if len(samples):
-        shapes = np.array(samples["size_vox"].tolist())
-        window = np.median(samples["window"].tolist(), axis=0)
-        rows += [
-            ("shape_vox", shapes.max(0).tolist(), "size of the largest image"),
-            ("median_vox", np.median(shapes, axis=0).tolist(), "median size of the images"),
-            ("window", window.tolist(), "intensities inside the outlines, median over the images"),
-        ]
-    return [dict(zip(("property", "values", "why"), row, strict=True)) for row in rows]
+def shape_on_grid(
+    shape_vox: Sequence[int], native_spacing_mm: Sequence[float], spacing_mm: Sequence[float]
+) -> tuple[int, ...]:
+    """Return an image's size at another spacing. An axis whose spacing hardly changes keeps it."""
+    ratio = np.array(native_spacing_mm, float) / np.array(spacing_mm, float)
+    scale = np.where(np.abs(ratio - 1) <= _SPACING_TOLERANCE, 1.0, ratio)
+    return tuple(max(1, int(side)) for side in np.rint(np.array(shape_vox) * scale))
 
 
-def coarser(sizes: list, spacing_mm: tuple, most: float | None = None) -> tuple:
-    """Return a spacing that gives the median image at most so many voxels, or a classifier's."""
-    sides = np.median([shape_on_grid(*size, spacing_mm) for size in sizes], axis=0)
-    most = most or (WHOLE_VOXELS if sides[0] > 1 else WHOLE_PIXELS)
-    scale = max((np.prod(sides) / most) ** (1 / max(np.count_nonzero(sides > 1), 1)), 1.0)
-    pairs = zip(spacing_mm, sides, strict=True)
-    return tuple(round(float(step * (scale if side > 1 else 1)), 4) for step, side in pairs)
+def to_grid(
+    sample: Sample, spacing_mm: Sequence[float], fields: Iterable[SampleField] = ()
+) -> Sample:
+    """Resample a sample to a spacing.
 
+    The image is interpolated linearly. As in nnU-Net, so is each mask by itself, and a voxel is
+    inside where at least half of it remains.
 
-def shape_on_grid(shape_vox, own_mm, spacing_mm) -> tuple:
-    """Return an image's size at a new spacing; unchanged if the spacing is the same."""
-    own, wanted = np.array(own_mm, float), np.array(spacing_mm, float)
-    scale = np.where(np.abs(own / wanted - 1) <= SAME_SPACING, 1.0, own / wanted)
-    return tuple(max(1, int(n)) for n in np.rint(np.array(shape_vox) * scale))
-
-
-def to_grid(sample: Sample, spacing_mm, fields=()) -> Sample:
-    """Return a sample resampled to a spacing: image linear, outlines where at least half remains.
-
-    `fields` are those of its labels; boxes are converted. nnU-Net also resamples masks by
-    structure.
+    Args:
+        sample: A whole image.
+        spacing_mm: The new spacing along z, y, x.
+        fields: The fields of its labels. Those that are boxes are scaled.
     """
-    before = np.array(sample.shape_vox)
-    own = sample.geometry or Geometry.regular(before, (1, 1, 1))
-    apart = np.abs(np.array(own.spacing_mm) / spacing_mm - 1)[before > 1]
-    shape = shape_on_grid(before, own.spacing_mm, spacing_mm)
+    native = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
+    shape_vox = shape_on_grid(sample.shape_vox, native.spacing_mm, spacing_mm)
     # Both grids fill the same box, so the corners of their first voxels coincide.
-    origin = own.index_to_lps((np.array(spacing_mm) / own.spacing_mm - 1) / 2)
-    grid = Geometry.regular(shape, spacing_mm, origin, own.direction)
-    if (apart <= SAME_SPACING).all():
+    origin_lps_mm = native.index_to_lps((np.array(spacing_mm) / native.spacing_mm - 1) / 2)
+    grid = Geometry.regular(shape_vox, spacing_mm, origin_lps_mm, native.direction)
+
+    deviation = np.abs(np.array(native.spacing_mm) / spacing_mm - 1)
+    is_flat_axis = np.array(sample.shape_vox) == 1
+    if (deviation[~is_flat_axis] <= _SPACING_TOLERANCE).all():
         return replace(sample, geometry=grid)
-    image, readers, coverage = resample_all(sample.image, own, grid), None, None
+
+    image = resample_all(sample.image, native, grid)
     if np.issubdtype(sample.image.dtype, np.integer):
         image = np.rint(image)
+    readers = None
     if sample.readers is not None:
-        readers = np.zeros((len(sample.readers), *shape), np.uint8)
-        for bit in reader_indices(np.bitwise_or.reduce(sample.readers, axis=None)):
-            share = resample_all(sample.readers >> bit & 1, own, grid)
-            readers |= (share >= HALF).astype(np.uint8) << bit
+        readers = _resample_bits(sample.readers, native, grid)
+    coverage = None
     if sample.coverage is not None:
-        coverage = resample_all(sample.coverage, own, grid) >= HALF
-    scale = np.tile(np.array(shape) / before, 2)
-    own = [field.name for field in fields if field.shape == BOXES]
-    boxes = {name: sample.labels[name] * scale for name in own if name in sample.labels}
-    found = {"readers": readers, "coverage": coverage, "labels": {**sample.labels, **boxes}}
-    return replace(sample, image=image.astype(sample.image.dtype), geometry=grid, **found)
+        coverage = resample_all(sample.coverage, native, grid) >= _MIN_SHARE_INSIDE
+
+    labels = dict(sample.labels)
+    box_scale = np.tile(np.array(shape_vox) / sample.shape_vox, 2)
+    for field in fields:
+        if field.shape == BOXES and field.name in labels:
+            labels[field.name] = np.asarray(labels[field.name]) * box_scale
+
+    return replace(
+        sample,
+        image=image.astype(sample.image.dtype),
+        readers=readers,
+        coverage=coverage,
+        geometry=grid,
+        labels=labels,
+    )
 
 
-def marked_places(readers) -> np.ndarray:
-    """Return some outlined voxels as boxes, float64 (n, 6), equally many per structure."""
-    found = []
-    for mask in readers if readers is not None else ():
-        index = np.flatnonzero(mask)
-        if len(index):
-            chosen = index[np.linspace(0, len(index) - 1, NUM_PLACES).astype(int)]
-            found.append(np.stack(np.unravel_index(chosen, mask.shape), 1))
-    low = np.concatenate([np.zeros((0, 3), int), *found])
-    return np.hstack([low, low + 1]).astype(float)
+def marked_places(readers: ReaderBits | None) -> FloatArray:
+    """Return the field `PLACES` of masks (structure, z, y, x): boxes of one voxel each, (n, 6)."""
+    voxels = [np.zeros((0, 3), int)]
+    for mask in () if readers is None else readers:
+        flat_indices = np.flatnonzero(mask)
+        if len(flat_indices):
+            spread = np.linspace(0, len(flat_indices) - 1, _PLACES_PER_STRUCTURE).astype(int)
+            voxels.append(np.stack(np.unravel_index(flat_indices[spread], mask.shape), axis=1))
+    starts = np.concatenate(voxels)
+    return np.hstack([starts, starts + 1]).astype(float)
 
 
-def intensity_window(sample: Sample) -> tuple:
-    """Return the range of intensities inside the outlines, or else of the whole image."""
+def intensity_window(sample: Sample) -> tuple[float, float]:
+    """Return the range of intensities inside the masks or, without one, in the whole image."""
     if sample.image.dtype == np.uint8:
         return 0.0, 255.0
-    marked = None if sample.readers is None else (sample.readers > 0).any(0)
-    parts = [sample.image]
-    if marked is not None and marked.any():
-        parts.insert(0, sample.image[:, marked])
-    for values in parts:
-        low, high = (float(value) for value in np.percentile(values, PERCENTILES))
+    regions = [sample.image]
+    if sample.readers is not None and sample.readers.any():
+        is_segmented = (sample.readers > 0).any(axis=0)
+        regions.insert(0, sample.image[:, is_segmented])
+    for intensities in regions:
+        low, high = map(float, np.percentile(intensities, _WINDOW_PERCENTILES))
         if high > low:
             return low, high
-    return low, low + 1.0  # an image of one value
+    # The image has a single value.
+    return low, low + 1.0
+
+
+def _nnunet_spacing(shapes_vox: FloatArray, spacings_mm: FloatArray) -> tuple[float, ...]:
+    """Return the median spacing, but a finer one across thick slices."""
+    spacing_mm = np.median(spacings_mm, axis=0)
+    shape_vox = np.median(shapes_vox, axis=0)
+    coarsest = int(np.argmax(spacing_mm))
+    in_plane_mm = np.delete(spacing_mm, coarsest).max()
+    has_thick_slices = spacing_mm[coarsest] > _ANISOTROPY * in_plane_mm
+    has_few_slices = shape_vox[coarsest] * _ANISOTROPY < np.delete(shape_vox, coarsest).min()
+    if has_thick_slices and has_few_slices:
+        thin_slices_mm = np.percentile(spacings_mm[:, coarsest], _THICK_SLICES_PERCENTILE)
+        spacing_mm[coarsest] = max(thin_slices_mm, in_plane_mm)
+    return tuple(round(float(step), _SPACING_DECIMALS) for step in spacing_mm)
+
+
+def _coarsen(
+    spacing_mm: tuple[float, ...], shape_vox: FloatArray, max_voxels: float
+) -> tuple[float, ...]:
+    """Return a spacing at which an image of `shape_vox` has at most so many voxels."""
+    is_extended = shape_vox > 1
+    num_dimensions = max(np.count_nonzero(is_extended), 1)
+    scale = max((np.prod(shape_vox) / max_voxels) ** (1 / num_dimensions), 1.0)
+    coarse_spacing_mm = np.array(spacing_mm) * np.where(is_extended, scale, 1)
+    return tuple(round(float(step), _SPACING_DECIMALS) for step in coarse_spacing_mm)
+
+
+def _spacing_range(spacings_mm: FloatArray) -> str:
+    finest = " x ".join(f"{step:.3g}" for step in spacings_mm.min(axis=0))
+    coarsest = " x ".join(f"{step:.3g}" for step in spacings_mm.max(axis=0))
+    return finest if finest == coarsest else f"{finest} to {coarsest}"
+
+
+def _resample_bits(readers: ReaderBits, native: Geometry, grid: Geometry) -> ReaderBits:
+    resampled = np.zeros((len(readers), *grid.shape), np.uint8)
+    for reader in reader_indices(np.bitwise_or.reduce(readers, axis=None)):
+        share_inside = resample_all(readers >> reader & 1, native, grid)
+        resampled |= (share_inside >= _MIN_SHARE_INSIDE).astype(np.uint8) << reader
+    return resampled

@@ -1,117 +1,175 @@
-"""Rasterise readers' outlines on the series' grid, then resample them to the cube's grid."""
+"""Rasterize readers' contours on their series' grid, and resample the masks to a cube's grid."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 import scipy  # loads its parts on first use
+from numpy.typing import ArrayLike
 
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import Dropped
+from quorum.images.contours import MAX_Z_DEVIATION_MM, Contour, annotation_mask, contour_box
 from quorum.images.geometry import Axis, Geometry, flip_array, tight_box
-from quorum.images.contours import MAX_Z_DEVIATION_MM, annotation_mask, contour_box
 from quorum.images.resampling import resample_mask, voxel_volumes_mm3
 from quorum.images.scans import Raster
 from quorum.samples.consensus import MAJORITY_LEVEL, level_mask
 
-HALF = 0.5  # of a pixel
+# Positions that differ by less are the same, but for rounding.
+_DECIMALS = 6
+_ROUNDING = 1e-6
 
 
 @dataclass(frozen=True, eq=False)
 class NativeMasks:
-    """Readers' masks on the series' raster, in their common bounding box with an empty border."""
+    """Readers' masks on their series' grid, in their common bounding box with an empty border."""
 
-    readers: np.ndarray  # uint8 (z, y, x), bit k is reader k + 1
+    readers: ReaderBits
+    """(z, y, x)."""
     num_readers: int
-    geometry: Geometry  # of the box
+    geometry: Geometry
+    """That of the box."""
 
-    def volumes_mm3(self) -> np.ndarray:
-        """Return each reader's volume: float64 (num_readers,)."""
-        size = voxel_volumes_mm3(self.geometry)
-        masks = (self.readers >> k & 1 for k in range(self.num_readers))
-        return np.array([float((mask * size).sum()) for mask in masks])
+    def volumes_mm3(self) -> FloatArray:
+        """Return each reader's volume: (num_readers,)."""
+        voxel_mm3 = voxel_volumes_mm3(self.geometry)
+        masks = [self.readers >> reader & 1 for reader in range(self.num_readers)]
+        return np.array([float((mask * voxel_mm3).sum()) for mask in masks])
 
     def consensus_mm3(self) -> float:
-        """Return the volume of the readers' majority."""
+        """Return the volume of the majority's mask."""
         mask = level_mask(self.readers, self.num_readers, MAJORITY_LEVEL)
         return float((mask * voxel_volumes_mm3(self.geometry)).sum())
 
 
-def rasterize_readers(outlines: list, raster: Raster, *, margin_mm: float) -> NativeMasks:
-    """Rasterise readers' outlines on the series' grid, with an empty border of `margin_mm`."""
-    every = [outline for reader in outlines for outline in reader]
-    axis_z = outlined_slices(raster, np.unique([outline.z_mm for outline in every]), margin_mm)
-    z_mm = raster.position_to_z(axis_z.centers_mm)
-    _, *in_plane = contour_box(every, z_mm)
-    pads = [int(np.ceil(margin_mm / step)) + 1 for step in raster.geometry.spacing_mm[1:]]
-    shifts = raster.shifts_px(axis_z.centers_mm)
-    pads = np.array(pads) + np.ceil(np.abs(shifts).max(axis=0)).astype(int)
-    ranges = [(low - pad, high + pad) for (low, high), pad in zip(in_plane, pads, strict=True)]
-    geometry = raster.part(axis_z, *ranges)
-    readers = np.zeros(geometry.shape, np.uint8)
-    for k, own in enumerate(outlines):
-        mask = annotation_mask(own, z_mm, [(0, len(axis_z)), *ranges])
-        if shifts.any():  # of a tilted series, like its images
-            planes = zip(mask.astype(np.float32), shifts, strict=True)
-            mask = np.stack([scipy.ndimage.shift(*pair, order=1) for pair in planes]) >= HALF
-        readers |= mask.astype(np.uint8) << np.uint8(k)
-    return NativeMasks(readers, len(outlines), geometry)
+class PlacedArray(NamedTuple):
+    """An array, and the index of its first voxel on a grid. It may extend beyond that grid."""
+
+    array: Array
+    start: IntArray
 
 
-def outlined_slices(raster: Raster, z_mm: np.ndarray, margin_mm: float) -> Axis:
-    """Return the slices from below the lowest outline to above the highest one.
+def rasterize_readers(
+    contours: Sequence[Sequence[Contour]], raster: Raster, *, margin_mm: float
+) -> NativeMasks:
+    """Fill readers' contours on their series' grid.
 
-    Where images lack slices (beyond a cut-out, or in a hole), slices are added for outlines and at
-    both ends, so that every outline has a slice and the border is empty. An outline between two
-    slices can't be drawn without moving it, and raises Dropped.
+    Args:
+        contours: Each reader's contours of one nodule.
+        raster: The series' grid.
+        margin_mm: The least width of the empty border around the masks.
+
+    Raises:
+        Dropped: If a contour lies between two slices.
     """
-    axis = raster.geometry.axes[0]
-    places = raster.z_to_position(z_mm)
-    deviation = np.abs(axis.centers_mm[axis.nearest(places)] - places)
-    is_missing = deviation > MAX_Z_DEVIATION_MM
-    is_between = is_missing & axis.contains(places)
-    if is_between.any():
-        worst = int(np.flatnonzero(is_between)[0])
-        detail = f"z = {z_mm[worst]} mm lies {deviation[worst]:.2f} mm from a slice"
-        raise Dropped("outline between slices", f"{detail}; check that this series was outlined")
-    reach = max(margin_mm, axis.spacing_mm) + 1e-6
-    low, high = places.min() - reach, places.max() + reach
-    centers = np.concatenate([axis.part(*axis.index_range(low, high)).centers_mm, places[is_missing]])
-    centers = np.unique(np.round(centers, 6))
-    num_below = np.ceil(max(0, centers[0] - low) / axis.spacing_mm)
-    num_above = np.ceil(max(0, high - centers[-1]) / axis.spacing_mm)
-    below = centers[0] - np.arange(num_below, 0, -1) * axis.spacing_mm
-    above = centers[-1] + np.arange(1, num_above + 1) * axis.spacing_mm
-    return Axis.uneven(np.concatenate([below, centers, above]), axis.spacing_mm)
+    all_contours = [contour for reader_contours in contours for contour in reader_contours]
+    contour_z_mm = np.unique([contour.z_mm for contour in all_contours])
+    axis_z = _slices_around(raster, contour_z_mm, margin_mm)
+    slice_z_mm = raster.position_to_z(axis_z.centers_mm)
+    tilt_shifts_px = raster.shifts_px(axis_z.centers_mm)
+
+    margin_px = np.ceil(margin_mm / np.array(raster.geometry.spacing_mm[1:])) + 1
+    border_px = (margin_px + np.ceil(np.abs(tilt_shifts_px).max(axis=0))).astype(int)
+    _, (first_row, stop_row), (first_column, stop_column) = contour_box(all_contours, slice_z_mm)
+    row_range = (first_row - border_px[0], stop_row + border_px[0])
+    column_range = (first_column - border_px[1], stop_column + border_px[1])
+    box = [(0, len(axis_z)), row_range, column_range]
+
+    geometry = raster.part(axis_z, row_range, column_range)
+    readers = np.zeros(geometry.shape, np.uint8)
+    for reader, reader_contours in enumerate(contours):
+        mask = annotation_mask(reader_contours, slice_z_mm, box)
+        if tilt_shifts_px.any():
+            mask = _shift_upright(mask, tilt_shifts_px)
+        readers |= mask.astype(np.uint8) << np.uint8(reader)
+    return NativeMasks(readers, len(contours), geometry)
 
 
-def resample_readers(native: NativeMasks, cube: Geometry):
-    """Return the readers' bits on the cube's grid, extended beyond it, and where they begin."""
+def resample_readers(native: NativeMasks, cube: Geometry) -> PlacedArray:
+    """Resample masks to a cube's grid, preserving each reader's volume.
+
+    Returns:
+        The readers' bits (z, y, x), whole even where they extend beyond the cube. See `paste`.
+    """
     flips = native.geometry.canonical_flips()
     geometry = native.geometry.flipped(flips)
-    bits = flip_array(native.readers, flips)
-    places, spacing = cube.positions_of(geometry), np.array(cube.spacing_mm)
-    start = np.ceil([along[0] for along in places] / spacing - 1e-6).astype(int)
-    last = np.floor([along[-1] for along in places] / spacing + 1e-6).astype(int)
+    native_readers = flip_array(native.readers, flips)
+
+    positions_mm = cube.positions_of(geometry)
+    first_mm = np.array([positions[0] for positions in positions_mm])
+    last_mm = np.array([positions[-1] for positions in positions_mm])
+    start = np.ceil(first_mm / cube.spacing_mm - _ROUNDING).astype(int)
+    last = np.floor(last_mm / cube.spacing_mm + _ROUNDING).astype(int)
     grid = cube.continued(start, np.maximum(last - start + 1, 1))
+
     readers = np.zeros(grid.shape, np.uint8)
-    for k in range(native.num_readers):
-        mask = resample_mask((bits >> k & 1).astype(bool), geometry, grid)
-        readers |= mask.astype(np.uint8) << np.uint8(k)
-    return readers, start
+    for reader in range(native.num_readers):
+        mask = resample_mask((native_readers >> reader & 1).astype(bool), geometry, grid)
+        readers |= mask.astype(np.uint8) << np.uint8(reader)
+    return PlacedArray(readers, start)
 
 
-def crop_with_margin(array, start, padding: int):
-    """Return the array cropped to its non-zero box and padded, and its new first index."""
+def crop_with_margin(array: Array, start: ArrayLike, margin_vox: int) -> PlacedArray:
+    """Crop an array that begins at `start` to what isn't 0, with a margin of zeros around it."""
+    start = np.asarray(start)
     if not array.any():
-        return array, start
+        return PlacedArray(array, start)
     box = tight_box(array, margin=0)
-    return np.pad(array[box], padding), np.add(start, [side.start for side in box]) - padding
+    box_start = start + np.array([side.start for side in box])
+    return PlacedArray(np.pad(array[box], margin_vox), box_start - margin_vox)
 
 
-def paste(array: np.ndarray, start, shape) -> np.ndarray:
-    """Return an array of `shape` with `array` inserted at `start` (may extend beyond), else 0."""
-    whole, start = np.zeros(shape, array.dtype), np.asarray(start)
-    low = np.maximum(start, 0)
-    high = np.maximum(np.minimum(start + array.shape, shape), low)
-    target, source = (tuple(map(slice, low - at, high - at)) for at in (0, start))
-    whole[target] = array[source]
-    return whole
+def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray) -> Array:
+    """Return zeros of `shape` with an array inserted at `start`. What extends beyond is cut off."""
+    start = np.asarray(start)
+    overlap_start = np.maximum(start, 0)
+    overlap_stop = np.maximum(np.minimum(start + array.shape, shape), overlap_start)
+    in_result = tuple(map(slice, overlap_start, overlap_stop))
+    in_array = tuple(map(slice, overlap_start - start, overlap_stop - start))
+    result = np.zeros(tuple(shape), array.dtype)
+    result[in_result] = array[in_array]
+    return result
+
+
+def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -> Axis:
+    """Return the slices from below the lowest contour to above the highest one.
+
+    Where the images lack slices (beyond a cut-out, or in a hole), slices are added for the contours
+    and at both ends, so that every contour has a slice and the border is empty.
+    """
+    axis = raster.geometry.axes[0]
+    positions_mm = raster.z_to_position(contour_z_mm)
+    deviation_mm = np.abs(axis.centers_mm[axis.nearest(positions_mm)] - positions_mm)
+    lacks_slice = deviation_mm > MAX_Z_DEVIATION_MM
+    # Such a contour could only be drawn by moving it.
+    is_between_slices = lacks_slice & axis.contains(positions_mm)
+    if is_between_slices.any():
+        first = int(np.flatnonzero(is_between_slices)[0])
+        raise Dropped(
+            "contour between slices",
+            f"z = {contour_z_mm[first]} mm lies {deviation_mm[first]:.2f} mm from a slice; "
+            "check that it was drawn on this series",
+        )
+
+    reach_mm = max(margin_mm, axis.spacing_mm) + _ROUNDING
+    low_mm = positions_mm.min() - reach_mm
+    high_mm = positions_mm.max() + reach_mm
+    scanned_mm = axis.part(*axis.index_range(low_mm, high_mm)).centers_mm
+    centers_mm = np.concatenate([scanned_mm, positions_mm[lacks_slice]])
+    centers_mm = np.unique(np.round(centers_mm, _DECIMALS))
+
+    num_below = np.ceil(max(0, centers_mm[0] - low_mm) / axis.spacing_mm)
+    num_above = np.ceil(max(0, high_mm - centers_mm[-1]) / axis.spacing_mm)
+    below_mm = centers_mm[0] - np.arange(num_below, 0, -1) * axis.spacing_mm
+    above_mm = centers_mm[-1] + np.arange(1, num_above + 1) * axis.spacing_mm
+    return Axis.uneven(np.concatenate([below_mm, centers_mm, above_mm]), axis.spacing_mm)
+
+
+def _shift_upright(mask: BoolArray, shifts_px: FloatArray) -> BoolArray:
+    """Shift each slice of a tilted series' mask, as its images are."""
+    shares_inside = [
+        scipy.ndimage.shift(plane, shift_px, order=1)
+        for plane, shift_px in zip(mask.astype(np.float32), shifts_px, strict=True)
+    ]
+    return np.stack(shares_inside) >= 0.5

@@ -28,6 +28,9 @@ DATA_KINDS: tuple[DataKind, ...] = get_args(DataKind)
 MAX_READERS = 8
 """Each reader has one bit of a uint8."""
 
+UNNAMED_STRUCTURE = "outline"
+"""What shards and tables call the structure of a data set that doesn't name it."""
+
 Covariate: TypeAlias = str | float | bool | None
 
 _Recipe = TypeVar("_Recipe")

@@ -1,9 +1,12 @@
 """Resample masks from cubes back to the grid of their series."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
+import pandas as pd
 
+from quorum.core.arrays import BoolArray
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.resampling import resample_mask
@@ -15,53 +18,66 @@ from quorum.samples.reader_masks import crop_with_margin, paste
 class SeriesMask:
     """A mask in a box of its series."""
 
-    mask: np.ndarray  # bool (z, y, x), as the series is stored, lowest slice first
-    start: tuple  # index of its first voxel in the series
+    mask: BoolArray
+    """(z, y, x), as the series is stored, but with the lowest slice first."""
+    start: tuple[int, ...]
+    """The index of its first voxel in the series."""
 
 
-def grid_of(cubes, index: int) -> Geometry:
-    """Return the geometry of a stored sample."""
-    direction = np.asarray(cubes.direction[index]).reshape(3, 3)
-    origin = cubes.origin_lps_mm[index]
-    return Geometry.regular(cubes.shape_vox, cubes.spacing_zyx_mm, origin, direction)
+def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
+    """Return the scan of a series that contains a cube's centre. It may have several cut-outs.
 
+    Args:
+        slices: The series' rows of the table `series_slices`.
+        cube: The cube's geometry.
 
-def scan_around(rows, cube: Geometry) -> Scan:
-    """Return the series' scan, or the one of its volumes, that contains the cube's centre."""
-    middle = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
-    for scan in scans_of(rows, ""):
-        geometry = scan.raster.geometry
-        pairs = zip(geometry.axes, geometry.along_axes_mm(middle), strict=True)
-        if all(axis.lower_mm[0] <= place <= axis.upper_mm[-1] for axis, place in pairs):
+    Raises:
+        InputError: If none does.
+    """
+    center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
+    for scan in scans_of(slices, ""):
+        positions_mm = scan.geometry.along_axes_mm(center_lps_mm)
+        if all(
+            axis.lower_mm[0] <= position_mm <= axis.upper_mm[-1]
+            for axis, position_mm in zip(scan.geometry.axes, positions_mm, strict=True)
+        ):
             return scan
     raise InputError(
-        f"no image of the series {rows['series_uid'].iloc[0]} contains the nodule at "
-        f"{np.round(middle, 1).tolist()} mm (LPS)",
+        f"no image of the series {slices['series_uid'].iloc[0]} contains the nodule at "
+        f"{np.round(center_lps_mm, 1).tolist()} mm (LPS)",
         "the table of slices that the cubes were made from",
         "use shards and slices of the same run",
     )
 
 
-def to_series(mask, cube: Geometry, series: Geometry) -> SeriesMask:
-    """Return a cube's mask on its series' grid, preserving its volume (resampling.MASK_RULE)."""
+def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> SeriesMask:
+    """Resample a cube's mask (z, y, x) to its series' grid, preserving its volume."""
     flips = series.canonical_flips()
     canonical = series.flipped(flips)
     if not mask.any():
         return SeriesMask(np.zeros((1, 1, 1), bool), (0, 0, 0))
+
     # The kernel is as wide as the coarser grid's spacing, so this leaves an empty border.
-    padding = int(np.ceil(max(canonical.spacing_mm) / cube.spacing_mm[0])) + 2
-    block, start = crop_with_margin(mask, np.zeros(3, int), padding)
-    geometry = cube.continued(start, block.shape)
-    pairs = zip(canonical.axes, canonical.positions_of(geometry), strict=True)
-    box = [axis.index_range(places[0], places[-1]) for axis, places in pairs]
-    found = resample_mask(block, geometry, canonical.part(box))
-    places = zip(box, canonical.axes, flips, strict=True)
-    starts = [len(axis) - b if is_flipped else a for (a, b), axis, is_flipped in places]
-    return SeriesMask(flip_array(found, flips), tuple(starts))
+    margin_vox = int(np.ceil(max(canonical.spacing_mm) / cube.spacing_mm[0])) + 2
+    cropped, cropped_start = crop_with_margin(mask, (0, 0, 0), margin_vox)
+    cropped_geometry = cube.continued(cropped_start, cropped.shape)
+    positions_mm = canonical.positions_of(cropped_geometry)
+    box = [
+        axis.index_range(positions[0], positions[-1])
+        for axis, positions in zip(canonical.axes, positions_mm, strict=True)
+    ]
+    resampled = resample_mask(cropped, cropped_geometry, canonical.part(box))
+
+    stored_start = tuple(
+        length - stop if is_flipped else start
+        for (start, stop), length, is_flipped in zip(box, canonical.shape, flips, strict=True)
+    )
+    return SeriesMask(flip_array(resampled, flips), stored_start)
 
 
-def join_boxes(masks: list) -> tuple:
-    """Return masks of one series in their common box: bool (n, z, y, x), and its start."""
-    low = np.min([m.start for m in masks], axis=0)
-    high = np.max([np.add(m.start, m.mask.shape) for m in masks], axis=0)
-    return np.stack([paste(m.mask, m.start - low, high - low) for m in masks]), tuple(low.tolist())
+def join_boxes(masks: Sequence[SeriesMask]) -> tuple[BoolArray, tuple[int, ...]]:
+    """Return masks of one series in their common box, (n, z, y, x), and where that box starts."""
+    start = np.min([placed.start for placed in masks], axis=0)
+    stop = np.max([np.add(placed.start, placed.mask.shape) for placed in masks], axis=0)
+    pasted = [paste(placed.mask, placed.start - start, stop - start) for placed in masks]
+    return np.stack(pasted), tuple(start.tolist())

@@ -57,12 +57,13 @@ class ShardWriter:
         attributes: Mapping[str, object] | None = None,
     ) -> None:
         self._path = path
-        self._spacing_mm = tuple(float(step) for step in spacing_mm)
-        self._shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
-        self._fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
-        self._label_names = set(self._fields) - {field.name for field in COMMON_FIELDS}
+        self.spacing_mm = tuple(float(step) for step in spacing_mm)
+        self.shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
+        self.structures = tuple(structures)
+        self.fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
+        self._label_names = set(self.fields) - {field.name for field in COMMON_FIELDS}
         self._columns: dict[str, list[ArrayLike]] = {
-            field.name: [] for field in self._fields.values() if not field.is_array
+            field.name: [] for field in self.fields.values() if not field.is_array
         }
 
         self._stream = _ErrorKeepingFile(path, "w+")
@@ -71,7 +72,7 @@ class ShardWriter:
             schema=SCHEMA,
             schema_version=SCHEMA_VERSION,
             axis_order=GRID,
-            spacing_mm=self._spacing_mm,
+            spacing_mm=self.spacing_mm,
             made_by=json.dumps(current_provenance(), sort_keys=True),
         )
         if structures:
@@ -101,12 +102,12 @@ class ShardWriter:
         """
         self._require_fit(sample)
         geometry = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
-        if not np.allclose(geometry.spacing_mm, self._spacing_mm, rtol=1e-3):
-            raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self._spacing_mm)
+        if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
+            raise _misfit(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
 
         arrays = self._stored_arrays(sample, geometry)
         for name, array in arrays.items():
-            self._append_array(sample, self._fields[name], array)
+            self._append_array(sample, self.fields[name], array)
         values = self._column_values(sample, geometry, arrays)
         for name, column in self._columns.items():
             column.append(values[name])
@@ -124,7 +125,7 @@ class ShardWriter:
             raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {MAX_READERS}")
 
     def _stored_size(self, sample: Sample) -> tuple[int, ...]:
-        return self._shape_vox or sample.shape_vox
+        return self.shape_vox or sample.shape_vox
 
     def _stored_arrays(self, sample: Sample, geometry: Geometry) -> dict[str, Array]:
         """Return a sample's arrays by name, flipped and centred."""
@@ -143,7 +144,7 @@ class ShardWriter:
 
         flips = geometry.canonical_flips()
         arrays = {}
-        for name, field in self._fields.items():
+        for name, field in self.fields.items():
             if not field.is_array:
                 continue
             array = np.asarray(values[name])
@@ -163,7 +164,7 @@ class ShardWriter:
         offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
 
         labels = dict(sample.labels)
-        for name, field in self._fields.items():
+        for name, field in self.fields.items():
             if field.shape == BOXES:
                 boxes = _flip_boxes(labels[name], flips, sample.shape_vox)
                 labels[name] = boxes + np.tile(offset_vox, 2)
@@ -219,10 +220,10 @@ class ShardWriter:
         kinds = map(str, self._columns["data_kind"])
         self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
         sizes_vox = np.array([(1, 1, 1), *self._columns["size_vox"]])
-        shape_vox = self._shape_vox or tuple(sizes_vox.max(axis=0))
+        shape_vox = self.shape_vox or tuple(sizes_vox.max(axis=0))
         self._file.attrs["shape_vox"] = shape_vox
 
-        for field in self._fields.values():
+        for field in self.fields.values():
             if not isinstance(field.shape, str):
                 column = _stack_column(self._columns[field.name], field.dtype, field.shape)
                 dataset = self._file.create_dataset(field.name, data=column)

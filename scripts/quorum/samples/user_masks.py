@@ -1,35 +1,49 @@
-"""A user's own masks of a series: read them, find the lesions, resample them to a model's grid."""
+"""A user's masks of a series: read them, find the lesions, and resample them to a model's grid."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
+from numpy.typing import ArrayLike
 from scipy import ndimage
 
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import Dropped, InputError
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import read_image
-from quorum.samples.from_files import outlined, refuse_other_grid
+from quorum.samples.consensus import reader_indices
+from quorum.samples.from_files import binarize_mask, require_same_grid
 from quorum.samples.reader_masks import NativeMasks, paste, resample_readers
 from quorum.samples.sample import MAX_READERS
 
 # ASSUME: voxels that touch at a corner belong to one lesion, because readers draw slice by slice.
 TOUCHING = np.ones((3, 3, 3), bool)
-SAME_GRID_MM = 1e-2
+
+_GRID_TOLERANCE_MM = 1e-2
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Lesion:
     """A connected component of all readers' masks, on a region's grid."""
 
-    readers: np.ndarray  # uint8 (z, y, x), bit k is the k-th reader who marked it
+    readers: ReaderBits
+    """(z, y, x). Bit k is the k-th of the readers who marked it."""
     num_readers: int
-    center_lps_mm: np.ndarray  # (3,)
-    diameter_mm: float  # of a sphere of equal volume: the readers' mean, on the masks' own grid
-    is_truncated: bool  # whether it extends beyond the region
+    center_lps_mm: FloatArray
+    """Its centroid, (3,)."""
+    diameter_mm: float
+    """That of a ball of equal volume: the readers' mean, on the masks' own grid."""
+    is_truncated: bool
+    """Whether it extends beyond the region."""
 
 
-def read_mask(path) -> tuple:
-    """Return an axial mask (z, y, x) and its Geometry, with axes towards +z, +y, +x."""
+def read_mask(path: str | Path) -> tuple[Array, Geometry]:
+    """Return an axial mask (z, y, x) and its geometry, with axes towards +z, +y, +x.
+
+    Raises:
+        InputError: If the file can't be read, isn't axial, or has several values per voxel.
+    """
     image, geometry = read_image(path)
     if len(image) != 1:
         raise InputError(
@@ -41,78 +55,99 @@ def read_mask(path) -> tuple:
     return flip_array(image[0], flips), geometry.flipped(flips)
 
 
-def read_readers(paths) -> tuple:
-    """Return the masks of all readers as bits, uint8 (z, y, x), and their common Geometry."""
+def read_readers(paths: Sequence[str | Path]) -> tuple[ReaderBits, Geometry]:
+    """Return the masks of all readers, one file each, as bits (z, y, x), and their geometry.
+
+    Raises:
+        InputError: If there are too many, if their grids differ, or if all are empty.
+    """
     if len(paths) > MAX_READERS:
         raise InputError(f"{len(paths)} masks", f"at most {MAX_READERS}", "leave some out")
-    for k, path in enumerate(paths):
-        mask, own = read_mask(path)
-        if k == 0:
-            bits, geometry = np.zeros(mask.shape, np.uint8), own
+    for reader, path in enumerate(paths):
+        mask, geometry = read_mask(path)
+        if reader == 0:
+            readers = np.zeros(mask.shape, np.uint8)
+            first_geometry = geometry
         try:
-            refuse_other_grid(path, own, paths[0], geometry, SAME_GRID_MM / max(own.spacing_mm))
-            bits |= outlined(np.nan_to_num(mask), path).astype(np.uint8) << np.uint8(k)
+            tolerance_vox = _GRID_TOLERANCE_MM / max(geometry.spacing_mm)
+            require_same_grid(path, geometry, paths[0], first_geometry, tolerance_vox)
+            is_inside = binarize_mask(np.nan_to_num(mask), path)
         except Dropped as dropped:
             fix = "export that mask again, on the series' grid"
-            raise InputError(dropped.detail, "outlines, all on the same grid", fix) from dropped
-    if not bits.any():
+            raise InputError(dropped.detail, "masks, all on the same grid", fix) from dropped
+        readers |= is_inside.astype(np.uint8) << np.uint8(reader)
+    if not readers.any():
         raise InputError(
             f"the {len(paths)} masks are empty", "at least one lesion", "pass masks with lesions"
         )
-    return bits, geometry
+    return readers, first_geometry
 
 
-def covered_by(geometry: Geometry, grid: Geometry) -> np.ndarray:
-    """Return which voxels of a parallel grid lie inside an image's extent: bool (z, y, x)."""
-    places = geometry.positions_of(grid)
-    inside = [axis.contains(place) for axis, place in zip(geometry.axes, places, strict=True)]
-    return inside[0][:, None, None] & inside[1][:, None] & inside[2]
+def covered_by(geometry: Geometry, grid: Geometry) -> BoolArray:
+    """Return which voxels of a parallel grid lie inside an image's extent: (z, y, x)."""
+    axes_with_places = zip(geometry.axes, geometry.positions_of(grid), strict=True)
+    inside_z, inside_y, inside_x = (axis.contains(places) for axis, places in axes_with_places)
+    is_covered: BoolArray = inside_z[:, None, None] & inside_y[:, None] & inside_x
+    return is_covered
 
 
-def find_lesions(bits, geometry: Geometry, grid: Geometry) -> list:
-    """Return the lesions that touch a region's grid, parallel to the masks', the largest first."""
-    labels, _ = ndimage.label(bits > 0, structure=TOUCHING)
-    found = []
-    for number, window in enumerate(ndimage.find_objects(labels), 1):
-        part = np.where(labels[window] == number, bits[window], 0).astype(np.uint8)
-        start = [axis.start for axis in window]
-        lesion = place_lesion(part, start, geometry=geometry, grid=grid)
-        if lesion.readers.any():
-            found.append(lesion)
-    return sorted(found, key=lambda lesion: -int((lesion.readers > 0).sum()))
+def find_lesions(readers: ReaderBits, geometry: Geometry, grid: Geometry) -> list[Lesion]:
+    """Return the lesions that touch a region, the largest first.
 
+    Each reader's volume is preserved, as by `quorum.images.resampling.resample_mask`.
 
-def place_lesion(part, start, *, geometry: Geometry, grid: Geometry) -> Lesion:
-    """Return one lesion on the region's grid, preserving each reader's volume (`resample_mask`).
-
-    `part` has the readers' bits in its bounding box, uint8 (z, y, x), which begins at `start`.
+    Args:
+        readers: The readers' masks, (z, y, x).
+        geometry: Their geometry.
+        grid: The region's grid, parallel to it.
     """
+    components, _ = ndimage.label(readers > 0, structure=TOUCHING)
+    lesions = []
+    for label, box in enumerate(ndimage.find_objects(components), start=1):
+        lesion_readers = np.where(components[box] == label, readers[box], 0).astype(np.uint8)
+        start = np.array([side.start for side in box])
+        lesion = _resample_lesion(lesion_readers, start, geometry, grid)
+        if lesion.readers.any():
+            lesions.append(lesion)
+    return sorted(lesions, key=lambda lesion: -int(np.count_nonzero(lesion.readers)))
+
+
+def nearest_lesion(lesions: Sequence[Lesion], click_zyx_vox: ArrayLike) -> Lesion | None:
+    """Return the lesion with the voxel nearest to a click; None if there is no lesion."""
+
+    def squared_distance(lesion: Lesion) -> float:
+        offsets = np.argwhere(lesion.readers) - np.asarray(click_zyx_vox)
+        return float((offsets**2).sum(axis=1).min())
+
+    return min(lesions, key=squared_distance, default=None)
+
+
+def _resample_lesion(
+    readers: ReaderBits, start: IntArray, geometry: Geometry, grid: Geometry
+) -> Lesion:
+    """Return a lesion on a region's grid, from its bounding box that begins at `start`."""
+    marking_readers = reader_indices(np.bitwise_or.reduce(readers, axis=None))
+    masks = [readers >> reader & 1 for reader in marking_readers]
+    renumbered = np.zeros(readers.shape, np.uint8)
+    for bit, mask in enumerate(masks):
+        renumbered |= mask << bit
+
     # An empty border two kernels wide, even beyond the image's end.
-    border = [int(np.ceil(2 * max(g, own) / own)) for g, own in
-              zip(grid.spacing_mm, geometry.spacing_mm, strict=True)]  # fmt: skip
-    padded = np.pad(part, [(b, b) for b in border])
-    first = [s - b for s, b in zip(start, border, strict=True)]
-    own = geometry.continued(first, padded.shape)
-    marks = [k for k in range(MAX_READERS) if (part >> k & 1).any()]
-    bits = np.zeros(padded.shape, np.uint8)
-    for bit, k in enumerate(marks):
-        bits |= (padded >> k & 1) << bit
-    # On a grid around the whole lesion, so that its volume isn't squeezed into the region.
-    block, first = resample_readers(NativeMasks(bits, len(marks), own), grid)
-    readers = paste(block, first, grid.shape)
-    is_truncated = np.count_nonzero(readers) < np.count_nonzero(block)
+    kernel_mm = np.maximum(grid.spacing_mm, geometry.spacing_mm)
+    border_vox = np.ceil(2 * kernel_mm / geometry.spacing_mm).astype(int)
+    padded = np.pad(renumbered, [(width, width) for width in border_vox])
+    native = NativeMasks(padded, len(masks), geometry.continued(start - border_vox, padded.shape))
+    # First on a grid around the whole lesion, so that its volume isn't squeezed into the region.
+    whole_lesion, whole_start = resample_readers(native, grid)
+    in_region = paste(whole_lesion, whole_start, grid.shape)
+
     voxel_mm3 = float(np.prod(geometry.spacing_mm))
-    volumes = [int((part >> k & 1).sum()) * voxel_mm3 for k in marks]
-    middle_mm = geometry.index_to_lps(np.argwhere(part).mean(0) + start)
-    diameters = [(6 * volume / np.pi) ** (1 / 3) for volume in volumes]
-    return Lesion(readers, len(marks), middle_mm, float(np.mean(diameters)), is_truncated)
-
-
-def nearest_lesion(lesions: list, click_zyx_vox) -> list:
-    """Return the lesion with the voxel nearest to the click, as a list; empty if there is none."""
-
-    def distance(lesion):
-        index = np.argwhere(lesion.readers)
-        return ((index - np.asarray(click_zyx_vox)) ** 2).sum(1).min()
-
-    return [min(lesions, key=distance)] if lesions else []
+    volumes_mm3 = [int(mask.sum()) * voxel_mm3 for mask in masks]
+    diameters_mm = [(6 * volume / np.pi) ** (1 / 3) for volume in volumes_mm3]
+    return Lesion(
+        readers=in_region,
+        num_readers=len(masks),
+        center_lps_mm=geometry.index_to_lps(np.argwhere(readers).mean(axis=0) + start),
+        diameter_mm=float(np.mean(diameters_mm)),
+        is_truncated=bool(np.count_nonzero(in_region) < np.count_nonzero(whole_lesion)),
+    )

@@ -2,205 +2,304 @@
 
 DICOM files can have any folder layout, because each one identifies itself: NBIA Data Retriever's
 tree, idc-index's, or a flat folder. Volumes can't: their series comes from the file name (LUNA16:
-`<SeriesInstanceUID>.mhd`) or from a list of volumes.
+`<SeriesInstanceUID>.mhd`) or from a list of volumes (see `volume_list`).
 """
 
 import json
 import os
 import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Set
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import pandas as pd
+from pydicom.dataset import Dataset
 
-from quorum.core.errors import InputError
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
-from quorum.core.tables import read_foreign_csv
 from quorum.images.dicom_files import (
     MASK_MODALITIES,
     STACK_MODALITIES,
     is_phantom,
-    marked_series,
     read_identity,
+    referenced_series_uid,
     structure_names,
 )
 from quorum.images.limits import BadFile, is_uid
-from quorum.images.volume_files import SUFFIXES, read_volume_header
+from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
+from quorum.images.volume_files import read_volume_header
 
-VOXEL_SUFFIXES = (".raw", ".zraw")  # the voxels of a .mhd file, which names them
-LUNA16_FOLDER = re.compile(r"subset\d+")
-PLACES = {"row0": "row0", "col0": "column0", "slice0": "slice0"}
-SIZES = ("num_slices", "num_rows", "num_columns")
-# What a DICOM file says of itself, by columns of the table `files`.
-SAID = {"modality": "Modality", "patient_id": "PatientID", "study_uid": "StudyInstanceUID"}
-SAID |= {"study_date": "StudyDate", "description": "SeriesDescription"}
-ORIGINS = ("series_origin_x_mm", "series_origin_y_mm")
+# The voxels of a .mhd file, which names them.
+_VOXEL_SUFFIXES = (".raw", ".zraw")
+_LUNA16_FOLDER = re.compile(r"subset\d+")
 
 
-class Unused(NamedTuple):
-    """An unused file: its path relative to the root, a short reason, and details."""
+@dataclass(frozen=True)
+class ImageFile:
+    """A row of the table `files`, whose schema describes the fields."""
+
+    images_uid: str
+    series_uid: str
+    path: str
+    kind: Literal["dicom", "volume", "mask"]
+    num_bytes: int
+    data_kind: str = "scan"
+    is_cut_out: bool = False
+
+    # Of DICOM files.
+    sop_instance_uid: str | None = None
+    modality: str | None = None
+    patient_id: str | None = None
+    study_uid: str | None = None
+    study_date: str | None = None
+    description: str | None = None
+    structures: str | None = None
+
+    # Of volumes.
+    slice0: int | None = None
+    row0: int | None = None
+    column0: int | None = None
+    num_slices: int | None = None
+    num_rows: int | None = None
+    num_columns: int | None = None
+    series_origin_x_mm: float | None = None
+    series_origin_y_mm: float | None = None
+
+
+class UnusedFile(NamedTuple):
+    """A row of the table `unused_files`: a path relative to the root, a short reason, details."""
 
     path: str
     reason: str
     detail: str = ""
 
 
-def index_folder(root: Path, known: set | None = None, threads: int = 2) -> tuple:
-    """Return the usable rows and the Unused of all files below a root, or of `known` series."""
-    walked = list(walk(root))
-    names = sorted(name for name in walked if isinstance(name, str))
-    volumes = {name.removesuffix(".mhd") for name in names if name.endswith(".mhd")}
-    voxels = {name for name in names if name.endswith(VOXEL_SUFFIXES)}
-    names = [n for n in names if n not in voxels or n.rpartition(".")[0] not in volumes]
+class FileIndex(NamedTuple):
+    """The table `files` of a folder, and what else lies in it."""
+
+    files: pd.DataFrame
+    unused: list[UnusedFile]
+
+    @classmethod
+    def of(cls, files: Iterable[ImageFile], unused: list[UnusedFile]) -> "FileIndex":
+        """Return the index of these files."""
+        return cls(pd.DataFrame(map(vars, files), columns=column_names("files")), unused)
+
+
+def read_index(
+    root: str | Path, annotated_uids: Set[str] | None = None, threads: int = 2
+) -> FileIndex:
+    """Identify every file below a folder, and keep one per instance and one format per series.
+
+    Args:
+        root: The folder.
+        annotated_uids: If given, only the CT slices and volumes of these series are used, and no
+            phantoms. Otherwise, all DICOM images and masks are.
+        threads: The number of files to read at a time.
+    """
+    root = Path(root)
+    entries = list(walk(root))
+    unused = [entry for entry in entries if isinstance(entry, UnusedFile)]
+    names = _without_voxel_files(sorted(entry for entry in entries if isinstance(entry, str)))
+
+    files = []
     with ThreadPoolExecutor(threads) as pool:
-        identified = pool.map(lambda name: identify_file(root, name, known), names)
-        found = list(progress(identified, "files read", len(names)))
-    unused = [row for row in walked + found if isinstance(row, Unused)]
-    rows, rest = choose_files([row for row in found if not isinstance(row, Unused)])
-    return rows, unused + rest
+        results = pool.map(lambda name: _identify(root, name, annotated_uids), names)
+        for result in progress(results, "files read", len(names)):
+            if isinstance(result, UnusedFile):
+                unused.append(result)
+            else:
+                files.append(result)
+
+    instances, copies = _choose_instances([file for file in files if file.kind != "volume"])
+    volumes, spare_volumes = _choose_volumes(files)
+    return FileIndex.of(instances + volumes, unused + copies + spare_volumes)
 
 
-def read_index(root: Path) -> tuple:
-    """Return the table `files` of a folder's DICOM images and masks, and the Unused."""
-    rows, unused = index_folder(Path(root))
-    return pd.DataFrame(rows, columns=column_names("files")), unused
+def volume_file(root: Path, name: str, series_uid: str) -> ImageFile:
+    """Return the row of a volume that is a whole series; raises BadFile."""
+    num_slices, num_rows, num_columns = read_volume_header(root / name).shape
+    return ImageFile(
+        images_uid=series_uid,
+        series_uid=series_uid,
+        path=name,
+        kind="volume",
+        num_bytes=(root / name).stat().st_size,
+        slice0=0,
+        row0=0,
+        column0=0,
+        num_slices=num_slices,
+        num_rows=num_rows,
+        num_columns=num_columns,
+    )
 
 
-def walk(root: Path):
-    """Yield every plain file below a folder, relative to it, and an Unused for any other.
+def walk_files(root: str | Path) -> Iterator[str]:
+    """Yield every plain file below a folder, relative to it; see `walk`."""
+    return (entry for entry in walk(root) if isinstance(entry, str))
+
+
+def walk(root: str | Path) -> Iterator[str | UnusedFile]:
+    """Yield every plain file below a folder, relative to it, and an `UnusedFile` for any other.
 
     Links are followed; each folder is visited once, so circles end.
     """
-    visited, folders, linked = set(), [Path(root)], []
-    while folders or linked:
+    visited = set()
+    folders = [Path(root)]
+    linked_folders: list[Path] = []
+    while folders or linked_folders:
         # Linked folders come last, so that files are named after their own folders.
-        folder = folders.pop() if folders else linked.pop(0)
-        place = os.path.realpath(folder)
-        if place in visited:
+        folder = folders.pop() if folders else linked_folders.pop(0)
+        real_folder = os.path.realpath(folder)
+        if real_folder in visited:
             continue
-        visited.add(place)
+        visited.add(real_folder)
         try:
-            inside = sorted(os.scandir(folder), key=lambda entry: entry.name)
+            entries = sorted(os.scandir(folder), key=lambda entry: entry.name)
         except OSError as error:
-            yield Unused(folder.relative_to(root).as_posix(), "unreadable", error.strerror)
+            name = folder.relative_to(root).as_posix()
+            yield UnusedFile(name, "unreadable", error.strerror or "")
             continue
-        for entry in inside:
+
+        for entry in entries:
             path = Path(entry.path)
             name = path.relative_to(root).as_posix()
-            if entry.is_dir():
-                (linked if entry.is_symlink() else folders).append(path)
+            if entry.is_dir() and entry.is_symlink():
+                linked_folders.append(path)
+            elif entry.is_dir():
+                folders.append(path)
             elif os.path.isfile(path):
                 yield name
             elif os.path.exists(path):
-                yield Unused(name, "no plain file", "a pipe, socket or device")
+                yield UnusedFile(name, "no plain file", "a pipe, socket or device")
             else:
-                yield Unused(name, "unreadable", "a link to nothing, or no permission")
+                yield UnusedFile(name, "unreadable", "a link to nothing, or no permission")
 
 
-def identify_file(root: Path, name: str, known: set | None):
-    """Return a file's row of the table `files`, or an Unused if its series isn't known."""
+def _without_voxel_files(names: list[str]) -> list[str]:
+    stems = [name.removesuffix(".mhd") for name in names if name.endswith(".mhd")]
+    voxel_files = {stem + suffix for stem in stems for suffix in _VOXEL_SUFFIXES}
+    return [name for name in names if name not in voxel_files]
+
+
+def _identify(root: Path, name: str, annotated_uids: Set[str] | None) -> ImageFile | UnusedFile:
     try:
-        if name.endswith(SUFFIXES) and known is not None:
-            return identify_volume(root, name, known)
+        if annotated_uids is not None and name.endswith(VOLUME_SUFFIXES):
+            return volume_file(root, name, _series_uid_in_name(name, annotated_uids))
         header = read_identity(root / name)
-    except BadFile as error:
-        return Unused(name, error.reason, error.detail)
-    series_uid, instance_uid = str(header.get("SeriesInstanceUID")), str(header.SOPInstanceUID)
-    modality = str(header.get("Modality", "none"))
-    if known is not None and is_phantom(header):
-        return Unused(name, "phantom", "phantoms are never used as patient data")
-    if known is None and modality in (*STACK_MODALITIES, "none") and not header.get("Rows"):
-        return Unused(name, "unreadable", "no image: it may have been cut off in its header")
-    if modality != "CT" if known is not None else not (modality in MASK_MODALITIES or header.get("Rows")):
-        return Unused(name, "other modality", modality)
-    if known is not None and series_uid not in known:
-        return Unused(name, "other series", series_uid)
-    if not is_uid(instance_uid):
-        return Unused(name, "unreadable", f"its SOPInstanceUID is {instance_uid!r}")
-    about = {column: str(header.get(keyword) or "") or None for column, keyword in SAID.items()}
-    about["data_kind"] = "phantom" if is_phantom(header) else "scan"
-    if modality in MASK_MODALITIES:
-        about |= {"kind": "mask", "images_uid": series_uid}
-        about["structures"] = json.dumps(structure_names(header))
-        series_uid = marked_series(header)
-    return file_row(root, name, series_uid, sop_instance_uid=instance_uid, **about)
-
-
-def identify_volume(root: Path, name: str, known: set):
-    """Return the row of a volume named after its series, as in LUNA16, or an Unused."""
-    stem = next(Path(name).name.removesuffix(end) for end in SUFFIXES if name.endswith(end))
-    if stem not in known:
-        return Unused(name, "other series", "not named after an annotated series")
-    return file_row(root, name, stem, row0=0, column0=0, slice0=0, **volume_size(root / name))
-
-
-def volume_size(path: Path) -> dict:
-    """Return a volume's size by the columns SIZES; raises BadFile."""
-    return dict(zip(SIZES, read_volume_header(path).shape, strict=True))
-
-
-def file_row(root: Path, name: str, series_uid: str, **values) -> dict:
-    """Return a row of the table `files`; a DICOM slice if `sop_instance_uid` is given."""
-    return {
-        **dict.fromkeys(column_names("files")),
-        "images_uid": series_uid,
-        "series_uid": series_uid,
-        "path": name,
-        "kind": "dicom" if "sop_instance_uid" in values else "volume",
-        "num_bytes": (root / name).stat().st_size,
-        "is_cut_out": False,
-        "data_kind": "scan",
-        **values,
-    }
-
-
-def choose_files(rows: list):
-    """Return the rows to use, one file per instance and one format per series, and the Unused."""
-    used, unused, first = [], [], {}
-    as_dicom = {row["series_uid"] for row in rows if row["kind"] == "dicom"}
-    volumes = {}
-    for row in rows:
-        if row["kind"] == "volume":
-            volumes.setdefault(row["series_uid"], []).append(row)
-        elif row["sop_instance_uid"] in first:
-            other = first[row["sop_instance_uid"]]
-            unused.append(Unused(row["path"], "same instance twice", f"as in {other}"))
+        if annotated_uids is None:
+            _require_image_or_mask(header)
         else:
-            first[row["sop_instance_uid"]] = row["path"]
-            used.append(row)
-    for series_uid, group in volumes.items():
-        if series_uid in as_dicom:
-            unused += [Unused(row["path"], "series exists as DICOM") for row in group]
+            _require_annotated_ct(header, annotated_uids)
+        return _dicom_file(root, name, header)
+    except BadFile as error:
+        return UnusedFile(name, error.reason, error.detail)
+
+
+def _series_uid_in_name(name: str, annotated_uids: Set[str]) -> str:
+    suffix = next(suffix for suffix in VOLUME_SUFFIXES if name.endswith(suffix))
+    stem = Path(name).name.removesuffix(suffix)
+    if stem not in annotated_uids:
+        raise BadFile("other series", "not named after an annotated series")
+    return stem
+
+
+def _require_image_or_mask(header: Dataset) -> None:
+    modality = str(header.get("Modality", "none"))
+    if header.get("Rows") or modality in MASK_MODALITIES:
+        return
+    if modality in (*STACK_MODALITIES, "none"):
+        raise BadFile("unreadable", "no image: it may have been cut off in its header")
+    raise BadFile("other modality", modality)
+
+
+def _require_annotated_ct(header: Dataset, annotated_uids: Set[str]) -> None:
+    if is_phantom(header):
+        raise BadFile("phantom", "phantoms are never used as patient data")
+    modality = str(header.get("Modality", "none"))
+    if modality != "CT":
+        raise BadFile("other modality", modality)
+    series_uid = str(header.get("SeriesInstanceUID"))
+    if series_uid not in annotated_uids:
+        raise BadFile("other series", series_uid)
+
+
+def _dicom_file(root: Path, name: str, header: Dataset) -> ImageFile:
+    instance_uid = str(header.get("SOPInstanceUID"))
+    if not is_uid(instance_uid):
+        raise BadFile("unreadable", f"its SOPInstanceUID is {instance_uid!r}")
+    series_uid = str(header.get("SeriesInstanceUID"))
+    file = ImageFile(
+        images_uid=series_uid,
+        series_uid=series_uid,
+        path=name,
+        kind="dicom",
+        num_bytes=(root / name).stat().st_size,
+        data_kind="phantom" if is_phantom(header) else "scan",
+        sop_instance_uid=instance_uid,
+        modality=_text(header, "Modality"),
+        patient_id=_text(header, "PatientID"),
+        study_uid=_text(header, "StudyInstanceUID"),
+        study_date=_text(header, "StudyDate"),
+        description=_text(header, "SeriesDescription"),
+    )
+    if file.modality not in MASK_MODALITIES:
+        return file
+    return replace(
+        file,
+        kind="mask",
+        series_uid=referenced_series_uid(header),
+        structures=json.dumps(structure_names(header)),
+    )
+
+
+def _text(header: Dataset, keyword: str) -> str | None:
+    return str(header.get(keyword) or "") or None
+
+
+def _choose_instances(files: list[ImageFile]) -> tuple[list[ImageFile], list[UnusedFile]]:
+    """Return the first file of each SOPInstanceUID, and the others."""
+    by_instance: dict[str | None, ImageFile] = {}
+    unused = []
+    for file in files:
+        first = by_instance.setdefault(file.sop_instance_uid, file)
+        if first is not file:
+            unused.append(UnusedFile(file.path, "same instance twice", f"as in {first.path}"))
+    return list(by_instance.values()), unused
+
+
+def _choose_volumes(files: list[ImageFile]) -> tuple[list[ImageFile], list[UnusedFile]]:
+    """Return the one volume of each series that has no DICOM files, and the other volumes."""
+    dicom_uids = {file.series_uid for file in files if file.kind == "dicom"}
+    volumes_by_series = defaultdict(list)
+    for file in files:
+        if file.kind == "volume":
+            volumes_by_series[file.series_uid].append(file)
+
+    used = []
+    unused = []
+    for series_uid, volumes in volumes_by_series.items():
+        if series_uid in dicom_uids:
+            unused += [UnusedFile(volume.path, "series exists as DICOM") for volume in volumes]
             continue
-        # LUNA16 ships lung masks with the same names in another folder.
-        luna16 = [row for row in group if LUNA16_FOLDER.fullmatch(Path(row["path"]).parent.name)]
-        chosen = group if len(group) == 1 else luna16 if len(luna16) == 1 else []
-        used += chosen
-        paths = ", ".join(row["path"] for row in group)
-        unused += [
-            Unused(row["path"], "several volumes for one series", paths)
-            for row in group
-            if row not in chosen
-        ]
+        chosen = _only_image(volumes)
+        paths = ", ".join(volume.path for volume in volumes)
+        for volume in volumes:
+            if volume is chosen:
+                used.append(volume)
+            else:
+                unused.append(UnusedFile(volume.path, "several volumes for one series", paths))
     return used, unused
 
 
-def read_volume_list(path: Path) -> pd.DataFrame:
-    """Read a list of volumes: columns file and series_uid; for cut-outs also their position."""
-    names = (*PLACES, *SIZES, *ORIGINS)
-    table = read_foreign_csv(path, ("file", "series_uid"))
-    table = table.reindex(columns=["file", "series_uid", "patient_id", *names])
-    for name in names:
-        numbers = pd.to_numeric(table[name], errors="coerce")
-        is_valid = numbers.notna() if name in ORIGINS else numbers % 1 == 0
-        bad = table.index[table[name].notna() & ~is_valid]
-        if len(bad):
-            raise InputError(
-                f"line {bad[0] + 2} of {path} has {table[name][bad[0]]!r} as {name}",
-                "a number" if name in ORIGINS else "a whole number",
-                "correct that row",
-            )
-        table[name] = numbers.astype("Float64" if name in ORIGINS else "Int64")
-    return table
+def _only_image(volumes: list[ImageFile]) -> ImageFile | None:
+    """Return which of a series' volumes is its image, if that is clear."""
+    if len(volumes) > 1:
+        # LUNA16 ships lung masks with the same names in another folder.
+        volumes = [
+            volume for volume in volumes if _LUNA16_FOLDER.fullmatch(Path(volume.path).parent.name)
+        ]
+    return volumes[0] if len(volumes) == 1 else None

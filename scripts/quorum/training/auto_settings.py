@@ -1,81 +1,147 @@
-"""Choose the settings that a plan leaves `auto` from the samples."""
+"""Choose the settings that an experiment leaves `auto` from the samples. It imports no torch."""
+
+import math
+from dataclasses import dataclass
 
 import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
 
-from quorum.core.config import AUTO, has_auto
+from quorum.config.network import NetworkConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.errors import InputError
 
 # ASSUME: crops and batches of the nodules' size suit a CPU: four crops of 32 x 64 x 64 voxels;
-# for outlines two, as in nnU-Net.
-CROP_VOXELS, STEP_VOXELS = 1 << 17, 1 << 19
-FLAT_CROP_VOXELS = 1 << 16
-MAX_BATCH = 16
+# for segmentation two, as in nnU-Net.
+MAX_CROP_VOXELS = 1 << 17
+MAX_2D_CROP_VOXELS = 1 << 16
+STEP_VOXELS = 1 << 19
+_MIN_BATCH_SIZE = 2
+_MAX_BATCH_SIZE = 16
 # ASSUME: an axis is halved while at least 4 voxels remain and its spacing is less than twice the
 # smallest (Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z).
-MIN_SIDE_VOX, MAX_RATIO = 4, 2
+_MIN_SIDE_VOX = 4
+_MAX_SPACING_RATIO = 2
 # ASSUME: intensities vary in proportion to the window: for nodules, 50 and 20 of 1400 HU (choice).
-SHIFT_SHARE, NOISE_SHARE = 0.036, 0.014
+_SHIFT_SHARE = 0.036
+_NOISE_SHARE = 0.014
+_NUM_TRIED_CROPS = 500
 
 
-def settle(settings: dict, about: dict) -> dict:
-    """Return the settings with every `auto` chosen from the samples; `about` is the table grid."""
-    open_keys = [k for k, value in settings.items() if k != "speed" and has_auto(value)]
-    if not open_keys:
+@dataclass(frozen=True)
+class SampleStatistics:
+    """What the table `grid` says of a data set's samples. Triples are along z, y and x."""
+
+    shape_vox: tuple[float, ...]
+    """Size of the largest sample."""
+    median_vox: tuple[float, ...]
+    """Median size."""
+    spacing_mm: tuple[float, ...]
+    window: tuple[float, ...]
+    """Range of the intensities inside the masks."""
+
+    @classmethod
+    def from_table(cls, grid: pd.DataFrame) -> "SampleStatistics":
+        """Return the content of the table `grid`."""
+        values = dict(zip(grid["property"], grid["values"], strict=True))
+        return cls(
+            shape_vox=tuple(values["shape_vox"]),
+            median_vox=tuple(values["median_vox"]),
+            spacing_mm=tuple(values["spacing_mm"]),
+            window=tuple(values["window"]),
+        )
+
+
+def resolve_auto(settings: TrainingConfig, samples: SampleStatistics | None) -> TrainingConfig:
+    """Return the settings with a value for each of `settings.auto`.
+
+    Raises:
+        InputError: If there are such settings, but nothing is known of the samples.
+    """
+    if not settings.auto:
         return settings
-    if not about:
+    if samples is None:
         raise InputError(
-            f"the experiment has auto for {', '.join(open_keys)}, but no table of the images",
-            "check_samples/grid.csv", "add --grid, or set them in the experiment's file",
-        )  # fmt: skip
-    from quorum.networks import crop_divisors
+            f"the experiment has auto for {', '.join(settings.auto)}, but no table of the images",
+            "check_samples/grid.csv",
+            "add --grid, or set them in the experiment's file",
+        )
+    auto = settings.auto
+    shape_vox = np.array(samples.shape_vox, int)
+    widest_vox = widest_crop(np.minimum(samples.median_vox, shape_vox), samples.spacing_mm)
 
-    found, network, shape = {}, dict(settings["network"]), np.array(about["shape_vox"], int)
-    crop = widest_crop(np.minimum(about["median_vox"], shape), about["spacing_mm"])
-    if network.get("strides") == AUTO:
-        levels = len(network["channels"]) - 1
-        network["strides"] = choose_strides(crop, about["spacing_mm"], levels)
-    if settings["crop_vox"] == AUTO:
-        dimensions = 2 if shape[0] == 1 else 3
-        steps = np.array(crop_divisors({"dimensions": dimensions, **network}))
-        # To the nearest multiple that fits into the samples.
-        found["crop_vox"] = np.maximum(np.minimum(np.rint(crop / steps), shape // steps), 1) * steps
-    crop = np.array(found.get("crop_vox", settings["crop_vox"]), int)
-    if network.get("grid") == AUTO:  # each pixel is an input
-        network["grid"] = int(crop.max())
-    found["max_shift_vox"] = np.maximum(shape - crop + 1, 0) // 2
-    most = STEP_VOXELS // max(int(np.prod(settings["training_crop_vox"] or crop)), 1)
-    found = {name: value.astype(int).tolist() for name, value in found.items()}
-    most //= 2 if settings["task"]["name"] == "segmentation" else 1
-    found["batch_size"] = min(max(most, 2), MAX_BATCH)
-    found["hu_window"] = about["window"]
-    window = about["window"] if settings["hu_window"] == AUTO else settings["hu_window"]
-    shares = {"max_shift_hu": SHIFT_SHARE, "noise_hu": NOISE_SHARE}
-    change = {name: round(share * (window[1] - window[0]), 4) for name, share in shares.items()}
-    intensity = filled(settings["intensity"], change)
-    return {**filled(settings, found), "network": network, "intensity": intensity}
+    # Each choice depends on those before it.
+    network = settings.network
+    if "network.strides" in auto:
+        num_levels = len(network.to_dict()["channels"]) - 1
+        network = network.replace(strides=choose_strides(widest_vox, samples.spacing_mm, num_levels))
+    crop_vox = np.array(settings.crop_vox)
+    if "crop_vox" in auto:
+        crop_vox = _nearest_supported_crop(widest_vox, shape_vox, network)
+    if "network.grid" in auto:
+        # Each pixel is an input.
+        network = network.replace(grid=int(crop_vox.max()))
+    window = samples.window if "hu_window" in auto else settings.hu_window
 
+    width = window[1] - window[0]
+    intensity = settings.intensity
+    if "intensity.max_shift_hu" in auto:
+        intensity = intensity.replace(max_shift_hu=round(_SHIFT_SHARE * width, 4))
+    if "intensity.noise_hu" in auto:
+        intensity = intensity.replace(noise_hu=round(_NOISE_SHARE * width, 4))
 
-def filled(settings: dict, found: dict) -> dict:
-    """Return settings with every `auto` replaced by the chosen value."""
-    return {key: found[key] if value == AUTO else value for key, value in settings.items()}
-
-
-def widest_crop(shape_vox, spacing_mm) -> np.ndarray:
-    """Return the largest crop with equal sides in mm, limited by the image's size."""
-    most = FLAT_CROP_VOXELS if shape_vox[0] == 1 else CROP_VOXELS
-    spacing = np.array(spacing_mm)
-    lengths = np.geomspace(spacing.min(), (shape_vox * spacing).max(), 500)
-    crops = np.clip(lengths[:, None] / spacing, 1, shape_vox)
-    return crops[np.prod(crops, axis=1) <= most][-1]
+    settings = settings.replace(
+        auto=(), network=network, crop_vox=crop_vox.tolist(), hu_window=window, intensity=intensity
+    )
+    if "max_shift_vox" in auto:
+        max_shift_vox = np.maximum(shape_vox - crop_vox + 1, 0) // 2
+        settings = settings.replace(max_shift_vox=max_shift_vox.tolist())
+    if "batch_size" in auto:
+        settings = settings.replace(batch_size=_choose_batch_size(settings))
+    return settings
 
 
-def choose_strides(crop, spacing_mm, num_levels: int) -> list:
-    """Return each level's strides: one number, or one each for z, y and x."""
-    side, spacing, strides = np.array(crop, float), np.array(spacing_mm, float), []
+def widest_crop(shape_vox: FloatArray | IntArray, spacing_mm: ArrayLike) -> FloatArray:
+    """Return the largest crop (z, y, x) with equal sides in mm, limited by the image's size."""
+    max_voxels = MAX_2D_CROP_VOXELS if shape_vox[0] == 1 else MAX_CROP_VOXELS
+    spacing = np.array(spacing_mm, float)
+    sides_mm = np.geomspace(spacing.min(), (shape_vox * spacing).max(), _NUM_TRIED_CROPS)
+    crops_vox = np.clip(sides_mm[:, None] / spacing, 1, shape_vox)
+    widest: FloatArray = crops_vox[np.prod(crops_vox, axis=1) <= max_voxels][-1]
+    return widest
+
+
+def choose_strides(
+    crop_vox: ArrayLike, spacing_mm: ArrayLike, num_levels: int
+) -> list[int | list[int]]:
+    """Return each level's stride: one number, or one each for z, y and x."""
+    sides_vox = np.array(crop_vox, float)
+    spacing = np.array(spacing_mm, float)
+    strides: list[int | list[int]] = []
     for _ in range(num_levels):
-        is_long = side >= 2 * MIN_SIDE_VOX
-        shortest = spacing[is_long].min(initial=np.inf)
-        halved = np.where(is_long & (spacing < MAX_RATIO * shortest), 2, 1)
-        side, spacing = side / halved, spacing * halved
-        strides.append(2 if (halved == 2).all() else halved.tolist())
+        is_long = sides_vox >= 2 * _MIN_SIDE_VOX
+        finest_mm = spacing[is_long].min(initial=np.inf)
+        is_halved = is_long & (spacing < _MAX_SPACING_RATIO * finest_mm)
+        stride = np.where(is_halved, 2, 1)
+        strides.append(2 if is_halved.all() else stride.tolist())
+        sides_vox = sides_vox / stride
+        spacing = spacing * stride
     return strides
+
+
+def _nearest_supported_crop(
+    wanted_vox: FloatArray, shape_vox: IntArray, network: NetworkConfig
+) -> IntArray:
+    """Return the nearest multiple of the network's divisors that fits into the samples."""
+    divisors = np.array(network.for_crop(shape_vox.tolist()).crop_divisors())
+    multiples = np.minimum(np.rint(wanted_vox / divisors), shape_vox // divisors)
+    crop_vox: IntArray = (np.maximum(multiples, 1) * divisors).astype(int)
+    return crop_vox
+
+
+def _choose_batch_size(settings: TrainingConfig) -> int:
+    size = STEP_VOXELS // math.prod(settings.train_crop_vox)
+    if settings.task.predicts_masks:
+        size //= 2
+    return min(max(size, _MIN_BATCH_SIZE), _MAX_BATCH_SIZE)

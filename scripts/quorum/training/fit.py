@@ -1,147 +1,234 @@
-"""Train the network of one run: open the samples, resume from checkpoints, calibrate the model."""
+"""Train the network of one run: load the samples, resume from a checkpoint, calibrate."""
 
 import math
 import os
-from dataclasses import asdict
+from collections.abc import Iterable
+from contextlib import AbstractContextManager
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
 
-import numpy as np
 import torch
 
+from quorum.cohort.split import RunSamples
+from quorum.config.training import TrainingConfig
 from quorum.core.code_digest import code_digest
+from quorum.core.errors import Preempted
 from quorum.core.logs import LOG
-from quorum.core.plugs import loaded_by_name
-from quorum.training import checkpoints
-from quorum.training.batch_size import find_batch_size
-from quorum.training.crops import check_size, training_crop
-from quorum.training.loop import Run
-from quorum.training.processes import launch, lost_processes_told, memory_told
+from quorum.samples.shards import SampleSet
+from quorum.training.checkpoints import find_checkpoint
+from quorum.training.crops import check_size
+from quorum.training.hardware import Hardware
+from quorum.training.loop import Trainer
+from quorum.training.memory import explaining_out_of_memory
+from quorum.training.model_files import TrainedModel
+from quorum.training.processes import explaining_lost_processes, launch
+from quorum.training.records import HistoryRow, SpeedRecord, TrainingStatistics
+from quorum.training.run_spec import RunSpec
 from quorum.training.store import (
     BYTES_PER_VOX,
+    Store,
+    Stores,
     StreamedStore,
+    copy_to_local_disk,
     fits_memory,
     load_store,
-    near_samples,
     store_digest,
 )
+from quorum.training.task import AnyTask
+from quorum.training.trial_steps import find_batch_size
 
-EXIT_TEMPORARY = 75  # sysexits.h EX_TEMPFAIL: try again
-PARTS = ("train", "validate")
-SMALLER = (
+_USE_SMALLER_BATCHES = (
     "reduce train_model.batch_size and increase accumulate_batches accordingly; the same command "
-    "with --find-batch-size finds a size that fits"
+    "with --find-batch-size True finds a size that fits"
 )
 
 
-def choose_loading(task, args, *, samples, parts: dict, device: str) -> str:
-    """Return how a job loads its samples: `memory` if all of them fit, otherwise `workers`."""
-    if args.loading != "auto":
-        return args.loading
-    indices = [index for name in PARTS for index in parts[name]]
-    sample_bytes = sum(samples.array(name, indices[0]).nbytes for name in task.ARRAYS)
-    fits = fits_memory(
-        len(indices),
+@dataclass(frozen=True)
+class TrainingData:
+    """A study's samples, and which of them a run trains and is validated on."""
+
+    samples: SampleSet
+    parts: RunSamples
+
+    @property
+    def num_loaded(self) -> int:
+        """The number of samples that training reads."""
+        return len(self.parts.train) + len(self.parts.validate)
+
+
+@dataclass(frozen=True)
+class RunFolders:
+    """Where a run writes while it trains. Without these, it writes nothing."""
+
+    checkpoints: Path | None = None
+    """The folder below which it keeps its checkpoints, and looks for them when it starts."""
+    resume: Path | None = None
+    """A folder of this very run's checkpoints that lies elsewhere."""
+    tensorboard: Path | None = None
+    """The folder for its curves."""
+
+
+@dataclass(frozen=True)
+class TrainingResult:
+    """What a finished training yields."""
+
+    model: TrainedModel
+    statistics: TrainingStatistics
+    history: list[HistoryRow] = field(default_factory=list)
+    """The rows of the table `history`; none for a baseline."""
+    checkpoint_folder: Path | None = None
+    """The run's checkpoints, which can go once the model is saved."""
+
+
+def train(
+    task: AnyTask,
+    data: TrainingData,
+    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+    folders: RunFolders = RunFolders(),  # noqa: B008
+    *,
+    trainer_type: type[Trainer] = Trainer,
+) -> TrainingResult | None:
+    """Train the network of `task.run`, and calibrate its best weights.
+
+    Args:
+        task: What to learn, from `quorum.training.runs.prepare_run`.
+        data: The samples, from there too.
+        hardware: What the job may use.
+        folders: Where to keep checkpoints and curves.
+        trainer_type: A strategy's own kind of trainer.
+
+    Returns:
+        The result; None in all processes of a run except the first.
+
+    Raises:
+        Preempted: After SIGTERM. The same call resumes from the checkpoint.
+        InputError: If memory runs out, a process is lost, or the loss explodes.
+    """
+    settings = task.settings
+    check_size(settings, data.samples.shape_vox)
+    set_determinism(settings)
+    group = launch(hardware.devices, hardware.nodes)
+    device = group.device.type
+
+    with _explaining_too_many_samples(data, device):
+        is_streamed = must_stream(task, data, hardware, device)
+        if is_streamed:
+            data = replace(data, samples=copy_to_local_disk(data.samples))
+        stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
+        folder = None
+        checkpoint = None
+        if folders.checkpoints is not None:
+            key = run_key(task.run, stores, hardware)
+            folder, checkpoint = find_checkpoint(folders.checkpoints, key, resume=folders.resume)
+        trainer = trainer_type(task, stores, group, checkpoint_folder=folder, checkpoint=checkpoint)
+    if checkpoint is not None:
+        LOG.info("resuming after step %d", trainer.state.step)
+
+    batch = f"{settings.batch_size} crops of {list(settings.train_crop_vox)}"
+    when = f"in a run of {settings.network.name} on {batch}"
+    with explaining_out_of_memory(device, when, _USE_SMALLER_BATCHES), explaining_lost_processes():
+        trainer.fit(workers=hardware.threads, tensorboard=folders.tensorboard)
+        if not group.is_main:
+            return None
+        if trainer.must_stop:
+            raise Preempted
+        return finish_training(trainer)
+
+
+def finish_training(trainer: Trainer) -> TrainingResult:
+    """Calibrate the best weights of a trainer that has been validated at least once."""
+    state = trainer.state
+    if state.best is None:
+        raise RuntimeError("the trainer hasn't been validated")
+    network = trainer.average.module.eval()
+    network.load_state_dict(state.best["weights"])
+    with torch.inference_mode():
+        calibration = trainer.task.finish(network, trainer.speed.predictor(network), trainer.stores)
+
+    statistics = TrainingStatistics(
+        num_parameters=sum(parameter.numel() for parameter in network.parameters()),
+        num_steps=state.step,
+        best_step=state.best["step"],
+        num_gpus=0 if trainer.device.type == "cpu" else trainer.group.world_size,
+        speed=SpeedRecord(**asdict(trainer.speed), compiling=trainer.compile_trial),
+        training_s=round(sum(row["duration_s"] for row in state.history), 3),
+        earlier_sessions_s=round(trainer.earlier_sessions_s, 3),
+        energy_j=state.energy_j,
+        data_sha256=store_digest(*trainer.stores),
+    )
+    model = TrainedModel(trainer.task.run, network.cpu().state_dict(), calibration)
+    return TrainingResult(model, statistics, state.history, trainer.checkpoint_folder)
+
+
+def largest_batch_size(task: AnyTask, data: TrainingData, hardware: Hardware) -> int:
+    """Return the largest batch that fits into one device's memory beside the samples, and log it."""
+    check_size(task.settings, data.samples.shape_vox)
+    set_determinism(task.settings)
+    group = launch()
+    with _explaining_too_many_samples(data, group.device.type):
+        is_streamed = must_stream(task, data, hardware, group.device.type)
+        stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
+        size = find_batch_size(Trainer(task, stores, group), limit_mb=hardware.memory_mb)
+    num_train = len(stores.train)
+    num_validation = len(stores.validation)
+    LOG.info("in memory: %d training samples and %d validation samples", num_train, num_validation)
+    LOG.info("largest batch size that fits: %d crops (up to %d tested)", size, num_train)
+    return size
+
+
+def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: str) -> bool:
+    """Return whether a job reads each batch from the shards instead of keeping all in memory."""
+    if hardware.loading != "auto":
+        return hardware.loading == "workers"
+    samples = data.samples
+    sample_bytes = sum(samples.array(name, data.parts.train[0]).nbytes for name in task.arrays)
+    return not fits_memory(
+        data.num_loaded,
         samples.shape_vox,
         device=device,
-        memory_mb=args.memory_mb,
-        num_processes=args.devices,
+        memory_mb=hardware.memory_mb,
+        num_processes=hardware.devices,
         bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / math.prod(samples.shape_vox)),
     )
-    return "memory" if fits else "workers"
 
 
-def open_stores(task, args, *, samples, parts: dict, loading: str) -> tuple:
-    """Return the training and validation samples, in the CPU's memory or streamed."""
-    num_samples = sum(len(parts[name]) for name in PARTS)
-    names = {"arrays": task.ARRAYS, "columns": task.COLUMNS}
-    if task.settings["privacy"]["epsilon"]:
-        patients = np.asarray(samples.patient_id, str)
-        samples.columns["patient"] = np.unique(patients, return_inverse=True)[1]
-    LOG.info("%d samples, loading: %s", num_samples, loading)
-    if loading == "workers":
-        # Sites read the same shards, and don't each need a copy.
-        samples = samples if task.settings["federated"]["rounds"] else near_samples(samples)
-        return tuple(StreamedStore(samples, parts[name], **names) for name in PARTS)
-    return tuple(load_store(samples, parts[name], workers=args.threads, **names) for name in PARTS)
+def open_stores(
+    task: AnyTask, data: TrainingData, *, is_streamed: bool, workers: int = 0
+) -> Stores:
+    """Return the training and validation samples, streamed or in the CPU's memory."""
+    LOG.info("%d samples, loading: %s", data.num_loaded, "workers" if is_streamed else "memory")
+
+    def open_store(indices: list[int]) -> Store:
+        if is_streamed:
+            return StreamedStore(data.samples, indices, arrays=task.arrays, columns=task.columns)
+        return load_store(
+            data.samples, indices, arrays=task.arrays, columns=task.columns, workers=workers
+        )
+
+    return Stores(open_store(data.parts.train), open_store(data.parts.validate))
 
 
-def fit_network(plan, task, args, *, samples, parts):
-    """Train a network; return its model, history, notes for the record, and checkpoint folder.
-
-    If there is nothing to write, return the exit status: 75 if the run was stopped and can resume
-    from its checkpoint, 0 in all processes except the first.
-    """
-    settings = plan["settings"]
-    check_size(settings, samples.shape_vox)
-    set_determinism(settings)
-    fabric = launch(*((1, 1) if args.find_batch_size else (args.devices, args.nodes)))
-    num_samples, device = sum(len(parts[name]) for name in PARTS), fabric.device.type
-    when = f"before the first step, while loading {num_samples} samples and the network"
-    with memory_told(device, when, "give it more memory, or use --loading workers"):
-        loading = choose_loading(task, args, samples=samples, parts=parts, device=device)
-        stores = open_stores(task, args, samples=samples, parts=parts, loading=loading)
-        if args.find_batch_size:
-            most, num_validated = map(len, stores)
-            run = Run(task, args.seed, stores=stores, fabric=fabric)
-            size = find_batch_size(run, limit_mb=args.memory_mb)
-            words = "in memory: %d training samples and %d validation samples"
-            LOG.info(words, most, num_validated)
-            LOG.info("largest batch size that fits: %d crops (up to %d tested)", size, most)
-            return os.EX_OK
-        key = key_of(plan, task, args, stores)
-        folder, state = checkpoints.find_state(args.checkpoints, key, resumed=args.resume)
-        if state:
-            LOG.info("resuming after step %d", state["step"])
-        options = {"stores": stores, "fabric": fabric, "folder": folder, "state": state}
-        kind = Run
-        if settings["privacy"]["epsilon"]:
-            from quorum.training.privacy import PrivateRun as kind  # takes a second
-        run = kind(task, args.seed, **options)
-    asked = f"{settings['batch_size']} crops of {list(training_crop(settings))}"
-    when = f"in a run of {settings['network']['name']} on {asked}"
-    with memory_told(device, when, SMALLER), lost_processes_told():
-        run.train(workers=args.threads, board=args.out_tensorboard)
-        if fabric.global_rank:
-            return os.EX_OK
-        if run.is_ending:
-            return EXIT_TEMPORARY
-        found, notes = answer_of(run)
-    notes["num_gpus"] = 0 if device == "cpu" else args.devices * args.nodes
-    return found, run.state.history, {**notes, "data_sha256": key["data"]}, folder
-
-
-def key_of(plan: dict, task, args, stores) -> dict:
-    """Return what identifies a run's checkpoints: its plan, data, code, fold and seed."""
+def run_key(run: RunSpec, stores: Iterable[Store], hardware: Hardware) -> dict[str, object]:
+    """Return what identifies a run's checkpoints: experiment, data, code, fold, seed, processes."""
     return {
-        "plan": {name: plan[name] for name in ("name", "consensus", "settings")},
+        "experiment": run.experiment.model_dump(mode="json", exclude={"changes"}),
         "data": store_digest(*stores),
-        "code": code_digest("train_model", *loaded_by_name(plan["settings"])),
-        "run": [args.fold, args.num_folds, args.seed],
-        "processes": args.devices * args.nodes,
+        "code": code_digest(__name__, *run.settings.plugin_modules()),
+        "run": [run.fold, run.num_folds, run.seed],
+        "processes": hardware.num_processes,
     }
 
 
-def set_determinism(settings: dict):
-    """Make torch's results repeatable, or faster, as the plan wants."""
-    if settings["is_deterministic"] != torch.are_deterministic_algorithms_enabled():
-        torch.use_deterministic_algorithms(settings["is_deterministic"])  # imports for a second
-    if settings["is_deterministic"]:
-        os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"  # needed for determinism in cuBLAS
+def set_determinism(settings: TrainingConfig) -> None:
+    """Make torch's results repeatable, or faster, as the settings say."""
+    # Setting it takes a second of imports.
+    if settings.is_deterministic != torch.are_deterministic_algorithms_enabled():
+        torch.use_deterministic_algorithms(settings.is_deterministic)
+    if settings.is_deterministic:
+        # cuBLAS is deterministic only with a fixed workspace.
+        os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
 
 
-def answer_of(run) -> tuple:
-    """Return a trained run's results for its model, and notes for its record."""
-    best, network = run.state.best, run.average.module
-    network.load_state_dict(best["weights"])
-    with torch.inference_mode():
-        more = run.task.finish(network.eval(), run.stores)
-        found, notes = run.task.calibrate(run.speed.predictor(network), run.stores)
-    return {"weights": network.cpu().state_dict(), **more, **found}, {
-        **notes,
-        "num_parameters": sum(p.numel() for p in network.parameters()),
-        "num_steps": run.state.step,
-        "best_step": best["step"],
-        "speed": {**asdict(run.speed), "compiling": run.compiling},
-        "training_s": round(sum(row["duration_s"] for row in run.state.history), 3),
-        "earlier_sessions_s": round(run.earlier_s, 3),
-        "energy_j": run.state.energy_j,
-    }
+def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractContextManager[None]:
+    when = f"before the first step, while loading {data.num_loaded} samples and the network"
+    return explaining_out_of_memory(device, when, "give it more memory, or use --loading workers")

@@ -7,136 +7,212 @@ killed run resumes from its checkpoint exactly as if it had not been interrupted
 import signal
 import sys
 import time
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
 
-import numpy as np
 import torch
+from torch import Tensor, nn
+from torch.optim import Optimizer
 from torch.optim.swa_utils import AveragedModel
 
-from quorum.core.errors import InputError
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import progress
-from quorum.training.batch_size import measure_compiling
-from quorum.training.batches import DROPOUT, Steps
-from quorum.training.checkpoints import State, learning_rate, list_checkpoints, save_checkpoint
-from quorum.training.precision import choose_speed
-from quorum.training.processes import share
-from quorum.training.records import Board, EnergyMeter
-from quorum.training.transfer import hold_still, take_weights
+from quorum.training.batches import BatchKey, Draw, Step, Steps, Stream
+from quorum.training.checkpoints import Checkpoint, list_checkpoints, save_checkpoint
+from quorum.training.monitoring import EnergyMeter, TensorBoardWriter
+from quorum.training.optimizers import learning_rate
+from quorum.training.precision import Speed, choose_speed
+from quorum.training.processes import ProcessGroup
+from quorum.training.records import CompileTrial
+from quorum.training.state import TrainerState
+from quorum.training.store import Store, Stores
+from quorum.training.task import AnyTask, Metrics
+from quorum.training.transfer import freeze_layers, load_pretrained
+from quorum.training.trial_steps import measure_compiling
 
 # ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
-EXPLODED = 1000.0
+_EXPLOSION_FACTOR = 1000.0
+# ASSUME: the decay is n / (9 + n) until `ema_decay` is reached, to forget the initial weights
+# (Polyak averaging with warm-up, as in TensorFlow's ExponentialMovingAverage).
+_AVERAGE_WARMUP = 9
 
 
-class ToldToEnd(Exception):
-    """A validation was interrupted because the job must end."""
+class Trainer:
+    """Trains a task's network, with a state that survives an interruption.
 
+    A task's `loss` and `training_step` use `predict`, `backward`, `update` and the attributes.
 
-class Run:
-    """One run: a task's network, its samples, and the state that survives an interruption.
-
-    `stores` are those of training and validation, `folder` is for checkpoints, `state` is one to
-    resume from, and `speed` overrides the plan's.
+    Attributes:
+        task: What is learned.
+        stores: The samples, on this process's device.
+        network: The network that is being trained.
+        predict: Runs `network` at `speed`.
+        optimizers: Those of `Task.build_optimizers`.
+        average: The moving average of the weights, which is validated and kept.
+        state: The progress so far.
+        seed: The seed of the batches.
+        got_sigterm: Whether this process was told to end.
+        must_stop: Whether any process of the run was; all agree on this after each step.
     """
 
-    def __init__(self, task, seed, *, stores, fabric, folder=None, state=None, speed=None):
-        self.task, self.settings, self.seed = task, task.settings, seed
-        self.fabric, self.folder, self.device = fabric, folder, fabric.device
-        self.stores = tuple(store.to(self.device) for store in stores)
-        self.speed = speed or choose_speed(self.settings["speed"], self.device.type)
-        self.network = task.build(seed, self.device.type).to(self.device)
-        if not state:
-            take_weights(self.network, self.settings, task.plan.get("num_channels"))
-        self.speed.guard(self.network)
-        self.predict = self.speed.predictor(self.speed.compiled(self.network))
-        self.optimizers = task.optimizers(self.network)
-        self.average = AveragedModel(self.network, multi_avg_fn=self.move_average)
-        self.average.n_averaged.fill_(1)  # the initial weights
-        self.state, self.compiling = State(), None
-        self.was_told = self.is_ending = False
-        if state:
-            self.restore(state)
-        self.earlier_s = self.state.spent_s
-        self.started = self.saved = time.monotonic()
+    def __init__(
+        self,
+        task: AnyTask,
+        stores: Stores,
+        group: ProcessGroup,
+        *,
+        checkpoint_folder: Path | None = None,
+        checkpoint: Checkpoint | None = None,
+        speed: Speed | None = None,
+    ) -> None:
+        """Build the network and its optimizers.
 
-    def train(self, *, workers: int = 0, board=None, until=float("inf")):
-        """Train until the last step, or `until`, an early stop, or SIGTERM; `board` is a folder."""
-        signal.signal(signal.SIGTERM, self.on_sigterm)
-        self.settle_compiling()
-        self.meter = EnergyMeter(self.device.type)
-        self.board = Board(None if self.fabric.global_rank else board, self.state.history)
+        Args:
+            task: What to learn.
+            stores: The samples.
+            group: The run's processes, from `processes.launch`.
+            checkpoint_folder: Where to save checkpoints; None to save none.
+            checkpoint: One to resume from.
+            speed: Overrides the block `speed`.
+        """
+        self.task = task
+        self.seed = task.run.seed
+        self.group = group
+        self.device = group.device
+        self.checkpoint_folder = checkpoint_folder
+        self.stores = Stores(stores.train.to(self.device), stores.validation.to(self.device))
+        self.speed = speed or choose_speed(self.settings.speed, self.device.type)
+
+        self.network = task.build_network(self.seed, self.device.type).to(self.device)
+        if checkpoint is None:
+            load_pretrained(self.network, self.settings, task.run.num_channels)
+        self.speed.guard_long_kernels(self.network)
+        self.predict = self.speed.predictor(self.speed.compile(self.network))
+        self.optimizers = task.build_optimizers(self.network)
+        self.average = AveragedModel(self.network, multi_avg_fn=self._move_average)
+        # The initial weights count as the first ones.
+        self.average.n_averaged.fill_(1)
+
+        self.state = TrainerState()
+        if checkpoint is not None:
+            self.load_state_dict(checkpoint)
+        self.compile_trial: CompileTrial | None = None
+        self.got_sigterm = False
+        self.must_stop = False
+        self.earlier_sessions_s = self.state.spent_s
+        self._started_s = time.monotonic()
+        self._saved_s = self._started_s
+        self._energy = EnergyMeter(self.device.type)
+        self._current_step = Step(0, [])
+
+    @property
+    def settings(self) -> TrainingConfig:
+        """The settings of the task."""
+        return self.task.settings
+
+    def fit(
+        self, *, workers: int = 0, tensorboard: Path | None = None, until_step: int | None = None
+    ) -> None:
+        """Train until the last step, an early stop, or SIGTERM, after which `must_stop` is set.
+
+        Args:
+            workers: Number of processes that read streamed samples.
+            tensorboard: A folder for the curves.
+            until_step: Return once this many steps are done.
+
+        Raises:
+            InputError: If the loss or a gradient explodes.
+        """
+        signal.signal(signal.SIGTERM, self._on_sigterm)
+        self._decide_on_compiling()
+        curves = TensorBoardWriter(tensorboard if self.group.is_main else None, self.state.history)
         if self.state.is_validation_due(self.settings):
-            self.validate()  # the previous job ended before or during this validation
-        steps = Steps(self.task, self.stores[0], self.seed, self.ranks, first=self.state.step)
-        for step, parts in progress(steps.loaded(workers), "training steps", len(steps)):
-            if self.is_ending or self.state.is_over(self.settings) or step >= until:
-                break
-            self.advance(step, parts)
-        self.board.close()
-
-    def advance(self, step: int, parts: list):
-        """Do one step, and then a checkpoint, validation or log entry if due."""
-        started, state = time.monotonic(), self.state
-        row = {"step": step + 1, "epoch": self.epoch_of(step), **self.do_step(step, parts)}
-        row |= {"learning_rate": learning_rate(self.settings, step)}
-        state.history.append(row | {"duration_s": time.monotonic() - started})
-        state.step = step + 1
-        age_s = time.monotonic() - self.saved
-        if state.is_checkpoint_due(self.settings, self.epoch_of(step + 1), age_s):
-            self.save()
-        is_validated = state.is_validation_due(self.settings)
-        if is_validated:
+            # The previous job ended before or during this validation.
             self.validate()
-        if is_validated or self.is_ending:
-            self.save()
-        self.board.add(state.history[-1])
 
-    def do_step(self, step: int, parts: list) -> dict:
-        """Do one update; return the task's numbers for the log."""
-        self.doing = step, parts
-        hold_still(self.network, self.settings, step)
-        for group in [group for one in self.optimizers for group in one.param_groups]:
-            group["lr"] = learning_rate(self.settings, step) * group.get("rate_factor", 1.0)
-        found = self.task.step(self, self.cut(step, parts))
+        steps = Steps(
+            self.task,
+            self.stores.train,
+            self.seed,
+            rank=self.group.rank,
+            world_size=self.group.world_size,
+            first=self.state.step,
+        )
+        for step in progress(steps.prefetch(workers), "training steps", len(steps)):
+            is_paused = until_step is not None and step.number >= until_step
+            if is_paused or self.must_stop or self.state.is_finished(self.settings):
+                break
+            self._train_and_record(step)
+            self._save_and_validate()
+            curves.add(self.state.history[-1])
+        curves.close()
+
+    def training_step(self, number: int, draws: list[tuple[Store, Draw]]) -> Metrics:
+        """Update the weights with the fields of a `Step`; return its losses over all processes."""
+        self._current_step = Step(number, draws)
+        freeze_layers(self.network, self.settings, number)
+        rate = learning_rate(self.settings, number)
+        for optimizer in self.optimizers:
+            for group in optimizer.param_groups:
+                group["lr"] = rate * group.get("rate_factor", 1.0)
+
+        losses = self.task.training_step(self, self.batches(self._current_step))
         self.average.update_parameters(self.network)
-        return dict(zip(found, self.agree(found.values()), strict=True))
+        return self._all_reduce(losses)
 
-    def cut(self, step: int, parts: list):
-        """Yield a step's batches one by one, and seed the network's randomness."""
-        for number, (store, draw) in enumerate(parts, step * len(parts)):
-            batch = self.task.cut(store.to(self.device), draw)
-            seeds = np.random.SeedSequence([self.seed, number, self.fabric.global_rank, DROPOUT])
-            seed_dropout(int(seeds.generate_state(1)[0]), self.device)
+    def batches(self, step: Step) -> Iterator[Any]:
+        """Yield a step's batches one by one, and seed the network's randomness for each."""
+        first_number = step.number * len(step.draws)
+        for number, (store, draw) in enumerate(step.draws, start=first_number):
+            batch = self.task.make_batch(store.to(self.device), draw)
+            key = BatchKey(self.seed, number, self.group.rank)
+            _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
             yield batch
 
-    def backward(self, loss) -> float:
-        """Add the gradients of one batch's loss; return the loss, which must be finite."""
-        value, history = float(loss.detach()), self.state.history
-        highest = EXPLODED * max(1.0, abs(history[0]["loss"])) if history else sys.float_info.max
-        if not abs(value) <= highest:
-            self.refuse("the loss", value)
-        (loss / self.settings["accumulate_batches"]).backward()
+    def backward(self, loss: Tensor) -> float:
+        """Add the gradients of one batch's loss, and return the loss.
+
+        Raises:
+            InputError: If the loss isn't finite, or has exploded.
+        """
+        value = float(loss.detach())
+        limit = sys.float_info.max
+        if self.state.history:
+            limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
+        # This comparison is also false for NaN.
+        if not abs(value) <= limit:
+            raise self._divergence_error("the loss", value)
+        torch.autograd.backward(loss / self.settings.accumulate_batches)
         return value
 
-    def update(self, optimizer):
-        """Update weights with their gradients, averaged over all processes; clear all gradients."""
-        weights = [w for group in optimizer.param_groups for w in group["params"]]
-        weights = [weight for weight in weights if weight.grad is not None]
-        share(self.fabric, [weight.grad for weight in weights])
-        most = self.settings["max_gradient_norm"] or torch.inf
-        norm = torch.nn.utils.clip_grad_norm_(weights, most)
+    def update(self, optimizer: Optimizer) -> None:
+        """Step an optimizer with its gradients, averaged over all processes; clear all gradients.
+
+        Raises:
+            InputError: If a gradient isn't finite.
+        """
+        weights = [
+            weight
+            for group in optimizer.param_groups
+            for weight in group["params"]
+            if weight.grad is not None
+        ]
+        self.group.all_reduce([weight.grad for weight in weights])
+        norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
         if not torch.isfinite(norm):
-            self.refuse("the gradient", float(norm))
+            raise self._divergence_error("the gradient", float(norm))
         optimizer.step()
-        for one in self.optimizers:
-            one.zero_grad()
+        self.zero_grad()
 
-    def move_average(self, averages: list, weights: list, num_averaged):
-        """Update the moving average of the weights."""
-        # ASSUME: n / (9 + n) until the decay is reached, to forget the initial weights (Polyak
-        # averaging with warm-up, as in TensorFlow's ExponentialMovingAverage).
-        decay = min(self.settings["ema_decay"], float(num_averaged / (9 + num_averaged)))
-        torch._foreach_lerp_(averages, weights, 1 - decay)
+    def zero_grad(self) -> None:
+        """Clear the gradients of all optimizers."""
+        for optimizer in self.optimizers:
+            optimizer.zero_grad()
 
-    def validate(self):
+    def validate(self) -> None:
         """Score the averaged weights, and keep them if they are the best so far.
 
         All processes use the first one's results, because GPUs may differ in the last digits. This
@@ -146,90 +222,129 @@ class Run:
         network = self.average.module.eval()
         predict = self.speed.predictor(network)
 
-        def answer(*inputs):
-            if self.was_told:
-                raise ToldToEnd
-            return predict(*inputs)
+        def predict_unless_preempted(inputs: Tensor, /, *more: Tensor) -> Tensor:
+            if self.got_sigterm:
+                raise Preempted
+            return predict(inputs, *more)
 
+        metrics: Metrics | None
         try:
             with torch.inference_mode():
-                found = self.task.validate(answer, self.stores[1])
-        except ToldToEnd:
-            found = None
-        found = self.fabric.broadcast(found)
-        self.agree()
-        if found is not None:
-            self.state.note(found, self.task.BEST, network)
+                metrics = self.task.validate(predict_unless_preempted, self.stores.validation)
+        except Preempted:
+            metrics = None
+        metrics = self.group.broadcast(metrics)
+        self._all_reduce({})
+        if metrics is not None:
+            self.state.record_validation(metrics, self.task.monitor, network)
 
-    def agree(self, values=()) -> list:
-        """Return the mean of numbers over all processes; a signal to end reaches all of them."""
-        numbers = torch.tensor([self.was_told, *values], dtype=torch.float64, device=self.device)
-        share(self.fabric, [numbers])
-        was_told, *values = numbers.tolist()
-        self.is_ending = was_told > 0  # no process may wait for another that has ended
-        return values
+    def save(self) -> None:
+        """Write a checkpoint, if there is a folder for it and this is the first process."""
+        self._saved_s = time.monotonic()
+        if self.checkpoint_folder is None or not self.group.is_main:
+            return
+        spent_j = self._energy.spent_j()
+        if spent_j is not None:
+            self.state.energy_j = (self.state.energy_j or 0.0) + spent_j
+        self.state.spent_s = self.earlier_sessions_s + time.monotonic() - self._started_s
+        save_checkpoint(self.checkpoint_folder, self.state.step, self.state_dict())
 
-    def refuse(self, what: str, value: float):
-        """Raise an InputError about a number that isn't finite or has become too large."""
-        step, parts = self.doing
-        names = {store.sample_id[k] for store, draw in parts for k in draw.sample.tolist()}
-        saved = list_checkpoints(self.folder) if self.folder else []  # a site's run has no folder
-        raise InputError(
-            f"{what} became {value} at step {step + 1} on the samples {', '.join(sorted(names))}",
-            "a finite number, and a loss that does not explode, at every step",
-            "lower optimizer.learning_rate or check these samples (last good checkpoint: "
-            f"{saved[0] if saved else 'none yet'})",
+    def state_dict(self) -> Checkpoint:
+        """Return everything that a resumed run needs."""
+        return {
+            "state": dict(vars(self.state)),
+            "network": self.network.state_dict(),
+            "average": self.average.state_dict(),
+            "optimizers": [optimizer.state_dict() for optimizer in self.optimizers],
+        }
+
+    def load_state_dict(self, checkpoint: Checkpoint) -> None:
+        """Restore what `state_dict` returned."""
+        self.state = TrainerState(**checkpoint["state"])
+        self.network.load_state_dict(checkpoint["network"])
+        self.average.load_state_dict(checkpoint["average"])
+        for optimizer, state_dict in zip(self.optimizers, checkpoint["optimizers"], strict=True):
+            optimizer.load_state_dict(state_dict)
+
+    def _train_and_record(self, step: Step) -> None:
+        started_s = time.monotonic()
+        losses = self.training_step(step.number, step.draws)
+        self.state.step = step.number + 1
+        self.state.history.append(
+            {
+                "step": self.state.step,
+                "epoch": self._epochs_before(step.number),
+                **losses,
+                "learning_rate": learning_rate(self.settings, step.number),
+                "duration_s": time.monotonic() - started_s,
+            }
         )
 
-    @property
-    def ranks(self) -> tuple:
-        """This process's rank, and the number of processes."""
-        return self.fabric.global_rank, self.fabric.world_size
+    def _save_and_validate(self) -> None:
+        """Do what is due after a step. Saving comes first, because a validation can take long."""
+        next_epoch = self._epochs_before(self.state.step)
+        age_s = time.monotonic() - self._saved_s
+        if self.state.is_checkpoint_due(self.settings, next_epoch, age_s):
+            self.save()
+        if self.state.is_validation_due(self.settings):
+            self.validate()
+            self.save()
+        elif self.must_stop:
+            self.save()
 
-    def epoch_of(self, step: int) -> int:
-        """Return how often all samples were visited before a step, from 0."""
-        size = self.settings["accumulate_batches"] * self.settings["batch_size"]
-        return step * size * self.fabric.world_size // len(self.stores[0])
+    def _epochs_before(self, step: int) -> int:
+        """Return how often all samples were visited before a step (from 0)."""
+        samples_per_step = self.settings.accumulate_batches * self.settings.batch_size
+        return step * samples_per_step * self.group.world_size // len(self.stores.train)
 
-    def settle_compiling(self):
-        """Compile the network if the plan allows it and a compiled step is faster."""
-        if self.settings["speed"]["is_compiled"] == "auto":
-            self.compiling = self.fabric.broadcast(measure_compiling(self))
-            self.speed.is_compiled = self.compiling["is_faster"]
-            self.predict = self.speed.predictor(self.speed.compiled(self.network))
+    def _all_reduce(self, metrics: Metrics) -> Metrics:
+        """Return the mean of metrics over all processes, and let all know of anyone's SIGTERM."""
+        values = [self.got_sigterm, *metrics.values()]
+        numbers = torch.tensor(values, dtype=torch.float64, device=self.device)
+        self.group.all_reduce([numbers])
+        share_with_sigterm, *means = numbers.tolist()
+        # No process may wait for another that has ended.
+        self.must_stop = share_with_sigterm > 0
+        return dict(zip(metrics, means, strict=True))
 
-    def on_sigterm(self, *_):
-        """Remember that the job must end: it finishes the step and writes a checkpoint."""
-        self.was_told = True
+    def _move_average(
+        self, averages: Sequence[Tensor], weights: Sequence[Tensor], num_averaged: Tensor | int
+    ) -> None:
+        warmup_decay = float(num_averaged / (_AVERAGE_WARMUP + num_averaged))
+        decay = min(self.settings.ema_decay, warmup_decay)
+        torch._foreach_lerp_(list(averages), list(weights), 1 - decay)
 
-    def save(self):
-        """Write everything that a resumed run needs; only in the first process."""
-        self.saved = time.monotonic()
-        if self.fabric.global_rank:
+    def _decide_on_compiling(self) -> None:
+        """Resolve `is_compiled: auto`: compile the network if a compiled step is faster."""
+        if self.settings.speed.is_compiled != "auto":
             return
-        if (spent_j := self.meter.spent_j()) is not None:
-            self.state.energy_j = (self.state.energy_j or 0.0) + spent_j
-        self.state.spent_s = self.earlier_s + time.monotonic() - self.started
-        save_checkpoint(self.folder, self.state.step, self.content())
+        self.compile_trial = self.group.broadcast(measure_compiling(self))
+        self.speed = replace(self.speed, is_compiled=self.compile_trial.is_faster)
+        self.predict = self.speed.predictor(self.speed.compile(self.network))
 
-    def content(self) -> dict:
-        """Return the content of a checkpoint."""
-        weights = {"network": self.network.state_dict(), "average": self.average.state_dict()}
-        weights["optimizers"] = [optimizer.state_dict() for optimizer in self.optimizers]
-        return {**vars(self.state), "weights": weights}
+    def _on_sigterm(self, *_: object) -> None:
+        # The loop finishes its step, and writes a checkpoint.
+        self.got_sigterm = True
 
-    def restore(self, state: dict):
-        """Restore the content of a checkpoint."""
-        weights = state["weights"]
-        self.state = State(**{key: value for key, value in state.items() if key != "weights"})
-        self.network.load_state_dict(weights["network"])
-        self.average.load_state_dict(weights["average"])
-        for optimizer, own in zip(self.optimizers, weights["optimizers"], strict=True):
-            optimizer.load_state_dict(own)
+    def _divergence_error(self, what: str, value: float) -> InputError:
+        sample_ids = {
+            store.sample_id[row]
+            for store, draw in self._current_step.draws
+            for row in draw.sample.tolist()
+        }
+        saved = list_checkpoints(self.checkpoint_folder) if self.checkpoint_folder else []
+        last_good = saved[0] if saved else "none yet"
+        return InputError(
+            f"{what} became {value} at step {self._current_step.number + 1} "
+            f"on the samples {', '.join(sorted(sample_ids))}",
+            "a finite number, and a loss that does not explode, at every step",
+            "lower optimizer.learning_rate or check these samples "
+            f"(last good checkpoint: {last_good})",
+        )
 
 
-def seed_dropout(seed: int, device):
-    """Seed a device's random numbers; torch.manual_seed takes milliseconds for those not in use."""
+def _seed_dropout(seed: int, device: torch.device) -> None:
+    """Seed only the device in use: `torch.manual_seed` takes milliseconds for the others."""
     torch.default_generator.manual_seed(seed)
     if device.type == "cuda":
         torch.cuda.manual_seed(seed)

@@ -34,7 +34,7 @@ TORCH_LOAD_ERRORS = (OSError, RuntimeError, ValueError, EOFError, pickle.Unpickl
 
 Weights: TypeAlias = dict[str, Tensor]
 """A network's state dict."""
-BaselineNumbers: TypeAlias = dict[str, float | list[float]]
+BaselineNumbers: TypeAlias = dict[str, float | list[float] | list[list[float]]]
 """The parameters of a baseline, by name."""
 
 _Calibration = TypeVar("_Calibration", bound=Calibration)
@@ -67,7 +67,7 @@ class TrainedModel:
 
     def create_task(self) -> AnyTask:
         """Return the task that it has learned."""
-        return self.settings.task.make_task(self.run)
+        return self.settings.task.create(self.run)
 
     def load_network(self, device: torch.device | str = "cpu") -> nn.Module:
         """Return the trained network on a device, in evaluation mode.
@@ -229,6 +229,6 @@ def _parse_model(content: Mapping[str, object]) -> TrainedModel:
 
     calibration = Calibration()
     if file.run.settings.method == "network":
-        task = file.run.settings.task.make_task(file.run)
+        task = file.run.settings.task.create(file.run)
         calibration = task.calibration_type().parse(file.calibration, "the calibration")
     return TrainedModel(file.run, file.weights, calibration, file.numbers, file.patients)

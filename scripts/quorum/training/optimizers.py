@@ -75,7 +75,7 @@ class Muon(AdamW):
             weight -= group["lr"] * (update + group["weight_decay"] * weight)
             # AdamW skips weights without a gradient.
             weight.grad = None
-        super().step()  # type: ignore[no-untyped-call]
+        super().step()
 
 
 def _orthogonalize(matrix: Tensor) -> Tensor:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 import torch
 from torch import Tensor
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, Preempted
 from quorum.training.devices import choose_device
 
 if TYPE_CHECKING:
@@ -106,6 +106,20 @@ def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
         )
         fabric.launch()
     return ProcessGroup(fabric.device, fabric)
+
+
+@contextlib.contextmanager
+def preempted_by_sigterm() -> Iterator[None]:
+    """Make SIGTERM raise `Preempted` in a block, until a trainer in it takes the signal over."""
+
+    def raise_preempted(*_: object) -> None:
+        raise Preempted
+
+    previous_handler = signal.signal(signal.SIGTERM, raise_preempted)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, previous_handler)
 
 
 @contextlib.contextmanager

@@ -1,62 +1,106 @@
-"""Start a network from pretrained weights: a file, a URL, an installed package, or the reader.
+"""Start a network from pretrained weights: a file, a URL, an installed package, or Quorum's own.
 
-All weights below `features` must fit, or all but the last layer in a network without `features`.
-Other weights are loaded if they fit. For a 3D network, 2D kernels are repeated along z (Carreira
-2017, arXiv 1705.07750). If the image has another number of channels, the first layer's kernels are
-averaged over them; what else the network sees, such as an outline, has no effect at first.
+All weights below `features` must fit, or all but the last layer in a network without `features`:
+that is the backbone. Other weights are loaded if they fit. For a 3D network, 2D kernels are
+repeated along z (Carreira 2017, arXiv 1705.07750). If the image has another number of channels, the
+first layer's kernels are averaged over them; what else the network sees, such as a mask, has no
+effect at first.
 
-The features of an encoder, or of the reader, become additional inputs of a network with other
-layers, so that any can start from them.
+The features of an encoder, or of Quorum's pretrained segmentation model, become additional inputs
+of a network with other layers, so that any network can start from them.
 """
 
 import importlib.util
 import zipfile
+from collections.abc import Collection, Iterable
 from pathlib import Path
+from typing import Any, NamedTuple
 
 import torch
+from torch import Tensor, nn
 
+from quorum.config.experiment import Experiment
+from quorum.config.network import NetworkConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_whole
 from quorum.core.logs import LOG
-from quorum.core.model_files import DAMAGED, PARTS, READER
-from quorum.core.plugs import NETWORKS
-from quorum.networks import complete_network
-from quorum.networks.blocks.joined import BESIDE
+from quorum.networks import FeatureSourceConfig
+from quorum.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODER_PREFIX
 from quorum.sources.transfers import HttpClient, TransferError
+from quorum.training.model_files import (
+    PRETRAINED_TASKS,
+    SCHEMA,
+    TORCH_LOAD_ERRORS,
+    Weights,
+    load_model,
+    pretrained_path,
+)
 
 # ASSUME: no network here has weights of more than 2 GB (ResNet-200 in 3D: 0.5 GB).
-MAX_BYTES = 2 << 30
-# What networks with an encoder's layers have in common with it.
-LAYERS = ("dimensions", "channels", "strides", "block")
-STALL_S = 60.0
+MAX_FILE_BYTES = 2 << 30
+
+_FEATURES_PREFIX = "features."
+_DOWNLOAD_STALL_S = 60.0
 
 
-def describe_start(settings: dict) -> tuple:
-    """Return the block of an encoder whose features become inputs, and digests of its patients."""
-    block = settings["start_from"]
-    if not block["weights"]:
-        return None, ()
-    content = read_content(find_start(settings))
-    encoder, own = content.get("settings", {}).get("network", {}), settings["network"]
-    is_encoder = encoder and getattr(NETWORKS.load(encoder["name"]), "IS_ENCODER", False)
-    if not (is_encoder and "strides" in encoder) and encoder.get("name") != "compact_unet":
-        return None, content.get("patients", ())
-    encoder, own = complete_network(encoder), complete_network(own)
-    is_same = all(own.get(key) == encoder.get(key) for key in LAYERS)
-    is_same &= is_encoder or own["name"] == encoder["name"]
-    is_painter = getattr(NETWORKS.load(own["name"]), "IS_PAINTER", False)
-    if encoder["dimensions"] != own["dimensions"] or (is_painter and not is_same):
-        raise InputError(f"{own['name']} can't start from the encoder {block['weights']}",
-                         "a network of the same dimensions that doesn't paint images",
-                         "change the network, or start_from.weights")  # fmt: skip
-    return None if is_same else encoder, content.get("patients", ())
+class StartingPoint(NamedTuple):
+    """What a run must know of its pretrained weights before it builds its network."""
+
+    encoder: NetworkConfig | None = None
+    """Their network, if its features become additional inputs of the run's own."""
+    patients: tuple[str, ...] = ()
+    """SHA-256 of the id of each patient that they learned from, if their file lists them."""
 
 
-def refuse_seen(seen, patients):
-    """Raise an InputError if patients that are to be scored have taught the encoder."""
-    if lost := {one for one in patients if sha256_text(str(one)) in seen}:
+def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
+    """Return an experiment with a file, if one is given, in place of its `start_from.weights`."""
+    if path is None:
+        return experiment
+    settings = experiment.settings
+    start_from = settings.start_from.replace(weights=str(path))
+    return experiment.replace(settings=settings.replace(start_from=start_from))
+
+
+def inspect_start(settings: TrainingConfig) -> StartingPoint:
+    """Return how a run uses the weights of `start_from`.
+
+    Raises:
+        InputError: If their file is wrong, or is an encoder that the network can't use.
+    """
+    if not settings.start_from.weights:
+        return StartingPoint()
+    path = find_start(settings)
+    if _load_file(path).get("schema") != SCHEMA:
+        return StartingPoint()
+    model = load_model(path)
+    source = model.settings.network
+    if not isinstance(source, FeatureSourceConfig):
+        return StartingPoint(patients=model.patients)
+
+    network = settings.network
+    shares_backbone = source.shares_backbone_with(network)
+    cannot_take_features = network.kind == "generator" and not shares_backbone
+    if cannot_take_features or source.dimensions != network.dimensions:
         raise InputError(
-            f"{len(lost)} of {len(set(patients))} held-out patients, such as {min(lost)}, were "
+            f"{network.name} can't start from the encoder {settings.start_from.weights}",
+            "a network of the same dimensions that doesn't generate images",
+            "change the network, or start_from.weights",
+        )
+    return StartingPoint(None if shares_backbone else source, model.patients)
+
+
+def check_unseen(patient_ids: Iterable[str], seen_digests: Collection[str]) -> None:
+    """Check that pretrained weights haven't learned from patients that a run will be scored on.
+
+    Raises:
+        InputError: If the SHA-256 of one of the ids is among `seen_digests`.
+    """
+    held_out = {str(patient_id) for patient_id in patient_ids}
+    leaked = {patient_id for patient_id in held_out if sha256_text(patient_id) in seen_digests}
+    if leaked:
+        raise InputError(
+            f"{len(leaked)} of {len(held_out)} held-out patients, such as {min(leaked)}, were "
             "among those that start_from.weights learned from",
             "weights that have seen none of them",
             "use the split of the study that made it, or train it again on this one; if these are "
@@ -64,125 +108,195 @@ def refuse_seen(seen, patients):
         )
 
 
-def take_weights(network, settings: dict, num_images: int | None = None):
-    """Load the weights of the block `start_from`, if any; the image has `num_images` channels."""
-    block, own = settings["start_from"], network.state_dict()
-    if not block["weights"]:
+def load_pretrained(
+    network: nn.Module, settings: TrainingConfig, num_image_channels: int | None = None
+) -> None:
+    """Load the weights of `start_from` into a network, if the settings name any.
+
+    Args:
+        network: The network of the settings.
+        settings: The experiment's settings.
+        num_image_channels: How many of the network's first inputs are the image; by default, all.
+
+    Raises:
+        InputError: If a weight of the backbone is missing or has another shape.
+    """
+    origin = settings.start_from.weights
+    if not origin:
         return
-    place = block["weights"]
-    given, taken, needed = read_weights(find_start(settings)), {}, trunk_of(own)
-    num_images = num_images or own[needed[0]].shape[1]
-    for name, value in own.items():
-        one = given.get(name, given.get(name.removeprefix("features.")))
-        if needed[0].startswith(BESIDE):
-            one = given.get(name.removeprefix(BESIDE)) if name in needed else None
-        if one is not None:
-            one = reshaped(one, value, num_images if name == needed[0] else None)
-        if one is not None and one.shape == value.shape:
-            taken[name] = one
-    if missing := [name for name in needed if name not in taken]:
+    pretrained = read_weights(find_start(settings))
+    initial = network.state_dict()
+    backbone = backbone_names(initial)
+    first_layer = backbone[0]
+    is_into_encoder = first_layer.startswith(ENCODER_PREFIX)
+
+    loaded = {}
+    for name in backbone if is_into_encoder else initial:
+        weight = _find_weight(pretrained, name.removeprefix(ENCODER_PREFIX))
+        if weight is None:
+            continue
+        weight = _inflate(weight, initial[name])
+        if name == first_layer:
+            weight = _adapt_input_channels(weight, initial[name], num_image_channels)
+        if weight.shape == initial[name].shape:
+            loaded[name] = weight
+
+    if missing := [name for name in backbone if name not in loaded]:
         raise InputError(
-            f"{len(needed) - len(missing)} of {len(needed)} weights in {place} fit the network "
-            f"{settings['network']['name']} (the first mismatch: {missing[0]})",
+            f"{len(backbone) - len(missing)} of {len(backbone)} weights in {origin} fit the "
+            f"network {settings.network.name} (the first mismatch: {missing[0]})",
             "weights of the same network, with the same names and shapes",
             "correct start_from.weights, or the network's keys",
         )
-    network.load_state_dict(taken, strict=False)
-    LOG.info("starting from %d of %d weights in %s", len(taken), len(own), place)
+    network.load_state_dict(loaded, strict=False)
+    LOG.info("starting from %d of %d weights in %s", len(loaded), len(initial), origin)
 
 
-def trunk_of(names) -> list:
-    """Return the names of the pretrained weights: the features, or all but the last layer."""
-    names = [name for name in names if not name.startswith("clinical.")]
-    last = names[-1].rpartition(".")[0]
-    beside = [name for name in names if name.startswith(f"{BESIDE}features.")]
-    features = beside or [name for name in names if name.startswith("features.")]
-    return features or [name for name in names if name.rpartition(".")[0] != last]
-
-
-def hold_still(network, settings: dict, step: int):
-    """Freeze the pretrained layers, with their batch statistics, for the first `frozen_steps`."""
-    block = settings["start_from"]
-    if not block["weights"] or not block["frozen_steps"]:
+def freeze_layers(network: nn.Module, settings: TrainingConfig, step: int) -> None:
+    """Freeze the backbone, with its batch statistics, if `step` is among the `frozen_steps`."""
+    start_from = settings.start_from
+    if not start_from.weights or not start_from.frozen_steps:
         return
-    is_free, modules = step >= block["frozen_steps"], dict(network.named_modules())
-    for name in trunk_of(network.state_dict()):
-        module = modules[name.rpartition(".")[0]].train(is_free)
-        for weight in module.parameters(recurse=False):
-            weight.requires_grad_(is_free)
+    is_trainable = step >= start_from.frozen_steps
+    modules = dict(network.named_modules())
+    for name in backbone_names(network.state_dict()):
+        module = modules[_layer_of(name)]
+        module.train(is_trainable)
+        for parameter in module.parameters(recurse=False):
+            parameter.requires_grad_(is_trainable)
 
 
-def reshaped(given, own, num_images: int | None):
-    """Return a kernel inflated to 3D and, in the first layer, for the number of image channels."""
-    if given.ndim == 4 and own.ndim == 5:
-        given = given[:, :, None].expand(-1, -1, own.shape[2], -1, -1) / own.shape[2]
-    if num_images and given.ndim == own.ndim > 1 and given.shape != own.shape:
-        if given.shape[1] != num_images:
-            given = given.sum(1, keepdim=True).expand(-1, num_images, *given.shape[2:]) / num_images
-        others = given.new_zeros(len(given), own.shape[1] - num_images, *given.shape[2:])
-        given = torch.cat([given, others], 1)
-    return given
+def backbone_names(weight_names: Iterable[str]) -> list[str]:
+    """Return the weights that are pretrained: the features, or else all but the last layer."""
+    names = [name for name in weight_names if not name.startswith(CLINICAL_PREFIX)]
+    for prefix in (ENCODER_PREFIX + _FEATURES_PREFIX, _FEATURES_PREFIX):
+        if features := [name for name in names if name.startswith(prefix)]:
+            return features
+    last_layer = _layer_of(names[-1])
+    return [name for name in names if _layer_of(name) != last_layer]
 
 
-def find_start(settings: dict) -> Path:
-    """Return the file that `start_from` names; for `reader`, its part with the same network.
+def find_start(settings: TrainingConfig) -> Path:
+    """Return the file that `start_from` names.
 
-    Any other network gets the features of its outlines.
+    For `pretrained`, that is Quorum's model for the same task if it has the same network. Any
+    other network gets the features of the segmentation model.
+
+    Raises:
+        InputError: See `find_file`.
     """
-    block = settings["start_from"]
-    if block["weights"] != "reader":
-        return find_file(block["weights"], block["sha256"])
-    path = READER / f"{PARTS.get(settings['task']['name'], 'outline')}.pt"
-    blocks = read_content(path)["settings"]["network"], settings["network"]
-    theirs, ours = map(complete_network, blocks)
-    return path if theirs == ours else READER / "outline.pt"
+    start_from = settings.start_from
+    if start_from.weights != "pretrained":
+        return find_file(start_from.weights or "", start_from.sha256)
+    if settings.task.name in PRETRAINED_TASKS:
+        path = pretrained_path(settings.task.name)
+        if load_model(path).settings.network.to_dict() == settings.network.to_dict():
+            return path
+    return pretrained_path("segmentation")
 
 
-def find_file(place: str, digest: str | None) -> Path:
-    """Return the checked file of a path, a URL, or `package:<name>/<path in it>`."""
-    if place.startswith(("http://", "https://")):
-        if not digest:
-            raise InputError(f"{place} has no SHA-256", "a checksum", "set start_from.sha256")
-        path = Path(torch.hub.get_dir(), "checkpoints", digest)
-        if not path.is_file():
-            fix = "download the file and set start_from.weights to its path"
-            with write_whole(path, is_shared=True) as temporary:
-                with reading("start_from.weights", "a file of weights", fix, TransferError):
-                    HttpClient(STALL_S).fetch(place, temporary, limit=MAX_BYTES)
-                check_file(temporary, digest, place)
-    elif place.startswith("package:"):
-        package, _, inner = place.removeprefix("package:").partition("/")
-        spec = importlib.util.find_spec(package)
-        path = Path(spec.origin).parent / inner if spec else Path(inner)
+def find_file(origin: str, sha256: str | None) -> Path:
+    """Return the checked file of a path, a URL, or `package:<name>/<path in it>`.
+
+    Raises:
+        InputError: If it is missing, too large when unpacked, or has another digest.
+    """
+    if origin.startswith(("http://", "https://")):
+        path = _download(origin, sha256)
+    elif origin.startswith("package:"):
+        path = _file_in_package(origin.removeprefix("package:"))
     else:
-        path = Path(place)
-    check_file(path, digest, place)
+        path = Path(origin)
+    _check_file(path, sha256, origin)
     return path
 
 
-def check_file(path: Path, digest: str | None, place: str):
-    """Raise an InputError if a file is missing, too large (unpacked), or has another digest."""
-    size = path.stat().st_size if path.is_file() else 0
-    if size and zipfile.is_zipfile(path):
-        size = sum(member.file_size for member in zipfile.ZipFile(path).infolist())
-    if not 0 < size <= MAX_BYTES:
-        raise InputError(f"{place} is missing or has a wrong size ({size} bytes)",
-                         f"a file of weights with at most {MAX_BYTES} bytes",
-                         "correct start_from.weights, or install the package")  # fmt: skip
-    if digest and (found := sha256_file(path)) != digest:
-        raise InputError(f"{place} has the SHA-256 {found}", digest, "download the file again")
+def read_weights(path: Path) -> Weights:
+    """Return the tensors of a state dict, of a checkpoint that holds one, or of a `model.pt`."""
+    content = _load_file(path)
+    state_dict = content.get("state_dict", content.get("weights", content))
+    # DataParallel prefixes all names.
+    return {
+        name.removeprefix("module."): value
+        for name, value in state_dict.items()
+        if isinstance(value, Tensor)
+    }
 
 
-def read_weights(path: Path) -> dict:
-    """Return the tensors in a state dict, or in a model.pt of train_model, by name."""
-    content = read_content(path)
-    content = content.get("state_dict", content.get("weights", content))
-    tensors = {name: value for name, value in content.items() if torch.is_tensor(value)}
-    return {name.removeprefix("module."): value for name, value in tensors.items()}
+def _layer_of(weight_name: str) -> str:
+    return weight_name.rpartition(".")[0]
 
 
-def read_content(path: Path) -> dict:
-    """Return what a file of weights holds."""
+def _find_weight(pretrained: Weights, name: str) -> Tensor | None:
+    """Return a weight by its name here; a published backbone's names lack the prefix."""
+    return pretrained.get(name, pretrained.get(name.removeprefix(_FEATURES_PREFIX)))
+
+
+def _inflate(kernel: Tensor, target: Tensor) -> Tensor:
+    """Return a 2D kernel repeated along z, if the target is a 3D one."""
+    if (kernel.ndim, target.ndim) != (4, 5):
+        return kernel
+    depth = target.shape[2]
+    return kernel[:, :, None].expand(-1, -1, depth, -1, -1) / depth
+
+
+def _adapt_input_channels(kernel: Tensor, target: Tensor, num_image_channels: int | None) -> Tensor:
+    """Return a first layer's kernel for the target's inputs: the image's channels, then zeros."""
+    if kernel.shape == target.shape or kernel.ndim != target.ndim or kernel.ndim < 2:
+        return kernel
+    num_inputs = target.shape[1]
+    num_channels = num_image_channels or num_inputs
+    spatial_shape = kernel.shape[2:]
+    if kernel.shape[1] != num_channels:
+        kernel = kernel.sum(1, keepdim=True).expand(-1, num_channels, *spatial_shape) / num_channels
+    zeros = kernel.new_zeros((len(kernel), num_inputs - num_channels, *spatial_shape))
+    return torch.cat([kernel, zeros], 1)
+
+
+def _download(url: str, sha256: str | None) -> Path:
+    if not sha256:
+        raise InputError(f"{url} has no SHA-256", "a checksum", "set start_from.sha256")
+    path = Path(torch.hub.get_dir(), "checkpoints", sha256)
+    if path.is_file():
+        return path
+    fix = "download the file and set start_from.weights to its path"
+    with write_whole(path, is_shared=True) as temporary:
+        with reading("start_from.weights", "a file of weights", fix, TransferError):
+            HttpClient(_DOWNLOAD_STALL_S).fetch(url, temporary, limit=MAX_FILE_BYTES)
+        _check_file(temporary, sha256, url)
+    return path
+
+
+def _file_in_package(package_and_path: str) -> Path:
+    package, _, inner_path = package_and_path.partition("/")
+    spec = importlib.util.find_spec(package)
+    if spec is None or spec.origin is None:
+        return Path(inner_path)
+    return Path(spec.origin).parent / inner_path
+
+
+def _check_file(path: Path, sha256: str | None, origin: str) -> None:
+    size = _unpacked_size(path)
+    if not 0 < size <= MAX_FILE_BYTES:
+        raise InputError(
+            f"{origin} is missing or has a wrong size ({size} bytes)",
+            f"a file of weights with at most {MAX_FILE_BYTES} bytes",
+            "correct start_from.weights, or install the package",
+        )
+    if sha256 and (actual := sha256_file(path)) != sha256:
+        raise InputError(f"{origin} has the SHA-256 {actual}", sha256, "download the file again")
+
+
+def _unpacked_size(path: Path) -> int:
+    if not path.is_file():
+        return 0
+    if not zipfile.is_zipfile(path):
+        return path.stat().st_size
+    with zipfile.ZipFile(path) as archive:
+        return sum(member.file_size for member in archive.infolist())
+
+
+def _load_file(path: Path) -> dict[str, Any]:
     expected = "a file that torch.load reads with weights_only=True"
-    with reading(path, expected, "correct start_from.weights", (*DAMAGED, TypeError)):
+    with reading(path, expected, "correct start_from.weights", (*TORCH_LOAD_ERRORS, TypeError)):
         return dict(torch.load(path, weights_only=True, map_location="cpu"))

@@ -97,4 +97,4 @@ def _start_worker(_worker_id: int) -> None:
 def _reduce_tensor(tensor: Tensor) -> Any:
     if tensor.nbytes < _MIN_SHARED_BYTES:
         return torch.from_numpy, (tensor.numpy(),)
-    return reduce_tensor(tensor)  # type: ignore[no-untyped-call]
+    return reduce_tensor(tensor)

@@ -1,108 +1,174 @@
-"""Evidence for inverted scales of lobulation and spiculation in LIDC-IDRI's early cases."""
+"""Evidence for inverted scales of lobulation and spiculation in LIDC-IDRI's early cases.
+
+Source: TCIA's LIDC-IDRI page, doi 10.7937/k9/tcia.2015.lo9ql9sx.
+"""
+
+from collections.abc import Iterable
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import interval
 from quorum.core.table_schemas import column_names
 
 # ASSUME: TCIA's first 399 cases are the patients up to LIDC-IDRI-0399 (its page gives their number,
 # not their names)
-NUM_EARLY = 399
-PRIOR = 100 / 399  # TCIA's page: approximately 100 of them
-RATINGS = ("lobulation", "spiculation")
-SUSPECT_ABOVE = 0.95
-PSEUDO_COUNT = 0.5
+_NUM_EARLY = 399
+# TCIA's page: approximately 100 of them.
+_PRIOR = 100 / _NUM_EARLY
+_AFFECTED_RATINGS = ("lobulation", "spiculation")
+_NUM_LEVELS = 5
+_MIN_SUSPECT_PROBABILITY = 0.95
+# Added to each count, so that no combination of ratings is impossible.
+_PSEUDO_COUNT = 0.5
+_MIN_CORRELATED = 3
 
 
-def is_early(patient_ids) -> np.ndarray:
-    """Return which patients are among the first 399; other ids are never early."""
-    numbers = pd.Series(list(patient_ids), dtype=str).str.extract(r"LIDC-IDRI-(\d{4})$")[0]
-    return (pd.to_numeric(numbers).fillna(NUM_EARLY + 1) <= NUM_EARLY).to_numpy(bool)
+class _Statistic(NamedTuple):
+    """A row of the table `inverted_summary`."""
+
+    statistic: str
+    rating: str | None
+    value: float
+    note: str
+    low: float = np.nan
+    high: float = np.nan
 
 
 def inverted_cases(nodules: pd.DataFrame) -> pd.DataFrame:
-    """Return the table inverted_cases: one row per series with rated nodules.
+    """Return the table `inverted_cases`: how likely each series with rated nodules is inverted.
 
-    A nodule's readers are not independent, so each nodule counts once, with its medians.
+    The readers of a nodule are not independent, so each row of the table `nodules` counts once,
+    with its medians.
     """
-    names = [f"{rating}_median" for rating in (*RATINGS, "malignancy")]
-    rated = nodules.dropna(subset=names)
-    places = [np.clip(np.rint(rated[name].to_numpy(float)), 1, 5).astype(int) - 1 for name in names]
+    rated = nodules.dropna(subset=["lobulation_median", "spiculation_median", "malignancy_median"])
+    lobulation = _level_indices(rated["lobulation_median"])
+    spiculation = _level_indices(rated["spiculation_median"])
+    malignancy = _level_indices(rated["malignancy_median"])
     early = is_early(rated["patient_id"])
-    frequencies = joint_frequencies(*[place[~early] for place in places])
-    lobulation, spiculation, malignancy = places
-    upright = frequencies[malignancy, lobulation, spiculation]
-    mirrored = frequencies[malignancy, 4 - lobulation, 4 - spiculation]
-    frame = rated[["series_uid", "patient_id"]].assign(
+
+    upright = joint_frequencies(lobulation[~early], spiculation[~early], malignancy[~early])
+    inverted = upright[:, ::-1, ::-1]
+    observed = (malignancy, lobulation, spiculation)
+    by_nodule = rated[["series_uid", "patient_id"]].assign(
         is_early=early,
-        ratio=np.log(mirrored) - np.log(upright),
-        mean_lobulation=lobulation + 1,
-        mean_spiculation=spiculation + 1,
+        log_ratio=np.log(inverted[observed]) - np.log(upright[observed]),
+        lobulation=lobulation + 1,
+        spiculation=spiculation + 1,
     )
-    cases = frame.groupby(["patient_id", "series_uid"], as_index=False).agg(
+    cases = by_nodule.groupby(["patient_id", "series_uid"], as_index=False).agg(
         is_early=("is_early", "first"),
-        num_nodules=("ratio", "size"),
-        mean_lobulation=("mean_lobulation", "mean"),
-        mean_spiculation=("mean_spiculation", "mean"),
-        log_likelihood_ratio=("ratio", "sum"),
+        num_nodules=("log_ratio", "size"),
+        mean_lobulation=("lobulation", "mean"),
+        mean_spiculation=("spiculation", "mean"),
+        log_likelihood_ratio=("log_ratio", "sum"),
     )
-    odds = cases["log_likelihood_ratio"] + np.log(PRIOR / (1 - PRIOR))
-    cases["probability"] = 1 / (1 + np.exp(-odds.astype(float)))
-    cases["is_suspect"] = cases["probability"] > SUSPECT_ABOVE
-    numbers = ["mean_lobulation", "mean_spiculation", "log_likelihood_ratio", "probability"]
-    return cases[column_names("inverted_cases")].round(dict.fromkeys(numbers, 6))
+    log_odds = cases["log_likelihood_ratio"] + np.log(_PRIOR / (1 - _PRIOR))
+    cases["probability"] = 1 / (1 + np.exp(-log_odds.astype(float)))
+    cases["is_suspect"] = cases["probability"] > _MIN_SUSPECT_PROBABILITY
+    return cases[column_names("inverted_cases")].round(6)
 
 
-def joint_frequencies(lobulation, spiculation, malignancy) -> np.ndarray:
-    """Return the frequency of each pair of ratings given malignancy: (5, 5, 5), sums of 1."""
-    counts = np.full((5, 5, 5), PSEUDO_COUNT)
-    np.add.at(counts, (malignancy, lobulation, spiculation), 1)
-    return counts / counts.sum(axis=(1, 2), keepdims=True)
+def inverted_summary(
+    annotations: pd.DataFrame, cases: pd.DataFrame, *, resamples: int, seed: int
+) -> pd.DataFrame:
+    """Return the table `inverted_summary`.
 
-
-def inverted_summary(annotations: pd.DataFrame, cases: pd.DataFrame, *, resamples: int, seed: int):
-    """Return the table inverted_summary."""
-    draws = {"resamples": resamples, "seed": seed}
+    Args:
+        annotations: Table `annotations`.
+        cases: The result of `inverted_cases`.
+        resamples: Bootstrap resamples of the patients.
+        seed: Seed of the bootstrap.
+    """
     early = is_early(annotations["patient_id"])
     rows = []
-    for rating in RATINGS:
-        value, low, high = mixture_share(annotations, rating, early, draws)
-        note = "fraction of early cases on an inverted scale; negative: fewer fives than later"
-        rows.append(("inverted_share_of_early", rating, value, low, high, note))
-        for label, part in (("early", early), ("later", ~early)):
-            # Spearman's correlation is positive for a normal scale.
-            values = annotations.loc[part, [rating, "malignancy"]].astype(float)
-            value = values.corr(method="spearman").iloc[0, 1] if len(values) > 2 else np.nan
-            note = "Spearman with malignancy; an inverted scale would change its sign"
-            rows.append((f"correlation_{label}", rating, float(value), np.nan, np.nan, note))
-    for label, part in (("early", cases["is_early"]), ("later", ~cases["is_early"])):
-        found, size = int(cases.loc[part, "is_suspect"].sum()), int(part.sum())
-        note = f"{found} of {size} series with a probability above {SUSPECT_ABOVE}"
-        value = found / size if size else np.nan
-        rows.append((f"suspect_share_{label}", None, value, np.nan, np.nan, note))
-    frame = pd.DataFrame(rows, columns=column_names("inverted_summary"))
-    return frame.round(dict.fromkeys(("value", "low", "high"), 6))
+    for rating in _AFFECTED_RATINGS:
+        rows.append(_mixture_estimate(annotations, rating, resamples=resamples, seed=seed))
+        rows.append(_correlation(annotations[early], rating, "early"))
+        rows.append(_correlation(annotations[~early], rating, "later"))
+    rows.append(_suspect_share(cases[cases["is_early"]], "early"))
+    rows.append(_suspect_share(cases[~cases["is_early"]], "later"))
+    return pd.DataFrame(rows)[column_names("inverted_summary")].round(6)
 
 
-def mixture_share(annotations, rating: str, early: np.ndarray, draws: dict) -> tuple:
-    """Return the fraction of inverted cases among the early ones, with its interval.
+def is_early(patient_ids: Iterable[str]) -> BoolArray:
+    """Return which patients are among the first 399. Ids of other collections never are."""
+    numbers = pd.Series(list(patient_ids), dtype=str).str.extract(r"LIDC-IDRI-(\d{4})$")[0]
+    return np.asarray(pd.to_numeric(numbers).fillna(np.inf) <= _NUM_EARLY, bool)
 
-    If a fraction f of the cases is inverted, the fraction of fives is (1 - f) p5 + f p1, where p1
-    and p5 are the later cases' fractions of ones and fives.
+
+def joint_frequencies(
+    lobulation: IntArray, spiculation: IntArray, malignancy: IntArray
+) -> FloatArray:
+    """Return P(lobulation, spiculation | malignancy), (5, 5, 5), with malignancy first.
+
+    The arguments are levels counted from 0, (nodules,).
     """
-    values = annotations[rating].to_numpy(dtype=float, na_value=np.nan)
-    rated = np.isfinite(values)
-    ones, fives = values == 1, values == 5
-    terms = [early & rated, early & fives, ~early & rated, ~early & ones, ~early & fives]
-    terms = np.column_stack(terms).astype(float)
-    value = float(share_of_sums(terms.sum(axis=0)))
-    return (value, *interval(terms, annotations["patient_id"], share_of_sums, **draws))
+    counts = np.full((_NUM_LEVELS, _NUM_LEVELS, _NUM_LEVELS), _PSEUDO_COUNT)
+    np.add.at(counts, (malignancy, lobulation, spiculation), 1)
+    frequencies: FloatArray = counts / counts.sum(axis=(1, 2), keepdims=True)
+    return frequencies
 
 
-def share_of_sums(sums: np.ndarray) -> np.ndarray:
-    """Return f from summed counts: early, early fives, later, later ones, later fives."""
-    num_early, early_fives, num_later, later_ones, later_fives = np.moveaxis(sums, -1, 0)
+def inverted_share(counts: FloatArray) -> FloatArray:
+    """Return the share f of the early ratings that are on an inverted scale.
+
+    Their share of fives is then (1 - f) p5 + f p1, where p1 and p5 are the shares of ones and of
+    fives among the later ratings.
+
+    Args:
+        counts: Numbers of ratings, (..., 5): early, early fives, later, later ones, later fives.
+    """
+    num_early, early_fives, num_later, later_ones, later_fives = np.moveaxis(counts, -1, 0)
     with np.errstate(invalid="ignore", divide="ignore"):
-        ones, fives = later_ones / num_later, later_fives / num_later
-        return (early_fives / num_early - fives) / (ones - fives)
+        p1 = later_ones / num_later
+        p5 = later_fives / num_later
+        share: FloatArray = (early_fives / num_early - p5) / (p1 - p5)
+    return share
+
+
+def _level_indices(medians: pd.Series) -> IntArray:
+    levels: IntArray = np.clip(np.rint(medians.to_numpy(float)), 1, _NUM_LEVELS).astype(int)
+    return levels - 1
+
+
+def _mixture_estimate(
+    annotations: pd.DataFrame, rating: str, *, resamples: int, seed: int
+) -> _Statistic:
+    values = annotations[rating].to_numpy(dtype=float, na_value=np.nan)
+    patient_ids = annotations["patient_id"]
+    early = is_early(patient_ids)
+    is_rated = np.isfinite(values)
+    counts = np.column_stack(
+        [
+            early & is_rated,
+            early & (values == 5),
+            ~early & is_rated,
+            ~early & (values == 1),
+            ~early & (values == 5),
+        ]
+    ).astype(float)
+    value = float(inverted_share(counts.sum(axis=0)))
+    low, high = interval(counts, patient_ids, inverted_share, resamples=resamples, seed=seed)
+    note = "fraction of early cases on an inverted scale; negative: fewer fives than later"
+    return _Statistic("inverted_share_of_early", rating, value, note, low, high)
+
+
+def _correlation(annotations: pd.DataFrame, rating: str, period: str) -> _Statistic:
+    value = np.nan
+    if len(annotations) >= _MIN_CORRELATED:
+        pairs = annotations[[rating, "malignancy"]].astype(float)
+        value = float(pairs.corr(method="spearman").iloc[0, 1])
+    note = "Spearman with malignancy; an inverted scale would change its sign"
+    return _Statistic(f"correlation_{period}", rating, value, note)
+
+
+def _suspect_share(cases: pd.DataFrame, period: str) -> _Statistic:
+    num_suspect = int(cases["is_suspect"].sum())
+    value = num_suspect / len(cases) if len(cases) else np.nan
+    note = (
+        f"{num_suspect} of {len(cases)} series with a probability above {_MIN_SUSPECT_PROBABILITY}"
+    )
+    return _Statistic(f"suspect_share_{period}", None, value, note)

@@ -1,44 +1,75 @@
-"""Parse one XML file of LIDC-IDRI into plain tuples: message, sessions, nodules, points.
+"""Parse one XML file of LIDC-IDRI: a message holds reading sessions, which hold marks.
 
 The file is untrusted: document types, and thus all entities, are refused before the tree is built,
 and depth is limited, as size is by `xml_files`. (defusedxml does the same with Python callbacks,
 which takes twice as long for the collection's 5.4 million elements.)
-Source: the LIDC XML schema, http://www.nih.gov; Armato et al. 2011, doi 10.1118/1.3528204.
+
+Source: the LIDC XML schema; Armato et al. 2011, doi 10.1118/1.3528204.
 """
 
 import re
-import xml.etree.ElementTree as ElementTree
-from typing import NamedTuple
+from collections.abc import Sequence
+from typing import NamedTuple, NoReturn
+from xml.etree import ElementTree
+from xml.etree.ElementTree import Element
 from xml.parsers import expat
 
 from quorum.core.errors import reading
-from quorum.datasets.lidc.ratings import RATINGS
-from quorum.images.contours import Contour
+from quorum.datasets.lidc.ratings import RATINGS, lidc_name
 
-NAMESPACE = "{http://www.nih.gov}"
-READ, CHEST_FILM = "LidcReadMessage", "IdriReadMessage"
-MAX_DEPTH = 16  # the collection's depth is 6
+CT_ROOT = "LidcReadMessage"
+_CHEST_FILM_ROOT = "IdriReadMessage"
+_NAMESPACE = "{http://www.nih.gov}"
+
+# The collection's files are 6 levels deep.
+_MAX_DEPTH = 16
 # No CT of the collection has more than 1024 rows; far larger numbers would only waste memory.
-MAX_PIXEL = 8192
-MAX_POINTS = 4096  # the longest outline of the collection has 373
-NUMBER = re.compile(r"[+-]?\d+")
-INVALID = (expat.ExpatError, ElementTree.ParseError, ValueError, LookupError)
-TAG_OF = {"internal_structure": "internalStructure"}
+_MAX_PIXEL_INDEX = 8192
+# The longest contour of the collection has 373.
+_MAX_POINTS = 4096
+_MAX_ABS_Z_MM = 1e5
+
+_INTEGER = re.compile(r"[+-]?\d+")
+_PARSE_ERRORS = (expat.ExpatError, ElementTree.ParseError, ValueError, LookupError)
 
 
-class Mark(NamedTuple):
+class Roi(NamedTuple):
+    """A contour or a point as the file has it. Tuples make equal ones compare equal."""
+
+    z_mm: float
+    is_inclusion: bool
+    rows: tuple[int, ...]
+    columns: tuple[int, ...]
+
+
+class UnreadableRoi(NamedTuple):
+    """A `roi` that can't be used: why, and its z as the file spells it."""
+
+    reason: str
+    z_text: str
+
+
+class XmlMark(NamedTuple):
     """One `unblindedReadNodule` or `nonNodule` of a session.
 
-    `position` numbers a session's marks of one kind from 1, in the file's order. `ratings` are
-    integers, or texts that are no numbers, by the names of RATINGS; empty if the reader gave none.
-    `outlines` has an Contour, or why there is none and its z, for each `roi`.
+    Attributes:
+        is_nodule: Whether it is the first of the two.
+        position: Its number among the session's marks of that element, from 1.
+        mark_id: The name that the reader gave it.
+        ratings: By name; a text if it is no integer. Empty if the reader gave none.
+        rois: Its contours or points.
     """
 
     is_nodule: bool
     position: int
     mark_id: str
-    ratings: dict
-    outlines: tuple
+    ratings: dict[str, int | str]
+    rois: tuple[Roi | UnreadableRoi, ...]
+
+    @property
+    def readable_rois(self) -> list[Roi]:
+        """Those of the `rois` that could be read."""
+        return [roi for roi in self.rois if isinstance(roi, Roi)]
 
 
 class Session(NamedTuple):
@@ -46,105 +77,126 @@ class Session(NamedTuple):
 
     number: int
     reader: str
-    marks: tuple
+    marks: tuple[XmlMark, ...]
 
 
 class Message(NamedTuple):
-    """One file: name, root (local name), series_uid, message_uid, sessions, and why it's unused."""
+    """One XML file.
+
+    Attributes:
+        name: The file's name.
+        root: The name of its root element.
+        message_uid: The UID of the file itself.
+        series_uid: The series that was read.
+        sessions: The reading sessions.
+        reason: Empty for the reading of a CT series. Otherwise it has no sessions, and this says
+            why: `chest_film`, `unknown_root`, `unknown_namespace` or `no_series_uid`.
+    """
 
     name: str
     root: str
-    series_uid: str
     message_uid: str
-    sessions: tuple
-    reason: str
+    series_uid: str = ""
+    sessions: tuple[Session, ...] = ()
+    reason: str = ""
 
 
-def parse_message(name: str, data: bytes) -> Message:
-    """Return one XML file as a Message.
+def parse_message(name: str, content: bytes) -> Message:
+    """Parse one XML file.
 
-    Its reason is empty for a CT reading with a series; otherwise `chest_film`, `unknown_root`,
-    `unknown_namespace` or `no_series_uid`, without sessions.
+    Raises:
+        InputError: If it isn't well-formed, declares a document type, or is nested too deeply.
     """
-    root = safe_tree(name, data)
-    local = root.tag.rpartition("}")[2]
-    message = Message(name, local, "", root.get("uid", ""), (), "")
-    if local == CHEST_FILM:
+    root = _parse_safely(name, content)
+    root_name = root.tag.rpartition("}")[2]
+    message = Message(name, root_name, message_uid=root.get("uid", ""))
+    if root_name == _CHEST_FILM_ROOT:
         return message._replace(reason="chest_film")
-    if local != READ:
+    if root_name != CT_ROOT:
         return message._replace(reason="unknown_root")
-    if root.tag != NAMESPACE + local:
+    if root.tag != _NAMESPACE + root_name:
         return message._replace(reason="unknown_namespace")
-    series_uid = text_of(root, "ResponseHeader/SeriesInstanceUid")
+    series_uid = _text_at(root, "ResponseHeader/SeriesInstanceUid")
     if not series_uid:
         return message._replace(reason="no_series_uid")
-    found = enumerate(root.findall(f"{NAMESPACE}readingSession"), 1)
-    sessions = tuple(parse_session(number, element) for number, element in found)
+    numbered_elements = enumerate(_children(root, "readingSession"), start=1)
+    sessions = tuple(_parse_session(number, element) for number, element in numbered_elements)
     return message._replace(series_uid=series_uid, sessions=sessions)
 
 
-def safe_tree(name: str, data: bytes):
-    """Return the root element; refuse document types, and invalid and deep files."""
-
-    def forbid(*_):
-        raise ValueError("it declares a document type, which could define entities")
-
+def _parse_safely(name: str, content: bytes) -> Element:
     guard = expat.ParserCreate()
-    guard.StartDoctypeDeclHandler = guard.EntityDeclHandler = forbid
+    guard.StartDoctypeDeclHandler = _refuse_document_type
+    guard.EntityDeclHandler = _refuse_document_type
     fix = "download it from the collection again: it is truncated, or can't be trusted"
-    with reading(name, "a complete, well-formed XML file of LIDC", fix, INVALID):
-        guard.Parse(data, True)
-        root = ElementTree.fromstring(data)
+    with reading(name, "a complete, well-formed XML file of LIDC", fix, _PARSE_ERRORS):
+        guard.Parse(content, True)
+        root = ElementTree.fromstring(content)
         level = [root]
-        for _ in range(MAX_DEPTH):
+        for _ in range(_MAX_DEPTH):
             level = [child for element in level for child in element]
         if level:
-            raise ValueError(f"it is nested deeper than {MAX_DEPTH} levels")
+            raise ValueError(f"it is nested deeper than {_MAX_DEPTH} levels")
     return root
 
 
-def text_of(element, path: str) -> str:
-    """Return the stripped text at a path of local names, empty if it is missing."""
-    found = element.find("/".join(NAMESPACE + part for part in path.split("/")))
-    return (found.text or "").strip() if found is not None else ""
+def _refuse_document_type(*_: object) -> NoReturn:
+    raise ValueError("it declares a document type, which could define entities")
 
 
-def parse_session(number: int, element) -> Session:
-    """Return one reading session."""
+def _parse_session(number: int, session: Element) -> Session:
     marks = []
-    for tag, id_tag in (("unblindedReadNodule", "noduleID"), ("nonNodule", "nonNoduleID")):
-        is_nodule = tag != "nonNodule"
-        for position, found in enumerate(element.findall(f"{NAMESPACE}{tag}"), 1):
-            ratings = parse_ratings(found.find(f"{NAMESPACE}characteristics"))
-            rois = found.findall(f"{NAMESPACE}roi") if is_nodule else [found]
-            outlines = tuple(map(parse_outline, rois))
-            marks.append(Mark(is_nodule, position, text_of(found, id_tag), ratings, outlines))
-    return Session(number, text_of(element, "servicingRadiologistID"), tuple(marks))
+    for position, nodule in enumerate(_children(session, "unblindedReadNodule"), start=1):
+        rois = tuple(_parse_roi(roi) for roi in _children(nodule, "roi"))
+        mark_id = _text_at(nodule, "noduleID")
+        marks.append(XmlMark(True, position, mark_id, _parse_ratings(nodule), rois))
+    for position, other in enumerate(_children(session, "nonNodule"), start=1):
+        mark_id = _text_at(other, "nonNoduleID")
+        marks.append(XmlMark(False, position, mark_id, _parse_ratings(other), (_parse_roi(other),)))
+    return Session(number, _text_at(session, "servicingRadiologistID"), tuple(marks))
 
 
-def parse_ratings(element) -> dict:
-    """Return the nine ratings, as integers or texts that are none; {} if the reader gave none."""
-    if element is None or len(element) == 0:
+def _parse_ratings(mark: Element) -> dict[str, int | str]:
+    characteristics = mark.find(f"{_NAMESPACE}characteristics")
+    if characteristics is None or len(characteristics) == 0:
         return {}
-    ratings = {name: text_of(element, TAG_OF.get(name, name)) for name in RATINGS}
-    return {k: int(text) if NUMBER.fullmatch(text) else text for k, text in ratings.items()}
+    texts = {rating: _text_at(characteristics, lidc_name(rating)) for rating in RATINGS}
+    return {name: int(text) if _INTEGER.fullmatch(text) else text for name, text in texts.items()}
 
 
-def parse_outline(element):
-    """Return an Contour, or the reason why it can't be used and its z as text."""
-    place = text_of(element, "imageZposition")
+def _parse_roi(roi: Element) -> Roi | UnreadableRoi:
+    z_text = _text_at(roi, "imageZposition")
     try:
-        z_mm = float(place)
-        columns = tuple([int(x.text) for x in element.iter(f"{NAMESPACE}xCoord")])
-        rows = tuple([int(y.text) for y in element.iter(f"{NAMESPACE}yCoord")])
-    except (TypeError, ValueError):
-        return "coordinate_is_no_number", place
-    if not abs(z_mm) < 1e5:
-        return "coordinate_is_no_number", place
+        z_mm = float(z_text)
+        columns = [int(x.text or "") for x in roi.iter(f"{_NAMESPACE}xCoord")]
+        rows = [int(y.text or "") for y in roi.iter(f"{_NAMESPACE}yCoord")]
+    except ValueError:
+        return UnreadableRoi("coordinate_is_no_number", z_text)
+    if fault := _fault_of_points(z_mm, rows, columns):
+        return UnreadableRoi(fault, z_text)
+    is_inclusion = _text_at(roi, "inclusion").upper() != "FALSE"
+    return Roi(z_mm, is_inclusion, tuple(rows), tuple(columns))
+
+
+def _fault_of_points(z_mm: float, rows: Sequence[int], columns: Sequence[int]) -> str | None:
+    # Written this way, it catches nan too.
+    if not abs(z_mm) < _MAX_ABS_Z_MM:
+        return "coordinate_is_no_number"
     if not rows or len(rows) != len(columns):
-        return "no_points", place
-    if len(rows) > MAX_POINTS:
-        return "too_many_points", place
-    if min(rows) < 0 or min(columns) < 0 or max(rows) > MAX_PIXEL or max(columns) > MAX_PIXEL:
-        return "point_outside_the_image", place
-    return Contour(z_mm, text_of(element, "inclusion").upper() != "FALSE", rows, columns)
+        return "no_points"
+    if len(rows) > _MAX_POINTS:
+        return "too_many_points"
+    indices = [*rows, *columns]
+    if min(indices) < 0 or max(indices) > _MAX_PIXEL_INDEX:
+        return "point_outside_the_image"
+    return None
+
+
+def _children(element: Element, tag: str) -> list[Element]:
+    return element.findall(_NAMESPACE + tag)
+
+
+def _text_at(element: Element, path: str) -> str:
+    """Return the stripped text at a path such as `a/b`; empty if it is missing."""
+    full_path = "/".join(_NAMESPACE + tag for tag in path.split("/"))
+    return element.findtext(full_path, default="").strip()

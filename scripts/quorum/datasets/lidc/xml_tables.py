@@ -1,189 +1,329 @@
-"""Build the tables from the selected XML files, including what was not used, and why."""
+"""Build the tables from the chosen XML files, including what was not used, and why."""
 
 import bisect
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
 
 from quorum.core.files import sha256_text
 from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row
+from quorum.datasets.lidc.marks import z_by_series
 from quorum.datasets.lidc.ratings import RATINGS, is_out_of_range
-from quorum.images.contours import Contour
+from quorum.datasets.lidc.xml_parser import Message, Roi, Session, UnreadableRoi, XmlMark
 
 # The XML's z matches a slice exactly in all 77,000 places, except for one stray session, which is
 # off by 0.1 mm and more.
-MAX_Z_DEVIATION_MM = 0.05
-KINDS = ("annotation", "small_nodule", "non_nodule")
-COLUMNS = {
-    "marks": ["annotation_id", "series_uid", "patient_id", "session", "mark_id", *RATINGS],
-    "contours": column_names("contours"),
-    "points": column_names("points"),
-    "sessions": column_names("xml_sessions"),
-    "files": column_names("xml_files"),
-    "remarks": column_names("xml_remarks"),
-}
+_MAX_Z_DEVIATION_MM = 0.05
+_MAX_QUOTED_CHARACTERS = 40
+_MARK_COLUMNS = ["annotation_id", "series_uid", "patient_id", "session", "mark_id", *RATINGS]
+
+_MarkKind: TypeAlias = Literal["annotation", "small_nodule", "non_nodule"]
+_RemarkLevel: TypeAlias = Literal["session", "mark", "rating", "outline"]
 
 
-def tabulate(decisions: list, others: list, patient_of: dict, z_of: dict) -> dict:
-    """Return the tables of all files by name, see COLUMNS.
+class FileDecision(NamedTuple):
+    """Whether a file is used. If it isn't, there is a reason, and maybe a detail."""
 
-    `decisions` has each XML file's Message, the reason why it isn't used, and details, both empty
-    if it is; `others` are the names of other files, `patient_of` and `z_of` the patient and
-    ascending slice z of each series.
+    message: Message
+    reason: str = ""
+    detail: str = ""
+
+    @property
+    def is_used(self) -> bool:
+        """Whether its marks go into the tables."""
+        return not self.reason
+
+
+@dataclass(frozen=True)
+class XmlTables:
+    """All that the XML files say.
+
+    Attributes:
+        marks: The ids and ratings of the table `annotations`; see `describe_annotations`.
+        contours: Table `contours`.
+        points: Table `points`: nodules under 3 mm, and non-nodules.
+        sessions: Table `xml_sessions`.
+        files: Table `xml_files`.
+        remarks: Table `xml_remarks`: what is unused or unusual.
     """
-    files = [
-        (one.name, one.root, one.message_uid, one.series_uid, len(one.sessions), not reason, reason,
-         detail)
-        for one, reason, detail in decisions
-    ]  # fmt: skip
-    files += [(name, "", "", "", 0, False, "no_xml", "") for name in others]
-    used = [message for message, reason, _ in decisions if not reason]
+
+    marks: pd.DataFrame
+    contours: pd.DataFrame
+    points: pd.DataFrame
+    sessions: pd.DataFrame
+    files: pd.DataFrame
+    remarks: pd.DataFrame
+
+
+def tabulate(
+    decisions: Sequence[FileDecision], series: pd.DataFrame, slices: pd.DataFrame
+) -> XmlTables:
+    """Return the tables of all files, given the tables `series` and `slices`."""
+    patient_of = dict(zip(series["series_uid"], series["patient_id"], strict=True))
+    slice_z_mm = z_by_series(slices)
+    used = [decision.message for decision in decisions if decision.is_used]
     used.sort(key=lambda message: (patient_of[message.series_uid], message.series_uid))
-    collector = Collector(used, patient_of, z_of)
-    for name, _, _, uid, _, is_used, reason, detail in files:
-        if not is_used:
-            collector.where = name, uid, None
-            collector.remark("file", "", reason, detail)
+
+    rows = _Rows()
+    rows.remarks += [_file_remark(decision) for decision in decisions if not decision.is_used]
     for message in used:
+        uid = message.series_uid
         for session in message.sessions:
-            collector.add_session(message, session)
-    rows = {**collector.rows, "files": sorted(files)}
-    frames = {name: pd.DataFrame(rows[name], columns=COLUMNS[name]) for name in COLUMNS}
-    for column in ("reader", "reason", "detail"):
-        frames["sessions"][column] = frames["sessions"][column].replace("", None)
-    return frames
+            collector = _SessionCollector(
+                rows, message, session, patient_of[uid], slice_z_mm[uid].tolist()
+            )
+            collector.collect(all_messages=used)
+
+    by_name = sorted(decisions, key=lambda decision: decision.message.name)
+    files = [_file_row(decision) for decision in by_name]
+    return XmlTables(
+        marks=pd.DataFrame(rows.marks, columns=_MARK_COLUMNS),
+        contours=pd.DataFrame(rows.contours, columns=column_names("contours")),
+        points=pd.DataFrame(rows.points, columns=column_names("points")),
+        sessions=pd.DataFrame(rows.sessions, columns=column_names("xml_sessions")),
+        files=pd.DataFrame(files, columns=column_names("xml_files")),
+        remarks=pd.DataFrame(rows.remarks, columns=column_names("xml_remarks")),
+    )
 
 
-class Collector:
-    """Collects the rows of the tables, session by session."""
+def crosses_itself(rows: Sequence[int], columns: Sequence[int]) -> bool:
+    """Return whether two edges of a closed contour intersect, other than at their end points."""
+    points = np.array([rows, columns], np.int64).T
+    edges = np.roll(points, -1, axis=0) - points
+    # On which side of each edge each point lies: (edges, points), zero on its line.
+    offsets = points - points[:, None]
+    side = np.sign(edges[:, :1] * offsets[..., 1] - edges[:, 1:] * offsets[..., 0])
+    # Two edges cross if the line of each separates the ends of the other.
+    separates = side * np.roll(side, -1, axis=1) < 0
+    return bool((separates & separates.T).any())
 
-    def __init__(self, used: list, patient_of: dict, z_of: dict):
-        self.used, self.patient_of, self.z_of = used, patient_of, z_of
-        self.rows = {name: [] for name in COLUMNS}
-        self.where = ()  # file, series and session that are being read
 
-    def remark(self, level: str, mark_id: str, reason: str, detail: str, *, is_used: bool = False):
-        """Note what is unused or unusual."""
-        self.rows["remarks"].append((level, *self.where, mark_id, reason, is_used, detail))
+@dataclass
+class _Rows:
+    marks: list[Row] = field(default_factory=list)
+    contours: list[Row] = field(default_factory=list)
+    points: list[Row] = field(default_factory=list)
+    sessions: list[Row] = field(default_factory=list)
+    remarks: list[Row] = field(default_factory=list)
 
-    def add_session(self, message, session):
-        """Add one session's rows, unless it belongs to another series."""
-        uid, reason, detail = message.series_uid, "", ""
-        self.where = message.name, uid, session.number
-        outlines = [one for mark in session.marks for one in mark.outlines]
-        places = [one.z_mm for one in outlines if isinstance(one, Contour)]
-        kinds = []
-        if places and not any(map(self.is_on_slice, places)):
+
+@dataclass(frozen=True)
+class _SessionCollector:
+    """Adds one reading session to the rows of the tables."""
+
+    rows: _Rows
+    message: Message
+    session: Session
+    patient_id: str
+    slice_z_mm: list[float]
+
+    def collect(self, all_messages: Sequence[Message]) -> None:
+        """Add the session, and its marks unless they belong to another series."""
+        marks = self.session.marks
+        z_mm = [roi.z_mm for mark in marks for roi in mark.readable_rois]
+        is_stray = bool(z_mm) and not any(self._is_on_slice(z) for z in z_mm)
+        if is_stray:
+            kinds = []
             reason = "on_no_slice"
-            detail = f"none of its {len(session.marks)} marks lies on a slice"
-            detail += self.same_marks_elsewhere(message, session)
-            self.remark("session", "", reason, detail)
+            detail = f"none of its {len(marks)} marks lies on a slice"
+            detail += self._describe_twin(all_messages)
+            self._remark("session", "", reason, detail)
         else:
-            kinds = [self.add_mark(mark) for mark in self.unique_marks(session.marks)]
-        head = uid, self.patient_of[uid], session.number, message.name, session.reader
-        about = not session.marks, not reason, reason, detail
-        self.rows["sessions"].append((*head, *map(kinds.count, KINDS), *about))
+            kinds = [self._add_mark(mark) for mark in self._distinct_marks()]
+            reason = ""
+            detail = ""
+        self.rows.sessions.append(
+            {
+                **self._session_ids(),
+                "file": self.message.name,
+                "reader": self.session.reader or None,
+                "num_annotations": kinds.count("annotation"),
+                "num_small_nodules": kinds.count("small_nodule"),
+                "num_non_nodules": kinds.count("non_nodule"),
+                "is_blank": not marks,
+                "is_used": not is_stray,
+                "reason": reason or None,
+                "detail": detail or None,
+            }
+        )
 
-    def is_on_slice(self, z_mm: float) -> bool:
-        """Return whether a slice of the series lies within 0.05 mm of z."""
-        slice_z_mm = self.z_of[self.where[1]]
-        right = bisect.bisect_left(slice_z_mm, z_mm)
-        near = slice_z_mm[max(right - 1, 0) : right + 1]
-        return any(abs(z - z_mm) <= MAX_Z_DEVIATION_MM for z in near)
-
-    def same_marks_elsewhere(self, message, session) -> str:
-        """Return a phrase naming another file's session with the same marks, or an empty string."""
-        for other in self.used:
-            for candidate in other.sessions:
-                if other is not message and candidate.marks == session.marks:
-                    return f"; session {candidate.number} of {other.name} has the same marks"
+    def _describe_twin(self, all_messages: Sequence[Message]) -> str:
+        """Return a phrase that names another file's session with the same marks, if any."""
+        for other in all_messages:
+            for session in other.sessions:
+                if other is not self.message and session.marks == self.session.marks:
+                    return f"; session {session.number} of {other.name} has the same marks"
         return ""
 
-    def unique_marks(self, marks: tuple) -> list:
-        """Return a session's marks without those whose outlines are those of an earlier one."""
-        first = {}
-        for mark in marks:
-            same = first.setdefault((mark.is_nodule, mark.outlines or mark.position), mark)
-            if same is not mark:
-                self.remark("mark", mark.mark_id, "same_mark_twice", f"same as {same.mark_id}")
-        return list(first.values())
+    def _distinct_marks(self) -> list[XmlMark]:
+        """Return the marks without those that repeat an earlier one point by point."""
+        first_of: dict[object, XmlMark] = {}
+        for mark in self.session.marks:
+            first = first_of.setdefault((mark.is_nodule, mark.rois or mark.position), mark)
+            if first is not mark:
+                self._remark("mark", mark.mark_id, "same_mark_twice", f"same as {first.mark_id}")
+        return list(first_of.values())
 
-    def add_mark(self, mark) -> str | None:
-        """Add a mark; return its kind, or None if it can't be used.
-
-        A nodule is an annotation if any outline has two points, otherwise a small nodule.
-        """
-        readable = [one for one in mark.outlines if isinstance(one, Contour)]
-        is_outlined = mark.is_nodule and any(len(one.rows) > 1 for one in readable)
-        kind = KINDS[0 if is_outlined else 1 if mark.is_nodule else 2]
-        ratings = self.usable_ratings(mark, kind)
-        outlines = [one for one in mark.outlines if self.is_usable(one, mark, kind)]
-        if not outlines:
-            self.remark("mark", mark.mark_id, "no_usable_outline", kind)
+    def _add_mark(self, mark: XmlMark) -> _MarkKind | None:
+        """Add a mark, and return its kind; None if it can't be used."""
+        kind = _kind_of(mark)
+        ratings = self._usable_ratings(mark, kind)
+        rois = self._usable_rois(mark, kind)
+        if not rois:
+            self._remark("mark", mark.mark_id, "no_usable_outline", kind)
             return None
-        uid = self.where[1]
-        where = uid, self.patient_of[uid], self.where[2]
-        if kind != "annotation":
-            # The first point if there are several.
-            place = outlines[0].rows[0], outlines[0].columns[0], outlines[0].z_mm
-            self.rows["points"].append((*where, mark.mark_id, kind, *place))
-            return kind
-        if not ratings:
-            detail = f"{len(outlines)} outlines"
-            self.remark("mark", mark.mark_id, "outlined_without_ratings", detail, is_used=True)
-        name = f"{sha256_text(uid)[-8:]}-s{where[2]}-{mark.position:03d}"
-        values = [ratings.get(rating) for rating in RATINGS]
-        self.rows["marks"].append((name, *where, mark.mark_id or str(mark.position), *values))
-        # By ascending z, then in the file's order.
-        for index, one in enumerate(sorted(outlines, key=lambda outline: outline.z_mm)):
-            points = np.array([one.rows, one.columns], np.int32)
-            self.rows["contours"].append((name, uid, index, one.z_mm, one.is_inclusion, *points))
+        if kind == "annotation":
+            self._add_annotation(mark, ratings, rois)
+        else:
+            # The first point, if there are several.
+            self._add_point(mark, kind, rois[0])
         return kind
 
-    def usable_ratings(self, mark, kind: str) -> dict:
-        """Return a mark's ratings; None for one that is no number."""
+    def _add_point(self, mark: XmlMark, kind: _MarkKind, roi: Roi) -> None:
+        position = {"row": roi.rows[0], "column": roi.columns[0], "z_mm": roi.z_mm}
+        self.rows.points.append(
+            {**self._session_ids(), "mark_id": mark.mark_id, "kind": kind, **position}
+        )
+
+    def _add_annotation(
+        self, mark: XmlMark, ratings: dict[str, int | None], rois: list[Roi]
+    ) -> None:
+        if not ratings:
+            detail = f"{len(rois)} outlines"
+            self._remark("mark", mark.mark_id, "outlined_without_ratings", detail, is_used=True)
+        series_digest = sha256_text(self.message.series_uid)[-8:]
+        annotation_id = f"{series_digest}-s{self.session.number}-{mark.position:03d}"
+        self.rows.marks.append(
+            {
+                "annotation_id": annotation_id,
+                **self._session_ids(),
+                "mark_id": mark.mark_id or str(mark.position),
+                **ratings,
+            }
+        )
+        # By ascending z, then in the file's order.
+        for index, roi in enumerate(sorted(rois, key=lambda roi: roi.z_mm)):
+            self.rows.contours.append(
+                {
+                    "annotation_id": annotation_id,
+                    "series_uid": self.message.series_uid,
+                    "contour_index": index,
+                    "z_mm": roi.z_mm,
+                    "is_inclusion": roi.is_inclusion,
+                    "rows": np.array(roi.rows, np.int32),
+                    "columns": np.array(roi.columns, np.int32),
+                }
+            )
+
+    def _usable_ratings(self, mark: XmlMark, kind: _MarkKind) -> dict[str, int | None]:
+        """Return a mark's ratings, with None for one that is no number."""
         if mark.ratings and kind != "annotation":
             detail = str(list(mark.ratings.values()))
-            self.remark("rating", mark.mark_id, "ratings_of_one_point", detail)
+            self._remark("rating", mark.mark_id, "ratings_of_one_point", detail)
             return {}
-        ratings = dict(mark.ratings)
+        ratings: dict[str, int | None] = {}
         for name, value in mark.ratings.items():
             if isinstance(value, str):
-                detail, ratings[name] = f"{name} = {value[:40]!r}", None
-                self.remark("rating", mark.mark_id, "rating_is_no_number", detail)
+                ratings[name] = None
+                detail = f"{name} = {value[:_MAX_QUOTED_CHARACTERS]!r}"
+                self._remark("rating", mark.mark_id, "rating_is_no_number", detail)
+            else:
+                ratings[name] = value
         if is_out_of_range(ratings):
-            values = ", ".join(f"{name} = {value}" for name, value in ratings.items())
-            self.remark("rating", mark.mark_id, "rating_out_of_range", values, is_used=True)
+            detail = ", ".join(f"{name} = {value}" for name, value in ratings.items())
+            self._remark("rating", mark.mark_id, "rating_out_of_range", detail, is_used=True)
         return ratings
 
-    def is_usable(self, outline, mark, kind: str) -> bool:
-        """Return whether an outline can be used; note what is unusual."""
-        if not isinstance(outline, Contour):
-            reason, z_mm = outline
-            self.remark("outline", mark.mark_id, reason, f"z {z_mm} mm")
-            return False
-        reason, is_used = "", True
-        if not self.is_on_slice(outline.z_mm):
-            reason, is_used = "z_on_no_slice", False
-        elif kind == "annotation" and len(outline.rows) == 1:
-            # ASSUME: a single point among a nodule's outlines encloses nothing and is left out, as
-            # in pylidc (pylidc 0.2.3: none of its 41,406 contours has only one point)
-            reason, is_used = "outline_of_one_point", False
-        elif kind == "annotation" and len(outline.rows) == 2:
-            reason = "outline_of_two_points"
-        elif kind == "annotation" and crosses_itself(outline.rows, outline.columns):
-            reason = "outline_crosses_itself"
-        if reason:
-            self.remark("outline", mark.mark_id, reason, f"z {outline.z_mm} mm", is_used=is_used)
-        return is_used
+    def _usable_rois(self, mark: XmlMark, kind: _MarkKind) -> list[Roi]:
+        usable = []
+        for roi in mark.rois:
+            if isinstance(roi, UnreadableRoi):
+                self._remark("outline", mark.mark_id, roi.reason, f"z {roi.z_text} mm")
+                continue
+            detail = f"z {roi.z_mm} mm"
+            if not self._is_on_slice(roi.z_mm):
+                self._remark("outline", mark.mark_id, "z_on_no_slice", detail)
+            elif kind != "annotation":
+                usable.append(roi)
+            elif len(roi.rows) == 1:
+                # ASSUME: a single point among a nodule's contours encloses nothing and is left out,
+                # as in pylidc (pylidc 0.2.3: none of its 41,406 contours has only one point)
+                self._remark("outline", mark.mark_id, "outline_of_one_point", detail)
+            else:
+                usable.append(roi)
+                if oddity := _oddity_of(roi):
+                    self._remark("outline", mark.mark_id, oddity, detail, is_used=True)
+        return usable
+
+    def _is_on_slice(self, z_mm: float) -> bool:
+        above = bisect.bisect_left(self.slice_z_mm, z_mm)
+        neighbours = self.slice_z_mm[max(above - 1, 0) : above + 1]
+        return any(abs(z - z_mm) <= _MAX_Z_DEVIATION_MM for z in neighbours)
+
+    def _session_ids(self) -> Row:
+        return {
+            "series_uid": self.message.series_uid,
+            "patient_id": self.patient_id,
+            "session": self.session.number,
+        }
+
+    def _remark(
+        self, level: _RemarkLevel, mark_id: str, reason: str, detail: str, *, is_used: bool = False
+    ) -> None:
+        self.rows.remarks.append(
+            {
+                "level": level,
+                "file": self.message.name,
+                "series_uid": self.message.series_uid,
+                "session": self.session.number,
+                "mark_id": mark_id,
+                "reason": reason,
+                "is_used": is_used,
+                "detail": detail,
+            }
+        )
 
 
-def crosses_itself(rows, columns) -> bool:
-    """Return whether two edges of a closed outline intersect, other than at their end points."""
-    points = np.array([rows, columns], np.int64).T
-    steps = np.roll(points, -1, axis=0) - points
-    # On which side of each edge each point lies: (edges, points), zero on its line.
-    across = points - points[:, None]
-    side = np.sign(steps[:, :1] * across[..., 1] - steps[:, 1:] * across[..., 0])
-    apart = side * np.roll(side, -1, axis=1) < 0
-    return bool((apart & apart.T).any())
+def _kind_of(mark: XmlMark) -> _MarkKind:
+    if not mark.is_nodule:
+        return "non_nodule"
+    has_contour = any(len(roi.rows) > 1 for roi in mark.readable_rois)
+    return "annotation" if has_contour else "small_nodule"
+
+
+def _oddity_of(contour: Roi) -> str | None:
+    if len(contour.rows) == 2:
+        return "outline_of_two_points"
+    if crosses_itself(contour.rows, contour.columns):
+        return "outline_crosses_itself"
+    return None
+
+
+def _file_row(decision: FileDecision) -> Row:
+    message = decision.message
+    return {
+        "file": message.name,
+        "root": message.root,
+        "message_uid": message.message_uid,
+        "series_uid": message.series_uid,
+        "num_sessions": len(message.sessions),
+        "is_used": decision.is_used,
+        "reason": decision.reason,
+        "detail": decision.detail,
+    }
+
+
+def _file_remark(decision: FileDecision) -> Row:
+    return {
+        "level": "file",
+        "file": decision.message.name,
+        "series_uid": decision.message.series_uid,
+        "mark_id": "",
+        "reason": decision.reason,
+        "is_used": False,
+        "detail": decision.detail,
+    }

@@ -1,1 +1,1 @@
-"""Layers shared by several networks."""
+"""Layers and settings that several networks share. This package is no plugin."""

@@ -1,42 +1,69 @@
 """Attention over volumes: tokens, positions and transformer layers."""
 
+from collections.abc import Sequence
+from typing import TypeVar
+
 import torch
-from torch import nn
+from torch import Tensor, nn
+from torch.nn import functional
 
-OPTIONS = {"dropout": 0.0, "activation": "gelu", "batch_first": True, "norm_first": True}
+# Both as in Vaswani 2017 (arXiv 1706.03762).
+_MAX_WAVELENGTH = 1e4
+_FEED_FORWARD_FACTOR = 4
+
+_Layer = TypeVar("_Layer", nn.TransformerEncoderLayer, nn.TransformerDecoderLayer)
 
 
-def to_tokens(features):
+def to_tokens(features: Tensor) -> Tensor:
     """Return features (batch, channel, z, y, x) as tokens (batch, z * y * x, channel)."""
     return features.flatten(2).transpose(1, 2)
 
 
-def to_volume(tokens, size):
+def to_volume(tokens: Tensor, size: Sequence[int]) -> Tensor:
     """Return tokens (batch, z * y * x, channel) as features (batch, channel, z, y, x)."""
-    return tokens.transpose(1, 2).reshape(tokens.shape[0], tokens.shape[2], *size)
+    batch, _, channels = tokens.shape
+    return tokens.transpose(1, 2).reshape(batch, channels, *size)
 
 
-def position_code(size, width: int, device) -> torch.Tensor:
+def position_encoding(size: Sequence[int], width: int, device: torch.device) -> Tensor:
     """Return the sine and cosine encoding of every position: float32 (1, z * y * x, width).
 
     Source: Vaswani 2017 (arXiv 1706.03762), section 3.5, with equally many channels per axis.
     """
-    per_axis = width // (2 * len(size))
-    scale = torch.exp(
-        -torch.arange(per_axis, device=device) * (torch.log(torch.tensor(1e4)) / max(per_axis, 1))
-    )
-    codes = []
+    num_frequencies = width // (2 * len(size))
+    log_step = torch.log(torch.tensor(_MAX_WAVELENGTH)) / max(num_frequencies, 1)
+    frequencies = torch.exp(-torch.arange(num_frequencies, device=device) * log_step)
+
+    per_axis = []
     for axis, length in enumerate(size):
-        angles = torch.arange(length, device=device)[:, None] * scale
-        code = torch.cat([angles.sin(), angles.cos()], dim=1)
-        shape = [1] * len(size) + [code.shape[1]]
-        shape[axis] = length
-        codes.append(code.reshape(shape).expand(*size, code.shape[1]))
-    code = torch.cat(codes, dim=-1).flatten(0, -2)[None]
-    return nn.functional.pad(code, (0, width - code.shape[2]))
+        angles = torch.arange(length, device=device)[:, None] * frequencies
+        waves = torch.cat([angles.sin(), angles.cos()], dim=1)
+        along_axis = [1] * len(size)
+        along_axis[axis] = length
+        num_waves = waves.shape[1]
+        per_axis.append(waves.reshape(*along_axis, num_waves).expand(*size, num_waves))
+    encoding = torch.cat(per_axis, dim=-1).flatten(0, -2)[None]
+    return functional.pad(encoding, (0, width - encoding.shape[2]))
 
 
-def transformer(width: int, *, depth: int, num_heads: int) -> nn.TransformerEncoder:
-    """Return pre-normalised layers of self-attention over tokens (batch, tokens, width)."""
-    layer = nn.TransformerEncoderLayer(width, num_heads, 4 * width, **OPTIONS)
+def transformer_encoder(width: int, *, depth: int, num_heads: int) -> nn.TransformerEncoder:
+    """Return pre-normalised layers of self-attention over tokens (batch, token, width)."""
+    layer = _make_layer(nn.TransformerEncoderLayer, width, num_heads)
     return nn.TransformerEncoder(layer, depth, enable_nested_tensor=False)
+
+
+def transformer_decoder(width: int, *, depth: int, num_heads: int) -> nn.TransformerDecoder:
+    """Return pre-normalised layers in which queries attend to each other, then to tokens."""
+    return nn.TransformerDecoder(_make_layer(nn.TransformerDecoderLayer, width, num_heads), depth)
+
+
+def _make_layer(layer_class: type[_Layer], width: int, num_heads: int) -> _Layer:
+    return layer_class(
+        width,
+        num_heads,
+        dim_feedforward=_FEED_FORWARD_FACTOR * width,
+        dropout=0.0,
+        activation="gelu",
+        batch_first=True,
+        norm_first=True,
+    )

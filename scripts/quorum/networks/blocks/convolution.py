@@ -1,115 +1,125 @@
 """Torch's layers in two or three dimensions, activations by name, and blocks of several layers."""
 
-import functools
-import itertools
+from abc import abstractmethod
+from collections.abc import Callable, Sequence
+from itertools import pairwise
+from typing import Literal, TypeAlias
 
 import torch
-from torch import nn
+from torch import Tensor, nn
+from typing_extensions import override
 
-from quorum.core.errors import check_name
+from quorum.networks.blocks.settings import Activation
+from quorum.networks.blocks.tensors import resize_to
+
+Norm: TypeAlias = Literal["instance", "batch"]
+BlockFactory: TypeAlias = Callable[..., nn.Module]
+"""Makes a block from its numbers of input and output channels."""
 
 
 class Layers:
-    """Layers for a number of dimensions: `Conv` is nn.Conv2d or nn.Conv3d, and so on."""
+    """Torch's layers for a number of dimensions: `Conv` is `nn.Conv2d` or `nn.Conv3d`, and so on."""
 
-    def __init__(self, dimensions: int):
+    def __init__(self, dimensions: int) -> None:
+        is_3d = dimensions == 3
         self.dimensions = dimensions
+        self.Conv = nn.Conv3d if is_3d else nn.Conv2d
+        self.ConvTranspose = nn.ConvTranspose3d if is_3d else nn.ConvTranspose2d
+        self.BatchNorm = nn.BatchNorm3d if is_3d else nn.BatchNorm2d
+        self.InstanceNorm = nn.InstanceNorm3d if is_3d else nn.InstanceNorm2d
+        self.MaxPool = nn.MaxPool3d if is_3d else nn.MaxPool2d
+        self.AvgPool = nn.AvgPool3d if is_3d else nn.AvgPool2d
+        self.AdaptiveAvgPool = nn.AdaptiveAvgPool3d if is_3d else nn.AdaptiveAvgPool2d
+        self.Dropout = nn.Dropout3d if is_3d else nn.Dropout2d
 
-    def __getattr__(self, name: str):
-        return getattr(nn, f"{name}{self.dimensions}d")
+    def norm(self, kind: Norm, channels: int) -> nn.Module:
+        """Return a normalisation with a learned scale and shift."""
+        layer = self.BatchNorm if kind == "batch" else self.InstanceNorm
+        return layer(channels, affine=True)
 
     def conv_block(
-        self, num_in: int, num_out: int, *, kernel=3, stride=1, dilation=1, norm="InstanceNorm"
-    ):
-        """Return convolution, normalisation and ReLU; only a stride changes the size."""
-        options = {"padding": dilation * (kernel // 2), "dilation": dilation, "bias": False}
+        self,
+        num_in: int,
+        num_out: int,
+        *,
+        kernel: int = 3,
+        stride: int = 1,
+        dilation: int = 1,
+        norm: Norm = "instance",
+    ) -> nn.Sequential:
+        """Return convolution, normalisation and ReLU. Only a stride changes the size."""
+        padding = dilation * (kernel // 2)
         return nn.Sequential(
-            self.Conv(num_in, num_out, kernel, stride=stride, **options),
-            getattr(self, norm)(num_out, affine=True),
+            self.Conv(num_in, num_out, kernel, stride, padding, dilation, bias=False),
+            self.norm(norm, num_out),
             nn.ReLU(inplace=True),
         )
 
-    def double_conv(self, num_in: int, num_out: int):
-        """Return two blocks of 3 x 3 x 3 convolution that preserve the size."""
+    def double_conv(self, num_in: int, num_out: int) -> nn.Sequential:
+        """Return two `conv_block`s that preserve the size."""
         return nn.Sequential(self.conv_block(num_in, num_out), self.conv_block(num_out, num_out))
 
-    def decoder(self, channels: list, block):
-        """Return a U-Net's decoder for encoder levels with these widths, made of `block`s."""
-        return Decoder(block(a + b, b) for b, a in reversed(list(itertools.pairwise(channels))))
-
-    def residual_block(self, num_in: int, num_out: int, *, stride=1, dilation=1):
-        """Return two convolutions and a shortcut, with a stride or a dilation."""
-        return ResidualBlock(self, num_in, num_out, stride, dilation)
+    def residual_block(
+        self, num_in: int, num_out: int, *, stride: int = 1, dilation: int = 1
+    ) -> nn.Module:
+        """Return two convolutions and a shortcut (He 2016, arXiv 1512.03385)."""
+        return _ResidualBlock(self, num_in, num_out, stride, dilation)
 
 
-def stages(block, widths, **options):
-    """Yield blocks in a row, each from one number of channels to the next."""
-    return (block(*pair, **options) for pair in itertools.pairwise(widths))
+def chain_blocks(block: BlockFactory, widths: Sequence[int], **options: int) -> list[nn.Module]:
+    """Return blocks in a row, each from one of the `widths` (numbers of channels) to the next."""
+    return [block(num_in, num_out, **options) for num_in, num_out in pairwise(widths)]
+
+
+def upward_pairs(channels: Sequence[int]) -> list[tuple[int, int]]:
+    """Return the channels (coarse, fine) at each step of a decoder, from the deepest level up."""
+    return list(pairwise(reversed(channels)))
+
+
+class Backbone(nn.Module):
+    """Convolutions whose features at each resolution other networks can use.
+
+    Attributes:
+        widths: The number of channels at each resolution, from the finest to the coarsest.
+    """
+
+    widths: Sequence[int]
+
+    @abstractmethod
+    def levels(self, image: Tensor) -> list[Tensor]:
+        """Return the last features at each resolution, from the finest to the coarsest."""
 
 
 class Levels(nn.ModuleList):
     """Stages in a row, such as a U-Net's encoder."""
 
-    def forward(self, image) -> list:
+    def forward(self, features: Tensor) -> list[Tensor]:
         """Return the features after each stage."""
         levels = []
         for stage in self:
-            image = stage(image)
-            levels.append(image)
+            features = stage(features)
+            levels.append(features)
         return levels
 
 
 class Decoder(nn.ModuleList):
-    """At each level, upsample features, concatenate them with the next finer ones, and convolve."""
+    """A U-Net's decoder: upsample, concatenate with the next finer level, and convolve.
 
-    def forward(self, levels: list):
-        """Return features at the first level's size; levels from the finest to the coarsest."""
-        features, *finer_levels = reversed(levels)
-        for stage, finer in zip(self, finer_levels, strict=True):
-            features = stage(torch.cat([resize_like(features, finer.shape[2:]), finer], dim=1))
+    Args:
+        block: Makes the convolutions of one level.
+        channels: The encoder's channels, from the finest level to the coarsest.
+    """
+
+    def __init__(self, block: BlockFactory, channels: Sequence[int]) -> None:
+        super().__init__(block(coarse + fine, fine) for coarse, fine in upward_pairs(channels))
+
+    def forward(self, levels: Sequence[Tensor]) -> Tensor:
+        """Return features of the first level's size; `levels` go from the finest to the coarsest."""
+        features, *skips = reversed(levels)
+        for stage, skip in zip(self, skips, strict=True):
+            upsampled = resize_to(features, skip.shape[2:])
+            features = stage(torch.cat([upsampled, skip], dim=1))
         return features
-
-
-class ResidualBlock(nn.Module):
-    """Two convolutions and a shortcut (He 2016, arXiv 1512.03385)."""
-
-    def __init__(self, layers: Layers, num_in: int, num_out: int, stride: int, dilation: int):
-        super().__init__()
-        self.body = nn.Sequential(
-            layers.conv_block(num_in, num_out, stride=stride, dilation=dilation),
-            layers.Conv(num_out, num_out, 3, padding=dilation, dilation=dilation, bias=False),
-            layers.InstanceNorm(num_out, affine=True),
-        )
-        same = stride == 1 and num_in == num_out
-        self.shortcut = nn.Identity() if same else layers.Conv(num_in, num_out, 1, stride=stride)
-        self.activation = nn.ReLU(inplace=True)
-
-    def forward(self, image):
-        """(batch, num_in, z, y, x) to (batch, num_out, ...)."""
-        return self.activation(self.body(image) + self.shortcut(image))
-
-
-def resize_like(image, size):
-    """Return an image interpolated linearly to a size (z, y, x) or (y, x)."""
-    mode = "trilinear" if len(size) == 3 else "bilinear"
-    return nn.functional.interpolate(image, size=size, mode=mode, align_corners=False)
-
-
-def spread_like(values, features):
-    """Return values (batch, channel) repeated over the size of features (batch, channel, ...)."""
-    return values.reshape(*values.shape, *[1] * (features.ndim - 2)).expand(
-        -1, -1, *features.shape[2:]
-    )
-
-
-def highest_near(maps, width: int):
-    """Return the highest value in a cube around each voxel; faster than max_pool3d on a CPU."""
-    for axis in (2, 3, 4):
-        widths = [width // 2 if pair == 4 - axis else 0 for pair in (0, 0, 1, 1, 2, 2)]
-        padded = torch.nn.functional.pad(maps, widths, value=-torch.inf)
-        moved = (padded.narrow(axis, start, maps.shape[axis]) for start in range(width))
-        maps = functools.reduce(torch.maximum, moved)
-    return maps
 
 
 class NoisyReLU(nn.Module):
@@ -118,14 +128,14 @@ class NoisyReLU(nn.Module):
     Source: Nair 2010, Rectified linear units improve restricted Boltzmann machines (ICML).
     """
 
-    def forward(self, values):
-        """Return values of the same shape."""
+    @override
+    def forward(self, values: Tensor) -> Tensor:
         if self.training:
             values = values + torch.randn_like(values) * values.sigmoid().sqrt()
         return values.relu()
 
 
-ACTIVATIONS = {
+ACTIVATIONS: dict[Activation, type[nn.Module]] = {
     "sigmoid": nn.Sigmoid,
     "tanh": nn.Tanh,
     "relu": nn.ReLU,
@@ -134,7 +144,25 @@ ACTIVATIONS = {
 }
 
 
-def activation(name: str):
-    """Return the class of an activation."""
-    check_name(name, ACTIVATIONS, "activation", "correct network.activation")
-    return ACTIVATIONS[name]
+def make_activation(name: Activation) -> nn.Module:
+    """Return a new layer of the activation with this name."""
+    return ACTIVATIONS[name]()
+
+
+class _ResidualBlock(nn.Module):
+    def __init__(
+        self, layers: Layers, num_in: int, num_out: int, stride: int, dilation: int
+    ) -> None:
+        super().__init__()
+        self.body = nn.Sequential(
+            layers.conv_block(num_in, num_out, stride=stride, dilation=dilation),
+            layers.Conv(num_out, num_out, 3, padding=dilation, dilation=dilation, bias=False),
+            layers.norm("instance", num_out),
+        )
+        self.shortcut: nn.Module = nn.Identity()
+        if stride != 1 or num_in != num_out:
+            self.shortcut = layers.Conv(num_in, num_out, 1, stride=stride)
+        self.activation = nn.ReLU(inplace=True)
+
+    def forward(self, features: Tensor) -> Tensor:
+        return self.activation(self.body(features) + self.shortcut(features))

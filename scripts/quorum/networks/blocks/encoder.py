@@ -1,51 +1,101 @@
-"""Convolutions that learn without labels; their weights fit every `class_map` network."""
+"""Base classes of networks that learn without labels (`quorum.networks.SelfSupervised`)."""
+
+from abc import abstractmethod
 
 import torch
-from torch import nn
-from torch.nn.functional import interpolate, mse_loss
+from torch import Tensor, nn
+from torch.nn import functional
+from typing_extensions import override
 
-from quorum.networks import class_map
-from quorum.networks.blocks.heads import pixel_layer
+from quorum.networks.blocks.added_inputs import prepare_inputs
+from quorum.networks.blocks.convolution import Layers
+from quorum.networks.blocks.stack_settings import ConvEncoderConfig
+from quorum.networks.blocks.tensors import spatial_mean
+
+_MIN_MASK_AREA = 1e-6
+
+
+class CoarsePixels(nn.Module):
+    """Averages images, from -1 to 1, to `grid` pixels along each axis, from 0 to 1.
+
+    Attributes:
+        num_pixels: The number of values per image, of all channels together.
+    """
+
+    def __init__(self, dimensions: int, num_channels: int, grid: int) -> None:
+        super().__init__()
+        self.dimensions = dimensions
+        self.num_pixels: int = num_channels * grid**dimensions
+        self.pool = Layers(dimensions).AdaptiveAvgPool(grid)
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return the pixels: (batch, num_pixels). A 2D image may have an axis z of length 1."""
+        image = image.reshape(*image.shape[:2], *image.shape[-self.dimensions :])
+        return (self.pool(image).flatten(1) + 1) / 2
 
 
 class Encoder(nn.Module):
-    """Features, their mean as the code, and a layer that shows a code as a coarse picture."""
+    """A network that learns to reconstruct coarse pixels. A subclass adds `forward` and `loss`."""
 
-    def __init__(self, network: dict, num_inputs: int):
+    def __init__(self, dimensions: int, num_inputs: int, grid: int) -> None:
         super().__init__()
-        self.features = class_map.build(network, num_inputs, 1).features
-        self.flatten, num_pixels = pixel_layer(network, num_inputs)
-        self.picture = nn.Linear(network["channels"][-1], num_pixels)
+        self.dimensions = dimensions
+        self.to_pixels = CoarsePixels(dimensions, num_inputs, grid)
 
-    def forward(self, image, outline=None):
-        """Return the code, or with outlines the features inside, and the coarse pixels."""
-        code = self.code(image)
-        inside = code if outline is None else self.inside(image, outline)
-        return [inside, self.picture(code).sigmoid()]
+    def coarse_pixels(self, inputs: Tensor) -> Tensor:
+        """Return the pixels that it reconstructs: (batch, n), from 0 to 1."""
+        return self.to_pixels(inputs)
 
-    def inside(self, image, outline):
-        """Return the mean features in the outlines; the last resolution alone is too coarse."""
-        means = []
-        for level in self.levels(image):
-            shares = interpolate(outline, level.shape[2:], mode="area")
-            total = (level * shares).flatten(2).sum(2)
-            means.append(total / shares.flatten(2).sum(2).clamp(min=1e-6))
-        return torch.cat(means, 1)
+    def self_supervised_loss(self, inputs: Tensor, progress: float) -> Tensor:
+        """Return the loss when a share `progress` of the training is done."""
+        return self.loss(prepare_inputs(self, inputs, self.dimensions), progress)
 
-    def levels(self, image):
-        """Return the last features of each resolution: (batch, channels, ..)."""
+    @abstractmethod
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        """Return the loss of images as `forward` receives them."""
+
+
+class ConvEncoder(Encoder):
+    """A stack of blocks, whose mean features are the code. A subclass adds `pretext_task`.
+
+    A linear layer shows a code as a coarse picture. The features don't learn from that.
+    """
+
+    def __init__(self, config: ConvEncoderConfig, num_inputs: int) -> None:
+        super().__init__(config.dimensions, num_inputs, config.grid)
+        self.features = config.make_backbone(num_inputs)
+        self.picture = nn.Linear(config.channels[-1], self.to_pixels.num_pixels)
+
+    def forward(self, image: Tensor, mask: Tensor | None = None) -> list[Tensor]:
+        """Return the code, or with masks the mean features inside them; and the coarse picture."""
+        code = self.encode(image)
+        features = code if mask is None else self._features_inside(image, mask)
+        return [features, self.picture(code).sigmoid()]
+
+    @override
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        code, pretext_loss = self.pretext_task(image)
+        picture = self.picture(code.detach()).sigmoid()
+        return pretext_loss + functional.mse_loss(picture, self.to_pixels(image))
+
+    @abstractmethod
+    def pretext_task(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the codes of the images, and the loss that the features learn from."""
+
+    def encode(self, image: Tensor) -> Tensor:
+        """Return the code of each image: (batch, channels[-1])."""
+        return spatial_mean(self.features(image))
+
+    def levels(self, image: Tensor) -> list[Tensor]:
+        """Return the last features at each resolution, from the finest to the coarsest."""
         return self.features.levels(image)
 
-    def code(self, image):
-        """Return the code of each image: (batch, channels)."""
-        return self.features(image).flatten(2).mean(2)
-
-    def own_loss(self, image, share: float):
-        """Return the loss of the lesson, plus that of the coarse picture."""
-        code, loss = self.lesson(image)
-        found = self.picture(code.detach()).sigmoid()
-        return loss + mse_loss(found, self.flatten(image))
-
-    def lesson(self, image) -> tuple:
-        """Return the codes of the images, and the loss that the features learn from."""
-        raise NotImplementedError
+    def _features_inside(self, image: Tensor, mask: Tensor) -> Tensor:
+        """Return the mean features of all resolutions; the last one alone is too coarse."""
+        means = []
+        for level in self.levels(image):
+            share_inside = functional.interpolate(mask, level.shape[2:], mode="area")
+            total = (level * share_inside).flatten(2).sum(2)
+            area = share_inside.flatten(2).sum(2)
+            means.append(total / area.clamp(min=_MIN_MASK_AREA))
+        return torch.cat(means, dim=1)

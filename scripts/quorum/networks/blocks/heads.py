@@ -1,48 +1,57 @@
-"""Classifier heads: an average with a class activation map, or dense layers."""
+"""Heads of classifiers: an average with a class activation map, or dense layers."""
 
 from itertools import pairwise
+from typing import Generic, TypeVar
 
-from torch import nn
+from torch import Tensor, nn
+from torch.nn import functional
 
-from quorum.networks.blocks.convolution import Layers, activation
+from quorum.core.depth_axis import add_depth
+from quorum.networks.blocks.added_inputs import prepare_inputs
+from quorum.networks.blocks.convolution import Layers, make_activation
+from quorum.networks.blocks.settings import DenseHeadConfig
+from quorum.networks.blocks.tensors import spatial_mean
+
+_Features = TypeVar("_Features", bound=nn.Module)
 
 
-class Averaged(nn.Module):
-    """A linear layer before the pooling, so that its map explains the logit (arXiv 1512.04150)."""
+class AveragingClassifier(nn.Module, Generic[_Features]):
+    """Features, a linear layer at each position, and global average pooling.
 
-    def __init__(self, features, width: int, num_outputs: int, *, dimensions: int):
+    The linear layer comes before the pooling, so that its map explains the logit (Zhou 2016, arXiv
+    1512.04150).
+
+    Args:
+        features: The layers before the head.
+        width: The number of channels that they return.
+        num_outputs: The number of logits.
+        dimensions: 2 or 3.
+    """
+
+    def __init__(self, features: _Features, width: int, num_outputs: int, dimensions: int) -> None:
         super().__init__()
+        self.dimensions = dimensions
         self.features = features
         self.head = Layers(dimensions).Conv(width, num_outputs, 1)
 
-    def forward(self, image):
+    def forward(self, image: Tensor) -> Tensor:
         """Return the logits: (batch, num_outputs)."""
-        return self.head(self.features(image)).flatten(2).mean(2)
+        return spatial_mean(self.head(self.features(image)))
 
-    def class_map(self, image):
+    def class_map(self, inputs: Tensor) -> Tensor:
         """Return the maps whose means are the logits: (batch, num_outputs, z, y, x)."""
-        grown = nn.functional.interpolate(self.features(image), image.shape[2:], mode="nearest")
-        return self.head(grown)
+        image = prepare_inputs(self, inputs, self.dimensions)
+        features = functional.interpolate(self.features(image), image.shape[2:], mode="nearest")
+        return add_depth(self.head(features))
 
 
-def pixel_layer(network: dict, num_inputs: int) -> tuple:
-    """Return a module from images (-1 to 1) to `grid` pixels per axis (0 to 1), and their count."""
-    layers, grid = Layers(network["dimensions"]), network["grid"]
-
-    class Flatten(nn.Module):
-        def forward(self, image):
-            # In 2D, also with z = 1.
-            image = image.reshape(*image.shape[:2], *image.shape[-layers.dimensions :])
-            return (layers.AdaptiveAvgPool(grid)(image).flatten(1) + 1) / 2
-
-    return Flatten(), num_inputs * grid**layers.dimensions
-
-
-def dense_end(layers: Layers, network: dict, width: int, num_outputs: int) -> nn.Sequential:
-    """Return dense layers for features of any size, averaged to `grid` positions per axis."""
-    sizes = [width * network["grid"] ** layers.dimensions, *network["dense"]]
-    parts = [layers.AdaptiveAvgPool(network["grid"]), nn.Flatten()]
-    for pair in pairwise(sizes):
-        parts += [nn.Linear(*pair), activation(network["activation"])()]
-        parts.append(nn.Dropout(network["dropout"]))
-    return nn.Sequential(*parts, nn.Linear(sizes[-1], num_outputs))
+def dense_head(config: DenseHeadConfig, width: int, num_outputs: int) -> list[nn.Module]:
+    """Return layers from maps of any size, with `width` channels, to logits (batch, num_outputs)."""
+    sizes = [width * config.grid**config.dimensions, *config.dense]
+    head: list[nn.Module] = [Layers(config.dimensions).AdaptiveAvgPool(config.grid), nn.Flatten()]
+    for num_in, num_out in pairwise(sizes):
+        head.append(nn.Linear(num_in, num_out))
+        head.append(make_activation(config.activation))
+        head.append(nn.Dropout(config.dropout))
+    head.append(nn.Linear(sizes[-1], num_outputs))
+    return head

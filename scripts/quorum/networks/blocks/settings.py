@@ -6,6 +6,7 @@ from typing import Annotated, Literal, TypeAlias
 
 from pydantic import Field, PositiveInt
 
+from quorum.config.network import NetworkConfig
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
 
@@ -15,6 +16,21 @@ Dropout: TypeAlias = Annotated[float, Field(ge=0, lt=1)]
 Stride: TypeAlias = PositiveInt | Shape
 """One stride for all axes, or one per axis (z, y, x)."""
 Activation: TypeAlias = Literal["sigmoid", "tanh", "relu", "leaky", "noisy"]
+
+
+class DenseHeadConfig(NetworkConfig):
+    """A classifier that ends in dense layers."""
+
+    kind = "classifier"
+
+    grid: PositiveInt = 1
+    """Positions along each axis to which the last features are averaged."""
+    dense: tuple[PositiveInt, ...] = (512, 512)
+    """Units of each hidden dense layer."""
+    activation: Activation = "relu"
+    """The activation function."""
+    dropout: Dropout = 0.5
+    """Probability of dropout after each hidden dense layer."""
 
 
 def multiply_strides(strides: Sequence[Stride]) -> Shape:
@@ -44,3 +60,15 @@ def check_strides(
             "one stride fewer than channels" if between_levels else "as many strides as channels",
             "change network.channels or network.strides",
         )
+
+
+def check_same_length(name: str, **settings: Sequence[int]) -> None:
+    """Check that settings with one value per level, given by their keys, are equally long.
+
+    Raises:
+        InputError: If they aren't.
+    """
+    if len({len(values) for values in settings.values()}) > 1:
+        lengths = " and ".join(f"{len(values)} {key}" for key, values in settings.items())
+        keys = " or ".join(f"network.{key}" for key in settings)
+        raise InputError(f"{name} has {lengths}", "equally many", f"change {keys}")

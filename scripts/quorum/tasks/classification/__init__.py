@@ -8,7 +8,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 Label: TypeAlias = str | Annotated[tuple[str, ...], Field(min_length=1)]
 Cost: TypeAlias = Literal["cross_entropy", "squared", "perceptron"]
@@ -35,8 +35,8 @@ class ClassificationConfig(TaskConfig):
     source = "Zhou 2016, class activation maps (arXiv 1512.04150), for pooling and head"
     is_explainable = True
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.classification.task import ClassificationTask
 
-        return ClassificationTask(spec, self)
+        return ClassificationTask(run, self.label, self.cost)

@@ -1,27 +1,110 @@
-"""Measures of each class against all others, with intervals by bootstrap over patients."""
+"""Measures of each class against all others, with intervals by bootstrap over patients.
+
+*Scores* are rows of the table `classifier_scores`. *Weights* are from `bootstrap.weights_of`: each
+row says how often each sample counts, in the data and then in each resample.
+"""
+
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import bootstrap_mean, each_once, ends_of, pairs_won, weights_of
+from quorum.core.tables import Row
 
-NUM_BINS = 5  # for calibration; a fold has about a hundred nodules
+NUM_BINS = 5
+"""Bins of the probability, for calibration. A fold has only about a hundred nodules."""
 MEASURES = ("auroc", "average_precision", "accuracy", "brier", "calibration_error")
-SUBJECTS = {"classifier": "", "diameter": "diameter_"}
-COLUMNS = ("class", "fold", "seed", "subject", "measure")
-COUNTS = ("num_samples", "num_true", "num_patients")
+
+_Measures: TypeAlias = dict[str, FloatArray]
+"""Each of `MEASURES`, with one value per row of the weights."""
 
 
-def bins_of(probability) -> np.ndarray:
-    """Return each probability's bin of equal width: int (n,)."""
-    return np.minimum((np.asarray(probability) * NUM_BINS).astype(int), NUM_BINS - 1)
+class _Subject(NamedTuple):
+    """Who predicts, and in which columns of the scores."""
+
+    name: str
+    probability: str
+    is_called: str
 
 
-def measure(is_true, probability, is_called, weights) -> dict:
-    """Return measures of a class, for each row of `weights_of`; nan without a sample of it."""
+_SUBJECTS = (
+    _Subject("classifier", "probability", "is_called"),
+    _Subject("diameter", "diameter_probability", "diameter_called"),
+)
+_SUMMARY_COLUMNS = (
+    "class",
+    "fold",
+    "seed",
+    "subject",
+    "measure",
+    "value",
+    "low",
+    "high",
+    "num_samples",
+    "num_true",
+    "num_patients",
+)
+
+
+def summarize(
+    scores: pd.DataFrame, *, resamples: int, seed: int, is_exclusive: bool = False
+) -> pd.DataFrame:
+    """Return the table `classifier_summary`: all runs with 95 % intervals, then each run."""
+    rows = []
+    if is_exclusive:
+        rows.append(_overall_accuracy(scores, resamples, seed))
+    for name, class_scores in scores.groupby("class", sort=False):
+        for row in _class_rows(class_scores, resamples, seed):
+            rows.append({"class": name, **row})
+        for (fold, run_seed), run_scores in class_scores.groupby(["fold", "seed"]):
+            for row in _class_rows(run_scores, resamples=0, seed=seed):
+                rows.append({"class": name, "fold": fold, "seed": run_seed, **row})
+    return pd.DataFrame(rows, columns=_SUMMARY_COLUMNS)
+
+
+def calibration_bins(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the table `classifier_calibration`: one row per class, subject and bin."""
+    parts = []
+    for subject in _subjects_in(scores):
+        probabilities = scores[subject.probability]
+        binned = scores[["class"]].assign(
+            mean_probability=probabilities, share_true=scores["is_true"], bin=bins_of(probabilities)
+        )
+        groups = binned.groupby(["class", "bin"], sort=False)
+        parts.append(groups.mean().assign(num_scores=groups.size(), subject=subject.name))
+    bins = pd.concat(parts).reset_index()
+    return bins.assign(bin_low=bins["bin"] / NUM_BINS, bin_high=(bins["bin"] + 1) / NUM_BINS)
+
+
+def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
+    """Return the table `classifier_confusion`. Classes that aren't exclusive have a matrix each."""
+    if is_exclusive:
+        keys = ["sample_id", "fold", "seed"]
+        true_classes = scores.loc[scores["is_true"], [*keys, "class"]]
+        called_classes = scores.loc[scores["is_called"], [*keys, "class"]]
+        pairs = true_classes.merge(called_classes, on=keys, suffixes=("_true", "_called"))
+    else:
+        negation = "not " + scores["class"]
+        pairs = pd.DataFrame(
+            {
+                "class_true": scores["class"].where(scores["is_true"], negation),
+                "class_called": scores["class"].where(scores["is_called"], negation),
+            }
+        )
+    return pairs.groupby(["class_true", "class_called"]).size().rename("num_scores").reset_index()
+
+
+def measure_class(
+    is_true: BoolArray, probability: FloatArray, is_called: BoolArray, weights: IntArray
+) -> _Measures:
+    """Return `MEASURES` of one class for each row of the weights; nan if no sample has it."""
     if not is_true.any():
         return dict.fromkeys(MEASURES, np.full(len(weights), np.nan))
-    total, error = weights.sum(1), np.full(len(weights), np.nan)
+    total = weights.sum(1)
+    error = np.full(len(weights), np.nan)
     error[0] = calibration_error(is_true, probability)
     return {
         "auroc": pairs_won(probability, is_true, weights),
@@ -32,100 +115,92 @@ def measure(is_true, probability, is_called, weights) -> dict:
     }
 
 
-def calibration_error(is_true, probability) -> float:
-    """Return the typical gap between probability and observed fraction: root of the mean square.
+def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
+    """Return the root mean square gap between probability and observed share, over the bins.
 
-    Chance alone makes gaps, in small samples larger ones than a network does; their expected part
-    is subtracted. Resamples have more of it, so there is no interval. nan if no bin has two
-    samples.
+    Chance alone makes gaps, in small samples larger ones than a network does, so their expected
+    part is subtracted. Resamples have more of it, which is why there is no interval. The result is
+    nan if no bin has two samples.
+
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
     gaps = pd.Series(probability - is_true).groupby(bins_of(probability))
-    found = gaps.agg(["size", "mean", "var"]).query("size > 1")
-    squares = found["mean"] ** 2 - found["var"] / found["size"]
-    if found.empty:
+    bins = gaps.agg(["size", "mean", "var"]).query("size > 1")
+    if bins.empty:
         return np.nan
-    return float(np.sqrt(max(0, np.average(squares, weights=found["size"]))))
+    squares = bins["mean"] ** 2 - bins["var"] / bins["size"]
+    return float(np.sqrt(max(0, np.average(squares, weights=bins["size"]))))
 
 
-def average_precision(is_true, probability, weights) -> np.ndarray:
-    """Return the mean precision over the steps of recall; nan without a positive sample."""
+def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:
+    """Return the mean precision over the steps of recall, for each row of the weights.
+
+    It is nan for a row without a positive sample.
+    """
     order = np.argsort(-probability, kind="stable")
-    ends = np.append(np.flatnonzero(np.diff(probability[order])), len(order) - 1)
-    called = weights[:, order].cumsum(1)[:, ends]
-    hits = (weights * is_true)[:, order].cumsum(1)[:, ends]
-    gained = np.diff(hits, axis=1, prepend=0)
+    last_of_ties = np.append(np.flatnonzero(np.diff(probability[order])), len(order) - 1)
+    num_called = weights[:, order].cumsum(1)[:, last_of_ties]
+    num_hits = (weights * is_true)[:, order].cumsum(1)[:, last_of_ties]
+    new_hits = np.diff(num_hits, axis=1, prepend=0)
     with np.errstate(invalid="ignore"):
-        return (gained * np.nan_to_num(hits / called)).sum(1) / hits[:, -1]
+        precisions = np.nan_to_num(num_hits / num_called)
+        averages: FloatArray = (new_hits * precisions).sum(1) / num_hits[:, -1]
+    return averages
 
 
-def summarize(
-    scores: pd.DataFrame, *, resamples: int, seed: int, is_exclusive: bool = False
-) -> pd.DataFrame:
-    """Return the table classifier_summary: of all runs with 95 % intervals, then of each run."""
-    rows = []
-    if is_exclusive:
-        called = scores[scores["is_called"]]
-        right = bootstrap_mean(
-            called["is_true"], called["patient_id"], resamples=resamples, seed=seed
+def bins_of(probability: ArrayLike) -> IntArray:
+    """Return each probability's bin, from 0, among `NUM_BINS` of equal width."""
+    bins: IntArray = np.minimum((np.asarray(probability) * NUM_BINS).astype(int), NUM_BINS - 1)
+    return bins
+
+
+def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
+    return [subject for subject in _SUBJECTS if subject.probability in scores]
+
+
+def _overall_accuracy(scores: pd.DataFrame, resamples: int, seed: int) -> Row:
+    called = scores[scores["is_called"]]
+    num_samples = called["sample_id"].nunique()
+    return {
+        "class": "all",
+        "subject": "classifier",
+        "measure": "accuracy",
+        **bootstrap_mean(called["is_true"], called["patient_id"], resamples=resamples, seed=seed),
+        "num_samples": num_samples,
+        "num_true": num_samples,
+    }
+
+
+def _class_rows(scores: pd.DataFrame, resamples: int, seed: int) -> list[Row]:
+    """Return one row per subject and measure of one class, averaged over its runs."""
+    runs = [_measure_subjects(run, resamples, seed) for run in each_once(scores)]
+    counts = {
+        "num_samples": scores["sample_id"].nunique(),
+        "num_true": scores.loc[scores["is_true"], "sample_id"].nunique(),
+        "num_patients": scores["patient_id"].nunique(),
+    }
+    rows: list[Row] = []
+    for subject in runs[0]:
+        for measure in MEASURES:
+            values = np.mean([run[subject][measure] for run in runs], axis=0)
+            rows.append({"subject": subject, "measure": measure, **counts, **ends_of(values)})
+    return rows
+
+
+def _measure_subjects(scores: pd.DataFrame, resamples: int, seed: int) -> dict[str, _Measures]:
+    """Return the classifier's measures and, with a diameter, the baseline's and the difference."""
+    weights = weights_of(scores["patient_id"], resamples=resamples, seed=seed)
+    measures = {
+        subject.name: measure_class(
+            scores["is_true"].to_numpy(),
+            scores[subject.probability].to_numpy(),
+            scores[subject.is_called].to_numpy(),
+            weights,
         )
-        right["num_samples"] = right["num_true"] = called["sample_id"].nunique()
-        rows.append({"class": "all", "subject": "classifier", "measure": "accuracy", **right})
-    for name, part in scores.groupby("class", sort=False):
-        rows += rows_of(part, {"class": name}, resamples=resamples, seed=seed)
-        for (fold, own), run in part.groupby(["fold", "seed"]):
-            names = {"class": name, "fold": fold, "seed": own}
-            rows += rows_of(run, names, resamples=0, seed=seed)
-    return pd.DataFrame(rows, columns=[*COLUMNS, "value", "low", "high", *COUNTS])
-
-
-def rows_of(part: pd.DataFrame, names: dict, *, resamples: int, seed: int) -> list:
-    """Return one row per subject and measure of one class."""
-    runs = []
-    for one in each_once(part):
-        weights = weights_of(one["patient_id"], resamples=resamples, seed=seed)
-        found = {}
-        for subject, start in SUBJECTS.items():
-            if f"{start}probability" in one:
-                called = "is_called" if subject == "classifier" else f"{start}called"
-                values = (one[c].to_numpy() for c in ("is_true", f"{start}probability", called))
-                found[subject] = measure(*values, weights)
-        if len(found) > 1:
-            pairs = zip(*(one.items() for one in found.values()), strict=True)
-            found["difference"] = {name: a - b for (name, a), (_, b) in pairs}
-        runs.append(found)
-    counts = (part["sample_id"].nunique(), part.loc[part["is_true"], "sample_id"].nunique(),
-              part["patient_id"].nunique())  # fmt: skip
-    return [
-        {**names, "subject": subject, "measure": name, **dict(zip(COUNTS, counts, strict=True)),
-         **ends_of(np.mean([one[subject][name] for one in runs], axis=0))}
-        for subject, measures in runs[0].items()
-        for name in measures
-    ]  # fmt: skip
-
-
-def calibrate(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return one row per class, subject and bin of probability, over all runs."""
-    parts = []
-    for subject, start in SUBJECTS.items():
-        if f"{start}probability" in scores:
-            part = scores[["class"]].assign(mean_probability=scores[f"{start}probability"])
-            part = part.assign(share_true=scores["is_true"], bin=bins_of(part["mean_probability"]))
-            groups = part.groupby(["class", "bin"], sort=False)
-            parts.append(groups.mean().assign(num_scores=groups.size(), subject=subject))
-    rows = pd.concat(parts).reset_index()
-    return rows.assign(bin_low=rows["bin"] / NUM_BINS, bin_high=(rows["bin"] + 1) / NUM_BINS)
-
-
-def confuse(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
-    """Return the confusion matrix; classes that are not exclusive have one each."""
-    if is_exclusive:
-        keys = ["sample_id", "fold", "seed"]
-        pair = (scores.loc[scores[c], [*keys, "class"]] for c in ("is_true", "is_called"))
-        both = pd.merge(*pair, on=keys, suffixes=("_true", "_called"))
-    else:
-        both = pd.DataFrame({
-            f"class_{name}": scores["class"].where(scores[f"is_{name}"], "not " + scores["class"])
-            for name in ("true", "called")
-        })  # fmt: skip
-    return both.groupby(["class_true", "class_called"]).size().rename("num_scores").reset_index()
+        for subject in _subjects_in(scores)
+    }
+    if "diameter" in measures:
+        measures["difference"] = {
+            name: measures["classifier"][name] - measures["diameter"][name] for name in MEASURES
+        }
+    return measures

@@ -1,238 +1,236 @@
-"""Classification: two or more exclusive classes, or several labels.
+"""Learn two or more exclusive classes, or several labels.
 
 For nodules, the classes can be the radiologists' suspicion of malignancy, which is not a diagnosis.
 The baseline is a logistic regression on the diameter, if samples have one; it is hard to beat.
 """
 
+from typing import TYPE_CHECKING, NamedTuple
+
 import numpy as np
 import pandas as pd
 import torch
+from torch import Tensor
+from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
 
+from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import pairs_won
-from quorum.core.errors import InputError, check_name
-from quorum.core.table_schemas import column_names
-from quorum.datasets.lidc.ratings import DROPPED, RATINGS, RULES, SUSPICIOUS, UNSUSPICIOUS
-from quorum.tasks.classification.measures import calibrate, confuse, summarize
-from quorum.training import task
-from quorum.training.crops import cut_batch, middle_crops, training_crop
+from quorum.core.tables import column_names
+from quorum.samples.shards import SampleSet
+from quorum.tasks.classification import Cost, Label, measures
+from quorum.tasks.classification.calibration import (
+    ClassificationCalibration,
+    choose_threshold,
+    fit_diameter,
+)
+from quorum.tasks.classification.labels import read_labels
+from quorum.training.batches import Draw
+from quorum.training.crops import center_crops, crop_batch
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store, Stores
+from quorum.training.task import Metrics, Task
 
-SOURCE = "Zhou 2016, class activation maps (arXiv 1512.04150), for pooling and head"
-MAKES = ("answers",)
-KEYS = {"label": "median_without_3", "cost": "cross_entropy"}
-# Of the probabilities; or the perceptron's, which only counts wrong answers (Rosenblatt 1958).
-COSTS = ("cross_entropy", "squared", "perceptron")
-SEVERAL = "several"  # labels, not exclusive
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+MULTI_LABEL = "several"
+"""Stands in the tables' column `label` if the task has several labels, which aren't exclusive."""
+
+# A class that all training samples have would get the weight 0, whose logarithm is infinite.
+_MIN_CLASS_WEIGHT = 1e-3
 
 
-class Task(task.Task):
-    """One logit per class, or a single one for two classes; maps are averaged over the crop.
+class ClassificationBatch(NamedTuple):
+    """Crops with their targets, both float32."""
 
-    `task.label` is a column of the samples whose values are the classes, a list of columns with 0
-    or 1, or a rule that derives the suspicion from the ratings. `task.cost` is one of COSTS.
-    """
+    inputs: Tensor
+    """(batch, channels, z, y, x)."""
+    target: Tensor
+    """(batch, outputs), 0 or 1."""
 
-    ARRAYS, COLUMNS = ("image", "coverage"), ("target",)
 
-    def __init__(self, plan: dict):
-        super().__init__(plan)
-        self.cost = self.settings["task"].get("cost", COSTS[0])  # other tasks have no choice
-        check_name(self.cost, COSTS, "cost", "correct task.cost")
+class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
+    """One logit per class, or a single one for two classes. Maps are averaged over the crop."""
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return the samples with a label, after adding the column `target`."""
-        classes, target = read_labels(samples, self.settings["task"]["label"])
-        self.plan["classes"], samples.columns["target"] = classes, target
-        if "diameter_mm" in samples.columns:
-            self.COLUMNS = ("target", "diameter_mm")
-        chosen = [k for k in indices if np.isfinite(target[k]).all()]
-        if len(np.unique(target[chosen], axis=0)) < 2:
-            counts = target[chosen].sum(0).astype(int).tolist()
-            told = ", ".join(f"{n} {name}" for n, name in zip(counts, classes, strict=True))
-            raise InputError(
-                f"{where} has {len(chosen)} samples with a label, all of one class ({told})",
-                "samples of several classes in every fold that a run uses",
-                "use fewer folds, more patients, or another task.label",
-            )
-        return chosen
+    arrays = ("image", "coverage")
+    columns = ("target",)
+
+    def __init__(self, run: RunSpec, label: Label, cost: Cost = "cross_entropy") -> None:
+        super().__init__(run)
+        self.label = label
+        self.cost = cost
 
     @property
     def is_exclusive(self) -> bool:
-        """Whether a sample has exactly one of several classes."""
-        return isinstance(self.settings["task"]["label"], str) and self.num_outputs() > 1
+        """Whether a sample has exactly one of several outputs."""
+        return isinstance(self.label, str) and self.num_outputs() > 1
+
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return the samples that have a label, after adding the column `target`.
+
+        Raises:
+            InputError: If the label is unknown, or they are all of one class.
+        """
+        labels = read_labels(samples, self.label)
+        samples.columns["target"] = labels.target
+        self.run = self.run.replace(classes=labels.classes)
+        if "diameter_mm" in samples.columns:
+            self.columns = ("target", "diameter_mm")
+        return labels.select(indices, where)
 
     def num_outputs(self) -> int:
         """Return the number of classes, or 1 for two classes."""
-        return len(self.plan.get("classes", ())) or 1
+        return len(self.run.classes) or 1
 
-    def cut(self, store, draw) -> tuple:
-        """Return inputs and targets: float32 (batch, channel, z, y, x) and (batch, classes)."""
-        inputs, _, _ = cut_batch(store, draw, training_crop(self.settings), self.settings)
-        return inputs, store.columns["target"][draw.sample].to(inputs.device)
+    def make_batch(self, store: Store, draw: Draw) -> ClassificationBatch:
+        """Return the crops of a draw, with their labels."""
+        inputs = crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
+        return ClassificationBatch(inputs, store.columns["target"][draw.sample].to(inputs.device))
 
-    def loss(self, run, batch):
-        """Return the cross-entropy, weighted by class."""
-        inputs, target = batch
-        return self.entropy(pooled(run.predict(inputs)), target, self.weights(run.stores[0]))
+    def loss(self, trainer: "Trainer", batch: ClassificationBatch) -> Tensor:
+        """Return the cost, with the classes balanced."""
+        logits = pool_logits(trainer.predict(batch.inputs))
+        return self.weighted_cost(logits, batch.target, self.class_weights(trainer.stores.train))
 
-    def weights(self, store) -> torch.Tensor:
-        """Return the weight of each class, so that rare classes count as much as the others."""
+    def class_weights(self, store: Store) -> Tensor:
+        """Return each output's weight, so that in a store, rare classes count as much as others."""
         target = store.columns["target"]
         if self.cost == "perceptron":
             return torch.ones(target.shape[1])
         counts = target.sum(0).clamp(min=1)
-        return len(target) / len(counts) / counts if self.is_exclusive else len(target) / counts - 1
+        if self.is_exclusive:
+            return len(target) / len(counts) / counts
+        # The negatives per positive.
+        return len(target) / counts - 1
 
-    def entropy(self, logits, target, weights):
-        """Return the mean cost, by default the cross-entropy."""
-        weights = weights.clamp(min=1e-3).to(logits)
+    def weighted_cost(self, logits: Tensor, target: Tensor, class_weights: Tensor) -> Tensor:
+        """Return the mean `cost` of logits and targets (n, outputs)."""
+        weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits)
         if self.cost == "squared":
             return ((logits.sigmoid() - target) ** 2 * (1 + target * (weights - 1))).mean()
         if self.cost == "perceptron":
-            own = (logits * target).sum(1) if self.is_exclusive else logits * (2 * target - 1)
-            return (logits.amax(1) - own if self.is_exclusive else torch.relu(-own)).mean()
+            return self._perceptron_criterion(logits, target)
         if self.is_exclusive:
-            return torch.nn.functional.cross_entropy(logits, target, weight=weights)
-        entropy = torch.nn.functional.binary_cross_entropy_with_logits
-        return entropy(logits, target, pos_weight=weights)
+            return cross_entropy(logits, target, weight=weights)
+        return binary_cross_entropy_with_logits(logits, target, pos_weight=weights)
 
-    def shares(self, logits, weights) -> np.ndarray:
-        """Return probabilities, with the effect of the class weights removed from the logits."""
-        logits = logits - torch.as_tensor(weights).clamp(min=1e-3).log()
+    def probabilities(self, logits: Tensor, class_weights: Tensor) -> FloatArray:
+        """Return probabilities (n, outputs), from which the class weights' effect is removed."""
+        logits = logits - class_weights.clamp(min=_MIN_CLASS_WEIGHT).log()
         if self.is_exclusive and self.cost != "squared":
             return logits.softmax(1).numpy().astype(float)
-        found = logits.sigmoid().numpy().astype(float)
-        return found / found.sum(1, keepdims=True) if self.is_exclusive else found
+        probabilities = logits.sigmoid().numpy().astype(float)
+        if self.is_exclusive:
+            probabilities /= probabilities.sum(1, keepdims=True)
+        return probabilities
 
-    def validate(self, predict, store) -> dict:
-        """Return the loss and the mean AUROC over the classes."""
-        logits, target = self.logits(predict, store), store.columns["target"]
-        once = np.ones((1, len(target)))
+    def predict_logits(self, predict: Predict, store: Store) -> Tensor:
+        """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
+        batches = center_crops(store, self.settings)
+        return torch.cat([pool_logits(predict(inputs)).cpu() for _, inputs, _, _ in batches])
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the loss, and the mean AUROC over the outputs."""
+        logits = self.predict_logits(predict, store)
+        target = store.columns["target"]
+        unit_weights = np.ones((1, len(target)), int)
         areas = [
-            pairs_won(a, b > 0, once)[0] for a, b in zip(logits.T, target.T.numpy(), strict=True)
+            pairs_won(class_logits, labels > 0, unit_weights)[0]
+            for class_logits, labels in zip(logits.T.numpy(), target.T.numpy(), strict=True)
         ]
-        loss = self.entropy(logits, target, self.weights(store))
+        loss = self.weighted_cost(logits, target, self.class_weights(store))
         return {"loss": float(loss), "auroc": float(np.nanmean(areas))}
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return classes, class weights, thresholds and the diameter baseline."""
-        train, validation = stores
-        weights, target = self.weights(train), validation.columns["target"].numpy()
-        shares = self.shares(self.logits(predict, validation), weights)
-        thresholds = [choose_threshold(a, b) for a, b in zip(shares.T, target.T, strict=True)]
-        found = {"classes": self.plan["classes"], "class_weights": weights.tolist()}
-        found |= {"thresholds": thresholds, "diameter": []}
-        if "diameter_mm" in train.columns:
-            sizes = (store.columns["diameter_mm"].numpy() for store in stores)
-            found["diameter"] = fit_diameter(*sizes, train.columns["target"].numpy(), target)
-        return found, {"answer": {"thresholds": thresholds}}
+    def calibration_type(self) -> type[ClassificationCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return ClassificationCalibration
 
-    def score(self, predict, store, model: dict) -> pd.DataFrame:
-        """Return one row per sample and class: label, prediction and baseline."""
-        target = store.columns["target"].numpy() > 0
-        shares = self.shares(self.logits(predict, store), model["class_weights"])
-        called = shares >= model["thresholds"]
+    def calibrate(self, predict: Predict, stores: Stores) -> ClassificationCalibration:
+        """Choose the thresholds on the validation fold, and fit the baseline."""
+        class_weights = self.class_weights(stores.train)
+        logits = self.predict_logits(predict, stores.validation)
+        probabilities = self.probabilities(logits, class_weights)
+        target = stores.validation.columns["target"].numpy()
+        thresholds = list(map(choose_threshold, probabilities.T, target.T))
+
+        baselines = []
+        if "diameter_mm" in stores.train.columns:
+            baselines = fit_diameter(
+                train_mm=stores.train.columns["diameter_mm"].numpy(),
+                validation_mm=stores.validation.columns["diameter_mm"].numpy(),
+                train_target=stores.train.columns["target"].numpy(),
+                validation_target=target,
+            )
+        return ClassificationCalibration(
+            class_weights=class_weights.tolist(), thresholds=thresholds, diameter=baselines
+        )
+
+    def score(
+        self, predict: Predict, store: Store, calibration: ClassificationCalibration
+    ) -> pd.DataFrame:
+        """Return one row of the table `classifier_scores` per sample and output."""
+        logits = self.predict_logits(predict, store)
+        probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
         if self.is_exclusive:
-            called = np.arange(shares.shape[1]) == shares.argmax(1)[:, None]
-        rows = []
-        for k, name in enumerate(model["classes"]):
-            answer = {"probability": shares[:, k], "threshold": model["thresholds"][k]}
-            answer |= {"is_true": target[:, k], "is_called": called[:, k]}
-            if model["diameter"]:
-                fitted, size = model["diameter"][k], store.columns["diameter_mm"].numpy()
-                alone = diameter_probability(size, fitted)
-                answer |= {"diameter_mm": size, "diameter_probability": alone}
-                answer["diameter_called"] = alone >= fitted["threshold"]
-            rows.append(pd.DataFrame({"sample_id": store.sample_id, "class": name, **answer}))
-        label = self.settings["task"]["label"]
-        return pd.concat(rows).assign(label=label if isinstance(label, str) else SEVERAL)
+            is_called = np.arange(self.num_outputs()) == probabilities.argmax(1)[:, None]
+        else:
+            is_called = probabilities >= calibration.thresholds
 
-    def explained(self, scores: pd.DataFrame) -> dict:
+        tables = []
+        for output, name in enumerate(self.run.classes):
+            table = pd.DataFrame(
+                {
+                    "sample_id": store.sample_id,
+                    "class": name,
+                    "probability": probabilities[:, output],
+                    "threshold": calibration.thresholds[output],
+                    "is_true": store.columns["target"][:, output].numpy() > 0,
+                    "is_called": is_called[:, output],
+                }
+            )
+            if calibration.diameter:
+                baseline = calibration.diameter[output]
+                table["diameter_mm"] = store.columns["diameter_mm"].numpy()
+                table["diameter_probability"] = baseline.probability(table["diameter_mm"])
+                table["diameter_called"] = table["diameter_probability"] >= baseline.threshold
+            tables.append(table)
+        label = self.label if isinstance(self.label, str) else MULTI_LABEL
+        return pd.concat(tables).assign(label=label)
+
+    def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
         """Return the most probable of each sample's predicted classes."""
         called = scores[scores["is_called"]].sort_values("probability", kind="stable")
-        return called.set_index("sample_id")["class"].map(self.plan["classes"].index).to_dict()
+        # Of a sample's rows, the last one stays.
+        pairs = zip(called["sample_id"], called["class"], strict=True)
+        return {sample_id: self.run.classes.index(name) for sample_id, name in pairs}
 
-    def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
-        """Return the scores, and measures, calibration and confusion over all runs."""
-        shared = scores[["experiment", "label", "data_kind"]].iloc[0]
-        is_exclusive = scores["class"].nunique() > 1 and shared["label"] != SEVERAL
-        options = {"resamples": resamples, "seed": seed, "is_exclusive": is_exclusive}
-        tables = {
-            "classifier_summary": summarize(scores, **options),
-            "classifier_calibration": calibrate(scores),
-            "classifier_confusion": confuse(scores, is_exclusive),
-        }
-        tables = {name: table.assign(**shared) for name, table in tables.items()}
-        # Only nodules have a diameter.
-        scores = scores.reindex(columns=column_names("classifier_scores"))
-        return {"classifier_scores": scores, **tables}
-
-    def logits(self, predict, store) -> torch.Tensor:
-        """Return the logits of the samples' central crops: float32 (n, classes), on the CPU."""
-        crops = middle_crops(store, self.settings)
-        return torch.cat([pooled(predict(inputs)).cpu() for _, inputs, *_ in crops])
-
-
-def pooled(answer) -> torch.Tensor:
-    """Return each sample's logits, averaged over the crop if they are maps: (n, classes)."""
-    return answer.flatten(2).mean(2) if answer.ndim > 2 else answer
-
-
-def fit_diameter(train_mm, validation_mm, train, validation) -> list:
-    """Return the logistic regression of each class on the diameter alone, with its threshold."""
-    from sklearn.linear_model import LogisticRegression
-
-    found = []
-    for k in range(train.shape[1]):
-        # C: large enough for almost no regularisation.
-        model = LogisticRegression(C=1e6).fit(train_mm[:, None], train[:, k])
-        fitted = {"slope": float(model.coef_[0, 0]), "intercept": float(model.intercept_[0])}
-        alone = diameter_probability(validation_mm, fitted)
-        found.append({**fitted, "threshold": choose_threshold(alone, validation[:, k])})
-    return found
-
-
-def diameter_probability(diameter_mm, fitted: dict) -> np.ndarray:
-    """Return the probability of a class by the diameter alone: float (n,)."""
-    logit = fitted["slope"] * np.asarray(diameter_mm, float) + fitted["intercept"]
-    return 1 / (1 + np.exp(-logit))
-
-
-def choose_threshold(probability, targets) -> float:
-    """Return the threshold with the highest accuracy; if tied, the one nearest to 0.5."""
-    values = np.unique(probability)
-    between = [0.0, *((values[1:] + values[:-1]) / 2), 1.0]
-    accuracy = [np.mean((probability >= one) == targets) for one in between]
-    order = np.lexsort((np.abs(np.array(between) - 0.5), -np.array(accuracy)))
-    return float(between[order[0]])
-
-
-def read_labels(samples, label) -> tuple:
-    """Return the predicted classes (of two, the second), and the labels (n, classes), or nan."""
-    columns = {name for name, values in samples.columns.items() if values.ndim == 1}
-    names = [label] if isinstance(label, str) else list(label)
-    rules = set(RULES) if "ratings" in samples.columns and names == [label] else set()
-    for name in names:
-        check_name(name, sorted(columns | rules), "label", "correct task.label")
-    if not isinstance(label, str):
-        return names, np.stack([samples.columns[name] for name in names], 1).astype(np.float32)
-    if label in columns:
-        values = np.array([text_of(value) for value in samples.columns[label]])
-        classes = sorted(
-            {str(value) for value in values if value}, key=lambda v: (len(v) * v.isdigit(), v)
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return the scores, and the measures, calibration and confusion over all runs."""
+        run_columns = scores[["experiment", "label", "data_kind"]].iloc[0].to_dict()
+        is_exclusive = scores["class"].nunique() > 1 and run_columns["label"] != MULTI_LABEL
+        summary = measures.summarize(
+            scores, resamples=resamples, seed=seed, is_exclusive=is_exclusive
         )
-        missing = values == ""
-    else:
-        ratings = samples.ratings[:, RATINGS.index("malignancy")]
-        values = np.array([RULES[label](one) for one in ratings])
-        classes, missing = [UNSUSPICIOUS, SUSPICIOUS], values == DROPPED
-    outputs = classes[1:] if len(classes) == 2 else classes
-    target = (values[:, None] == outputs).astype(np.float32)
-    target[missing] = np.nan
-    return outputs, target
+        confusion = measures.confusion_matrix(scores, is_exclusive)
+        return {
+            # Only nodules have the baseline's columns.
+            "classifier_scores": scores.reindex(columns=column_names("classifier_scores")),
+            "classifier_summary": summary.assign(**run_columns),
+            "classifier_calibration": measures.calibration_bins(scores).assign(**run_columns),
+            "classifier_confusion": confusion.assign(**run_columns),
+        }
+
+    def _perceptron_criterion(self, logits: Tensor, target: Tensor) -> Tensor:
+        """Return by how much the predictions are wrong; a right one costs nothing."""
+        if self.is_exclusive:
+            true_logits = (logits * target).sum(1)
+            return (logits.amax(1) - true_logits).mean()
+        margins = logits * (2 * target - 1)
+        return torch.relu(-margins).mean()
 
 
-def text_of(value) -> str:
-    """Return a class as text: whole numbers without a point, missing ones empty."""
-    if isinstance(value, float | np.floating):
-        return "" if np.isnan(value) else f"{value:g}"
-    return str(value)
+def pool_logits(output: Tensor) -> Tensor:
+    """Return each sample's logits, (n, outputs). Maps of logits are averaged over the crop."""
+    return output.flatten(2).mean(2) if output.ndim > 2 else output

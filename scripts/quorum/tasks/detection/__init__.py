@@ -6,7 +6,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -19,8 +19,8 @@ class DetectionConfig(TaskConfig):
         "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
     )
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.detection.task import DetectionTask
 
-        return DetectionTask(spec, self)
+        return DetectionTask(run)

@@ -15,7 +15,7 @@ from scipy.special import expit, logit
 from torch import Tensor
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
-from quorum.networks.blocks.convolution import highest_near
+from quorum.networks.blocks.tensors import highest_near
 from quorum.tasks.detection.froc import MAX_CANDIDATES
 
 # ASSUME: of two peaks less than 5 voxels (1 cm) apart, the higher one counts.

@@ -1,203 +1,301 @@
-"""Detection: where in a whole scan are nodules?
+"""Learn where in a whole scan the nodules are.
 
-The network predicts a map of nodule centres. It learns from crops of scans, and is applied to a
-scan's lungs in one pass. A network with a second stage judges the map's peaks again. The baseline
-is a blob detector without learning.
+The network predicts a heat map of nodule centres. It learns from crops of scans, and is applied to
+a scan's lungs in one pass. A network with a second stage classifies the map's peaks again. The
+baseline is a blob detector, which learns nothing.
 """
+
+import math
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import pandas as pd
 import torch
+from torch import Tensor
+from torch.nn.functional import binary_cross_entropy_with_logits
 
+from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.datasets import MIN_READERS
 from quorum.datasets.lidc.ratings import TEXTURES
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.lungs import MARGIN_MM
-from quorum.networks import crop_divisors
-from quorum.tasks.detection.froc import froc, match_marks
-from quorum.tasks.detection.marks import (
+from quorum.networks import HasDetectionLoss
+from quorum.samples.shards import SampleSet
+from quorum.tasks.detection import measures
+from quorum.tasks.detection.candidates import (
     blob_map,
-    boxes_in,
     find_peaks,
-    heat_of,
     join_stages,
     stage_maps,
     weigh_stages,
 )
-from quorum.tasks.detection.measures import COORDINATES_MM, as_luna16, outcomes, summarize
-from quorum.training import task
-from quorum.training.batches import plain_draw
-from quorum.training.crops import cut_batch, training_crop
+from quorum.tasks.detection.froc import froc, match_candidates
+from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
+from quorum.training.batches import BatchKey, Draw, Stream, plain_draw
+from quorum.training.crops import crop_batch
+from quorum.training.precision import Predict
+from quorum.training.records import CalibrationSummary
+from quorum.training.store import Store, Stores
+from quorum.training.task import Calibration, Metrics, Monitor, Task
 
-SOURCE = "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+DETECTION_COLUMNS = ("nodules", "marked_by", "texture", "places", "origin_lps_mm", "direction")
+"""The shards' columns that a detector needs."""
+
 # ASSUME: two thirds of the crops are centred near a nodule, the others anywhere in the lungs.
-NODULE_SHARE = 2 / 3
+_NODULE_CROP_SHARE = 2 / 3
+# How far a crop's centre may be from there, as a share of the crop's size.
+_MAX_CROP_OFFSET = 0.4
 # ASSUME: a nodule that isn't solid is twice as likely to be chosen (choice; they are rare).
-FAINT_WEIGHT = 2
-SOLID = TEXTURES[-2][0]  # the lowest mean rating of a solid nodule
-PLACES = 6  # the random stream of this task; see quorum.training.batches
+_SUBSOLID_WEIGHT = 2
+# A nodule whose mean rating of texture is lower isn't solid.
+_SUBSOLID_BELOW = TEXTURES[-2][0]
 # ASSUME: this many scans are enough to choose between weights, and to weigh the stages.
-NUM_VALIDATED = 12
-# ASSUME: the second stage learns a mark as a hit if the heat there is at least exp(-2), which is up
-# to the radius of nodules of 8 to 24 mm, and 4 mm for smaller ones.
-HIT = np.exp(-2)
+_NUM_VALIDATION_SCANS = 12
+# ASSUME: the second stage learns a candidate as a hit if the heat there is at least exp(-2), which
+# is up to the radius of nodules of 8 to 24 mm, and 4 mm for smaller ones.
+_MIN_HIT_HEAT = math.exp(-2)
 # ASSUME: a nodule weighs as much as 50 voxels, whatever its size (choice).
-NODULE_WEIGHT = 50
-# ASSUME: a false mark weighs as much as three nodules, as crops are full of these (choice).
-FALSE_WEIGHT = 3.0
+_NODULE_WEIGHT = 50
+# ASSUME: a false positive weighs as much as three nodules, as crops are full of these (choice).
+_FALSE_POSITIVE_WEIGHT = 3.0
 
 
-class Task(task.Task):
-    """One output, the heat map of nodule centres as logits; a second stage adds a channel.
+class DetectionBatch(NamedTuple):
+    """Crops with their targets."""
 
-    Samples are scans; their outlined structure is the lungs, and `nodules` has a box per nodule.
-    Nodules that too few readers marked are neither learned nor counted.
+    inputs: Tensor
+    """float32 (batch, channels, z, y, x)."""
+    heat: Tensor
+    """From `targets.heat_maps`: float32 (batch, 2, z, y, x)."""
+    is_valid: Tensor
+    """Which voxels count: bool (batch, 1, z, y, x)."""
+    boxes: Tensor
+    """From `targets.boxes_in_crops`: (batch, nodules, 6), on the CPU."""
+
+
+class DetectionCalibration(Calibration):
+    """The calibration of a detector."""
+
+    stage_weights: tuple[float, ...] | None = None
+    """From `candidates.weigh_stages`; empty if the last stage alone decides."""
+
+    def summary(self) -> CalibrationSummary:
+        """Return the stages' weights."""
+        return CalibrationSummary(details=self.to_dict())
+
+
+class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
+    """One output, the logits of the heat map. A second stage adds a channel.
+
+    The samples are scans. Their masks are the lungs, and the column `nodules` holds a box for each
+    nodule. Nodules that too few readers saw are neither learned nor counted.
     """
 
-    COLUMNS = ("nodules", "marked_by", "texture", "places", "origin_lps_mm", "direction")
-    BEST = ("cpm", "max")
+    columns = DETECTION_COLUMNS
+    monitor = Monitor("cpm", "max")
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return all scans; InputError if none of them has the box of a nodule."""
-        if "nodules" not in samples.columns or np.isnan(samples.nodules[indices]).all():
-            raise InputError(f"{where} has no nodule to detect", "scans with the boxes of nodules",
-                             "choose another source, or fewer folds")  # fmt: skip
-        self.spacing_mm = samples.spacing_zyx_mm
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return all scans.
+
+        Raises:
+            InputError: If none of them has the box of a nodule.
+        """
+        if "nodules" not in samples.columns or np.isnan(samples.columns["nodules"][indices]).all():
+            raise InputError(
+                f"{where} has no nodule to detect",
+                "scans with the boxes of nodules",
+                "choose another source, or fewer folds",
+            )
+        self.run = self.run.replace(spacing_zyx_mm=samples.spacing_zyx_mm)
         return indices
 
-    def draw(self, store, *, seed: int, number: int, ranks: tuple):
-        """Return a batch's draw, with crops near nodules or anywhere in the lungs."""
-        drawn = super().draw(store, seed=seed, number=number, ranks=ranks)
-        generator = np.random.default_rng([seed, number, ranks[0], PLACES])
-        crop = np.array(training_crop(self.settings))
-        for row, sample in enumerate(drawn.sample.tolist()):
-            boxes = certain(store, sample).numpy()
-            is_known = np.isfinite(boxes[:, 0])
-            if generator.random() < NODULE_SHARE and is_known.any():
-                is_faint = store.columns["texture"][sample].numpy() < SOLID
-                weights = np.where(is_faint, FAINT_WEIGHT, 1) * is_known
-            else:
-                boxes = store.columns["places"][sample].numpy()
-                weights = np.isfinite(boxes[:, 0])
-            chosen = generator.choice(len(boxes), p=weights / weights.sum())
-            low, high = boxes[chosen].reshape(2, 3)
-            middle = (low + high) / 2 + generator.uniform(-0.4, 0.4, 3) * crop
-            start = np.clip(np.rint(middle - crop / 2), 0, store.shape_vox - crop)
-            drawn.start[row] = torch.from_numpy(start.astype(int))
-        return drawn
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw whose crops are near nodules, or anywhere in the lungs."""
+        draw = super().sample_batch(store, key)
+        generator = key.rng(Stream.NODULES)
+        crop = np.array(self.settings.train_crop_vox)
+        for row, sample in enumerate(draw.sample.tolist()):
+            low, high = _choose_box(store, sample, generator).reshape(2, 3)
+            offset = generator.uniform(-_MAX_CROP_OFFSET, _MAX_CROP_OFFSET, 3) * crop
+            center = (low + high) / 2 + offset
+            start = np.clip(np.rint(center - crop / 2), 0, store.shape_vox - crop)
+            draw.start[row] = torch.from_numpy(start.astype(int))
+        return draw
 
-    def cut(self, store, draw) -> tuple:
-        """Return inputs, heat maps, which voxels count, and the nodules' boxes in the crops."""
-        crop_vox = training_crop(self.settings)
-        inputs, _, counts = cut_batch(store, draw, crop_vox, self.settings)
-        boxes = boxes_in(certain(store, draw.sample), draw.start, draw.is_flipped, crop_vox)
-        return inputs, heat_of(boxes, crop_vox).to(inputs.device), counts[:, None], boxes
+    def make_batch(self, store: Store, draw: Draw) -> DetectionBatch:
+        """Return the crops of a draw, with their nodules' heat maps and boxes."""
+        crop_vox = self.settings.train_crop_vox
+        crops = crop_batch(store, draw, crop_vox, self.settings)
+        scan_boxes = _counted_boxes(store, draw.sample)
+        boxes = boxes_in_crops(scan_boxes, draw.start, draw.is_flipped, crop_vox)
+        heat = heat_maps(boxes, crop_vox).to(crops.inputs.device)
+        return DetectionBatch(crops.inputs, heat, crops.is_valid[:, None], boxes)
 
-    def loss(self, run, batch):
-        """Return the focal loss and the second stage's cross-entropy, or the network's own loss."""
-        inputs, heat, counts, boxes = batch
-        if hasattr(run.network, "own_loss"):
-            with run.speed.mixed():
-                inputs = inputs.contiguous(memory_format=run.speed.layout())
-                return run.network.own_loss(inputs, boxes, counts)
-        logits, second = run.predict(inputs).tensor_split([1], 1)
-        heat, share = heat.chunk(2, 1)
-        entropy = torch.nn.functional.binary_cross_entropy_with_logits
-        loss = entropy(logits, heat, reduction="none") * (heat - logits.sigmoid()) ** 2
-        loss = loss * (1 - heat + NODULE_WEIGHT * share)
-        loss = (loss * counts).sum() / len(heat)
-        is_mark = second.isfinite() & counts[:, : second.shape[1]]
-        if is_mark.any():
-            is_hit = heat[is_mark] >= HIT
-            weights = torch.where(is_hit, 1.0, FALSE_WEIGHT)
-            loss = loss + entropy(second[is_mark], is_hit.float(), weights)
+    def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
+        """Return the focal loss plus the second stage's cross-entropy, or the network's own loss."""
+        if isinstance(trainer.network, HasDetectionLoss):
+            with trainer.speed.autocast():
+                inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
+                return trainer.network.detection_loss(inputs, batch.boxes, batch.is_valid)
+
+        logits, second_logits = trainer.predict(batch.inputs).tensor_split([1], 1)
+        heat, normalised_heat = batch.heat.chunk(2, 1)
+        cross_entropy = binary_cross_entropy_with_logits(logits, heat, reduction="none")
+        focal_loss = cross_entropy * (heat - logits.sigmoid()) ** 2
+        voxel_weights = 1 - heat + _NODULE_WEIGHT * normalised_heat
+        loss = (focal_loss * voxel_weights * batch.is_valid).sum() / len(heat)
+
+        # The second stage's logits are finite only at its candidates. It may have no channel.
+        is_candidate = second_logits.isfinite() & batch.is_valid[:, : second_logits.shape[1]]
+        if is_candidate.any():
+            loss = loss + _second_stage_loss(second_logits[is_candidate], heat[is_candidate])
         return loss
 
-    def validate(self, predict, store) -> dict:
-        """Return the mean sensitivity at LUNA16's rates on some scans (CPM)."""
-        rows = self.marks(predict, some_of(store))
-        matches = match_marks(*as_luna16(rows, "network"))
-        mean = froc(matches, resamples=0, seed=0)["sensitivity"].mean()
-        return {"cpm": float(np.nan_to_num(mean))}  # some scans may have no nodule
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the CPM on a few scans: the mean sensitivity at LUNA16's rates."""
+        rows = self.detect(predict, _first_scans(store))
+        matches = match_candidates(measures.as_luna16(rows, "network"))
+        cpm = froc(matches, resamples=0, seed=0)["sensitivity"].mean()
+        # These scans may have no nodule.
+        return {"cpm": float(np.nan_to_num(cpm))}
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return the stages' weights; not from training scans, whose marks promise too much."""
-        if not self.settings["has_validation_fold"]:
-            return {"stage_weights": None}, {}
-        rows = self.marks(predict, some_of(stores[1]), is_final=True)
-        marks, nodules, doubtful, _ = as_luna16(rows, "network")
-        is_hit, on_doubtful = (outcomes(marks, one, 0.0)[0] for one in (nodules, doubtful))
-        heights = marks[[name for name in rows if name.startswith("stage")]].to_numpy(float)
-        found = {"stage_weights": weigh_stages(heights[~on_doubtful], is_hit[~on_doubtful])}
-        return found, found
+    def calibration_type(self) -> type[DetectionCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return DetectionCalibration
 
-    def score(self, predict, store, model: dict) -> pd.DataFrame:
-        """Return one row per nodule, and per mark of each stage and of the baseline."""
-        rows = self.marks(predict, store, is_final=True)
-        marks = rows[rows["subject"] == "network"]
-        stages = marks[[name for name in rows if name.startswith("stage")]]
-        rows.loc[marks.index, "probability"] = join_stages(
-            stages.to_numpy(float), model["stage_weights"]
+    def calibrate(self, predict: Predict, stores: Stores) -> DetectionCalibration:
+        """Weigh the stages. Not on training scans, whose candidates promise too much."""
+        if not self.settings.has_validation_fold:
+            return DetectionCalibration()
+        rows = self.detect(predict, _first_scans(stores.validation), is_final=True)
+        tables = measures.as_luna16(rows, "network")
+        is_hit = measures.find_outcomes(tables.candidates, tables.nodules).is_hit
+        is_counted = ~measures.find_outcomes(tables.candidates, tables.excluded).is_hit
+        probabilities = tables.candidates[_stage_columns(rows)].to_numpy(float)
+        weights = weigh_stages(probabilities[is_counted], is_hit[is_counted])
+        return DetectionCalibration(stage_weights=weights)
+
+    def score(
+        self, predict: Predict, store: Store, calibration: DetectionCalibration
+    ) -> pd.DataFrame:
+        """Return one row per nodule, and per candidate of the network, its first stage and blobs."""
+        rows = self.detect(predict, store, is_final=True)
+        stages = _stage_columns(rows)
+        candidates = rows[rows["subject"] == "network"]
+        rows.loc[candidates.index, "probability"] = join_stages(
+            candidates[stages].to_numpy(float), calibration.stage_weights
         )
-        if len(stages.columns) > 1:
-            first = marks.assign(subject="first_stage", probability=stages["stage0"])
-            rows = pd.concat([rows, first], ignore_index=True)
-        return rows.drop(columns=stages.columns)
+        if len(stages) > 1:
+            first_stage = candidates.assign(
+                subject="first_stage", probability=candidates[stages[0]]
+            )
+            rows = pd.concat([rows, first_stage], ignore_index=True)
+        return rows.drop(columns=stages)
 
-    def marks(self, predict, store, *, is_final: bool = False) -> pd.DataFrame:
-        """Return one row per nodule and mark; finally, of all mirror images and the baseline."""
-        (divisor, *_), rows = crop_divisors(self.settings["network"]), []
-        flip_axes = self.settings["flip_axes"] if is_final else ()
-        for k in range(len(store)):
-            one = store.part(k, k + 1)
-            draw = plain_draw([0], [[0, 0, 0]])
-            inputs, masks, _ = cut_batch(one, draw, one.shape_vox, self.settings)
-            lungs = masks["readers"][0, 0].cpu().numpy() > 0
-            found = {"nodule": nodules_of(one.columns, self.spacing_mm)}
-            part = tight_box(lungs, margin=int(np.ceil(MARGIN_MM / min(self.spacing_mm))))
-            maps = stage_maps(predict, inputs[..., *part], divisor, flip_axes)
-            lungs, corner = lungs[part], [side.start for side in part]
-            places, heights = find_peaks(maps, lungs)
-            stages = {f"stage{number}": one for number, one in enumerate(heights.T)}
-            found["network"] = places + corner, {"probability": heights[:, -1], **stages}
-            if is_final:
-                image = one.arrays["image"][0, 0][part].cpu().numpy()
-                places, heights = find_peaks(blob_map(image, self.spacing_mm)[None], lungs)
-                found["blobs"] = places + corner, {"probability": heights[:, 0]}
-            grid = Geometry.regular(
-                one.shape_vox, self.spacing_mm, one.columns["origin_lps_mm"][0].numpy(),
-                one.columns["direction"][0].numpy().reshape(3, 3),
-            )  # fmt: skip
-            for subject, (places, values) in found.items():
-                points = np.array([grid.index_to_lps(place) for place in places]).reshape(-1, 3)
-                frame = pd.DataFrame(points, columns=COORDINATES_MM).assign(**values)
-                rows.append(frame.assign(sample_id=store.sample_id[k], subject=subject))
-        return pd.concat(rows, ignore_index=True)
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return the tables of `measures.summarize`."""
+        return measures.summarize(scores, resamples=resamples, seed=seed)
 
-    summarize = staticmethod(summarize)
+    def detect(self, predict: Predict, store: Store, *, is_final: bool = False) -> pd.DataFrame:
+        """Return one row per nodule and per candidate of all scans in a store.
+
+        The network's candidates have one probability per stage, in `stage0`, `stage1` and so on.
+
+        Args:
+            predict: The network.
+            store: The scans.
+            is_final: Whether to average over mirror images, and to run the baseline too.
+        """
+        tables = []
+        for index in range(len(store)):
+            scan = store.part(index, index + 1)
+            tables.append(self._nodule_rows(scan))
+            tables += self._candidate_rows(predict, scan, is_final)
+        return pd.concat(tables, ignore_index=True)
+
+    def _nodule_rows(self, scan: Store) -> pd.DataFrame:
+        boxes = scan.columns["nodules"][0].numpy()
+        is_nodule = np.isfinite(boxes[:, 0])
+        low = boxes[is_nodule, :3]
+        high = boxes[is_nodule, 3:]
+        return self._rows_at(scan, (low + high - 1) / 2, "nodule").assign(
+            diameter_mm=((high - low) * self.run.spacing_zyx_mm).mean(1),
+            num_readers=scan.columns["marked_by"][0].numpy()[is_nodule],
+            texture=scan.columns["texture"][0].numpy()[is_nodule],
+        )
+
+    def _candidate_rows(self, predict: Predict, scan: Store, is_final: bool) -> list[pd.DataFrame]:
+        spacing_mm = self.run.spacing_zyx_mm
+        whole = crop_batch(scan, plain_draw([0], [[0, 0, 0]]), scan.shape_vox, self.settings)
+        lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
+        box = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(spacing_mm)))
+        corner = np.array([side.start for side in box])
+
+        divisor = self.settings.network.crop_divisors()[0]
+        flip_axes = self.settings.flip_axes if is_final else ()
+        maps = stage_maps(predict, whole.inputs[..., *box], divisor, flip_axes)
+        peaks = find_peaks(maps, lungs[box])
+        network_rows = self._rows_at(scan, peaks.centers_vox + corner, "network")
+        network_rows["probability"] = peaks.stage_probabilities[:, -1]
+        for stage, probabilities in enumerate(peaks.stage_probabilities.T):
+            network_rows[f"stage{stage}"] = probabilities
+        if not is_final:
+            return [network_rows]
+
+        image_hu = scan.arrays["image"][0, 0][box].cpu().numpy()
+        blobs = find_peaks(blob_map(image_hu, spacing_mm)[None], lungs[box])
+        blob_rows = self._rows_at(scan, blobs.centers_vox + corner, "blobs")
+        blob_rows["probability"] = blobs.stage_probabilities[:, 0]
+        return [network_rows, blob_rows]
+
+    def _rows_at(self, scan: Store, centers_vox: FloatArray, subject: str) -> pd.DataFrame:
+        """Return one row for each point (n, 3) of a scan, with its position in the patient."""
+        geometry = Geometry.regular(
+            scan.shape_vox,
+            self.run.spacing_zyx_mm,
+            scan.columns["origin_lps_mm"][0].numpy(),
+            scan.columns["direction"][0].numpy().reshape(3, 3),
+        )
+        centers_mm = np.reshape([geometry.index_to_lps(center) for center in centers_vox], (-1, 3))
+        rows = pd.DataFrame(centers_mm, columns=measures.COORDINATES_MM)
+        return rows.assign(sample_id=scan.sample_id[0], subject=subject)
 
 
-def some_of(store):
-    """Return the first scans of a store."""
-    return store.part(0, min(len(store), NUM_VALIDATED))
+def _choose_box(store: Store, sample: int, generator: np.random.Generator) -> FloatArray:
+    """Return the box (6,) of a random nodule of a scan, or of a random voxel of its lungs."""
+    boxes = _counted_boxes(store, sample).numpy()
+    is_nodule = np.isfinite(boxes[:, 0])
+    if generator.random() < _NODULE_CROP_SHARE and is_nodule.any():
+        is_subsolid = store.columns["texture"][sample].numpy() < _SUBSOLID_BELOW
+        weights = np.where(is_subsolid, _SUBSOLID_WEIGHT, 1) * is_nodule
+    else:
+        boxes = store.columns["places"][sample].numpy()
+        weights = np.isfinite(boxes[:, 0])
+    box: FloatArray = boxes[generator.choice(len(boxes), p=weights / weights.sum())]
+    return box
 
 
-def nodules_of(columns: dict, spacing_mm) -> tuple:
-    """Return the centres of a scan's nodules in voxels, and what is known of them by column."""
-    boxes, marked_by, texture = (
-        columns[name][0].numpy() for name in ("nodules", "marked_by", "texture")
-    )
-    is_box = np.isfinite(boxes[:, 0])
-    low, high = boxes[is_box].reshape(-1, 2, 3).swapaxes(0, 1)
-    return (low + high - 1) / 2, {
-        "diameter_mm": ((high - low) * spacing_mm).mean(1),
-        "num_readers": marked_by[is_box],
-        "texture": texture[is_box],
-    }
+def _counted_boxes(store: Store, samples: int | Tensor) -> Tensor:
+    """Return the boxes of the nodules that enough readers saw, with nan in place of the others."""
+    is_doubtful = store.columns["marked_by"][samples] < MIN_READERS
+    return store.columns["nodules"][samples].masked_fill(is_doubtful[..., None], torch.nan)
 
 
-def certain(store, rows) -> torch.Tensor:
-    """Return the boxes of the nodules that count; nan in place of the others."""
-    is_doubtful = store.columns["marked_by"][rows] < MIN_READERS
-    return store.columns["nodules"][rows].masked_fill(is_doubtful[..., None], torch.nan)
+def _second_stage_loss(logits: Tensor, heat: Tensor) -> Tensor:
+    is_hit = heat >= _MIN_HIT_HEAT
+    weights = torch.where(is_hit, 1.0, _FALSE_POSITIVE_WEIGHT)
+    return binary_cross_entropy_with_logits(logits, is_hit.float(), weights)
+
+
+def _first_scans(store: Store) -> Store:
+    return store.part(0, min(len(store), _NUM_VALIDATION_SCANS))
+
+
+def _stage_columns(rows: pd.DataFrame) -> list[str]:
+    return [name for name in rows.columns if name.startswith("stage")]

@@ -9,9 +9,15 @@ from quorum.tasks.classification import Label
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 DEFAULT_LABEL = "class"
+
+# What a probe sees: the values of the column `features` in the table `probe_summary`.
+LEARNED = "learned"
+UNTRAINED = "untrained"
+PIXELS = "pixels"
+GAIN = f"{LEARNED} - {UNTRAINED}"
 
 LabelBudget: TypeAlias = PositiveInt | PositiveFloat | None
 """A number of labelled training patients, a share of them up to 1, or None for all."""
@@ -34,8 +40,8 @@ class FeaturesConfig(TaskConfig):
         "Alain 2016, Understanding intermediate layers using linear classifier probes (1610.01644)"
     )
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.features.task import FeaturesTask
 
-        return FeaturesTask(spec, self)
+        return FeaturesTask(run, self)

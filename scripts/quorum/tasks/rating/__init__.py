@@ -8,7 +8,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -24,11 +24,11 @@ class RatingConfig(TaskConfig):
     source = "Frank and Hall 2001 (doi 10.1007/3-540-44795-4_13), ordinal classification"
     is_explainable = True
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.rating.task import RatingTask
 
-        return RatingTask(spec, self)
+        return RatingTask(run, self)
 
     def mask_experiment(self) -> str | None:
         """Return the segmentation experiment in `outlines`."""

@@ -1,167 +1,256 @@
 """Accuracy of predicted ratings, compared with the nodule's size and with each radiologist.
 
-Suspicion is the readers' median, and nodules at 3 are left out, as in the literature. Size alone
-predicts it so well that an AUROC says little; pairs of similar volume are more informative.
+Suspicion is the readers' median rating of malignancy, and nodules at 3 are left out, as in the
+literature. Size alone predicts it so well that an AUROC says little; pairs of similar volume are
+more informative.
+
+*Scores* are rows of the table `rating_scores`. *Weights* are from `bootstrap.weights_of`: each row
+says how often each nodule counts, in the data and then in each resample.
 """
 
-import functools
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.bootstrap import each_once, ends_of, pairs_won, weights_of
 from quorum.core.errors import InputError
+from quorum.core.tables import Row
 from quorum.datasets.lidc.ratings import MIDDLE
 from quorum.tasks.classification.measures import NUM_BINS, bins_of
 
-# ASSUME: volumes are similar if the larger one is at most a quarter larger (choice).
-LIKE_VOLUME = 1.25
-DIAGNOSIS_RESAMPLES = 2000
 SUSPICION = "malignancy"
-# What each reader said and drew, by the column that lists it.
-READERS_OWN = {
+"""The rating that stands for suspicion."""
+
+# ASSUME: volumes are similar if the larger one is at most a quarter larger (choice).
+_MAX_VOLUME_RATIO = 1.25
+_DIAGNOSIS_RESAMPLES = 2000
+# What predicts the readers' suspicion, each with its column. The model comes first.
+_PREDICTORS = {
+    "model": "found",
+    "characteristics": "from_characteristics",
+    "diameter": "diameter_mm",
+    "volume": "volume_mm3",
+}
+# What each single reader said and drew, with the column that lists it.
+_READER_PREDICTORS = {
     "reader": "reader_values",
     "diameter": "reader_diameters_mm",
     "volume": "reader_volumes_mm3",
 }
 
 
-def summarize(scores: pd.DataFrame, *, min_readers: int, resamples: int, seed: int) -> dict:
-    """Return the tables rating_summary and rating_calibration, for nodules of enough readers."""
-    shared = scores[["experiment", "data_kind"]].iloc[0]
+class _Estimate(NamedTuple):
+    """One measure of one run."""
+
+    measure: str
+    subject: str
+    values: FloatArray
+    """One for each row of the weights."""
+    scores: pd.DataFrame
+    """The nodules that it rests on."""
+
+
+def summarize(
+    scores: pd.DataFrame, *, min_readers: int, resamples: int, seed: int
+) -> dict[str, pd.DataFrame]:
+    """Return the tables `rating_summary` and `rating_calibration`, by their names.
+
+    Raises:
+        InputError: If no nodule has `min_readers` readers.
+    """
+    run_columns = scores[["experiment", "data_kind"]].iloc[0].to_dict()
     scores = scores[scores["num_readers"] >= min_readers]
     if scores.empty:
-        raise InputError(f"no nodule was outlined by {min_readers} readers",
-                         "nodules of at least task.min_readers readers",
-                         "lower task.min_readers, or select other nodules")  # fmt: skip
-    draw = functools.partial(weights_of, resamples=resamples, seed=seed)
+        raise InputError(
+            f"no nodule was segmented by {min_readers} readers",
+            "nodules of at least task.min_readers readers",
+            "lower task.min_readers, or select other nodules",
+        )
     rows = []
-    for (outline, rating), part in scores.groupby(["outline", "rating"], sort=False):
-        measure = measure_suspicion if rating == SUSPICION else measure_rating
-        runs = [measure(one, draw) for one in each_once(part)]
-        for key, (_, chosen) in runs[0].items():
-            # Runs are averaged, not combined into an ensemble.
-            values = np.mean([found[key][0] for found in runs], axis=0)
-            counts = {"num_nodules": len(chosen), "num_patients": chosen["patient_id"].nunique()}
-            names = {"outline": outline, "rating": rating, "measure": key[0], "subject": key[1]}
-            rows.append({**names, **ends_of(values), **counts})
+    for (mask_source, rating), group in scores.groupby(["outline", "rating"], sort=False):
+        runs = [_measure_run(run, rating == SUSPICION, resamples, seed) for run in each_once(group)]
+        for estimates in zip(*runs, strict=True):
+            rows.append({"outline": mask_source, "rating": rating, **_average_runs(estimates)})
     return {
-        "rating_summary": pd.DataFrame(rows).assign(**shared),
-        "rating_calibration": calibrate(scores).assign(**shared),
+        "rating_summary": pd.DataFrame(rows).assign(**run_columns),
+        "rating_calibration": calibration_bins(scores).assign(**run_columns),
     }
 
 
-def measure_rating(part: pd.DataFrame, draw) -> dict:
-    """Return correlations of predicted ratings and spreads: key to values and rows."""
-    weights = draw(part["patient_id"])
-    readers = [np.array(values, float) for values in part["reader_values"]]
-    mean, spread = (np.array([of(one) for one in readers]) for of in (np.mean, np.std))
-    found = {
-        "correlation": correlation(part["found"], mean, weights),
-        "spread_correlation": correlation(part["spread"], spread, weights),
-        "absolute_error": weights @ np.abs(part["found"] - mean) / weights.sum(1),
-    }
-    return {(name, "model"): (values, part) for name, values in found.items()}
-
-
-def correlation(first, second, weights) -> np.ndarray:
-    """Return Pearson's correlation for each row of weights; nan if one side is constant."""
-    pair = np.stack([first, second]).astype(float)
-    total = weights.sum(1)
-    means = (pair @ weights.T) / total
-    products = (pair[[0, 0, 1]] * pair[[0, 1, 1]]) @ weights.T / total
-    variance, covariance, other = products - means[[0, 0, 1]] * means[[0, 1, 1]]
-    with np.errstate(invalid="ignore", divide="ignore"):
-        return covariance / np.sqrt(variance * other)
-
-
-def measure_suspicion(part: pd.DataFrame, draw) -> dict:
-    """Return the same for suspicion, and its AUROC compared with size and readers."""
-    median = part["reader_values"].map(np.median)
-    clear, label = part[median != MIDDLE], (median[median != MIDDLE] > MIDDLE).to_numpy()
-    weights, size = draw(clear["patient_id"]), clear["volume_mm3"].to_numpy()
-    subjects = {
-        "model": "found", "characteristics": "from_characteristics",
-        "diameter": "diameter_mm", "volume": "volume_mm3",
-    }  # fmt: skip
-    found, alike = measure_rating(part, draw), are_alike(size, label)
-    for measure, is_pair in (("auroc_like_volume", alike), ("auroc", 1.0)):
-        areas = {
-            subject: pairs_won(clear[column], label, weights, is_pair)
-            for subject, column in subjects.items()
-        }
-        found |= {(measure, name): (one, clear) for name, one in with_gains(areas).items()}
-    return found | beside_readers(part, draw)
-
-
-def with_gains(areas: dict) -> dict:
-    """Return areas by subject, the model first, with its gain over each of the others."""
-    gains = {f"model - {name}": areas["model"] - areas[name] for name in list(areas)[1:]}
-    return areas | gains
-
-
-def are_alike(size, label) -> np.ndarray:
-    """Return which pairs of a suspicious and an unsuspicious nodule have similar volumes."""
-    ratio = size[label][:, None] / size[~label]
-    return (ratio <= LIKE_VOLUME) & (ratio >= 1 / LIKE_VOLUME)
-
-
-def like_volume(part: pd.DataFrame, weights) -> np.ndarray:
-    """Return the share of pairs of similar volume in the readers' order, per row of weights."""
-    is_clear = (part["median"] != MIDDLE).to_numpy()
-    part, weights = part[is_clear], weights[:, is_clear]
-    label = (part["median"] > MIDDLE).to_numpy()
-    alike = are_alike(part["volume_mm3"].to_numpy(), label)
-    return pairs_won(part["found"], label, weights, alike)
-
-
-def beside_readers(part: pd.DataFrame, draw) -> dict:
-    """Return how well a reader, the size that reader drew, and the network predict the others."""
-    num_readers = part["reader_values"].map(len).min()
-    if num_readers < 2:
-        return {}
-    own = {
-        subject: np.array([one[:num_readers] for one in part[column]], float)
-        for subject, column in READERS_OWN.items()
-    }
-    # All readers left out share one draw of patients. If each had its own, their chance errors
-    # would cancel out in the mean, and the intervals would be too narrow.
-    weights, areas = draw(part["patient_id"]), []
-    for k in range(num_readers):
-        others = np.median(np.delete(own["reader"], k, axis=1), axis=1)
-        clear = others != MIDDLE
-        scores = [part.loc[clear, "found"], *(values[clear, k] for values in own.values())]
-        label = others[clear] > MIDDLE
-        areas.append([pairs_won(one, label, weights[:, clear]) for one in scores])
-    found = dict(zip(("model", *own), np.mean(areas, axis=0), strict=True))
-    return {("auroc_others", name): (one, part) for name, one in with_gains(found).items()}
-
-
-def calibrate(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return one row per outline and bin: expected and observed fraction of suspecting readers."""
+def calibration_bins(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the predicted and the observed share of suspecting readers, by mask and bin."""
     scores = scores[scores["rating"] == SUSPICION]
-    real = scores["reader_values"].map(lambda values: np.mean(np.array(values) > MIDDLE))
-    part = scores[["outline", "share_suspecting"]].assign(share_readers=real)
-    groups = part.assign(bin=bins_of(part["share_suspecting"])).groupby(["outline", "bin"])
-    found = groups.mean().assign(num_scores=groups.size()).reset_index()
-    return found.assign(bin_low=found["bin"] / NUM_BINS, bin_high=(found["bin"] + 1) / NUM_BINS)
+    shares = scores[["outline", "share_suspecting"]].assign(
+        share_readers=scores["reader_values"].map(_share_over_middle),
+        bin=bins_of(scores["share_suspecting"]),
+    )
+    groups = shares.groupby(["outline", "bin"])
+    bins = groups.mean().assign(num_scores=groups.size()).reset_index()
+    return bins.assign(bin_low=bins["bin"] / NUM_BINS, bin_high=(bins["bin"] + 1) / NUM_BINS)
 
 
-def by_diagnosis(scores: pd.DataFrame, diagnoses: pd.DataFrame) -> list:
-    """Return how well a patient's most suspicious or largest nodule predicts a known diagnosis."""
+def by_diagnosis(scores: pd.DataFrame, diagnoses: pd.DataFrame) -> list[Row]:
+    """Return how well a patient's most suspicious, or largest, nodule predicts the diagnosis.
+
+    Args:
+        scores: Of one or several experiments.
+        diagnoses: The table `diagnoses`. Unknown ones are left out.
+
+    Returns:
+        The AUROC with its interval for each experiment, mask and subject.
+    """
     known = diagnoses[diagnoses["diagnosis"] != "unknown"].set_index("patient_id")["diagnosis"]
     scores = scores[(scores["rating"] == SUSPICION) & scores["patient_id"].isin(known.index)]
     scores = scores.assign(readers=scores["reader_values"].map(np.mean))
-    subjects = {"model": "found", "readers": "readers", "diameter": "diameter_mm"}
-    rows = []
-    for (experiment, outline), part in scores.groupby(["experiment", "outline"], sort=False):
-        highest = part.groupby(["patient_id", "sample_id"])[list(subjects.values())].mean()
-        highest = highest.groupby("patient_id").max()
-        is_malignant = known[highest.index].str.startswith("malignant").to_numpy(bool)
-        weights = weights_of(highest.index, resamples=DIAGNOSIS_RESAMPLES, seed=0)
-        counts = {"num_patients": len(highest), "num_malignant": int(is_malignant.sum())}
-        for subject, column in subjects.items():
-            area = ends_of(pairs_won(highest[column], is_malignant, weights))
-            names = {"experiment": experiment, "outline": outline, "subject": subject}
-            rows.append({**names, **area, **counts})
+    columns = {"model": "found", "readers": "readers", "diameter": "diameter_mm"}
+    rows: list[Row] = []
+    for (experiment, mask_source), group in scores.groupby(["experiment", "outline"], sort=False):
+        by_nodule = group.groupby(["patient_id", "sample_id"])[list(columns.values())].mean()
+        by_patient = by_nodule.groupby("patient_id").max()
+        is_malignant = known[by_patient.index].str.startswith("malignant").to_numpy(bool)
+        weights = weights_of(by_patient.index, resamples=_DIAGNOSIS_RESAMPLES, seed=0)
+        for subject, column in columns.items():
+            row: Row = {
+                "experiment": experiment,
+                "outline": mask_source,
+                "subject": subject,
+                **ends_of(pairs_won(by_patient[column], is_malignant, weights)),
+                "num_patients": len(by_patient),
+                "num_malignant": int(is_malignant.sum()),
+            }
+            rows.append(row)
     return rows
+
+
+def correlation(first: ArrayLike, second: ArrayLike, weights: IntArray) -> FloatArray:
+    """Return Pearson's correlation for each row of the weights; nan if one side is constant."""
+    x = np.asarray(first, float)
+    y = np.asarray(second, float)
+    total = weights.sum(1)
+    mean_x, mean_y = np.stack([x, y]) @ weights.T / total
+    mean_xx, mean_xy, mean_yy = np.stack([x * x, x * y, y * y]) @ weights.T / total
+    covariance = mean_xy - mean_x * mean_y
+    variances = (mean_xx - mean_x * mean_x) * (mean_yy - mean_y * mean_y)
+    with np.errstate(invalid="ignore", divide="ignore"):
+        correlations: FloatArray = covariance / np.sqrt(variances)
+    return correlations
+
+
+def auroc_like_volume(nodules: pd.DataFrame, weights: IntArray) -> FloatArray:
+    """Return the share of the pairs of similar volume that are in the readers' order.
+
+    Args:
+        nodules: Their predicted suspicion `found`, the readers' `median`, and `volume_mm3`.
+        weights: The result has one value for each of their rows.
+    """
+    is_decided = (nodules["median"] != MIDDLE).to_numpy()
+    decided = nodules[is_decided]
+    is_suspicious = (decided["median"] > MIDDLE).to_numpy()
+    is_pair = similar_volume_pairs(decided["volume_mm3"].to_numpy(), is_suspicious)
+    return pairs_won(decided["found"], is_suspicious, weights[:, is_decided], is_pair)
+
+
+def similar_volume_pairs(volume_mm3: FloatArray, is_suspicious: BoolArray) -> BoolArray:
+    """Return which pairs of nodules have similar volumes: (suspicious, unsuspicious)."""
+    ratios = volume_mm3[is_suspicious][:, None] / volume_mm3[~is_suspicious]
+    return (ratios <= _MAX_VOLUME_RATIO) & (ratios >= 1 / _MAX_VOLUME_RATIO)
+
+
+def _measure_run(
+    scores: pd.DataFrame, is_suspicion: bool, resamples: int, seed: int
+) -> list[_Estimate]:
+    weights = weights_of(scores["patient_id"], resamples=resamples, seed=seed)
+    estimates = _agreement_with_readers(scores, weights)
+    if is_suspicion:
+        estimates += _aurocs_for_median(scores, resamples, seed)
+        estimates += _aurocs_for_other_readers(scores, weights)
+    return estimates
+
+
+def _average_runs(estimates: tuple[_Estimate, ...]) -> Row:
+    """Return the row of one measure. Runs are averaged, not combined into an ensemble."""
+    first = estimates[0]
+    return {
+        "measure": first.measure,
+        "subject": first.subject,
+        **ends_of(np.mean([estimate.values for estimate in estimates], axis=0)),
+        "num_nodules": len(first.scores),
+        "num_patients": first.scores["patient_id"].nunique(),
+    }
+
+
+def _agreement_with_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Estimate]:
+    """Compare the predicted rating with the readers' mean, and the predicted spread with theirs."""
+    reader_values = [np.array(values, float) for values in scores["reader_values"]]
+    means = np.array([values.mean() for values in reader_values])
+    spreads = np.array([values.std() for values in reader_values])
+    measures = {
+        "correlation": correlation(scores["found"], means, weights),
+        "spread_correlation": correlation(scores["spread"], spreads, weights),
+        "absolute_error": weights @ np.abs(scores["found"] - means) / weights.sum(1),
+    }
+    return [_Estimate(name, "model", values, scores) for name, values in measures.items()]
+
+
+def _aurocs_for_median(scores: pd.DataFrame, resamples: int, seed: int) -> list[_Estimate]:
+    """Return how well the model, and size alone, predict the readers' median suspicion."""
+    median = scores["reader_values"].map(np.median)
+    decided = scores[median != MIDDLE]
+    is_suspicious = (median[median != MIDDLE] > MIDDLE).to_numpy()
+    weights = weights_of(decided["patient_id"], resamples=resamples, seed=seed)
+    similar_pairs = similar_volume_pairs(decided["volume_mm3"].to_numpy(), is_suspicious)
+    all_pairs = np.ones_like(similar_pairs)
+
+    estimates = []
+    for measure, is_pair in (("auroc_like_volume", similar_pairs), ("auroc", all_pairs)):
+        areas = {
+            subject: pairs_won(decided[column], is_suspicious, weights, is_pair)
+            for subject, column in _PREDICTORS.items()
+        }
+        estimates += _with_differences(measure, areas, decided)
+    return estimates
+
+
+def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Estimate]:
+    """Return how well the model, a reader, and the size that this reader drew predict the others.
+
+    Each reader is left out in turn, and all of them share one draw of patients. If each had its
+    own, their chance errors would cancel out in the mean, and the intervals would be too narrow.
+    """
+    num_readers = scores["reader_values"].map(len).min()
+    if num_readers < 2:
+        return []
+    predictions = {"model": np.column_stack([scores["found"]] * num_readers)}
+    for subject, column in _READER_PREDICTORS.items():
+        predictions[subject] = np.array([values[:num_readers] for values in scores[column]], float)
+
+    areas: dict[str, list[FloatArray]] = {subject: [] for subject in predictions}
+    for reader in range(num_readers):
+        others = np.median(np.delete(predictions["reader"], reader, axis=1), axis=1)
+        is_decided = others != MIDDLE
+        is_suspicious = others[is_decided] > MIDDLE
+        for subject, values in predictions.items():
+            area = pairs_won(values[is_decided, reader], is_suspicious, weights[:, is_decided])
+            areas[subject].append(area)
+    mean_areas = {subject: np.mean(by_reader, axis=0) for subject, by_reader in areas.items()}
+    return _with_differences("auroc_others", mean_areas, scores)
+
+
+def _with_differences(
+    measure: str, areas: dict[str, FloatArray], scores: pd.DataFrame
+) -> list[_Estimate]:
+    """Return each subject's estimate, and then the model's gain over each of the others."""
+    differences = {
+        f"model - {subject}": areas["model"] - values
+        for subject, values in areas.items()
+        if subject != "model"
+    }
+    subjects = areas | differences
+    return [_Estimate(measure, subject, values, scores) for subject, values in subjects.items()]
+
+
+def _share_over_middle(ratings: list[int]) -> float:
+    return float(np.mean(np.array(ratings) > MIDDLE))

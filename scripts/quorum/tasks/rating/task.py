@@ -1,111 +1,175 @@
-"""Predict all nine ratings of a nodule, from the image and an outline."""
+"""Learn all nine ratings of a nodule, from its image and a mask."""
+
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
 import torch
+from torch import Tensor
 
-from quorum.tasks.rating import rows
-from quorum.tasks.rating.measures import summarize
-from quorum.tasks.rating.steps import STEPS, moments, shares_over, step_entropy
-from quorum.tasks.segmentation.calibrate import flip_sets
-from quorum.tasks.segmentation.targets import majority_outline, make_target
-from quorum.training import task
-from quorum.training.crops import cut_batch, middle_crops, training_crop
+from quorum.core.arrays import FloatArray
+from quorum.tasks.rating import RatingConfig, measures
+from quorum.tasks.rating.calibration import KnownNodules, RatingCalibration, fit_concepts
+from quorum.tasks.rating.ordinal import (
+    STEPS,
+    SUSPICION_ROW,
+    SUSPICIOUS_STEP,
+    moments,
+    ordinal_loss,
+    shares_over,
+)
+from quorum.tasks.rating.scores import RATING_COLUMNS, RatedNodules, rating_scores
+from quorum.tasks.segmentation.nodules import flip_sets
+from quorum.tasks.segmentation.targets import majority_mask, reader_mask
+from quorum.training.batches import Draw
+from quorum.training.crops import center_crops, crop_batch
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store, Stores
+from quorum.training.task import Metrics, Task
 
-SOURCE = "Frank and Hall 2001 (doi 10.1007/3-540-44795-4_13), ordinal classification"
-MAKES = ("answers",)
-KEYS = {"min_readers": 4, "outlines": None}
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+MaskSource: TypeAlias = Literal["readers", "model"]
+"""Whose mask the network sees: the readers' majority, or a segmentation model's."""
+
+PREDICTED_MASKS = "predicted_mask"
+"""The array of a store that holds a segmentation model's masks: bool (n, 1, z, y, x)."""
 
 
-class Task(task.Task):
-    """One output per step of each scale; see quorum.tasks.rating.steps.
+class RatingBatch(NamedTuple):
+    """Crops with their targets, both float32."""
 
-    The outline is an additional channel. In training, it is a random reader's, drawn at each visit;
-    for scoring, it is the majority's, and that of the experiment `outlines`, if set. Networks that
-    only use the coverage get no outline.
+    inputs: Tensor
+    """(batch, channels, z, y, x)."""
+    shares: Tensor
+    """The share of the readers over each step: (batch, steps)."""
+
+
+class RatingTask(Task[RatingBatch, RatingCalibration]):
+    """One output for each step of each scale; see `quorum.tasks.rating.ordinal`.
+
+    The mask is an additional channel. In training it is a random reader's, drawn at each visit. For
+    scoring it is the majority's, and also that of the experiment in `task.outlines`, if any. A
+    network whose input is only the coverage gets no mask.
     """
 
-    COLUMNS = rows.COLUMNS
+    columns = RATING_COLUMNS
+
+    def __init__(self, run: RunSpec, config: RatingConfig) -> None:
+        super().__init__(run)
+        self.config = config
+
+    @property
+    def sees_mask(self) -> bool:
+        """Whether the mask is one of the network's inputs."""
+        return self.settings.inputs != "coverage"
 
     def num_inputs(self) -> int:
-        """Return the number of image channels plus one for the outline."""
-        return super().num_inputs() + (self.settings["inputs"] != "coverage")
+        """Return the number of the image's channels, and one more for the mask."""
+        return super().num_inputs() + (1 if self.sees_mask else 0)
 
     def num_outputs(self) -> int:
-        """Return the total number of steps in all scales."""
+        """Return the number of steps in all scales."""
         return len(STEPS)
 
-    def cut(self, store, draw) -> tuple:
-        """Return inputs and targets: float32 (batch, channel, z, y, x) and (batch, steps)."""
-        inputs, masks, _ = cut_batch(store, draw, training_crop(self.settings), self.settings)
-        reader = draw.reader.to(inputs.device)
-        outline = make_target("random_reader", masks["readers"][:, 0], None, None, reader)[0]
-        shares = shares_over(store.columns["ratings"][draw.sample])
-        return self.seen(inputs, outline), shares.to(inputs.device)
+    def make_batch(self, store: Store, draw: Draw) -> RatingBatch:
+        """Return the crops of a draw, each with the mask of the reader who was drawn."""
+        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+        mask = reader_mask(crops.masks["readers"][:, 0], draw.reader)
+        shares = shares_over(store.columns["ratings"][draw.sample]).to(crops.inputs.device)
+        return RatingBatch(self._network_inputs(crops.inputs, mask), shares)
 
-    def seen(self, inputs, outline):
-        """Return the network's input: the image, and the outline as -1 and 1."""
-        if self.settings["inputs"] == "coverage":
-            return inputs
-        return torch.cat([inputs, outline.float() * 2 - 1], 1)
+    def loss(self, trainer: "Trainer", batch: RatingBatch) -> Tensor:
+        """Return the cross-entropy with the shares of the readers."""
+        return ordinal_loss(trainer.predict(batch.inputs), batch.shares)
 
-    def loss(self, run, batch):
-        """Return the cross-entropy with the fractions of readers."""
-        return step_entropy(run.predict(batch[0]), batch[1])
-
-    def validate(self, predict, store) -> dict:
-        """Return the loss, and the correlation of suspicion with the readers' mean."""
-        shares = self.answer(predict, store, flips=flip_sets(()))
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the loss, and the correlation of the suspicion with the readers' mean."""
+        predicted = self.predict_shares(predict, store, flips=flip_sets(()))
         target = shares_over(store.columns["ratings"])
-        pair = [moments(one)[0][:, rows.SUSPICION] for one in (shares, target)]
-        loss = step_entropy(torch.logit(shares, 1e-6), target)
-        return {"loss": float(loss), "correlation": float(np.corrcoef(pair)[0, 1])}
+        loss = ordinal_loss(torch.logit(predicted, 1e-6), target)
+        correlations = np.corrcoef(
+            moments(predicted).mean[:, SUSPICION_ROW], moments(target).mean[:, SUSPICION_ROW]
+        )
+        return {"loss": float(loss), "correlation": float(correlations[0, 1])}
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return a linear model of suspicion from the other ratings and size, and known nodules."""
-        columns = as_arrays(stores[0].columns)
-        known = rows.remember(columns, stores[0].sample_id)
-        return {"concept_weights": rows.fit_concepts(columns), "known": known}, {}
+    def calibration_type(self) -> type[RatingCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return RatingCalibration
 
-    def score(self, predict, store, model: dict) -> pd.DataFrame:
-        """Return one row per nodule, outline and rating."""
-        columns = as_arrays(store.columns) | {"sample_id": store.sample_id}
-        readers = store.arrays["readers"][:, 0].cpu().numpy()
-        columns["drawn_mm"] = rows.drawn_diameters(readers, model["spacing_mm"])
-        sources = {"readers": columns["consensus_native_mm3"]}
-        if "outline" in store.arrays:
-            num_vox = store.arrays["outline"].flatten(1).sum(1, dtype=torch.float64)
-            sources["model"] = num_vox.cpu().numpy() * model["spacing_mm"] ** 3
-        flips, parts = flip_sets(self.settings["flip_axes"]), []
-        for source, volume_mm3 in sources.items():
-            shares = self.answer(predict, store, flips=flips, source=source).numpy()
-            seen = {"outline": source, "volume_mm3": volume_mm3}
-            parts.append(rows.rows_of(columns, shares, seen=seen, weights=model["concept_weights"]))
-        return pd.concat(parts, ignore_index=True)
+    def calibrate(self, predict: Predict, stores: Stores) -> RatingCalibration:
+        """Fit the suspicion to the other ratings and the size, and keep the training nodules."""
+        ratings = stores.train.columns["ratings"]
+        volume_mm3 = stores.train.columns["consensus_native_mm3"]
+        known = KnownNodules(
+            sample_id=stores.train.sample_id, ratings=ratings.float(), volume_mm3=volume_mm3.float()
+        )
+        concept_weights = fit_concepts(ratings.numpy(), volume_mm3.numpy())
+        return RatingCalibration(concept_weights=concept_weights, known=known)
 
-    def answer(self, predict, store, *, flips, source="readers"):
-        """Return the predicted fraction of readers over each step: (n, steps)."""
-        found = []
+    def score(self, predict: Predict, store: Store, calibration: RatingCalibration) -> pd.DataFrame:
+        """Return one row of the table `rating_scores` per nodule, mask and rating."""
+        nodules = RatedNodules.from_columns(
+            store.sample_id,
+            {name: values.numpy() for name, values in store.columns.items()},
+            store.arrays["readers"][:, 0].cpu().numpy(),
+            self.run.spacing_mm,
+        )
+        volumes_mm3: dict[MaskSource, FloatArray] = {"readers": nodules.consensus_volume_mm3}
+        if PREDICTED_MASKS in store.arrays:
+            num_voxels = store.arrays[PREDICTED_MASKS].flatten(1).sum(1, dtype=torch.float64)
+            volumes_mm3["model"] = num_voxels.cpu().numpy() * self.run.spacing_mm**3
+
+        flips = flip_sets(self.settings.flip_axes)
+        tables = []
+        for mask_source, volume_mm3 in volumes_mm3.items():
+            shares = self.predict_shares(predict, store, flips=flips, mask_source=mask_source)
+            table = rating_scores(
+                nodules,
+                shares.numpy(),
+                mask_source=mask_source,
+                mask_volume_mm3=volume_mm3,
+                concept_weights=calibration.concept_weights,
+            )
+            tables.append(table)
+        return pd.concat(tables, ignore_index=True)
+
+    def predict_shares(
+        self, predict: Predict, store: Store, *, flips: Tensor, mask_source: MaskSource = "readers"
+    ) -> Tensor:
+        """Return the share of the readers over each step, the mean over `flips`: (n, steps)."""
+        shares_by_flip = []
         for flip in flips.tolist():
-            parts = []
-            for part, inputs, masks, _ in middle_crops(store, self.settings, flip=flip):
-                outline = masks["outline"] if source == "model" else majority_outline(part, masks)
-                parts.append(torch.sigmoid(predict(self.seen(inputs, outline))).cpu())
-            found.append(torch.cat(parts))
-        return torch.stack(found).mean(0)
+            shares = []
+            for part, image, masks, _ in center_crops(store, self.settings, flip=flip):
+                if mask_source == "model":
+                    mask = masks[PREDICTED_MASKS]
+                else:
+                    mask = majority_mask(masks["readers"][:, 0], part.columns["reader_bits"])
+                shares.append(torch.sigmoid(predict(self._network_inputs(image, mask))).cpu())
+            shares_by_flip.append(torch.cat(shares))
+        return torch.stack(shares_by_flip).mean(0)
 
-    def explained(self, scores: pd.DataFrame) -> dict:
+    def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
         """Return the nodules that most readers are expected to suspect of malignancy."""
         is_suspected = (scores["share_suspecting"] > 0.5) & (scores["outline"] == "readers")
-        return dict.fromkeys(scores["sample_id"][is_suspected], rows.SUSPECTING)
+        return dict.fromkeys(scores["sample_id"][is_suspected], SUSPICIOUS_STEP)
 
-    def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
-        """Return the scores, comparisons with size and radiologists, and calibration."""
-        min_readers = self.settings["task"]["min_readers"]
-        tables = summarize(scores, min_readers=min_readers, resamples=resamples, seed=seed)
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return the scores, their comparison with size and radiologists, and their calibration."""
+        tables = measures.summarize(
+            scores, min_readers=self.config.min_readers, resamples=resamples, seed=seed
+        )
         return {"rating_scores": scores, **tables}
 
+    def _network_inputs(self, image: Tensor, mask: Tensor) -> Tensor:
+        return with_mask_channel(image, mask) if self.sees_mask else image
 
-def as_arrays(columns: dict) -> dict:
-    """Return a store's columns as NumPy arrays."""
-    return {name: values.numpy() for name, values in columns.items()}
+
+def with_mask_channel(image: Tensor, mask: Tensor) -> Tensor:
+    """Return a rating network's inputs: the image, then the mask (batch, 1, z, y, x) as -1 and 1."""
+    return torch.cat([image, mask.float() * 2 - 1], 1)

@@ -9,7 +9,7 @@ from quorum.tasks.features import FeaturesConfig, LabelBudget
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -24,8 +24,8 @@ class RatingFeaturesConfig(TaskConfig):
 
     source = FeaturesConfig.source
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.rating_features.task import RatingFeaturesTask
 
-        return RatingFeaturesTask(spec, self)
+        return RatingFeaturesTask(run, self)

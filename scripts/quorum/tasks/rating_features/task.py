@@ -1,72 +1,92 @@
-"""Learn features of nodules without labels, and probe them for the radiologists' suspicion.
+"""Probe the features of an encoder for the radiologists' suspicion of malignancy.
 
-The probe is a ridge regression on the features inside the radiologists' outline. Size alone says
-much about suspicion, so the probe only learns what size doesn't tell, and is judged on pairs of
-similar volume.
+The probe is a ridge regression on the features inside the radiologists' mask. Size alone says much
+about suspicion, so the probe learns only what size doesn't tell, and is judged on pairs of similar
+volume.
 """
+
+from collections.abc import Mapping
 
 import numpy as np
 import pandas as pd
+from torch import Tensor
 
-from quorum.tasks import features
-from quorum.tasks.rating.measures import like_volume
-from quorum.tasks.rating.rows import SUSPICION
-from quorum.tasks.segmentation.targets import majority_outline
+from quorum.core.arrays import Array, FloatArray, IntArray
+from quorum.samples.shards import SampleSet
+from quorum.tasks.features.probing import LinearModel, ProbingTask
+from quorum.tasks.rating.measures import auroc_like_volume
+from quorum.tasks.rating.ordinal import SUSPICION_ROW
+from quorum.tasks.rating_features import RatingFeaturesConfig
+from quorum.tasks.segmentation.targets import majority_mask
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store
 
-SOURCE = features.SOURCE
-KEYS = {"num_labels": [0.1, 0.25, 0.5, None], "min_readers": 4}
+# The ridge regression chooses among these by leave-one-out cross-validation.
+_PENALTIES = np.logspace(0, 5, 11)
 
 
-class Task(features.Task):
-    """`task.num_labels` as in the task `features`, `task.min_readers` as in `rating`."""
+class RatingFeaturesTask(ProbingTask):
+    """The probes predict the readers' mean suspicion at a given size."""
 
-    ARRAYS = ("image", "readers", "coverage")
-    COLUMNS, MEASURE = ("ratings", "volume_native_mm3"), "auroc_like_volume"
+    columns = ("ratings", "volume_native_mm3")
+    measure_name = "auroc_like_volume"
 
-    def with_labels(self, samples, indices: list, where: str) -> list:
+    def __init__(self, run: RunSpec, config: RatingFeaturesConfig) -> None:
+        super().__init__(run, config.num_labels)
+        self.min_readers = config.min_readers
+
+    def select_labelled(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
         """Return all samples: each has ratings."""
         return indices
 
-    def outlines(self, part, masks) -> tuple:
-        """Return the majority's outlines: (batch, 1, z, y, x)."""
-        return (majority_outline(part, masks),)
+    def regions(self, store: Store, masks: Mapping[str, Tensor]) -> tuple[Tensor, ...]:
+        """Return the majority's masks: (batch, 1, z, y, x)."""
+        return (majority_mask(masks["readers"][:, 0], store.columns["reader_bits"]),)
 
-    def labels(self, store) -> np.ndarray:
+    def labels(self, store: Store) -> FloatArray:
         """Return the readers' mean suspicion, and the logarithm of the volume: (n, 2)."""
-        suspicion = np.nanmean(store.columns["ratings"][:, SUSPICION].numpy(), axis=1)
-        return np.stack([suspicion, np.log(self.volume(store))], axis=1)
+        suspicion = np.nanmean(_suspicion_by_reader(store), axis=1)
+        return np.stack([suspicion, np.log(_mean_volume_mm3(store))], axis=1)
 
-    def volume(self, store) -> np.ndarray:
-        """Return the readers' mean volume in mm3."""
-        return np.nanmean(store.columns["volume_native_mm3"].numpy(), axis=1)
+    def fit_probe(self, features: FloatArray, labels: Array) -> LinearModel:
+        """Fit a ridge regression to what a line over the log volume leaves unexplained.
 
-    def fit(self, values, labels) -> tuple:
-        """Return a ridge regression's weights (1, feature) and bias, at a given size.
-
-        What a line over the logarithm of the volume explains is removed from features and labels.
+        That line is removed from both features and suspicion.
         Source: Frisch and Waugh 1933 (10.2307/1907330).
         """
         from sklearn.linear_model import RidgeCV
 
-        suspicion, size = labels.T
-        line = np.stack([np.ones_like(size), size], axis=1)
-        known = line @ np.linalg.pinv(line)
-        values, suspicion = (one - known @ one for one in (values, suspicion))
-        fitted = RidgeCV(np.logspace(0, 5, 11)).fit(values, suspicion)
-        return fitted.coef_[None], np.array([fitted.intercept_])
+        suspicion, log_volume = labels.T
+        line_terms = np.stack([np.ones_like(log_volume), log_volume], axis=1)
+        projection = line_terms @ np.linalg.pinv(line_terms)
+        regression = RidgeCV(_PENALTIES)
+        regression.fit(features - projection @ features, suspicion - projection @ suspicion)
+        return LinearModel(regression.coef_[None], np.array([regression.intercept_]))
 
-    def judge(self, answers, store) -> dict:
-        """Return the answers with the readers' median suspicion and the nodule's volume."""
-        median = np.nanmedian(store.columns["ratings"][:, SUSPICION].numpy(), axis=1)
-        count = store.columns["num_readers"].numpy()
-        judged = {"found": answers[:, 0], "median": median, "volume_mm3": self.volume(store)}
-        return judged | {"num_readers": count}
+    def score_probe(self, outputs: FloatArray, store: Store) -> dict[str, Array]:
+        """Return the predictions, with the readers' median suspicion and the nodules' volumes."""
+        return {
+            "found": outputs[:, 0],
+            "median": np.nanmedian(_suspicion_by_reader(store), axis=1),
+            "volume_mm3": _mean_volume_mm3(store),
+            "num_readers": store.columns["num_readers"].numpy(),
+        }
 
-    def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
-        """Return the same as for classes, over the nodules with enough readers."""
-        scores = scores[scores["num_readers"] >= self.settings["task"]["min_readers"]]
+    def measure(self, scores: pd.DataFrame, weights: IntArray) -> FloatArray:
+        """Return the share of the pairs of similar volume that are in the readers' order."""
+        return auroc_like_volume(scores, weights)
+
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return the table `probe_summary`, over the nodules with enough readers."""
+        scores = scores[scores["num_readers"] >= self.min_readers]
         return super().summarize(scores, resamples=resamples, seed=seed)
 
-    def measure(self, part: pd.DataFrame, weights) -> np.ndarray:
-        """Return the share of pairs of similar volume in the readers' order."""
-        return like_volume(part, weights)
+
+def _suspicion_by_reader(store: Store) -> FloatArray:
+    return store.columns["ratings"][:, SUSPICION_ROW].numpy()
+
+
+def _mean_volume_mm3(store: Store) -> FloatArray:
+    return np.asarray(np.nanmean(store.columns["volume_native_mm3"].numpy(), axis=1))

@@ -6,7 +6,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -23,8 +23,10 @@ class SegmentationConfig(TaskConfig):
     )
     predicts_masks = True
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
-        from quorum.tasks.segmentation.task import SegmentationTask
+        from quorum.tasks.segmentation.task import NoduleTask, WholeImageTask
 
-        return SegmentationTask(spec, self)
+        if run.structures:
+            return WholeImageTask(run)
+        return NoduleTask(run, favours_ground_glass=self.favours_ground_glass)

@@ -1,81 +1,147 @@
-"""Ablation of the steps after the network, on nodules that weren't used to choose them.
+"""What each step after the network gains, on nodules that weren't used to choose the steps.
 
-Temperature, flips, threshold and post-processing are chosen on the validation fold (calibrate.py).
-Here, each step is removed, or added if it wasn't chosen, on the held-out fold; all others stay as
-chosen.
+Temperature, flips, threshold and post-processing are chosen on the validation fold. Here, on the
+held-out fold, each step in turn is removed, or added if it wasn't chosen. All others stay as chosen.
 """
+
+from collections.abc import Sequence
+from dataclasses import dataclass
 
 import numpy as np
 import pandas as pd
 import torch
+from torch import Tensor
 
-from quorum.tasks.segmentation import calibrate
-from quorum.tasks.segmentation.postprocessing import NONE, STEPS
-from quorum.tasks.segmentation.targets import HALF
+from quorum.core.arrays import FloatArray
+from quorum.core.tables import Row
+from quorum.tasks.segmentation import nodules
+from quorum.tasks.segmentation.calibration import NoduleCalibration
+from quorum.tasks.segmentation.nodules import PredictedCrops
+from quorum.tasks.segmentation.postprocessing import STEPS, choice_of, steps_of
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store
 
-COLUMNS = (
-    *("step", "is_chosen", "measure", "compared_with", "with_step", "without_step", "gain"),
-    *("num_nodules", "num_better", "num_worse"),
+GAIN_COLUMNS = (
+    "step",
+    "is_chosen",
+    "measure",
+    "compared_with",
+    "with_step",
+    "without_step",
+    "gain",
+    "num_nodules",
+    "num_better",
+    "num_worse",
 )
+"""The columns of the table `gains`, without those that name the run."""
 
 
-def measure_gains(predict, store, *, plan: dict, answer: dict, flips) -> pd.DataFrame:
-    """Return one row per step: flips, temperature, threshold, crf, component, holes.
+def measure_gains(
+    predict: Predict,
+    store: Store,
+    run: RunSpec,
+    calibration: NoduleCalibration,
+    *,
+    allow_flips: bool = True,
+) -> pd.DataFrame:
+    """Return `GAIN_COLUMNS` for the steps temperature, flips, threshold, crf, component and holes.
 
-    Each is measured by the mean Dice, with the crop at the cube's centre; the temperature by the
-    cross-entropy with the consensus, without flips. `answer` has the choices in use.
+    The temperature is measured by the cross-entropy with the consensus, without flips. The others
+    are measured by the mean Dice, with the crop at the cube's centre. Steps that the run may not
+    use have no row.
     """
-    settings = plan["settings"]
-    crops = list(calibrate.answered_crops(predict, store, plan, against=settings["chosen_against"]))
-    plain = [calibrate.probability(batch.logits, answer["temperature"]) for batch in crops]
-    options = {"flips": flips, "temperature": answer["temperature"]}
-    shares = {False: plain, True: calibrate.flipped_shares(plain, predict, store, plan, **options)}
-    chosen = answer["postprocess"].split("+")
-    used = {"flips": answer["is_flipped"]} if len(flips) > 1 else {}
-    used |= {"threshold": True, **{s: s in chosen for s in STEPS if s in settings["postprocess"]}}
-    rows = [temperature_row(crops, answer["temperature"])]
-    for step in used:
-        scores = [
-            answer_dice(shares, crops, {**used, step: is_used}, answer["threshold"])
-            for is_used in (True, False)
-        ]
-        row = {"step": step, "is_chosen": used[step], "measure": "dice"}
-        rows.append({**row, "compared_with": settings["chosen_against"], **difference(*scores)})
-    return pd.DataFrame(rows, columns=COLUMNS)
+    settings = run.settings
+    chosen = calibration.operating_point(allow_flips)
+    flips = nodules.flip_sets(settings.flip_axes if allow_flips else ())
+    batches = list(
+        nodules.predict_center_crops(predict, store, run, against=settings.chosen_against)
+    )
+    plain = [nodules.to_probability(batch.logits, calibration.temperature) for batch in batches]
+    flipped = nodules.average_over_flips(
+        plain, predict, store, run, flips=flips, temperature=calibration.temperature
+    )
+    predictions = _Predictions(batches, plain, flipped, chosen.threshold)
 
+    steps = ["threshold", *(step for step in STEPS if step in settings.postprocess)]
+    if len(flips) > 1:
+        steps.insert(0, "flips")
+    chosen_steps = {"threshold", *steps_of(chosen.postprocess)}
+    if chosen.is_flipped:
+        chosen_steps.add("flips")
 
-def answer_dice(shares: dict, crops: list, used: dict, threshold: float) -> np.ndarray:
-    """Return each nodule's Dice with some of the steps: float64 (n,)."""
-    choice = "+".join(step for step in STEPS if used.get(step)) or NONE
-    least, found = threshold if used["threshold"] else HALF, []
-    for share, batch in zip(shares[used.get("flips", False)], crops, strict=True):
-        share = calibrate.crf_shares(share, batch) if used.get("crf") else share
-        found.append(calibrate.finished_dice(share, batch, least, choice))
-    return torch.cat(found).numpy()
-
-
-def difference(with_step, without_step) -> dict:
-    """Return both means, the mean gain, and how many nodules improved and got worse."""
-    gain = with_step - without_step
-    means = {"with_step": with_step, "without_step": without_step, "gain": gain}
-    counts = {"num_nodules": np.isfinite(gain), "num_better": gain > 0, "num_worse": gain < 0}
-    found = {name: float(np.nanmean(one)) for name, one in means.items()}
-    return found | {name: int(one.sum()) for name, one in counts.items()}
+    rows = [_temperature_row(batches, calibration.temperature)]
+    for step in steps:
+        with_step = predictions.dice(chosen_steps | {step})
+        without_step = predictions.dice(chosen_steps - {step})
+        row = {
+            "step": step,
+            "is_chosen": step in chosen_steps,
+            "measure": "dice",
+            "compared_with": settings.chosen_against,
+        }
+        rows.append(row | _compare(with_step, without_step))
+    return pd.DataFrame(rows, columns=GAIN_COLUMNS)
 
 
 def clinical_gains(measures: pd.DataFrame, num_samples: int) -> pd.DataFrame:
-    """Return one row per clinical input, from `quorum.training.added_inputs.without_each`."""
-    found = measures.set_index("left_out")["value"]
-    rows = pd.DataFrame({"step": found.index, "without_step": found.to_numpy()})
-    rows = rows.assign(with_step=found["nothing"], is_chosen=True, num_nodules=num_samples,
-                       measure=measures["measure"], compared_with="consensus")  # fmt: skip
+    """Return one row of the table `gains` for each input, from `ablation.leave_inputs_out`."""
+    value_without = measures.set_index("left_out")["value"]
+    rows = pd.DataFrame({"step": value_without.index, "without_step": value_without.to_numpy()})
+    rows = rows.assign(
+        with_step=value_without["nothing"],
+        is_chosen=True,
+        num_nodules=num_samples,
+        measure=measures["measure"],
+        compared_with="consensus",
+    )
     rows["gain"] = rows["with_step"] - rows["without_step"]
     return rows[rows["step"] != "nothing"]
 
 
-def temperature_row(crops: list, temperature: float) -> dict:
-    """Return the temperature's row: its reduction of the cross-entropy."""
-    one, other = calibrate.cross_entropy(crops, temperature), calibrate.cross_entropy(crops, 1.0)
-    row = {"step": "temperature", "is_chosen": temperature != 1.0, "measure": "cross_entropy"}
-    row |= {"compared_with": "consensus", "with_step": one, "without_step": other}
-    return row | {"gain": other - one, "num_nodules": sum(len(batch.inside) for batch in crops)}
+@dataclass(frozen=True)
+class _Predictions:
+    """The held-out nodules, with the probability of each batch without flips and with."""
+
+    batches: Sequence[PredictedCrops]
+    plain: Sequence[Tensor]
+    flipped: Sequence[Tensor]
+    threshold: float
+
+    def dice(self, steps: set[str]) -> FloatArray:
+        """Return each nodule's Dice if only these steps are used."""
+        probabilities = self.flipped if "flips" in steps else self.plain
+        threshold = self.threshold if "threshold" in steps else 0.5
+        dice = []
+        for probability, batch in zip(probabilities, self.batches, strict=True):
+            if "crf" in steps:
+                probability = batch.apply_crf(probability)
+            dice.append(batch.postprocessed_dice(probability, threshold, choice_of(steps)))
+        return torch.cat(dice).numpy()
+
+
+def _compare(with_step: FloatArray, without_step: FloatArray) -> Row:
+    gain = with_step - without_step
+    return {
+        "with_step": float(np.nanmean(with_step)),
+        "without_step": float(np.nanmean(without_step)),
+        "gain": float(np.nanmean(gain)),
+        "num_nodules": int(np.isfinite(gain).sum()),
+        "num_better": int((gain > 0).sum()),
+        "num_worse": int((gain < 0).sum()),
+    }
+
+
+def _temperature_row(batches: Sequence[PredictedCrops], temperature: float) -> Row:
+    with_step = nodules.cross_entropy(batches, temperature)
+    without_step = nodules.cross_entropy(batches, 1.0)
+    return {
+        "step": "temperature",
+        "is_chosen": temperature != 1.0,
+        "measure": "cross_entropy",
+        "compared_with": "consensus",
+        "with_step": with_step,
+        "without_step": without_step,
+        "gain": without_step - with_step,
+        "num_nodules": sum(len(batch.logits) for batch in batches),
+    }

@@ -1,112 +1,181 @@
-"""Segment what readers outlined: a nodule around a given point, or whole images."""
+"""Learn to segment as the readers did: a nodule around a given point, or whole images."""
 
 import functools
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
+from torch import Tensor
 
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import RATINGS, TEXTURES
-from quorum.tasks.segmentation import calibrate, whole
-from quorum.tasks.segmentation.losses import supervised_loss
-from quorum.tasks.segmentation.targets import HALF, make_target, num_heads
-from quorum.training import task
-from quorum.training.batches import MARKS, NTH_READER
-from quorum.training.crops import cut_batch, training_crop
-
-SOURCE = (
-    "Milletari 2016, V-Net (arXiv 1606.04797); Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
+from quorum.networks import HasSegmentationLoss
+from quorum.samples.shards import SampleSet
+from quorum.tasks.segmentation import nodules, whole_images
+from quorum.tasks.segmentation.calibration import (
+    NoduleCalibration,
+    WholeImageCalibration,
+    calibrate_nodules,
+    calibrate_whole_images,
 )
-MAKES = ("outlines",)
-# favours_ground_glass: in LIDC-IDRI's cubes, one nodule of each batch is this rare kind
-KEYS = {"favours_ground_glass": False}
+from quorum.tasks.segmentation.loss import supervised_loss
+from quorum.tasks.segmentation.targets import make_targets, num_heads
+from quorum.training.batches import NTH_READER, BatchKey, Draw, Stream
+from quorum.training.crops import crop_batch
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store, Stores
+from quorum.training.task import CalibrationT, Metrics, Monitor, Task
+
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+# A nodule whose mean rating of texture is lower is ground glass.
+_GROUND_GLASS_BELOW = TEXTURES[0][0]
 
 
-class Task(task.Task):
-    """Predicts for each voxel the fraction of readers who outlined it."""
+class SegmentationBatch(NamedTuple):
+    """Crops with their targets, all float32."""
 
-    BEST = ("dice", "max")
+    inputs: Tensor
+    """(batch, channels, z, y, x)."""
+    target: Tensor
+    """(batch, outputs, z, y, x), from 0 to 1."""
+    counted: Tensor
+    """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
 
-    def __init__(self, plan: dict):
-        super().__init__(plan)
-        # Nodules are a single structure without a name.
-        self.structures = list(plan.get("structures", ()))
-        has_staple = "staple" in (self.settings["target"], plan["consensus"])
-        if self.structures and has_staple:
-            raise InputError("STAPLE is only estimated for LIDC-IDRI's nodules",
-                             "majority, a level in (0, 1] or one reader",
-                             "correct consensus, or train_model.target")  # fmt: skip
-        self.COLUMNS = ("places",) if self.structures else ()
-        if self.settings["task"].get("favours_ground_glass") and not self.structures:
-            if self.settings["privacy"]["epsilon"] or self.settings["batch_size"] < 2:
-                raise InputError("favours_ground_glass chooses one nodule of each batch",
-                                 "batches of two or more, and no differential privacy",
-                                 "set it to false")  # fmt: skip
-            self.COLUMNS = ("ratings",)
-        self.ARRAYS = (*self.ARRAYS, "staple") if has_staple else self.ARRAYS
+
+class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
+    """What nodules and whole images share: the targets and the loss."""
+
+    monitor = Monitor("dice", "max")
+
+    @property
+    def needs_staple(self) -> bool:
+        """Whether the target or the consensus is STAPLE's estimate."""
+        return "staple" in (self.settings.target, self.run.consensus)
+
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return the samples that have masks.
+
+        Raises:
+            InputError: If none has.
+        """
+        selected = [index for index in indices if samples.num_readers[index]]
+        if not selected:
+            raise InputError(
+                f"the {len(indices)} samples of {where} have no masks",
+                "masks in every fold that a run uses",
+                "add masks, use fewer folds, or choose another task",
+            )
+        return selected
 
     def num_outputs(self) -> int:
-        """Return one channel per structure, or per reader and structure."""
-        return num_heads(self.settings["target"]) * max(len(self.structures), 1)
+        """Return one channel per structure, or per structure and reader."""
+        # A nodule is a single structure without a name.
+        num_structures = max(len(self.run.structures), 1)
+        return num_structures * num_heads(self.settings.target)
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return the samples with outlines."""
-        chosen = [k for k in indices if samples.num_readers[k]]
-        if not chosen:
-            raise InputError(f"the {len(indices)} samples of {where} have no outlines",
-                             "masks in every fold that a run uses",
-                             "add masks, use fewer folds, or choose another task")  # fmt: skip
-        return chosen
+    def make_batch(self, store: Store, draw: Draw) -> SegmentationBatch:
+        """Return the crops of a draw, with the targets of all structures."""
+        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+        present = store.columns["reader_bits"][draw.sample].to(crops.inputs.device)
+        structures = [
+            make_targets(
+                self.settings.target,
+                readers,
+                present=present,
+                drawn_reader=draw.reader,
+                staple=crops.masks.get("staple"),
+            )
+            for readers in crops.masks["readers"].unbind(1)
+        ]
+        target = torch.cat([structure.values for structure in structures], 1)
+        has_reader = torch.cat([structure.has_reader for structure in structures], 1)
+        return SegmentationBatch(crops.inputs, target, crops.is_valid[:, None].float() * has_reader)
 
-    def draw(self, store, *, seed: int, number: int, ranks: tuple):
-        """Return the draw of a batch; for whole images, some crops contain an outline."""
-        draw = super().draw(store, seed=seed, number=number, ranks=ranks)
-        if self.structures:
-            seeds = [seed, number, ranks[0], MARKS]
-            whole.move_to_marks(draw, store, training_crop(self.settings), seeds)
-        elif "ratings" in self.COLUMNS:
-            texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
-            if faint := (texture < TEXTURES[0][0]).nonzero()[:, 0].tolist():
-                draw.sample[0] = one = faint[(number * ranks[1] + ranks[0]) % len(faint)]
-                draw.reader[0] = NTH_READER[int(store.columns["reader_bits"][one]), 0]
+    def loss(self, trainer: "Trainer", batch: SegmentationBatch) -> Tensor:
+        """Return the weighted sum of `settings.losses`, to which a network may add its own."""
+        criterion = functools.partial(supervised_loss, self.settings.losses)
+        if not isinstance(trainer.network, HasSegmentationLoss):
+            return criterion(trainer.predict(batch.inputs), batch.target, batch.counted)
+        with trainer.speed.autocast():
+            inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
+            return trainer.network.segmentation_loss(inputs, batch.target, batch.counted, criterion)
+
+
+class NoduleTask(SegmentationTask[NoduleCalibration]):
+    """Segment the nodule at the centre of a cube."""
+
+    def __init__(self, run: RunSpec, *, favours_ground_glass: bool = False) -> None:
+        super().__init__(run)
+        self.favours_ground_glass = favours_ground_glass
+        if self.needs_staple:
+            self.arrays = (*self.arrays, "staple")
+        if favours_ground_glass:
+            self.columns = ("ratings",)
+        if favours_ground_glass and self.settings.batch_size < 2:
+            raise InputError(
+                "favours_ground_glass chooses one nodule of each batch",
+                "batches of two or more",
+                "set it to false",
+            )
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw. If ground glass is favoured, its nodules take turns to be first."""
+        draw = super().sample_batch(store, key)
+        if not self.favours_ground_glass:
+            return draw
+        texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
+        ground_glass = (texture < _GROUND_GLASS_BELOW).nonzero()[:, 0].tolist()
+        if ground_glass:
+            turn = key.number * key.world_size + key.rank
+            sample = ground_glass[turn % len(ground_glass)]
+            draw.sample[0] = sample
+            draw.reader[0] = NTH_READER[int(store.columns["reader_bits"][sample]), 0]
         return draw
 
-    def cut(self, store, draw) -> tuple:
-        """Return inputs, targets, and which voxels count: float32 (batch, .., z, y, x)."""
-        crop_vox = training_crop(self.settings)
-        inputs, masks, counts = cut_batch(store, draw, crop_vox, self.settings)
-        present = store.columns["reader_bits"][draw.sample].to(inputs.device)
-        name, drawn = self.settings["target"], draw.reader.to(inputs.device)
-        pairs = [
-            make_target(name, readers, masks.get("staple"), present, drawn)
-            for readers in masks["readers"].unbind(1)
-        ]
-        target, has_reader = (torch.cat(parts, 1) for parts in zip(*pairs, strict=True))
-        return inputs, target, counts[:, None].float() * has_reader
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean Dice at the probability 0.5."""
+        return {"dice": nodules.mean_dice(predict, store, self.run)}
 
-    def loss(self, run, batch):
-        """Return the plan's losses of the network's output, or the network's own loss."""
-        inputs, target, counts = batch
-        weighted = functools.partial(supervised_loss, self.settings["losses"])
-        if not hasattr(run.network, "own_loss"):
-            return weighted(run.predict(inputs), target, counts)
-        with run.speed.mixed():
-            inputs = inputs.contiguous(memory_format=run.speed.layout())
-            return run.network.own_loss(inputs, target, counts, weighted)
+    def calibration_type(self) -> type[NoduleCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return NoduleCalibration
 
-    def validate(self, predict, store) -> dict:
-        """Return the mean Dice at probability 0.5."""
-        mean_dice = whole.mean_dice if self.structures else calibrate.mean_dice
-        return {"dice": mean_dice(predict, store, self.plan, HALF)}
+    def calibrate(self, predict: Predict, stores: Stores) -> NoduleCalibration:
+        """Choose the temperature, the threshold and the post-processing."""
+        return calibrate_nodules(predict, stores.validation, self.run)
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return temperature, flips, post-processing and threshold; of whole images, thresholds."""
-        if self.structures:
-            found = whole.choose_thresholds(predict, stores[1], self.plan, calibrate.THRESHOLDS)
-            return found, {"answer": found}
-        flips = calibrate.flip_sets(self.settings["flip_axes"])
-        found = calibrate.choose_answer(predict, stores[1], self.plan, flips=flips)
-        entropy = found.pop("cross_entropy_by_temperature")
-        chosen = calibrate.pick_answer(found, has_flips=True)
-        answer = {**chosen, "temperature": found["temperature"], "answers": found["answers"]}
-        notes = {"answer": answer, "cross_entropy_by_temperature": entropy}
-        return {**found, **chosen}, notes
+
+class WholeImageTask(SegmentationTask[WholeImageCalibration]):
+    """Segment named structures anywhere in an image."""
+
+    columns = ("places",)
+
+    def __init__(self, run: RunSpec) -> None:
+        super().__init__(run)
+        if self.needs_staple:
+            raise InputError(
+                "STAPLE is only estimated for LIDC-IDRI's nodules",
+                "majority, a level in (0, 1] or one reader",
+                "correct consensus, or train_model.target",
+            )
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw, in which some crops are near the foreground."""
+        draw = super().sample_batch(store, key)
+        generator = key.rng(Stream.PLACES)
+        whole_images.oversample_foreground(draw, store, self.settings.train_crop_vox, generator)
+        return draw
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean Dice at the probability 0.5, in a few crops of each image."""
+        return {"dice": whole_images.mean_dice(predict, store, self.run)}
+
+    def calibration_type(self) -> type[WholeImageCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return WholeImageCalibration
+
+    def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
+        """Choose each structure's threshold."""
+        return calibrate_whole_images(predict, stores.validation, self.run)

@@ -9,7 +9,7 @@ from quorum_generation.tasks.generation import NoduleGeneratorConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -24,8 +24,8 @@ class AdversarialConfig(NoduleGeneratorConfig):
         "Goodfellow 2014 (arXiv 1406.2661); Isola 2017, pix2pix (arXiv 1611.07004) for the L1 loss"
     )
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum_generation.tasks.adversarial.task import AdversarialTask
 
-        return AdversarialTask(spec, self)
+        return AdversarialTask(run, self)

@@ -8,7 +8,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 class NoduleGeneratorConfig(TaskConfig):
@@ -32,8 +32,8 @@ class GenerationConfig(NoduleGeneratorConfig):
 
     source = "Liu 2023, Flow straight and fast: rectified flow (arXiv 2209.03003)"
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum_generation.tasks.generation.task import GenerationTask
 
-        return GenerationTask(spec, self)
+        return GenerationTask(run, self)

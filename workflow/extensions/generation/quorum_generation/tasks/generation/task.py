@@ -11,7 +11,7 @@ import torch
 from quorum.core.bootstrap import ends_of, weights_of
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import RATINGS
-from quorum.networks.painter import NUM_IMAGES
+from quorum_generation.networks.painter import NUM_IMAGE_CHANNELS
 from quorum.tasks.rating.measures import correlation
 from quorum.training import task
 from quorum.training.crops import BATCH, cut_batch, middle_crops, training_crop
@@ -45,7 +45,7 @@ class Task(task.Task):
 
     def num_inputs(self) -> int:
         """Return the number of channels: image, ball, time, and the description."""
-        return NUM_IMAGES + 1 + len(WORDS)
+        return NUM_IMAGE_CHANNELS + 1 + len(WORDS)
 
     def cut(self, store, draw) -> tuple:
         """Return the images, the balls, the descriptions, and which voxels count."""

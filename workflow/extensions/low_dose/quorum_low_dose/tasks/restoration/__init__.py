@@ -7,7 +7,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -22,11 +22,11 @@ class RestorationConfig(TaskConfig):
 
     source = "Chen 2017, Low-dose CT with a residual encoder-decoder network (arXiv 1702.00288)"
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum_low_dose.tasks.restoration.task import RestorationTask
 
-        return RestorationTask(spec, self)
+        return RestorationTask(run)
 
     def judge_experiment(self) -> str | None:
         """Return the detection experiment in `judge`."""

@@ -7,7 +7,7 @@ from quorum.tasks.classification import Label
 
 if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 @TASKS.register
@@ -21,8 +21,8 @@ class PrototypesConfig(TaskConfig):
     source = "Kim 2021, XProtoNet (arXiv 2103.10663); Chen 2019, ProtoPNet (arXiv 1806.10574)"
     is_explainable = True
 
-    def make_task(self, spec: "RunSpec") -> "Task":
+    def create(self, run: "RunSpec") -> "AnyTask":
         """Return the task that trains and scores a run's network."""
         from quorum_prototypes.tasks.prototypes.task import PrototypesTask
 
-        return PrototypesTask(spec, self)
+        return PrototypesTask(run, self.label)

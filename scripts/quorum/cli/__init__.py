@@ -1,0 +1,148 @@
+"""The command `quorum`. Each subcommand is a typed function, whose flags follow from its signature."""
+
+import argparse
+import importlib
+import sys
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from quorum import __version__
+from quorum.core.errors import InputError
+
+
+@dataclass(frozen=True)
+class Subcommand:
+    """A subcommand. Its module is imported only when it runs, since torch takes seconds.
+
+    Attributes:
+        summary: Its line in `quorum --help`.
+        module: The module of its function.
+        function: The function's name.
+        extra: The extra of the package that installs what it needs, if any.
+        passes_flags_on: Whether unknown flags go to the parameter `snakemake_flags`.
+    """
+
+    summary: str
+    module: str
+    function: str
+    extra: str | None = None
+    passes_flags_on: bool = False
+
+    def load(self) -> Callable[..., object]:
+        """Import its function."""
+        function: Callable[..., object] = getattr(
+            importlib.import_module(self.module), self.function
+        )
+        return function
+
+
+SUBCOMMANDS = {
+    "read": Subcommand(
+        "find, segment and rate the nodules in a chest CT", "quorum.steps.read_scan", "read_scan"
+    ),
+    "segment": Subcommand(
+        "apply your trained model to new images", "quorum.steps.segment_images", "segment_images"
+    ),
+    "page": Subcommand(
+        "write a page that reads chest CTs in any browser", "quorum.steps.write_page", "write_page"
+    ),
+    "train": Subcommand(
+        "run a study: from images to trained models and a report",
+        "quorum.cli.workflow",
+        "train",
+        extra="train",
+        passes_flags_on=True,
+    ),
+    "plan": Subcommand(
+        "estimate a study's jobs, hours and disk space",
+        "quorum.cli.workflow",
+        "plan",
+        extra="train",
+        passes_flags_on=True,
+    ),
+    "status": Subcommand(
+        "show the progress and the failures of a run", "quorum.cli.workflow", "status"
+    ),
+    "clean": Subcommand(
+        "remove checkpoints, partial downloads and stale locks", "quorum.cli.workflow", "clean"
+    ),
+    "export masks": Subcommand(
+        "write masks as DICOM SEG and SR, or NIfTI",
+        "quorum.steps.export_masks",
+        "export_masks",
+        extra="export",
+    ),
+    "export model": Subcommand(
+        "write a model as a MONAI bundle with ONNX",
+        "quorum.steps.export_model",
+        "export_model",
+        extra="export",
+    ),
+    "export mlflow": Subcommand(
+        "copy the runs into MLflow", "quorum.steps.export_mlflow", "export_mlflow", extra="export"
+    ),
+    "export dicom": Subcommand(
+        "write a de-identified copy of DICOM files",
+        "quorum.steps.clean_dicom",
+        "clean_dicom",
+        extra="export",
+    ),
+    "score masks": Subcommand(
+        "score a model on a series with readers' masks", "quorum.steps.score_series", "score_series"
+    ),
+    "score detections": Subcommand(
+        "score a detector's candidates by LUNA16's rules",
+        "quorum.steps.score_detections",
+        "score_detections",
+    ),
+    "fetch": Subcommand(
+        "download the viewers that reports and pages embed",
+        "quorum.steps.fetch_viewer",
+        "fetch_viewer",
+    ),
+}
+
+
+def main(argv: Sequence[str] | None = None) -> None:
+    """Run the subcommand that the command line names."""
+    argv = list(sys.argv[1:] if argv is None else argv)
+    for name, subcommand in SUBCOMMANDS.items():
+        name_parts = name.split()
+        if argv[: len(name_parts)] == name_parts:
+            _run(name, subcommand, flags=argv[len(name_parts) :])
+            return
+    _show_overview(argv)
+
+
+def _run(name: str, subcommand: Subcommand, flags: list[str]) -> None:
+    from quorum.core.command_line import as_command, parse_flags
+
+    with as_command():
+        try:
+            function = subcommand.load()
+            rest = "snakemake_flags" if subcommand.passes_flags_on else None
+            function(**parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest))
+        except ModuleNotFoundError as error:
+            raise InputError(
+                f"quorum {name} needs the package {error.name}, which is not installed",
+                "an installation with the extras that it needs",
+                f'run in a clone of Quorum: pip install ".[{subcommand.extra or "train,export"}]"',
+            ) from error
+
+
+def _show_overview(argv: list[str]) -> None:
+    listing = [f"  {name:<18}{subcommand.summary}" for name, subcommand in SUBCOMMANDS.items()]
+    parser = argparse.ArgumentParser(
+        prog="quorum",
+        usage="quorum COMMAND [--help] ...",
+        description="From readers' marks on medical images to trained, evaluated, explained models.",
+        epilog="\n".join(["commands:", *listing]),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("--version", action="version", version=f"quorum {__version__}")
+    _, unknown = parser.parse_known_args(argv)
+    parser.print_help()
+    words = [word for word in unknown[:2] if not word.startswith("-")]
+    is_group = any(name.startswith(f"{' '.join(words)} ") for name in SUBCOMMANDS)
+    if words and not (is_group and "--help" in argv):
+        parser.exit(2, f"\nerror: {' '.join(words)!r} is no command; choose one of those above.\n")

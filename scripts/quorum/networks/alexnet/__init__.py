@@ -1,0 +1,37 @@
+"""AlexNet."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS
+from quorum.networks.blocks.settings import (
+    Channels,
+    DenseHeadConfig,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class AlexNetConfig(DenseHeadConfig):
+    """Five convolutions, overlapping pooling, and dense layers with dropout.
+
+    The first layer is padded to support small crops. The dense layers are smaller than the paper's
+    4096, which would have 200 million weights in 3D.
+    """
+
+    source = "Krizhevsky 2012, ImageNet classification with deep CNNs (10.1145/3065386)"
+
+    channels: Channels = (96, 256, 384, 384, 256)
+    """Channels of each convolution."""
+    grid: PositiveInt = 2
+    """Positions along each axis to which the last features are averaged."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.alexnet.model import make_alexnet
+
+        return make_alexnet(self, num_inputs, num_outputs)

@@ -1,0 +1,83 @@
+"""The settings of networks that begin with a stack of like blocks, and so can share weights."""
+
+from math import prod
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NetworkConfig
+from quorum.networks import FeatureSourceConfig
+from quorum.networks.blocks.settings import Activation, Channels, Dropout, check_strides
+
+if TYPE_CHECKING:
+    from quorum.networks.blocks.convolution import Backbone
+
+BlockKind: TypeAlias = Literal["residual", "attention", "inception", "octave", "plain"]
+
+
+class StackConfig(NetworkConfig):
+    """A network that begins with a stack of blocks of one kind."""
+
+    allows_one_voxel = True
+
+    channels: Channels = (16, 32, 64)
+    """Channels of each block."""
+    strides: tuple[PositiveInt, ...] = (2, 2, 1)
+    """Stride of each block."""
+    block: BlockKind = "residual"
+    """The kind of block.
+
+    One `plain` convolution; a `residual` unit; the same with channel `attention`; an `inception`
+    block with several kernel sizes; or `octave` convolutions at two resolutions.
+
+    Source: He 2016, arXiv 1512.03385; Hu 2018, arXiv 1709.01507; Szegedy 2015, arXiv 1409.4842;
+    Chen 2019, arXiv 1904.05049.
+    """
+    activation: Activation = "relu"
+    """The activation function."""
+    dropout: Dropout = 0.1
+    """Probability of dropout."""
+
+    @override
+    def total_stride(self) -> int:
+        check_strides(self.name, self.channels, self.strides, between_levels=False)
+        return prod(self.strides)
+
+    def make_backbone(self, num_inputs: int) -> "Backbone":
+        """Return the stack of blocks."""
+        from quorum.networks.blocks.stack import stack_classifier
+
+        return stack_classifier(self, num_inputs, num_outputs=1).features
+
+
+class DeepStackConfig(StackConfig):
+    """A stack with the defaults of the encoders."""
+
+    channels: Channels = (16, 32, 32, 64, 64, 96, 96)
+    """Channels of each block."""
+    strides: tuple[PositiveInt, ...] = (2, 1, 2, 1, 2, 1, 1)
+    """Stride of each block."""
+    block: BlockKind = "plain"
+    """The kind of block, as in `class_map`."""
+    dropout: Dropout = 0.0
+    """Probability of dropout."""
+
+
+class ConvEncoderConfig(DeepStackConfig, FeatureSourceConfig):
+    """A stack that learns without labels."""
+
+    kind = "encoder"
+
+    grid: PositiveInt = 8
+    """Pixels along each axis of the coarse picture that shows what a code holds, or `auto`."""
+
+    @override
+    def shares_backbone_with(self, other: NetworkConfig) -> bool:
+        return (
+            isinstance(other, StackConfig)
+            and other.dimensions == self.dimensions
+            and other.channels == self.channels
+            and other.strides == self.strides
+            and other.block == self.block
+        )

@@ -1,0 +1,108 @@
+"""The two stages of the detector `centre_map`."""
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.networks.blocks.convolution import chain_blocks
+from quorum.networks.blocks.tensors import highest_near
+from quorum.networks.centre_map import CentreMapConfig
+from quorum.networks.compact_unet.model import CompactUNet
+
+# The second stage sees cubes with voxels of these sizes. Each is twice the one before.
+_SCALES = (1, 2, 4)
+# ASSUME: about 250 peaks in a scan's lungs, and more in crops, which hold more nodules (choice).
+_VOXELS_PER_PEAK = 16000
+_MORE_PEAKS_IN_TRAINING = 3
+_MIN_PEAKS = 2
+# A peak is the highest voxel in a cube of this side, as for the task detection's candidates.
+_PEAK_VOX = 5
+# Before training, one voxel in 100 is a centre (Lin 2017, arXiv 1708.02002).
+_INITIAL_LOGIT = -4.6
+
+
+class CentreMap(CompactUNet):
+    """The heat map, and a second stage if the settings give it channels."""
+
+    def __init__(self, config: CentreMapConfig, num_inputs: int, num_outputs: int) -> None:
+        super().__init__(config.channels, num_inputs, num_outputs)
+        assert self.head.bias is not None
+        nn.init.constant_(self.head.bias, _INITIAL_LOGIT)
+        self.radius_vox = len(config.second_channels)
+        self.second: nn.Module | None = None
+        if config.second_channels:
+            # At each scale, it sees the inputs and the heat map.
+            widths = [len(_SCALES) * (num_inputs + 1), *config.second_channels]
+            head = nn.Linear(widths[-1], 1)
+            self.second = nn.Sequential(*chain_blocks(_unpadded_conv, widths), nn.Flatten(), head)
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return a map of logits for each stage: (batch, stage, z, y, x)."""
+        heat_map = super().forward(image)
+        if self.second is None:
+            return heat_map
+        rescored = self._rescore_peaks(self.second, image, heat_map.detach().float())
+        return torch.cat([heat_map, rescored], dim=1)
+
+    def _rescore_peaks(self, second_stage: nn.Module, image: Tensor, heat_map: Tensor) -> Tensor:
+        """Return the second stage's logits at the highest peaks, and -inf elsewhere."""
+        is_peak = heat_map == highest_near(heat_map, _PEAK_VOX)
+        peaks = heat_map.where(is_peak, -torch.inf).flatten(1)
+        factor = _MORE_PEAKS_IN_TRAINING if self.training else 1
+        num_peaks = peaks.shape[1] * factor // _VOXELS_PER_PEAK + _MIN_PEAKS
+        chosen = peaks.topk(num_peaks).indices
+
+        inputs = torch.cat([image, 2 * heat_map.sigmoid()], dim=1)
+        cubes = torch.cat(
+            [
+                cubes_at(sample, indices, self.radius_vox)
+                for sample, indices in zip(inputs, chosen, strict=True)
+            ]
+        )
+        if self.training:
+            # As augmentation, half of the cubes swap y and x.
+            cubes[::2] = cubes[::2].transpose(-1, -2).clone()
+        logits = second_stage(cubes).reshape(chosen.shape).float()
+        return torch.full_like(peaks, -torch.inf).scatter(1, chosen, logits).reshape(heat_map.shape)
+
+
+def cubes_at(image: Tensor, flat_indices: Tensor, radius_vox: int) -> Tensor:
+    """Return the cubes around some voxels, at all scales. The image's border is repeated.
+
+    Args:
+        image: (channel, z, y, x).
+        flat_indices: The voxels' indices in the flattened image: (n,).
+        radius_vox: Voxels from a cube's centre to its face.
+
+    Returns:
+        (n, scale * channel, side, side, side), where side is 2 * radius_vox + 1.
+    """
+    centres = _unravel(flat_indices, image.shape[1:])
+    offsets = torch.arange(-radius_vox, radius_vox + 1, device=image.device)
+    cubes = []
+    for scale in _SCALES:
+        if scale > 1:
+            image = functional.avg_pool3d(image[None], 2)[0]
+        axes = zip(centres[..., None] // scale + offsets, image.shape[1:], strict=True)
+        z, y, x = (indices.clamp(0, side - 1) for indices, side in axes)
+        cubes.append(image[:, z[:, :, None, None], y[:, None, :, None], x[:, None, None]])
+    return torch.cat(cubes).transpose(0, 1)
+
+
+def _unravel(flat_indices: Tensor, size: Sequence[int]) -> Tensor:
+    """Return the voxels (z, y, x) as (3, n).
+
+    Exported to ONNX, `torch.unravel_index` and `%` would only work for images of one size.
+    """
+    _, height, width = size
+    rows = flat_indices // width
+    slices = flat_indices // (height * width)
+    return torch.stack([slices, rows - slices * height, flat_indices - rows * width])
+
+
+def _unpadded_conv(num_in: int, num_out: int) -> nn.Module:
+    return nn.Sequential(
+        nn.Conv3d(num_in, num_out, 3), nn.BatchNorm3d(num_out), nn.ReLU(inplace=True)
+    )

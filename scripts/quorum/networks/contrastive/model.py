@@ -1,0 +1,61 @@
+"""The projection head, the loss and the random views of contrastive learning."""
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.networks.blocks.encoder import ConvEncoder
+from quorum.networks.blocks.tensors import spread_like
+from quorum.networks.contrastive import ContrastiveConfig
+
+# ASSUME: views differ by up to this much (choice). The shift is a share of half the image's width.
+_MAX_SCALING = 0.15
+_MAX_SHIFT = 0.15
+_MAX_CONTRAST_CHANGE = 0.3
+_NOISE = 0.05
+
+
+class ContrastiveEncoder(ConvEncoder):
+    """The codes are compared after two more layers."""
+
+    def __init__(self, config: ContrastiveConfig, num_inputs: int) -> None:
+        super().__init__(config, num_inputs)
+        code_width = config.channels[-1]
+        self.temperature = config.temperature
+        self.project = nn.Sequential(
+            nn.Linear(code_width, code_width), nn.ReLU(), nn.Linear(code_width, config.width)
+        )
+
+    def pretext_task(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the codes of one view, and the cross-entropy of finding each view's partner."""
+        first_codes = self.encode(random_view(image))
+        second_codes = self.encode(random_view(image))
+        codes = torch.cat([first_codes, second_codes])
+        directions = functional.normalize(self.project(codes), dim=1)
+        logits = directions @ directions.T / self.temperature
+
+        is_itself = torch.eye(len(codes), dtype=torch.bool, device=codes.device)
+        partners = torch.arange(len(codes), device=codes.device).roll(len(image))
+        loss = functional.cross_entropy(logits.masked_fill(is_itself, -torch.inf), partners)
+        return first_codes, loss
+
+
+def random_view(image: Tensor) -> Tensor:
+    """Return images with axes swapped and flipped, scaled, shifted, changed in contrast, noisy."""
+    batch = len(image)
+    dimensions = image.ndim - 2
+    device = image.device
+
+    def uniform(limit: float, *shape: int) -> Tensor:
+        return limit * (2 * torch.rand(batch, *shape, device=device) - 1)
+
+    axis_order = torch.rand(batch, dimensions, device=device).argsort(1)
+    signs = torch.randint(0, 2, (batch, dimensions, 1), device=device) * 2.0 - 1
+    scale = 1 + uniform(_MAX_SCALING, 1, 1)
+    linear = torch.eye(dimensions, device=device)[axis_order] * signs * scale
+    affine = torch.cat([linear, uniform(_MAX_SHIFT, dimensions, 1)], dim=2)
+    grid = functional.affine_grid(affine, list(image.shape), align_corners=False)
+    view = functional.grid_sample(image, grid, padding_mode="border", align_corners=False)
+
+    gain = 1 + uniform(_MAX_CONTRAST_CHANGE, 1)
+    return view * spread_like(gain, view) + _NOISE * torch.randn_like(view)

@@ -1,0 +1,41 @@
+"""nnU-Net's U-Net."""
+
+from typing import TYPE_CHECKING, Annotated
+
+from pydantic import Field
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.types import Shape
+from quorum.networks.blocks.settings import Channels, check_strides, multiply_strides
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class DynUNetConfig(NetworkConfig):
+    """The U-Net that nnU-Net configures for a crop of (32, 64, 64) at 1 mm (MONAI's DynUNet)."""
+
+    source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
+
+    channels: Annotated[Channels, Field(min_length=3)] = (32, 64, 128, 256, 320)
+    """Channels of each level, from the finest to the coarsest."""
+    strides: tuple[Shape, ...] = ((1, 1, 1), (2, 2, 2), (2, 2, 2), (2, 2, 2), (1, 2, 2))
+    """Stride of each level along z, y and x.
+
+    Source: nnU-Net halves an axis while at least four voxels remain.
+    """
+    deep_supervision: bool = False
+    """Whether to train the outputs of the next two levels too, as nnU-Net does."""
+
+    @override
+    def total_stride(self) -> Shape:
+        check_strides(self.name, self.channels, self.strides, between_levels=False)
+        return multiply_strides(self.strides)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.dynunet.model import DynUNet
+
+        return DynUNet(self, num_inputs, num_outputs)

@@ -1,0 +1,34 @@
+"""MONAI's DynUNet, with deep supervision as a list."""
+
+from monai.networks import nets
+from torch import Tensor
+
+from quorum.networks.blocks.settings import strides_in
+from quorum.networks.dynunet import DynUNetConfig
+
+_MAX_SUPERVISED_LEVELS = 2
+
+
+class DynUNet(nets.DynUNet):  # type: ignore[misc]
+    """A U-Net with instance normalisation and leaky ReLU."""
+
+    def __init__(self, config: DynUNetConfig, num_inputs: int, num_outputs: int) -> None:
+        strides = strides_in(config.dimensions, config.strides)
+        super().__init__(
+            spatial_dims=config.dimensions,
+            in_channels=num_inputs,
+            out_channels=num_outputs,
+            kernel_size=[3] * len(strides),
+            strides=strides,
+            upsample_kernel_size=strides[1:],
+            filters=config.channels,
+            deep_supervision=config.deep_supervision,
+            deep_supr_num=min(_MAX_SUPERVISED_LEVELS, len(strides) - 2),
+        )
+
+    def forward(self, image: Tensor) -> Tensor | list[Tensor]:
+        """Return the logits; in training with deep supervision a list, the final ones first."""
+        logits = super().forward(image)
+        if self.training and self.deep_supervision:
+            return list(logits.unbind(1))
+        return logits

@@ -1,0 +1,35 @@
+"""EfficientNet-Lite0."""
+
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class EfficientNetLiteConfig(NetworkConfig):
+    """EfficientNet-Lite0 from MONAI's blocks. Its weights are named as those from ImageNet."""
+
+    source = "Tan 2019 (arXiv 1905.11946); Lite: without squeeze-and-excitation, ReLU6 for swish"
+    kind = "classifier"
+    allows_one_voxel = True
+
+    dropout: Dropout = 0.2
+    """Probability of dropout before the head."""
+
+    @override
+    def total_stride(self) -> int:
+        return 32  # the padding in MONAI's blocks requires sides that can be halved this often
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.efficientnet_lite.model import make_efficientnet_lite
+
+        return make_efficientnet_lite(self, num_inputs, num_outputs)

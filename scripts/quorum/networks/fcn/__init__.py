@@ -1,0 +1,35 @@
+"""FCN-8s."""
+
+from typing import TYPE_CHECKING, Annotated
+
+from pydantic import Field
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class FCNConfig(NetworkConfig):
+    """FCN-8s: scores at strides 32, 16 and 8, upsampled and added."""
+
+    source = "Long 2015, Fully convolutional networks (arXiv 1411.4038), its FCN-8s"
+    allows_one_voxel = True
+
+    channels: Annotated[Channels, Field(min_length=5, max_length=5)] = (16, 32, 64, 128, 128)
+    """Channels of the five stages."""
+
+    @override
+    def total_stride(self) -> int:
+        return 32  # five poolings by two
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.fcn.model import FCN
+
+        return FCN(self, num_inputs, num_outputs)

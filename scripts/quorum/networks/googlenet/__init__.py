@@ -1,0 +1,37 @@
+"""GoogLeNet."""
+
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Activation,
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class GoogLeNetConfig(NetworkConfig):
+    """Nine inception blocks and an average; for crops of any size, including 299 x 299.
+
+    It has batch normalisation (Ioffe 2015, arXiv 1502.03167), and so no auxiliary classifiers.
+    """
+
+    source = "Szegedy 2015, Going deeper with convolutions (arXiv 1409.4842)"
+    kind = "classifier"
+    allows_one_voxel = True
+
+    activation: Activation = "relu"
+    """The activation function."""
+    dropout: Dropout = 0.4
+    """Probability of dropout before the head."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.googlenet.model import make_googlenet
+
+        return make_googlenet(self, num_inputs, num_outputs)

@@ -1,0 +1,43 @@
+"""LeNet-5."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS
+from quorum.networks.blocks.settings import (
+    Activation,
+    Channels,
+    DenseHeadConfig,
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class LeNetConfig(DenseHeadConfig):
+    """Two convolutions with pooling, then dense layers; for 28 x 28 pixels, of the paper's sizes."""
+
+    source = (
+        "LeCun 1998, Gradient-based learning applied to document recognition (10.1109/5.726791)"
+    )
+
+    channels: Channels = (6, 16)
+    """Channels of each convolution."""
+    grid: PositiveInt = 5
+    """Positions along each axis to which the last features are averaged."""
+    dense: tuple[PositiveInt, ...] = (120, 84)
+    """Units of each hidden dense layer."""
+    activation: Activation = "tanh"
+    """The activation function."""
+    dropout: Dropout = 0.0
+    """Probability of dropout after each hidden dense layer."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.lenet.model import make_lenet
+
+        return make_lenet(self, num_inputs, num_outputs)

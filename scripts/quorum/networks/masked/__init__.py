@@ -1,0 +1,31 @@
+"""A masked autoencoder."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import Field
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS
+from quorum.networks.blocks.stack_settings import ConvEncoderConfig
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class MaskedAutoencoderConfig(ConvEncoderConfig):
+    """An encoder that predicts the pixels of hidden blocks of the image.
+
+    It learns from single images, so small batches are enough.
+    """
+
+    source = "Xie 2022, SimMIM (arXiv 2111.09886); He 2022, Masked autoencoders (arXiv 2111.06377)"
+
+    hidden: float = Field(default=0.6, ge=0, lt=1)
+    """Share of the blocks that are hidden; 0 for a plain autoencoder."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.masked.model import MaskedAutoencoder
+
+        return MaskedAutoencoder(self, num_inputs)

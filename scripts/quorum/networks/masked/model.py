@@ -1,0 +1,34 @@
+"""The decoder and the loss of the masked autoencoder."""
+
+from math import prod
+
+import torch
+from monai.networks.utils import pixelunshuffle
+from torch import Tensor
+from torch.nn import functional
+
+from quorum.networks.blocks.convolution import Layers
+from quorum.networks.blocks.encoder import ConvEncoder
+from quorum.networks.blocks.tensors import spatial_mean
+from quorum.networks.masked import MaskedAutoencoderConfig
+
+
+class MaskedAutoencoder(ConvEncoder):
+    """Each position of the last features predicts its own block of pixels."""
+
+    def __init__(self, config: MaskedAutoencoderConfig, num_inputs: int) -> None:
+        super().__init__(config, num_inputs)
+        self.share_hidden = config.hidden
+        self.block_side = prod(config.strides)
+        pixels_per_block = num_inputs * self.block_side**config.dimensions
+        self.blocks = Layers(config.dimensions).Conv(config.channels[-1], pixels_per_block, 1)
+
+    def pretext_task(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the codes, and the error of the hidden blocks, or of all if none is hidden."""
+        blocks = pixelunshuffle(image, self.dimensions, self.block_side)
+        hidden_blocks = (torch.rand_like(blocks[:, :1]) < self.share_hidden).float()
+        hidden_pixels = functional.interpolate(hidden_blocks, scale_factor=self.block_side)
+        features = self.features(image * (1 - hidden_pixels))
+        errors = (self.blocks(features) - blocks).square().mean(1, keepdim=True)
+        counts = hidden_blocks if self.share_hidden else torch.ones_like(errors)
+        return spatial_mean(features), (errors * counts).sum() / counts.sum().clamp(min=1)

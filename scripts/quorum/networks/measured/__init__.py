@@ -1,0 +1,39 @@
+"""A classifier of what is measured in a mask."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class MeasuredConfig(NetworkConfig):
+    """A classifier of a mask's size and shape, and of the densities in and around it.
+
+    A few hundred nodules are too few for convolutions to learn these. The mask is the last input.
+    """
+
+    source = (
+        "Hancock and Magnan 2016 (doi 10.1117/1.JMI.3.4.044504), suspicion from measured features"
+    )
+    kind = "classifier"
+    supported_dimensions = (3,)
+
+    width: PositiveInt = 64
+    """Number of hidden units."""
+    dropout: Dropout = 0.1
+    """Probability of dropout of the hidden units."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.measured.model import MeasuredClassifier
+
+        return MeasuredClassifier(self, num_outputs)

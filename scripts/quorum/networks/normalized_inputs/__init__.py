@@ -1,0 +1,36 @@
+"""Segmentation with a learned normalisation of the image."""
+
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class NormalizedInputsConfig(NetworkConfig):
+    """A small network prepares the image, and an FC-ResNet segments it. They learn together."""
+
+    source = "Drozdzal 2018, Learning normalized inputs (arXiv 1702.05174)"
+
+    normaliser_channels: Channels = (8, 16)
+    """Channels of each level of the small network."""
+    channels: Channels = (16, 32, 64)
+    """Channels of each level of the FC-ResNet."""
+
+    @override
+    def total_stride(self) -> int:
+        num_levels = max(len(self.normaliser_channels), len(self.channels))
+        return 2 ** (num_levels - 1)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.normalized_inputs.model import make_network
+
+        return make_network(self, num_inputs, num_outputs)

@@ -1,0 +1,40 @@
+"""A U-Net that knows where its crop lies."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class PositionUNetConfig(NetworkConfig):
+    """A residual U-Net with the crop's position in the chest as an extra input.
+
+    Two dense layers embed the position. It joins the encoder's output before the decoder.
+    """
+
+    source = "the project's weekly report of 2021; U-Net: Cicek 2016 (arXiv 1606.06650)"
+    required_inputs = "position"
+
+    channels: Channels = (16, 32, 64, 128)
+    """Channels of each level, from the finest to the coarsest."""
+    width: PositiveInt = 32
+    """Length of the position's embedding."""
+
+    @override
+    def total_stride(self) -> int:
+        return 2 ** (len(self.channels) - 1)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.position_unet.model import PositionUNet
+
+        return PositionUNet(self, num_inputs, num_outputs)

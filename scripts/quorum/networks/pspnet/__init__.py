@@ -1,0 +1,33 @@
+"""PSPNet."""
+
+from typing import TYPE_CHECKING, Annotated
+
+from pydantic import Field, PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class PSPNetConfig(NetworkConfig):
+    """Dilated convolutions, with context that is pooled over the whole crop at several grids."""
+
+    source = "Zhao 2017, Pyramid scene parsing network (arXiv 1612.01105)"
+
+    channels: tuple[PositiveInt, PositiveInt, PositiveInt] = (16, 32, 64)
+    """Channels at half the resolution, at a quarter, and of the dilated blocks."""
+    grids: Annotated[tuple[PositiveInt, ...], Field(min_length=1)] = (1, 2, 4)
+    """Cells along each axis, for each level of the pooling pyramid."""
+
+    @override
+    def total_stride(self) -> int:
+        return 4
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.pspnet.model import PSPNet
+
+        return PSPNet(self, num_inputs, num_outputs)

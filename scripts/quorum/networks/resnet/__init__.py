@@ -1,0 +1,38 @@
+"""ResNet."""
+
+from typing import TYPE_CHECKING, Literal
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Activation,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class ResNetConfig(NetworkConfig):
+    """MONAI's ResNet with a class map. Its weights are named as MedicalNet's."""
+
+    source = "He 2016 (arXiv 1512.03385); in 3D: Chen 2019, Med3D (arXiv 1904.00625)"
+    kind = "classifier"
+    allows_one_voxel = True
+
+    depth: Literal[10, 18, 34, 50, 101, 152, 200] = 18
+    """Number of layers."""
+    stem_stride: PositiveInt = 2
+    """Stride of the first convolution."""
+    shortcut: Literal["A", "B"] = "B"
+    """How a shortcut gains channels, as in the paper: by zeros (`A`) or a projection (`B`)."""
+    activation: Activation = "relu"
+    """The activation function."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.resnet.model import make_resnet
+
+        return make_resnet(self, num_inputs, num_outputs)

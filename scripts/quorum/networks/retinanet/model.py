@@ -1,0 +1,179 @@
+"""The layers and the loss of RetinaNet.
+
+A box is six numbers: its low corner (z, y, x), then its high corner, in voxels.
+"""
+
+import functools
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import torch
+from monai.apps.detection.networks import retinanet_network
+from monai.apps.detection.utils.anchor_utils import AnchorGeneratorWithAnchorShape
+from monai.apps.detection.utils.ATSS_matcher import ATSSMatcher
+from monai.apps.detection.utils.box_coder import BoxCoder
+from monai.apps.detection.utils.hard_negative_sampler import HardNegativeSampler
+from monai.networks.blocks.feature_pyramid_network import FeaturePyramidNetwork
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.networks.blocks.added_inputs import prepare_inputs
+from quorum.networks.blocks.convolution import (
+    Layers,
+)
+from quorum.networks.retinanet import RetinaNetConfig
+
+# ASSUME: four anchors per level and nodule are candidates, and 64 anchors per crop are learned, at
+# least 16 of them background (MONAI's bundle for LUNA16).
+_MATCHER = ATSSMatcher(num_candidates=4, center_in_gt=False)
+_SAMPLER = HardNegativeSampler(64, positive_fraction=0.3, min_neg=16, pool_size=20)
+_BOX_CODER = BoxCoder(weights=(1.0,) * 6)
+# The sampler's label of an anchor that is neither a nodule nor known to be background.
+_IGNORED = -1
+
+
+class AnchorPredictions(NamedTuple):
+    """What the network says of each of its n anchors.
+
+    Attributes:
+        logits: That the anchor holds a nodule: (batch, n).
+        offsets: From the anchor to the nodule's box, as MONAI's BoxCoder has them: (batch, n, 6).
+        anchors: The anchors' boxes: (n, 6).
+        positions_per_level: The number of positions on each level of the pyramid.
+    """
+
+    logits: Tensor
+    offsets: Tensor
+    anchors: Tensor
+    positions_per_level: list[int]
+
+
+class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
+    """MONAI's RetinaNet, with its loss, and with a map as its output."""
+
+    def __init__(self, config: RetinaNetConfig, num_inputs: int) -> None:
+        anchor_shapes = [(side, side, side) for side in config.anchors_vox]
+        super().__init__(
+            spatial_dims=3,
+            num_classes=1,
+            num_anchors=len(anchor_shapes),
+            feature_extractor=_FeaturePyramid(config, num_inputs),
+        )
+        self.num_anchors = len(anchor_shapes)
+        self.generator = AnchorGeneratorWithAnchorShape((1, 2), anchor_shapes)
+        # A scan in one pass has other statistics than a crop, so group normalisation won't do.
+        for head in (self.classification_head, self.regression_head):
+            for index, layer in enumerate(head.conv):
+                if isinstance(layer, nn.GroupNorm):
+                    head.conv[index] = nn.BatchNorm3d(layer.num_channels)
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return each box's logit at the box's centre, and -inf elsewhere: (batch, 1, z, y, x)."""
+        size = image.shape[2:]
+        predicted = self.predict_anchors(image)
+        anchor_centres = _centres(predicted.anchors)
+        anchor_sides = predicted.anchors[:, 3:] - predicted.anchors[:, :3]
+        maps = []
+        for logits, offsets in zip(predicted.logits, predicted.offsets, strict=True):
+            indices = _flat_indices(anchor_centres + offsets[:, :3] * anchor_sides, size)
+            empty = torch.full(size, -torch.inf, device=logits.device).flatten()
+            maps.append(empty.scatter_reduce(0, indices, logits, "amax"))
+        return torch.stack(maps).reshape(-1, 1, *size)
+
+    def predict_anchors(self, image: Tensor) -> AnchorPredictions:
+        """Return the outputs of both heads for all anchors."""
+        levels = self.feature_extractor(image)
+        classifier = self.classification_head
+        regressor = self.regression_head
+        logits = self._per_anchor(
+            [classifier.cls_logits(classifier.conv(level)) for level in levels]
+        )
+        offsets = self._per_anchor([regressor.bbox_reg(regressor.conv(level)) for level in levels])
+        # All images of a batch have the same anchors.
+        anchors = self.generator(image, [level.float() for level in levels])[0]
+        positions_per_level = [level[0, 0].numel() for level in levels]
+        return AnchorPredictions(logits[..., 0], offsets, anchors, positions_per_level)
+
+    def detection_loss(self, inputs: Tensor, boxes: Tensor, counts: Tensor) -> Tensor:
+        """Return the cross-entropy of some anchors, plus the error of the matched anchors' boxes.
+
+        See `quorum.networks.HasDetectionLoss` for the arguments.
+        """
+        image = prepare_inputs(self, inputs, dimensions=3)
+        size = image.shape[2:]
+        predicted = self.predict_anchors(image)
+        anchors = predicted.anchors
+        anchors_count = counts.flatten(1)[:, _flat_indices(_centres(anchors), size)] > 0
+
+        labels = []
+        box_errors = []
+        for crop_boxes, offsets, is_known in zip(
+            boxes, predicted.offsets, anchors_count, strict=True
+        ):
+            # The matcher would find anchors for boxes outside the crop too.
+            targets = _centred_inside(crop_boxes, size).to(anchors)
+            _, matches = _MATCHER(targets, anchors, predicted.positions_per_level, self.num_anchors)
+            matches = matches.to(offsets.device)
+            is_matched = matches >= 0
+            labels.append(torch.where(is_matched | is_known, is_matched.long(), _IGNORED))
+            if is_matched.any():
+                wanted = _BOX_CODER.encode_single(targets[matches[is_matched]], anchors[is_matched])
+                box_errors.append(functional.smooth_l1_loss(offsets[is_matched], wanted))
+
+        cross_entropy = _sampled_cross_entropy(predicted.logits, labels)
+        # All weights get a gradient, also without a box, as other processes expect.
+        zero = 0 * predicted.offsets.sum()
+        return cross_entropy + sum(box_errors, zero) / len(boxes)
+
+    def _per_anchor(self, head_outputs: Sequence[Tensor]) -> Tensor:
+        """Return maps (batch, anchor * k, z, y, x) of all levels as float32 (batch, n, k)."""
+        rows = []
+        for maps in head_outputs:
+            by_anchor = maps.unflatten(1, (self.num_anchors, -1))
+            rows.append(by_anchor.permute(0, 3, 4, 5, 1, 2).flatten(1, 4))
+        return torch.cat(rows, dim=1).float()
+
+
+class _FeaturePyramid(nn.Module):
+    """Features at a half and a quarter of the resolution."""
+
+    def __init__(self, config: RetinaNetConfig, num_inputs: int) -> None:
+        super().__init__()
+        conv = functools.partial(Layers(3).conv_block, norm="batch")
+        first, fine, coarse = config.channels
+        self.out_channels = config.width  # MONAI's heads ask for this
+        self.start = conv(num_inputs, first)
+        self.fine = nn.Sequential(conv(first, fine, stride=2), conv(fine, fine))
+        self.coarse = nn.Sequential(conv(fine, coarse, stride=2), conv(coarse, coarse))
+        self.pyramid = FeaturePyramidNetwork(3, [fine, coarse], config.width)
+
+    def forward(self, image: Tensor) -> list[Tensor]:
+        fine = self.fine(self.start(image))
+        return list(self.pyramid({"fine": fine, "coarse": self.coarse(fine)}).values())
+
+
+def _sampled_cross_entropy(logits: Tensor, labels: list[Tensor]) -> Tensor:
+    """Return the cross-entropy of some matched anchors and of hard negatives."""
+    positives, negatives = _SAMPLER(labels, logits.detach().flatten().sigmoid())
+    is_positive = torch.stack(positives) > 0
+    is_used = is_positive | (torch.stack(negatives) > 0)
+    return functional.binary_cross_entropy_with_logits(
+        logits[is_used], is_positive[is_used].float()
+    )
+
+
+def _centres(boxes: Tensor) -> Tensor:
+    return (boxes[:, :3] + boxes[:, 3:]) / 2
+
+
+def _centred_inside(boxes: Tensor, size: Sequence[int]) -> Tensor:
+    centres = _centres(boxes)
+    is_inside = (centres >= 0) & (centres < torch.tensor(size))
+    return boxes[is_inside.all(1)]
+
+
+def _flat_indices(points: Tensor, size: Sequence[int]) -> Tensor:
+    """Return the flat index of the voxel at each point (n, 3), or of the nearest in the image."""
+    last = torch.tensor(size, device=points.device) - 1
+    z, y, x = points.floor().long().clamp(min=torch.zeros_like(last), max=last).unbind(1)
+    return (z * size[1] + y) * size[2] + x

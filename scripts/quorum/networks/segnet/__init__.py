@@ -1,0 +1,34 @@
+"""SegNet."""
+
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class SegNetConfig(NetworkConfig):
+    """An encoder, and a mirrored decoder that unpools with the encoder's pooling indices."""
+
+    source = "Badrinarayanan 2017, SegNet (arXiv 1511.00561)"
+    allows_one_voxel = True
+
+    channels: Channels = (16, 32, 64, 128)
+    """Channels of each level, from the finest to the coarsest."""
+
+    @override
+    def total_stride(self) -> int:
+        return 2 ** len(self.channels)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.segnet.model import SegNet
+
+        return SegNet(self, num_inputs, num_outputs)

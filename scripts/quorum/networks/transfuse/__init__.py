@@ -1,0 +1,43 @@
+"""TransFuse."""
+
+from math import lcm
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class TransFuseConfig(NetworkConfig):
+    """A convolutional branch and a transformer, fused at each level."""
+
+    source = "Zhang 2021, TransFuse (arXiv 2102.08005)"
+
+    channels: Channels = (16, 32, 64)
+    """Channels of the convolutions: at half the resolution, at a quarter, and so on."""
+    patch: PositiveInt = 8
+    """Side of the transformer's patches [voxels]."""
+    width: PositiveInt = 96
+    """Channels of a token, a multiple of `num_heads`."""
+    depth: PositiveInt = 4
+    """Number of transformer layers."""
+    num_heads: PositiveInt = 6
+    """Number of attention heads."""
+
+    @override
+    def total_stride(self) -> int:
+        return lcm(2 ** len(self.channels), self.patch)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.transfuse.model import TransFuse
+
+        return TransFuse(self, num_inputs, num_outputs)

@@ -1,0 +1,27 @@
+"""MONAI's U-Net++, with its last column as the output."""
+
+from monai.networks.nets import BasicUNetPlusPlus
+from torch import Tensor
+
+from quorum.networks.unetplusplus import UNetPlusPlusConfig
+
+
+class UNetPlusPlus(BasicUNetPlusPlus):  # type: ignore[misc]
+    """U-Net++."""
+
+    def __init__(self, config: UNetPlusPlusConfig, num_inputs: int, num_outputs: int) -> None:
+        super().__init__(
+            spatial_dims=config.dimensions,
+            in_channels=num_inputs,
+            out_channels=num_outputs,
+            features=config.channels,
+            deep_supervision=config.deep_supervision,
+            dropout=config.dropout,
+        )
+
+    def forward(self, image: Tensor) -> Tensor | list[Tensor]:
+        """Return the logits; in training with deep supervision a list, the final ones first."""
+        columns = super().forward(image)[::-1]
+        if self.training and self.deep_supervision:
+            return columns
+        return columns[0]

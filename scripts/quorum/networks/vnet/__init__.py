@@ -1,0 +1,35 @@
+"""V-Net."""
+
+from typing import TYPE_CHECKING
+
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Dropout,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class VNetConfig(NetworkConfig):
+    """Residual stages of 5 x 5 x 5 convolutions, with 16 to 256 channels (MONAI's VNet)."""
+
+    source = "Milletari 2016, V-Net (arXiv 1606.04797)"
+
+    dropout_down: Dropout = 0.5
+    """Probability of dropout in the encoder."""
+    dropout_up: Dropout = 0.5
+    """Probability of dropout in the decoder."""
+
+    @override
+    def total_stride(self) -> int:
+        return 16  # four strides of two
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum.networks.vnet.model import make_vnet
+
+        return make_vnet(self, num_inputs, num_outputs)

@@ -1,0 +1,31 @@
+"""MONAI's V-Net, for any number of inputs and for 2D."""
+
+from monai.networks.nets import VNet
+from torch import nn
+
+from quorum.networks.blocks.convolution import Layers
+from quorum.networks.vnet import VNetConfig
+
+# V-Net repeats its input to this many channels.
+_FIRST_WIDTH = 16
+
+
+def make_vnet(config: VNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+    """Return V-Net, after a convolution if its inputs can't be repeated to 16 channels."""
+    layers = Layers(config.dimensions)
+    if _FIRST_WIDTH % num_inputs:
+        widen = layers.Conv(num_inputs, _FIRST_WIDTH, 1)
+        return nn.Sequential(widen, make_vnet(config, _FIRST_WIDTH, num_outputs))
+
+    network = VNet(
+        spatial_dims=config.dimensions,
+        in_channels=num_inputs,
+        out_channels=num_outputs,
+        dropout_prob_down=config.dropout_down,
+        dropout_prob_up=(config.dropout_up, config.dropout_up),
+    )
+    # MONAI uses Dropout3d in 2D too, where it would drop whole samples.
+    for name, module in list(network.named_modules()):
+        if isinstance(module, nn.Dropout3d):
+            network.set_submodule(name, layers.Dropout(module.p))
+    return network

@@ -1,0 +1,23 @@
+"""Find the size of a listed sample's image without making the sample."""
+
+from quorum.config.source import SourceConfig
+from quorum.core.errors import Dropped, InputError
+from quorum.samples.sample import ImageSize, ListedSample
+
+
+def measure_listed(source: SourceConfig, listed: ListedSample) -> ImageSize:
+    """Return the size and spacing of a sample's image.
+
+    Raises:
+        Dropped: If the sample can't be used.
+        InputError: If its files aren't downloaded yet, or the data set can't measure images.
+    """
+    if listed.dropped:
+        raise Dropped(*listed.dropped)
+    if listed.is_listed_later:
+        raise InputError(
+            "the voxel size can't be chosen from images that aren't downloaded yet",
+            "make_samples.spacing_mm, along z, y, x",
+            "set it, for example: --config 'make_samples={spacing_mm: [3, 2, 2]}'",
+        )
+    return source.measure(listed)

@@ -1,0 +1,194 @@
+"""The step of the rule check_samples."""
+
+import contextlib
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.logs import LOG, progress
+from quorum.core.provenance import step
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row, read_table, read_tables, write_table
+from quorum.samples import checks
+from quorum.samples.alignment import judge_alignment
+from quorum.samples.checks import Check, MaskSizes
+from quorum.samples.description import DataSetDescription, read_description
+from quorum.samples.shards import SampleSet, open_shards
+
+# From a large set, some evenly spaced nodules are enough, and take less memory.
+_MAX_ALIGNED_NODULES = 256
+
+
+@step
+def check_samples(
+    *,
+    listed: Path,
+    left_out: Path,
+    about: Path,
+    splits: Path | None = None,
+    shards: list[Path],
+    samples: list[Path],
+    outlines: list[Path],
+    dropped: list[Path],
+    out_checks: Path,
+    out_volumes: Path,
+    out_samples: Path,
+    out_outlines: Path,
+    out_dropped: Path,
+    out_grid: Path,
+) -> None:
+    """Check the samples of all shards, and join the shards' tables.
+
+    Counts, split and masks are checked; for nodules also their volumes and alignment. A failed
+    check doesn't stop this step. The rule accept_samples stops the run, once the findings are kept.
+
+    Above 8 mm, resampled volumes may have a bias of 1 % and a mean absolute error of 3 %; up to
+    8 mm, a bias of 2 %. Below 100 nodules, the limits are wider.
+
+    Args:
+        listed: Table `listed_samples` of list_samples.
+        left_out: Its table `dropped_samples`.
+        about: Its description of the data set.
+        splits: Table `splits`, if the study has one.
+        shards: The HDF5 files of make_samples.
+        samples: Their tables `samples`.
+        outlines: Their tables `outlines`.
+        dropped: Their tables `dropped_samples`.
+        out_checks: Table `checks` to write, one row per check and scope.
+        out_volumes: Table `volumes` to write: each mask of a nodule before and after resampling.
+        out_samples: Table `samples` to write, for all shards.
+        out_outlines: Table `outlines` to write, for all shards.
+        out_dropped: Table `dropped_samples` to write, for the list and all shards.
+        out_grid: Table `grid` to write: the samples' spacing, size and range of intensities.
+
+    Raises:
+        InputError: If a shard or a table can't be read.
+    """
+    listed_table = read_table(listed, "listed_samples")
+    sample_table = read_tables(samples, "samples")
+    dropped_table = read_tables(dropped, "dropped_samples")
+
+    findings = _Findings()
+    for path in progress(shards, "shards"):
+        with contextlib.closing(open_shards(path)) as shard:
+            _check_shard(shard, path.stem, findings)
+    volumes = pd.DataFrame(findings.volume_rows, columns=column_names("volumes"))
+
+    all_samples = open_shards(shards)
+    results = findings.checks
+    results += checks.check_counts(listed_table, all_samples.sample_id, dropped_table)
+    if splits is not None:
+        results += _check_split(read_table(splits, "splits"), listed_table)
+    if findings.mask_sizes:
+        results += checks.check_volumes(volumes)
+        results += checks.check_staple(findings.mask_sizes)
+        results += _check_alignment(all_samples)
+
+    all_dropped = pd.concat([read_table(left_out, "dropped_samples"), dropped_table])
+    write_table([check._asdict() for check in results], out_checks, "checks")
+    write_table(volumes, out_volumes, "volumes")
+    write_table(_grid_rows(sample_table, read_description(about)), out_grid, "grid")
+    write_table(_by_sample_id(sample_table), out_samples, "samples")
+    write_table(_by_sample_id(read_tables(outlines, "outlines")), out_outlines, "outlines")
+    write_table(_by_sample_id(all_dropped), out_dropped, "dropped_samples")
+    _log_results(results, len(all_samples))
+
+
+@dataclass(frozen=True)
+class _Findings:
+    """What is collected shard by shard. Only nodules have volumes and mask sizes."""
+
+    checks: list[Check] = field(default_factory=list)
+    volume_rows: list[Row] = field(default_factory=list)
+    mask_sizes: list[MaskSizes] = field(default_factory=list)
+
+
+def _check_shard(shard: SampleSet, scope: str, findings: _Findings) -> None:
+    are_nodules = "consensus_native_mm3" in shard.columns
+    contents = []
+    sizes = []
+    # Both read a sample's masks, which HDF5 then still has in its cache.
+    for index in range(len(shard)):
+        contents.append(checks.summarize_content(shard, index))
+        if are_nodules:
+            sizes.append(checks.measure_masks(shard, index))
+
+    findings.checks.extend(checks.check_content(shard, scope, contents))
+    if are_nodules:
+        findings.checks.extend(checks.check_centers(shard, scope))
+        findings.checks.extend(checks.check_nodules(shard, scope, contents, sizes))
+        findings.mask_sizes.extend(sizes)
+        for index, size in enumerate(sizes):
+            findings.volume_rows.extend(_volume_rows(shard, index, size))
+
+
+def _volume_rows(cubes: SampleSet, index: int, size: MaskSizes) -> list[Row]:
+    """Return a nodule's rows of the table `volumes`: one per reader, and one for their majority."""
+
+    def row(subject: str, native_mm3: float, num_voxels: int) -> Row:
+        return {
+            "sample_id": cubes.sample_id[index],
+            "diameter_mm": cubes.columns["diameter_mm"][index],
+            "is_truncated": bool(cubes.columns["is_truncated"][index]),
+            "data_kind": cubes.columns["data_kind"][index],
+            "subject": subject,
+            "volume_native_mm3": native_mm3,
+            "volume_grid_mm3": num_voxels * cubes.spacing_mm**3,
+        }
+
+    readers_mm3 = cubes.columns["volume_native_mm3"][index]
+    rows = [
+        row(f"reader{reader + 1}", readers_mm3[reader], num_voxels)
+        for reader, num_voxels in enumerate(size.readers_vox)
+    ]
+    rows.append(row("consensus", cubes.columns["consensus_native_mm3"][index], size.majority_vox))
+    return rows
+
+
+def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
+    results = checks.check_patients(splits, listed)
+    if listed["class"].notna().any():
+        results += checks.check_classes(splits, listed)
+    return results
+
+
+def _check_alignment(cubes: SampleSet) -> list[Check]:
+    indices = np.unique(np.linspace(0, len(cubes) - 1, _MAX_ALIGNED_NODULES).astype(int))
+    return judge_alignment(
+        [cubes.image(index)[0] for index in indices],
+        [cubes.consensus(index, "majority")[0] for index in indices],
+        [cubes.coverage(index) for index in indices],
+    )
+
+
+def _grid_rows(samples: pd.DataFrame, description: DataSetDescription) -> list[Row]:
+    """Return the rows of the table `grid`, from the table `samples`."""
+
+    def row(name: str, values: object, why: str) -> Row:
+        return {"property": name, "values": np.asarray(values).tolist(), "why": why}
+
+    rows = [row("spacing_mm", description.spacing_mm, description.spacing_reason)]
+    if len(samples):
+        sizes_vox = np.array(samples["size_vox"].tolist())
+        window = np.median(samples["window"].tolist(), axis=0)
+        rows += [
+            row("shape_vox", sizes_vox.max(axis=0), "size of the largest image"),
+            row("median_vox", np.median(sizes_vox, axis=0), "median size of the images"),
+            row("window", window, "intensities inside the masks, median over the images"),
+        ]
+    return rows
+
+
+def _by_sample_id(table: pd.DataFrame) -> pd.DataFrame:
+    return table.sort_values("sample_id", kind="stable")
+
+
+def _log_results(results: Sequence[Check], num_samples: int) -> None:
+    failed = [check for check in results if not check.is_passed]
+    for check in failed:
+        message = "failed: %s (%s): %s, limit %s; %s"
+        LOG.info(message, check.check, check.scope, check.value, check.limit, check.detail)
+    LOG.info("%d checks, %d failed; %d samples", len(results), len(failed), num_samples)

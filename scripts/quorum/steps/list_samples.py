@@ -1,0 +1,130 @@
+"""The step of the rule list_samples."""
+
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Annotated
+
+from quorum.config.samples import SamplesConfig
+from quorum.config.source import DATASETS, INDEX_TABLE, SourceConfig
+from quorum.core.command_line import json_flag
+from quorum.core.errors import Dropped, InputError
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, write_table
+from quorum.samples.description import describe_data_set, write_description
+from quorum.samples.grid import ChosenSpacing, choose_spacing
+from quorum.samples.listing import write_listing
+from quorum.samples.measuring import measure_listed
+from quorum.samples.pseudonyms import dropped_row, project_key, pseudonymize
+from quorum.samples.sample import ImageSize, ListedSample
+
+_MAX_NAMED = 3
+
+
+@step
+def list_samples(
+    *,
+    tables: Sequence[Path] = (),
+    out_samples: Path,
+    out_dropped: Path,
+    out_about: Path,
+    out_names: Path,
+    source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
+    config: SamplesConfig,
+    threads: int = 1,
+) -> None:
+    """List the samples of any data set, with all that is needed to make them.
+
+    Whatever is special to a data set ends here. No image is read, only its header if the voxel size
+    is to be chosen; that choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    The patients of your own DICOM files have pseudonyms from here on.
+
+    Args:
+        tables: The data set's `listing_tables` in their order, or the index of a public collection.
+        out_samples: Table `listed_samples` to write, one row per usable sample.
+        out_dropped: Table `dropped_samples` to write.
+        out_about: JSON to write: the source, its structures and fields, and the voxel size.
+        out_names: Table `names` to write, which says whose each pseudonym is.
+        source: The configuration's block `source`.
+        config: The samples' voxel size.
+        threads: Number of headers to read at a time.
+
+    Raises:
+        InputError: If the data set's ids aren't unique, or none of its samples can be used.
+    """
+    table_names = [INDEX_TABLE] if source.downloaded_collection else list(source.listing_tables)
+    listed = source.list_samples(dict(zip(table_names, tables, strict=True)))
+    _require_unique_ids(listed, source)
+    name_rows: list[Row] = []
+    if any(sample.is_private for sample in listed):
+        listed, name_rows = pseudonymize(listed, project_key())
+
+    drops = {sample.sample_id: Dropped(*sample.dropped) for sample in listed if sample.dropped}
+    sizes: list[ImageSize] = []
+    if config.spacing_mm is None:
+        sizes, drops = _measure_all(listed, source, threads)
+    usable = [sample for sample in listed if sample.sample_id not in drops]
+    dropped_rows = [
+        dropped_row(sample, drops[sample.sample_id], source)
+        for sample in listed
+        if sample.sample_id in drops
+    ]
+    reasons = [drop.reason for drop in drops.values()]
+    log_counts("samples", came_in=len(listed), dropped=reasons, went_out=len(usable))
+    if not usable:
+        first = dropped_rows[0]
+        raise InputError(
+            f"no sample is left of {len(listed)} ({first['reason']}: {first['detail']})",
+            "at least one sample that can be used",
+            "correct the source",
+        )
+
+    if config.spacing_mm is None:
+        is_seen_whole = all(sample.is_unsegmented for sample in usable)
+        spacing = choose_spacing(sizes, config.max_megavoxels, is_seen_whole=is_seen_whole)
+    else:
+        spacing = ChosenSpacing(config.spacing_mm, "set in the configuration")
+    description = describe_data_set(source, spacing.spacing_mm, spacing.reason)
+
+    write_listing(usable, out_samples)
+    write_table(dropped_rows, out_dropped, "dropped_samples")
+    write_table(name_rows, out_names, "names")
+    write_description(description, out_about)
+
+
+def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) -> None:
+    num_without_id = sum(not (sample.sample_id and sample.patient_id) for sample in listed)
+    counts = Counter(sample.sample_id for sample in listed)
+    duplicated = [sample_id for sample_id, count in counts.items() if count > 1]
+    if not listed or num_without_id or duplicated:
+        raise InputError(
+            f"the data set {source.kind} lists {len(listed)} samples, {num_without_id} of them "
+            f"without an id, {len(duplicated)} duplicated {duplicated[:_MAX_NAMED]}",
+            "at least one sample, each with a unique id and a patient id",
+            "correct the source, or the data set's plugin",
+        )
+
+
+def _measure_all(
+    listed: Sequence[ListedSample], source: SourceConfig, threads: int
+) -> tuple[list[ImageSize], dict[str, Dropped]]:
+    """Return the sizes of the usable images, and by their ids why the others are dropped."""
+
+    def measure(sample: ListedSample) -> ImageSize | Dropped:
+        try:
+            return measure_listed(source, sample)
+        except Dropped as dropped:
+            return dropped
+
+    sizes = []
+    drops = {}
+    with ThreadPoolExecutor(threads) as pool:
+        outcomes = progress(pool.map(measure, listed), "headers", len(listed))
+        for sample, outcome in zip(listed, outcomes, strict=True):
+            if isinstance(outcome, Dropped):
+                drops[sample.sample_id] = outcome
+            else:
+                sizes.append(outcome)
+    return sizes, drops

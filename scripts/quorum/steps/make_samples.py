@@ -1,0 +1,187 @@
+"""The step of the rule make_samples."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+
+from quorum.config.samples import SamplesConfig
+from quorum.config.source import SourceConfig
+from quorum.core.errors import Dropped
+from quorum.core.files import write_whole
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.images.scans import ScanIndex
+from quorum.samples.agreement import reader_agreement
+from quorum.samples.context import ReadContext
+from quorum.samples.description import read_description
+from quorum.samples.grid import PLACES, intensity_window, marked_places, to_grid
+from quorum.samples.listing import read_listing
+from quorum.samples.pseudonyms import dropped_row
+from quorum.samples.sample import UNNAMED_STRUCTURE, DropReason, ListedSample, Sample
+from quorum.samples.shard_writer import ShardWriter
+from quorum.samples.shards import PIXEL
+
+
+@step
+def make_samples(
+    *,
+    assignment: Path,
+    about: Path,
+    slices: Path | None = None,
+    findings: Path | None = None,
+    folder: Path | None = None,
+    root: Path | None = None,
+    out_shard: Path,
+    out_samples: Path,
+    out_outlines: Path,
+    out_dropped: Path,
+    config: SamplesConfig,
+) -> None:
+    """Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
+
+    With `shape_vox`, the data set cuts samples out around their places, such as nodules. Otherwise
+    whole images are resampled to the common voxel size, and so is each reader's mask of each
+    structure, as in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z). Memory holds one image.
+
+    Args:
+        assignment: Table `listed_samples` with the shard's samples.
+        about: The description that list_samples wrote. It has the data set and the voxel size.
+        slices: Table `series_slices`, if the data set has DICOM series that were checked.
+        findings: Table `findings` of that check.
+        folder: The shard's downloaded files.
+        root: The folder that the paths in `slices` are relative to.
+        out_shard: HDF5 file to write; see workflow/schemas/shard.md.
+        out_samples: Table `samples` to write, one row per sample in the shard.
+        out_outlines: Table `outlines` to write, one row per whole image and structure.
+        out_dropped: Table `dropped_samples` to write.
+        config: The size of samples that are cut out.
+
+    Raises:
+        InputError: If a sample doesn't fit the data set's description.
+    """
+    description = read_description(about)
+    source = description.source
+    listed = read_listing(assignment)
+    if any(sample.is_listed_later for sample in listed):
+        source = source.replace(root=str(folder))
+        listed = _list_downloaded(listed, source)
+
+    images = ScanIndex()
+    if slices and findings:
+        checked_slices = read_table(slices, "series_slices")
+        images = ScanIndex(checked_slices, read_table(findings, "findings"), root or "")
+    context = ReadContext(images, config.replace(spacing_mm=description.spacing_mm))
+
+    structures = description.structures
+    fields = description.fields
+    if config.shape_vox is None:
+        structures = structures or (UNNAMED_STRUCTURE,)
+        fields = (PLACES, *fields)
+
+    with write_whole(out_shard) as temporary:
+        with ShardWriter(
+            temporary,
+            spacing_mm=description.spacing_mm,
+            shape_vox=config.shape_vox,
+            structures=structures,
+            fields=fields,
+            attributes=source.shard_attributes(context.grid),
+        ) as writer:
+            tables = _fill_shard(writer, listed, source, context)
+        write_table(tables.samples, out_samples, "samples")
+        write_table(tables.outlines, out_outlines, "outlines")
+        write_table(tables.dropped, out_dropped, "dropped_samples")
+
+    reasons = [str(row["reason"]) for row in tables.dropped]
+    log_counts("samples", came_in=len(listed), dropped=reasons, went_out=len(tables.samples))
+
+
+@dataclass(frozen=True)
+class _ShardTables:
+    samples: list[Row] = field(default_factory=list)
+    outlines: list[Row] = field(default_factory=list)
+    dropped: list[Row] = field(default_factory=list)
+
+
+def _list_downloaded(indexed: Sequence[ListedSample], source: SourceConfig) -> list[ListedSample]:
+    """Complete the samples that an index listed with what their downloaded files say."""
+    downloaded = {sample.sample_id: sample for sample in source.list_samples({})}
+    not_there = DropReason("no image", "the downloaded files have no such sample")
+    return [
+        downloaded.get(sample.sample_id) or replace(sample, dropped=not_there) for sample in indexed
+    ]
+
+
+def _fill_shard(
+    writer: ShardWriter, listed: Sequence[ListedSample], source: SourceConfig, context: ReadContext
+) -> _ShardTables:
+    tables = _ShardTables()
+    # Samples of the same series follow each other, so that a data set reads it only once.
+    for entry in progress(sorted(listed, key=lambda entry: entry.series_uids), "samples"):
+        try:
+            native = _read_sample(entry, source, context)
+        except Dropped as dropped:
+            tables.dropped.append(dropped_row(entry, dropped, source))
+            continue
+        if _is_photograph(native):
+            writer.set_length_unit(PIXEL)
+        stored = native
+        if writer.shape_vox is None:
+            stored = to_grid(native, writer.spacing_mm, writer.fields.values())
+            places = marked_places(stored.readers)
+            stored = replace(stored, labels={**stored.labels, PLACES.name: places})
+        writer.add(stored)
+        tables.samples.append(_sample_row(stored, entry))
+        tables.outlines.extend(_agreement_rows(native, writer.structures))
+    return tables
+
+
+def _read_sample(listed: ListedSample, source: SourceConfig, context: ReadContext) -> Sample:
+    if listed.dropped:
+        raise Dropped(*listed.dropped)
+    sample = source.read_sample(listed, context)
+    # Written so that nan, which is neither below nor above anything, counts as empty.
+    if not sample.image.min() < sample.image.max():
+        raise Dropped("empty image", "all of its values are equal, or not numbers")
+    # The list may have pseudonyms that the data set doesn't know.
+    return replace(sample, sample_id=listed.sample_id, patient_id=listed.patient_id)
+
+
+def _is_photograph(sample: Sample) -> bool:
+    return sample.shape_vox[0] == 1 and set(sample.spacing_mm) == {1.0}
+
+
+def _sample_row(sample: Sample, listed: ListedSample) -> Row:
+    """Return a sample's row of the table `samples`."""
+    return {
+        "sample_id": sample.sample_id,
+        "patient_id": sample.patient_id,
+        "class": sample.labels.get("class", listed.category),
+        "published_part": listed.published_part,
+        "site": sample.labels.get("site"),
+        "num_readers": sample.num_readers,
+        "data_kind": sample.data_kind,
+        "size_vox": list(sample.shape_vox),
+        "window": list(intensity_window(sample)),
+        "repairs": sample.repairs,
+        **{f"about_{name}": value for name, value in listed.covariates.items()},
+    }
+
+
+def _agreement_rows(sample: Sample, structures: Sequence[str]) -> list[Row]:
+    """Return a sample's rows of the table `outlines`; none if its structures have no names."""
+    if sample.readers is None or sample.num_readers == 0:
+        return []
+    voxel_mm3 = math.prod(sample.spacing_mm)
+    return [
+        {
+            "sample_id": sample.sample_id,
+            "patient_id": sample.patient_id,
+            "structure": structure,
+            "num_readers": sample.num_readers,
+            **asdict(reader_agreement(readers, sample.reader_bits, voxel_mm3)),
+        }
+        for structure, readers in zip(structures, sample.readers, strict=False)
+    ]

@@ -1,0 +1,67 @@
+"""The step of the rule read_annotations."""
+
+from pathlib import Path
+
+from quorum.config.cohort import AnnotationsConfig
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, write_table
+from quorum.datasets.lidc.annotations import describe_annotations
+from quorum.datasets.lidc.pylidc_database import read_contours, read_marks
+
+_ODDITIES = {
+    "has_rating_out_of_range": "a rating out of range",
+    "has_skipped_slices": "slices without a contour between others",
+    "has_empty_outline": "a contour that encloses no voxel",
+}
+
+
+@step
+def read_annotations(
+    *,
+    series: Path,
+    xml_annotations: Path | None = None,
+    xml_contours: Path | None = None,
+    out_annotations: Path,
+    out_contours: Path,
+    config: AnnotationsConfig,
+) -> None:
+    """Read every reader's contours and ratings, in pixel coordinates.
+
+    The source is pylidc's database, or the tables of read_xml. Rows and columns are pixel indices
+    of the full series. Errors aren't corrected: ratings out of range, slices without a contour
+    between others, and contours that enclose no voxel are kept, flagged, and counted in the log.
+
+    Source: Hancock & Magnan 2016, doi 10.1117/1.JMI.3.4.044504; Armato et al. 2011, doi
+    10.1118/1.3528204.
+
+    Args:
+        series: Table `series`.
+        xml_annotations: Table `annotations` of read_xml, for the source `xml`.
+        xml_contours: Table `contours` of read_xml, for the source `xml`.
+        out_annotations: Table `annotations` to write, one row per reader and nodule.
+        out_contours: Table `contours` to write, one row per contour.
+        config: Which source to read.
+
+    Raises:
+        InputError: If the source's files are missing, or an annotated series isn't listed.
+    """
+    if config.source == "pylidc":
+        series_table = read_table(series, "series")
+        contours = read_contours()
+        annotations = describe_annotations(read_marks(), contours, series_table)
+    elif xml_annotations and xml_contours:
+        annotations = read_table(xml_annotations, "annotations")
+        contours = read_table(xml_contours, "contours")
+    else:
+        raise InputError(
+            "--source xml was given without --xml-annotations and --xml-contours",
+            "the two tables of read_xml",
+            "set read_annotations.xml to the XML files, or pass both flags",
+        )
+    log_counts("annotations", came_in=len(annotations), went_out=len(annotations))
+    for column, meaning in _ODDITIES.items():
+        LOG.info("annotations: %d kept with %s", annotations[column].sum(), meaning)
+    write_table(contours, out_contours, "contours")
+    write_table(annotations, out_annotations, "annotations")

@@ -1,0 +1,134 @@
+"""The step of the rule train_model."""
+
+import json
+import time
+from pathlib import Path
+
+import numpy as np
+import torch
+
+from quorum.baselines.rules import fit_baseline, load_cases
+from quorum.config.experiment import Experiment
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import read_table
+from quorum.samples.shards import open_shards
+from quorum.training.fit import RunFolders, TrainingData, TrainingResult, largest_batch_size, train
+from quorum.training.hardware import Hardware
+from quorum.training.model_files import TrainedModel
+from quorum.training.processes import preempted_by_sigterm
+from quorum.training.records import TrainingStatistics
+from quorum.training.run_spec import RunSpec
+from quorum.training.runs import prepare_run, write_run
+from quorum.training.task import AnyTask
+from quorum.training.transfer import with_start_file
+
+
+@step
+def train_model(
+    *,
+    experiment: Path,
+    splits: Path,
+    shards: list[Path],
+    slices: Path | None = None,
+    start: Path | None = None,
+    out_model: Path,
+    out_history: Path,
+    out_record: Path,
+    out_tensorboard: Path | None = None,
+    fold: int,
+    num_folds: int,
+    seed: int,
+    checkpoints: Path | None = None,
+    resume: Path | None = None,
+    find_batch_size: bool = False,
+    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+) -> None:
+    """Train one run of an experiment: a network, or a baseline with a few parameters.
+
+    Run k is scored on fold k, validates on fold k + 1 (mod K) and trains on the other folds.
+    Without `has_validation_fold` it trains on that one too, and chooses its threshold on up to 100
+    training samples. The test set is never used.
+
+    Samples are kept in memory (1.0 MB per nodule of 40 x 80 x 80 voxels) or, if they don't fit,
+    worker processes read the crops of the next steps. Either way, batches depend only on seed, step
+    and rank, so a killed run resumes exactly from its last checkpoint.
+
+    Source of the defaults: a strided 3D U-Net, Dice (Milletari 2016, arXiv 1606.04797) and
+    cross-entropy, AdamW (Loshchilov 2019, arXiv 1711.05101).
+
+    Args:
+        experiment: The file of plan_experiment.
+        splits: Table `splits`.
+        shards: The samples, from make_samples.
+        slices: Table `slices`; only needed if the position is an input.
+        start: The model that `start_from.weights: experiment:<name>` stands for.
+        out_model: `model.pt` to write; `quorum.load_model` reads it.
+        out_history: Table `history` to write, one row per step.
+        out_record: `record.json` to write: settings, digests, versions, hardware, time and energy.
+        out_tensorboard: Folder for the history as TensorBoard files, written during training.
+        fold: The held-out fold, from 0; `num_folds` for a final model that trains on all.
+        num_folds: Number of folds in `splits`.
+        seed: Seed of the weights and batches.
+        checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
+        resume: A folder of this run's checkpoints that lies elsewhere.
+        find_batch_size: Only log the largest batch that fits into memory, and write nothing.
+        hardware: What the job may use.
+
+    Raises:
+        Preempted: After SIGTERM; the script then exits with status 75.
+        InputError: If the samples don't fit the experiment, memory runs out, or the loss explodes.
+    """
+    started_s = time.monotonic()
+    # Until the loop starts, there is nothing to save: end at once, and let the job be retried.
+    with preempted_by_sigterm():
+        torch.set_num_threads(hardware.threads)
+        planned = Experiment.read(experiment)
+        task, data = prepare_run(
+            with_start_file(planned, start),
+            open_shards(shards),
+            read_table(splits, "splits"),
+            fold=fold,
+            num_folds=num_folds,
+            seed=seed,
+            slices=slices,
+        )
+        if find_batch_size:
+            largest_batch_size(task, data, hardware)
+            return
+        if out_tensorboard:
+            # Only a network's own loop writes there, but the rule always expects the folder.
+            out_tensorboard.mkdir(parents=True, exist_ok=True)
+
+        result = _fit(task, data, hardware, RunFolders(checkpoints, resume, out_tensorboard))
+        if result is None:
+            LOG.info("nothing to write")
+            return
+        write_run(
+            result,
+            data,
+            experiment=planned,
+            duration_s=time.monotonic() - started_s,
+            out_model=out_model,
+            out_record=out_record,
+            out_history=out_history,
+        )
+
+
+def _fit(
+    task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+) -> TrainingResult | None:
+    if task.settings.method != "network":
+        return _fit_baseline(task.run, data)
+    if task.settings.strategy is not None:
+        return task.settings.strategy.train(task, data, hardware, folders)
+    return train(task, data, hardware, folders)
+
+
+def _fit_baseline(run: RunSpec, data: TrainingData) -> TrainingResult:
+    cases = load_cases(data.samples, data.parts.train, seed=run.seed, consensus=run.consensus)
+    numbers = fit_baseline(run.settings.method, cases)
+    LOG.info("%s: %s", run.settings.method, json.dumps(numbers))
+    num_parameters = sum(np.size(value) for name, value in numbers.items() if name != "training_dice")
+    statistics = TrainingStatistics(num_parameters=num_parameters)
+    return TrainingResult(TrainedModel(run, numbers=numbers), statistics)

@@ -1,0 +1,82 @@
+"""Read a classifier's targets from the samples' columns."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError, check_name
+from quorum.datasets.lidc.ratings import DROPPED, RATINGS, RULES, SUSPICIOUS, UNSUSPICIOUS
+from quorum.samples.shards import SampleSet
+
+_FIX = "correct task.label"
+
+
+class Labels(NamedTuple):
+    """What a classifier learns."""
+
+    classes: list[str]
+    """The name of each output. Of two exclusive classes, only the second has one."""
+    target: FloatArray
+    """float32 (samples, classes): 0 or 1, and nan for a sample without a label."""
+
+    def select(self, indices: Sequence[int], where: str) -> list[int]:
+        """Return those of some samples that have a label. `where` names them in the message.
+
+        Raises:
+            InputError: If they are all of one class.
+        """
+        labelled = [index for index in indices if np.isfinite(self.target[index]).all()]
+        if len(np.unique(self.target[labelled], axis=0)) < 2:
+            counts = zip(self.target[labelled].sum(0).astype(int), self.classes, strict=True)
+            listed = ", ".join(f"{count} {name}" for count, name in counts)
+            raise InputError(
+                f"{where} has {len(labelled)} samples with a label, all of one class ({listed})",
+                "samples of several classes in every fold that a run uses",
+                "use fewer folds, more patients, or another task.label",
+            )
+        return labelled
+
+
+def read_labels(samples: SampleSet, label: str | Sequence[str]) -> Labels:
+    """Return the targets of all samples for `ClassificationConfig.label`.
+
+    Raises:
+        InputError: If the label is neither a column of single values nor a rule for the ratings.
+    """
+    columns = sorted(name for name, values in samples.columns.items() if values.ndim == 1)
+    if not isinstance(label, str):
+        for name in label:
+            check_name(name, columns, "label", _FIX)
+        target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)
+        return Labels(list(label), target)
+
+    rules = list(RULES) if "ratings" in samples.columns else []
+    check_name(label, sorted({*columns, *rules}), "label", _FIX)
+    if label in columns:
+        names = np.array([_class_name(value) for value in samples.columns[label]])
+        classes = sorted({str(name) for name in names if name}, key=_numeric_order)
+        return _one_hot(names, classes, missing="")
+    malignancy = samples.columns["ratings"][:, RATINGS.index("malignancy")]
+    names = np.array([RULES[label](ratings) for ratings in malignancy])
+    return _one_hot(names, [UNSUSPICIOUS, SUSPICIOUS], missing=DROPPED)
+
+
+def _one_hot(names: Array, classes: list[str], missing: str) -> Labels:
+    outputs = classes[1:] if len(classes) == 2 else classes
+    target = (names[:, None] == outputs).astype(np.float32)
+    target[names == missing] = np.nan
+    return Labels(outputs, target)
+
+
+def _class_name(value: object) -> str:
+    """Return a class as text: whole numbers without a point, and missing ones empty."""
+    if isinstance(value, float | np.floating):
+        return "" if np.isnan(value) else f"{value:g}"
+    return str(value)
+
+
+def _numeric_order(name: str) -> tuple[int, str]:
+    """Sort text alphabetically, and then whole numbers by their size."""
+    return (len(name) if name.isdigit() else 0, name)

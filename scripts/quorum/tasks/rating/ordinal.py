@@ -1,0 +1,68 @@
+"""Ordinal encoding of the nine ratings, and its conversion back to ratings.
+
+A scale from 1 to 5 has four *steps*, "over 1" to "over 4". The share of the readers over each step
+describes their distribution. So one output holds the rating (the mean), the readers' disagreement
+(the spread), and how many of them suspect malignancy (the share over 3).
+
+Source: Frank and Hall 2001 (doi 10.1007/3-540-44795-4_13), ordinal classification by its steps.
+"""
+
+from typing import NamedTuple
+
+import numpy as np
+import torch
+from torch import Tensor
+from torch.nn.functional import binary_cross_entropy_with_logits
+
+from quorum.core.arrays import FloatArray
+from quorum.datasets.lidc.ratings import MIDDLE, RATINGS, SCALES
+
+STEPS = [(row, level) for row, name in enumerate(RATINGS) for level in SCALES[name][:-1]]
+"""The network's outputs: the rating's place in `RATINGS`, and the level that it exceeds."""
+SUSPICION_ROW = RATINGS.index("malignancy")
+SUSPICIOUS_STEP = STEPS.index((SUSPICION_ROW, MIDDLE))
+"""The output that holds the share of the readers who suspect malignancy."""
+
+_ROW_OF_STEP = np.array([row for row, _ in STEPS])
+_LEVEL_OF_STEP = torch.tensor([level for _, level in STEPS])
+
+
+class Moments(NamedTuple):
+    """The distribution of each rating over the readers."""
+
+    mean: FloatArray
+    """(n, 9)."""
+    spread: FloatArray
+    """The standard deviation: (n, 9)."""
+
+
+def shares_over(ratings: Tensor) -> Tensor:
+    """Return the share of the readers over each step: (n, steps); nan if none gave the rating.
+
+    Args:
+        ratings: (n, 9, readers), with nan for what is missing.
+    """
+    rating_of_step = ratings[:, _ROW_OF_STEP]
+    is_over = (rating_of_step > _LEVEL_OF_STEP[:, None]).float()
+    return is_over.masked_fill(rating_of_step.isnan(), torch.nan).nanmean(2)
+
+
+def ordinal_loss(logits: Tensor, shares: Tensor) -> Tensor:
+    """Return the mean binary cross-entropy over the steps that were rated. Both are (n, steps)."""
+    is_rated = shares.isfinite()
+    return binary_cross_entropy_with_logits(logits[is_rated], shares[is_rated])
+
+
+def moments(shares: FloatArray | Tensor) -> Moments:
+    """Return each rating's mean and standard deviation, from shares (n, steps) over the steps."""
+    means = []
+    spreads = []
+    for row in range(len(RATINGS)):
+        # A network's shares needn't fall from step to step, as real ones do.
+        survival = np.minimum.accumulate(np.asarray(shares, float)[:, row == _ROW_OF_STEP], axis=1)
+        # The first two moments of the rating minus 1.
+        mean = survival.sum(1)
+        mean_square = survival @ (2 * np.arange(survival.shape[1]) + 1)
+        means.append(1 + mean)
+        spreads.append(np.sqrt(np.maximum(mean_square - mean**2, 0)))
+    return Moments(np.stack(means, 1), np.stack(spreads, 1))

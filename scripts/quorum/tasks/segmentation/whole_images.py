@@ -1,0 +1,145 @@
+"""Segmentation of whole images, as in all data sets except LIDC-IDRI's nodules.
+
+An image can have several structures. Each has its own output and threshold.
+"""
+
+import math
+from collections.abc import Sequence
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.samples.consensus import consensus_mask
+from quorum.training.batches import Draw, plain_draw
+from quorum.training.crops import EVALUATION_BATCH_SIZE, crop_batch, read_crops
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store
+
+# ASSUME: windows overlap by half and are weighted less towards their edges (as in nnU-Net,
+# doi 10.1038/s41592-020-01008-z).
+WINDOW_OVERLAP = 0.5
+# ASSUME: in a large image, by a quarter (as in MONAI), which takes a third of the time in 3D.
+LARGE_IMAGE_WINDOW_OVERLAP = 0.25
+# ASSUME: an image is large if it has more voxels than 20 crops.
+LARGE_IMAGE_NUM_CROPS = 20
+
+# ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
+_CROPS_PER_FOREGROUND_CROP = 3
+# ASSUME: near means at most a quarter of the crop away (choice).
+_NEAR_DIVISOR = 4
+# ASSUME: during training, this many crops on the foreground are enough to validate with (choice).
+_NUM_VALIDATION_CROPS = 4
+
+
+def oversample_foreground(
+    draw: Draw, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
+) -> None:
+    """Move some of a draw's crops near the foreground, in place. The others stay random."""
+    crop = np.array(crop_vox)
+    max_offset = crop // _NEAR_DIVISOR
+    for row in range(math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)):
+        voxels = foreground_voxels(store, int(draw.sample[row]))
+        if len(voxels):
+            offset = generator.integers(-max_offset, max_offset + 1)
+            start = voxels[generator.integers(len(voxels))] + offset - crop // 2
+            draw.start[row] = torch.from_numpy(np.clip(start, 0, store.shape_vox - crop))
+
+
+def foreground_voxels(store: Store, index: int) -> IntArray:
+    """Return the few voxels of its masks that a sample has in the column `places`: (n, 3)."""
+    places = store.columns["places"][index, :, :3].numpy()
+    voxels: IntArray = places[np.isfinite(places[:, 0])].astype(int)
+    return voxels
+
+
+def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntArray:
+    """Return where a sample's validation crops begin, (n, 3): centrally, and on its masks."""
+    crop = np.array(crop_vox)
+    max_start = np.array(store.shape_vox) - crop
+    voxels = foreground_voxels(store, index)
+    if len(voxels):
+        voxels = voxels[np.linspace(0, len(voxels) - 1, _NUM_VALIDATION_CROPS).astype(int)]
+    starts = np.clip(np.vstack([max_start // 2, voxels - crop // 2]), 0, max_start)
+    # Nearly identical crops add no information.
+    cells = starts // np.maximum(crop // _NEAR_DIVISOR, 1)
+    first_in_cell = np.unique(cells, axis=0, return_index=True)[1]
+    distinct_starts: IntArray = starts[np.sort(first_in_cell)]
+    return distinct_starts
+
+
+def validation_dice(
+    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float]
+) -> Tensor:
+    """Return the Dice in the validation crops: (sample, structure, threshold); nan if empty."""
+    dice = [
+        _sample_dice(predict, store.part(index, index + 1), run, thresholds)
+        for index in range(len(store))
+    ]
+    return torch.stack(dice)
+
+
+def mean_dice(predict: Predict, store: Store, run: RunSpec, threshold: float = 0.5) -> float:
+    """Return the Dice in the validation crops, averaged over samples and then over structures."""
+    dice = validation_dice(predict, store, run, [threshold])
+    return float(dice.nanmean(0).nanmean().nan_to_num())
+
+
+def sliding_window_probability(
+    predict: Predict, store: Store, settings: TrainingConfig
+) -> FloatArray:
+    """Return the probabilities in the whole of a store's only sample: (structure, z, y, x)."""
+    from monai.inferers import sliding_window_inference
+
+    inputs = crop_batch(store, plain_draw([0], [[0, 0, 0]]), store.shape_vox, settings).inputs
+    is_large = math.prod(store.shape_vox) > LARGE_IMAGE_NUM_CROPS * math.prod(settings.crop_vox)
+    with torch.inference_mode():
+        logits = sliding_window_inference(
+            inputs,
+            roi_size=settings.crop_vox,
+            sw_batch_size=EVALUATION_BATCH_SIZE,
+            predictor=predict,
+            overlap=LARGE_IMAGE_WINDOW_OVERLAP if is_large else WINDOW_OVERLAP,
+            mode="gaussian",
+        )
+    num_structures = store.arrays["readers"].shape[1]
+    return structure_probabilities(logits, num_structures)[0].cpu().numpy()
+
+
+def structure_probabilities(logits: Tensor, num_structures: int) -> Tensor:
+    """Return each structure's probability, the mean of its heads: (batch, structure, z, y, x)."""
+    by_head: Tensor = torch.sigmoid(logits.float()).unflatten(1, (num_structures, -1))
+    return by_head.mean(2)
+
+
+def _sample_dice(
+    predict: Predict, sample: Store, run: RunSpec, thresholds: Sequence[float]
+) -> Tensor:
+    """Return the Dice over all validation crops of one sample: (structure, threshold)."""
+    crop_vox = run.settings.crop_vox
+    starts = validation_starts(sample, 0, crop_vox)
+    draw = plain_draw(np.zeros(len(starts), int), starts)
+    crops = crop_batch(*read_crops(sample, draw, crop_vox), crop_vox, run.settings)
+    is_valid = crops.is_valid[:, None]
+
+    readers = crops.masks["readers"].cpu().numpy()
+    consensus = consensus_mask(readers, int(sample.columns["num_readers"][0]), None, run.consensus)
+    reference = torch.from_numpy(consensus).to(is_valid.device) & is_valid
+    with torch.inference_mode():
+        logits = predict(crops.inputs)
+        probability = structure_probabilities(logits, reference.shape[1]) * is_valid
+
+    dice = []
+    for threshold in thresholds:
+        predicted = probability >= threshold
+        total = _count_by_structure(predicted) + _count_by_structure(reference)
+        dice.append(2 * _count_by_structure(predicted & reference) / total)
+    return torch.stack(dice, 1).cpu()
+
+
+def _count_by_structure(masks: Tensor) -> Tensor:
+    # Adding up Booleans as int64, torch's default, takes ten times as long.
+    return masks.sum((0, 2, 3, 4), dtype=torch.int32)

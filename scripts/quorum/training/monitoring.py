@@ -1,0 +1,169 @@
+"""Measure what a run uses, and show its curves in TensorBoard."""
+
+import ctypes
+import math
+import platform
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterable
+from pathlib import Path
+from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
+from typing import NamedTuple
+
+import torch
+
+from quorum.training.records import GitState, HardwareUsage, HistoryRow
+
+# ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
+_GIT_TIMEOUT_S = 60.0
+_POWERCAP = Path("/sys/class/powercap")
+# See getrusage(2).
+_MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
+_MEGABYTE = 10**6
+_MICROJOULE = 1e-6
+_MILLIJOULE = 1e-3
+_NOT_CURVES = ("step", "epoch", "duration_s")
+
+
+def hardware_usage(*, uses_gpu: bool) -> HardwareUsage:
+    """Return this process's hardware, processor time and peak memory, with its children's."""
+    has_gpu = uses_gpu and torch.cuda.is_available()
+    process = getrusage(RUSAGE_SELF)
+    children = getrusage(RUSAGE_CHILDREN)
+    cpu_s = sum(usage.ru_utime + usage.ru_stime for usage in (process, children))
+    return HardwareUsage(
+        processor=_processor_name(),
+        threads=torch.get_num_threads(),
+        cpu_s=round(cpu_s, 1),
+        peak_memory_mb=process.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
+        peak_memory_children_mb=children.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
+        gpu=torch.cuda.get_device_name(0) if has_gpu else None,
+        gpu_peak_memory_mb=torch.cuda.max_memory_allocated() // _MEGABYTE if has_gpu else None,
+    )
+
+
+def git_state(folder: Path) -> GitState | None:
+    """Return the state of the clone that a folder is in; None if there is none, or no git."""
+    argv = ["git", "-C", str(folder), "status", "--porcelain=v2", "--branch", "--untracked-files=no"]
+    try:
+        status = subprocess.check_output(
+            argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_GIT_TIMEOUT_S
+        )
+    except (OSError, subprocess.SubprocessError):
+        return None
+    # First `# branch.oid <commit>`, then other headers, then one line per changed file.
+    commit_line, *other_lines = status.splitlines()
+    is_changed = any(not line.startswith("#") for line in other_lines)
+    return GitState(commit=commit_line.split()[-1], is_changed=is_changed)
+
+
+class TensorBoardWriter:
+    """Writes a run's history as TensorBoard files. Without a folder, it does nothing."""
+
+    def __init__(self, folder: Path | None, earlier_rows: Iterable[HistoryRow]) -> None:
+        """Empty the folder, and write the rows from before a resumed run's checkpoint."""
+        self._logger = None
+        if folder is None:
+            return
+        # Imported here, because it takes seconds.
+        from lightning_fabric.loggers import TensorBoardLogger
+
+        shutil.rmtree(folder, ignore_errors=True)
+        self._logger = TensorBoardLogger(folder, name="", version="")
+        for row in earlier_rows:
+            self.add(row)
+
+    def add(self, row: HistoryRow) -> None:
+        """Write the losses, the learning rate and the validation of one step."""
+        if self._logger is None:
+            return
+        curves = {name: value for name, value in row.items() if name not in _NOT_CURVES}
+        self._logger.log_metrics(curves, int(row["step"]))
+
+    def close(self) -> None:
+        """Write the remaining data, and take the machine's name out of the files' names."""
+        if self._logger is None:
+            return
+        self._logger.finalize("success")
+        for number, path in enumerate(sorted(Path(self._logger.log_dir).glob("events.*"))):
+            path.rename(path.with_name(f"events.out.tfevents.{number}"))
+
+
+class _Counter(NamedTuple):
+    energy_j: float
+    wraps_at_j: float
+
+
+class EnergyMeter:
+    """Reads the energy counters of processors (RAPL) and GPUs (NVML), if the hardware has any."""
+
+    def __init__(self, device: str, powercap: Path = _POWERCAP) -> None:
+        self._device = device
+        self._powercap = powercap
+        self._last = self._read_counters()
+
+    def spent_j(self) -> float | None:
+        """Return the energy since the last call or the start [J]; None without a counter."""
+        before = self._last
+        self._last = self._read_counters()
+        # A counter that is lower than before has wrapped around once.
+        increases_j = [
+            (counter.energy_j - before[name].energy_j) % counter.wraps_at_j
+            for name, counter in self._last.items()
+            if name in before
+        ]
+        return sum(increases_j) if increases_j else None
+
+    def _read_counters(self) -> dict[str, _Counter]:
+        counters = _processor_counters(self._powercap)
+        if self._device == "cuda":
+            counters |= _gpu_counters()
+        return counters
+
+
+def _processor_name() -> str:
+    if sys.platform == "linux":
+        cpu_info = Path("/proc/cpuinfo").read_text(encoding="utf-8")
+        if match := re.search(r"^model name\s*: *(.*\S)", cpu_info, re.MULTILINE):
+            return match[1]
+    return platform.processor() or platform.machine()
+
+
+def _processor_counters(powercap: Path) -> dict[str, _Counter]:
+    counters = {}
+    for domain in sorted(powercap.glob("intel-rapl:*")):
+        # A package includes its cores, so nested domains would be counted twice.
+        if domain.name.count(":") != 1:
+            continue
+        try:
+            energy_uj = int((domain / "energy_uj").read_bytes())
+            range_uj = int((domain / "max_energy_range_uj").read_bytes())
+        except (OSError, ValueError):
+            continue
+        counters[domain.name] = _Counter(energy_uj * _MICROJOULE, range_uj * _MICROJOULE)
+    return counters
+
+
+def _gpu_counters() -> dict[str, _Counter]:
+    try:
+        nvml = ctypes.CDLL("libnvidia-ml.so.1")
+    except OSError:
+        return {}
+    # NVML's functions return 0 on success.
+    num_gpus = ctypes.c_uint()
+    if nvml.nvmlInit_v2() or nvml.nvmlDeviceGetCount_v2(ctypes.byref(num_gpus)):
+        return {}
+    counters = {}
+    wraps_at_j = math.ldexp(_MILLIJOULE, 64)
+    for index in range(num_gpus.value):
+        handle = ctypes.c_void_p()
+        if nvml.nvmlDeviceGetHandleByIndex_v2(index, ctypes.byref(handle)):
+            continue
+        energy_mj = ctypes.c_ulonglong()
+        if nvml.nvmlDeviceGetTotalEnergyConsumption(handle, ctypes.byref(energy_mj)):
+            continue
+        counters[f"gpu{index}"] = _Counter(energy_mj.value * _MILLIJOULE, wraps_at_j)
+    nvml.nvmlShutdown()
+    return counters

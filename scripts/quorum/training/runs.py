@@ -1,0 +1,135 @@
+"""What comes before and after the training of a run: choose its samples, and write its files."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART, fold_name, run_samples
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.paths import PACKAGE
+from quorum.core.provenance import current_provenance
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import write_table
+from quorum.samples.shards import SampleSet
+from quorum.training.added_inputs import add_clinical, add_positions, fit_clinical
+from quorum.training.checkpoints import remove_folder
+from quorum.training.fit import TrainingData, TrainingResult
+from quorum.training.monitoring import git_state, hardware_usage
+from quorum.training.records import RunRecord
+from quorum.training.run_spec import RunSpec
+from quorum.training.task import AnyTask
+from quorum.training.transfer import check_unseen, inspect_start
+
+
+def prepare_run(
+    experiment: Experiment,
+    samples: SampleSet,
+    splits: pd.DataFrame,
+    *,
+    fold: int,
+    num_folds: int,
+    seed: int,
+    slices: Path | None = None,
+) -> tuple[AnyTask, TrainingData]:
+    """Return the task of one run of an experiment, and its samples.
+
+    Args:
+        experiment: What to train, from the rule plan_experiment.
+        samples: All samples of the study. They get the columns that the run needs.
+        splits: Table `splits`.
+        fold: The held-out fold; `num_folds` to train on all.
+        num_folds: Number of folds in `splits`.
+        seed: Seed of the weights and batches.
+        slices: Table `slices`; only needed if the position is an input.
+
+    Raises:
+        InputError: If a part of the split has no usable samples, or the pretrained weights have
+            seen patients that the run will be scored on.
+    """
+    settings = experiment.settings
+    start = inspect_start(settings)
+    run = RunSpec(
+        experiment=experiment,
+        fold=fold,
+        num_folds=num_folds,
+        seed=seed,
+        data_kind=samples.data_kind,
+        spacing_zyx_mm=samples.spacing_zyx_mm,
+        image_unit=samples.image_unit,
+        num_channels=samples.arrays["image"][0],
+        structures=tuple(samples.structures) if samples.is_whole else (),
+        encoder=start.encoder,
+    )
+    task = settings.task.create(run)
+    add_positions(samples, settings, slices)
+    # This checks the held-out fold too: it isn't read here, but if it is empty, scoring would fail.
+    parts = run_samples(
+        samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
+    )
+    is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
+    check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
+
+    clinical = fit_clinical(samples, settings.clinical, parts.train)
+    add_clinical(samples, clinical)
+    task.run = task.run.replace(clinical=clinical)
+    return task, TrainingData(samples, parts)
+
+
+def write_run(
+    result: TrainingResult,
+    data: TrainingData,
+    *,
+    experiment: Experiment,
+    duration_s: float,
+    out_model: Path,
+    out_record: Path,
+    out_history: Path,
+) -> None:
+    """Write a run's history, record and model, and then remove its checkpoints.
+
+    Args:
+        result: The finished training.
+        data: Its samples.
+        experiment: What the files name as their experiment, whatever paths the job filled in.
+        duration_s: Time of the job so far [s].
+        out_model: `model.pt` to write.
+        out_record: `record.json` to write.
+        out_history: Table `history` to write.
+    """
+    run = result.model.run.replace(experiment=experiment)
+    write_table(_history_table(result, run), out_history, "history")
+    record = RunRecord(
+        run=run,
+        training=result.statistics,
+        calibration=result.model.calibration.summary(),
+        num_patients=len({str(data.samples.patient_id[index]) for index in data.parts.train}),
+        duration_s=round(duration_s, 1),
+        hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
+        git=git_state(PACKAGE),
+        not_deterministic=_not_deterministic(run.settings),
+        made_by=current_provenance(),
+    )
+    record.save(out_record)
+    replace(result.model, run=run).save(out_model)
+    if result.checkpoint_folder is not None:
+        remove_folder(result.checkpoint_folder)
+
+
+def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
+    if result.history:
+        history = pd.DataFrame(result.history)
+    else:
+        # A baseline has no steps, and none of the columns that depend on the task.
+        history = pd.DataFrame(columns=[name for name in column_names("history") if "*" not in name])
+    return history.assign(
+        experiment=run.experiment.name, fold=run.fold, seed=run.seed, data_kind=run.data_kind
+    )
+
+
+def _not_deterministic(settings: TrainingConfig) -> str:
+    if settings.method != "network":
+        return "nothing"
+    always = "the weights' last digits between machines, thread counts and releases of torch"
+    return always if settings.is_deterministic else f"{always}, and on a GPU between two runs"

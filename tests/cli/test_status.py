@@ -1,0 +1,140 @@
+"""A run's progress: from its events to the lines that users read."""
+
+import os
+import socket
+from pathlib import Path
+
+import pytest
+
+from quorum.cli.workflow import cluster_lines, status, status_lines
+from quorum.core.errors import InputError
+from quorum.jobs.events import EVENTS_FILE, JobEnded, JobsCounted, JobStarted, RunEnded, RunStarted
+from quorum.jobs.slurm import QueuedJob
+from quorum.jobs.status import RunStatus, format_duration, read_mean_job_seconds
+
+DESCRIPTIONS = {"list_series": "Series.", "make_samples": "One shard.", "train_model": "Weights."}
+NO_SUCH_PID = 2**22 + 1
+
+
+def run_started(pid: int) -> RunStarted:
+    return RunStarted(time_s=0, host=socket.gethostname(), pid=pid, descriptions=DESCRIPTIONS)
+
+
+@pytest.fixture
+def folder(tmp_path):
+    """A run that began 100 s ago: one step done, one running, one failed."""
+    (tmp_path / "train.log").write_text("step 10 of 90\nstep 20 of 90, about 700 s left\n")
+    (tmp_path / "cubes.log").write_text("series 1\nerror: the disk filled up.\nwarning: at exit\n")
+    append(
+        tmp_path,
+        run_started(os.getpid()),
+        JobsCounted(num_jobs={"list_series": 1, "make_samples": 2, "train_model": 2, "all": 1}),
+        JobStarted(time_s=0, job_id=1, rule="list_series", wildcards="", log=""),
+        JobEnded(job_id=1, state="done"),
+        JobStarted(time_s=60, job_id=2, rule="make_samples", wildcards="shard00", log="cubes.log"),
+        JobEnded(job_id=2, state="failed"),
+        JobStarted(time_s=90, job_id=3, rule="train_model", wildcards="unet3d_0", log="train.log"),
+    )
+    return tmp_path
+
+
+def append(folder, *events):
+    (folder / EVENTS_FILE).parent.mkdir(exist_ok=True)
+    with open(folder / EVENTS_FILE, "a") as stream:
+        stream.writelines(f"{event.model_dump_json()}\n" for event in events)
+
+
+def read(folder, **mean_job_s) -> RunStatus:
+    run = RunStatus(folder, mean_job_s=mean_job_s)
+    run.update()
+    return run
+
+
+def test_what_runs_waits_and_failed(folder):
+    run = read(folder, list_series=30, make_samples=60, train_model=90)
+    assert status_lines(run, 100.0) == [
+        "1 of 6 steps done, about 12 min left",
+        "running:",
+        "  Weights. (train_model unet3d_0)",
+        "    step 20 of 90, about 700 s left",
+        "waiting: all 1, make_samples 1, train_model 1",
+        f"failed: make_samples shard00 ({folder / 'cubes.log'})",
+        "error: the disk filled up.",
+    ]
+
+
+def test_the_time_left_is_that_of_the_work_left(folder):
+    costs = {"list_series": 30, "make_samples": 60, "train_model": 90}
+    (folder / "train.log").unlink()
+    # In 100 s: 30 s of finished work and 10 s of a running training, out of 330 s.
+    assert read(folder, **costs).seconds_left(100) == pytest.approx(100 * (330 - 40) / 40)
+    # A rule without a measurement gets the mean of the others, 45 s.
+    del costs["train_model"]
+    assert read(folder, **costs).seconds_left(100) == pytest.approx(100 * (240 - 40) / 40)
+    # A running job never counts as done, however long it takes.
+    done_s = 30 + 0.9 * 45
+    assert read(folder, **costs).seconds_left(900) == pytest.approx(900 * (240 - done_s) / done_s)
+    assert RunStatus().seconds_left(100) is None
+
+
+def test_a_job_that_is_started_again_runs(folder):
+    run = read(folder)
+    assert len(run.jobs_in("failed")) == 1
+    append(folder, JobStarted(time_s=99, job_id=2, rule="make_samples", wildcards="", log=""))
+    run.update()
+    assert len(run.jobs_in("running")) == 2
+    assert run.jobs_in("failed") == []
+
+
+def test_half_a_line_is_read_when_it_is_whole(folder):
+    run = read(folder)
+    line = JobEnded(job_id=3, state="done").model_dump_json()
+    with open(folder / EVENTS_FILE, "a") as stream:
+        stream.write(line[:20])
+        stream.flush()
+        run.update()
+        assert len(run.jobs_in("done")) == 1
+        stream.write(f"{line[20:]}\n")
+    run.update()
+    assert len(run.jobs_in("done")) == 2
+
+
+@pytest.mark.parametrize(
+    ("seconds", "text"),
+    [(0.4, "0 s"), (89, "89 s"), (91, "2 min"), (5399, "90 min"), (7300, "2 h")],
+)
+def test_durations(seconds, text):
+    assert format_duration(seconds) == text
+
+
+def test_a_killed_run_and_an_ended_one_are_announced(folder, capsys):
+    status(folder=folder)
+    assert "the run" not in capsys.readouterr().out
+    append(folder, run_started(NO_SUCH_PID))
+    status(folder=folder)
+    start = "the run was killed; run again to continue\n1 of 6 steps done\nwaiting"
+    assert capsys.readouterr().out.startswith(start)
+    append(folder, RunEnded())
+    status(folder=folder)
+    assert capsys.readouterr().out.startswith("the run has ended\n")
+
+
+def test_without_a_run_one_sentence_says_so(tmp_path):
+    with pytest.raises(InputError, match="no run was ever started"):
+        status(folder=tmp_path)
+
+
+def test_a_job_that_slurm_forgot_is_lost():
+    queue = {"16": QueuedJob("RUNNING", Path("/x")), "17": QueuedJob("PENDING", Path("/x"))}
+    assert cluster_lines({"16", "17"}, queue) == ["in SLURM's queue: 1 of 2 submitted jobs"]
+    assert "the jobs 18, but" in cluster_lines({"16", "17", "18"}, queue)[1]
+
+
+def test_costs_are_the_mean_of_the_measured_jobs(tmp_path):
+    path = tmp_path / "costs.csv"
+    rows = ["train_model,2,8000,0.2", "train_model,6,6,20.0", "write_report,1,1,3.5"]
+    path.write_text("\n".join(["rule,num_jobs,num_items,wall_s_per_item", *rows]) + "\n")
+    expected = {"train_model": (1600 + 120) / 8, "write_report": 3.5}
+    assert read_mean_job_seconds(path) == pytest.approx(expected)
+    measured = read_mean_job_seconds()
+    assert measured["train_model"] > measured["list_series"] > 0

@@ -1,0 +1,336 @@
+"""A study's settings: what is refused, and with which message."""
+
+import copy
+import shutil
+from pathlib import Path
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from pydantic import BaseModel
+
+from quorum.config.experiment import ExperimentFile, experiment_paths
+from quorum.config.source import DATASETS
+from quorum.config.study import PathVariables, StudyConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.core.paths import CONFIG
+from quorum.core.yaml_files import load_yaml, merge
+from quorum.jobs.launch import study_paths
+from quorum.jobs.results_folder import claim_results, refuse_other_results
+from quorum.jobs.study import Study
+
+PHANTOM = DATASETS.parse({"kind": "phantom"})
+
+
+def parse(**content) -> StudyConfig:
+    return StudyConfig.parse(content, origin="the configuration")
+
+
+@pytest.fixture
+def experiments(tmp_path, monkeypatch) -> Path:
+    """The folder for experiments in a new working directory."""
+    monkeypatch.chdir(tmp_path)
+    folder = tmp_path / "config" / "experiments"
+    folder.mkdir(parents=True)
+    return folder
+
+
+@pytest.mark.parametrize("name", study_paths())
+def test_each_bundled_study_and_its_experiments_are_valid(name):
+    config = StudyConfig.parse(load_yaml(study_paths()[name]), origin=name)
+    names = config.experiment_names()
+    assert [config.experiment(each).name for each in names] == names
+
+
+def test_each_bundled_experiment_is_valid():
+    config = parse(experiments=list(experiment_paths()))
+    names = config.experiment_names()
+    assert len(names) >= len(experiment_paths())
+    assert [config.experiment(name).name for name in names] == names
+
+
+@pytest.mark.parametrize(
+    ("content", "phrases"),
+    [
+        ({"selct_nodules": {}}, ["'selct_nodules'", "'select_nodules', the closest"]),
+        ({"select_nodules": {"num_patient": 3}}, ["at select_nodules", "'num_patients'"]),
+        ({"train_model": {"optimizer": {"rate": 1}}}, ["at train_model.optimizer", "'rate'"]),
+        ({"source": {"kind": "phantm"}}, ["'phantm' is unknown", "'phantom', the closest"]),
+        ({"consensus": "majorty"}, ["'majorty' at consensus", "reader8"]),
+        ({"consensus": 0}, ["0 at consensus"]),
+        ({"seeds": "[0..4]"}, ["'[0..4]' at seeds", "list"]),
+        ({"seeds": [1, 1]}, ["at seeds", "only once"]),
+        ({"experiments": ["unet3"]}, ["'unet3'", "'unet3d'"]),
+        ({"experiments": ["zzzzz"]}, ["'zzzzz'", "one of"]),
+        ({"run_folds": [5]}, ["[5]", "folds from 0 to 4"]),
+        (
+            {"experiments": ["ball"], "compare_with_readers": {"opens_test_set": True}},
+            ["verdict on the test set to unet3d, which isn't run", "experiments ball"],
+        ),
+        ({"select_nodules": {"min_annotations": 5}}, ["min_annotations is 5"]),
+        (
+            {"select_nodules": {"min_diameter_mm": 9, "max_diameter_mm": 8}},
+            ["min_diameter_mm is 9", "max_diameter_mm 8"],
+        ),
+        ({"train_model": {"crop_vox": [48, 64, 64]}}, ["[48, 64, 64]", "[40, 80, 80]"]),
+        ({"train_model": {"max_steps": "auto"}}, ["'auto' at train_model.max_steps"]),
+        ({"select_nodules": 3}, ["3 at select_nodules", "inclusion criteria"]),
+        ({"select_nodules": {"patients": ["0001"]}}, ["'0001' at select_nodules.patients"]),
+        ({"select_nodules": {"seed": "null"}}, ["'null' at select_nodules.seed"]),
+        ({"source": {"kind": "local"}}, ["source.root is empty"]),
+        ({"source": {"kind": "local", "root": "/nowhere/at/all"}}, ["which doesn't exist"]),
+        ({"needs": {"phantom": "config/config.yaml"}}, ["both write to results"]),
+    ],
+)
+def test_a_wrong_value_is_named_with_what_was_expected(content, phrases):
+    with pytest.raises(InputError) as refusal:
+        Study.from_config(content)
+    for phrase in phrases:
+        assert phrase in str(refusal.value)
+    assert "\n" not in str(refusal.value)
+
+
+def test_a_missing_key_is_named_with_its_meaning():
+    with pytest.raises(InputError, match=r"lacks the key 'name' .* the file's name"):
+        ExperimentFile.parse({"changes": {}}, origin="a file")
+
+
+def all_keys(settings: BaseModel, path=()):
+    for name, value in settings:
+        yield (*path, name)
+        if isinstance(value, BaseModel):
+            yield from all_keys(value, (*path, name))
+
+
+@given(st.sampled_from(sorted(all_keys(StudyConfig()))), st.data())
+def test_any_key_with_one_letter_wrong_is_refused(key, data):
+    *block_names, name = key
+    position = data.draw(st.integers(0, len(name) - 1))
+    wrong_name = name[:position] + name[position + 1 :] + "q"
+    content = StudyConfig().to_dict()
+    block = content
+    for block_name in block_names:
+        block = block[block_name]
+    block[wrong_name] = copy.deepcopy(block[name])
+    with pytest.raises(InputError) as refusal:
+        parse(**content)
+    assert repr(wrong_name) in str(refusal.value)
+
+
+def test_an_experiment_changes_only_what_its_file_lists(experiments):
+    (experiments / "small.yaml").write_text("optimizer: {learning_rate: 0.5}\n")
+    config = parse(train_model={"optimizer": {"name": "sgd"}})
+    optimizer = config.experiment("small").settings.optimizer
+    assert (optimizer.name, optimizer.learning_rate) == ("sgd", 0.5)
+    assert config.train_model.optimizer.learning_rate != 0.5
+
+
+def test_another_network_takes_no_settings_of_the_studys_network(experiments):
+    (experiments / "other.yaml").write_text("network: {name: vnet}\n")
+    (experiments / "same.yaml").write_text("network: {dropout: 0.5}\n")
+    config = parse()
+    assert config.experiment("other").settings.network.model_fields_set == {"name"}
+    expected = config.train_model.network.replace(dropout=0.5)
+    assert config.experiment("same").settings.network == expected
+
+
+def test_auto_is_kept_until_an_experiment_sets_the_value():
+    written = {"batch_size": "auto", "intensity": {"noise_hu": "auto"}}
+    settings = TrainingConfig.parse(written, origin="a study")
+    assert set(settings.auto) == {"batch_size", "intensity.noise_hu"}
+    changed = settings.with_changes({"batch_size": 3}, origin="an experiment")
+    assert (changed.batch_size, changed.auto) == (3, ("intensity.noise_hu",))
+
+
+@pytest.mark.parametrize(
+    ("content", "pattern"),
+    [
+        ("network: {name: unet3}", r"'unet3'.*'unet3d'"),
+        ("max_step: 3", r"small\.yaml has .* 'max_step'.*'max_steps'"),
+    ],
+)
+def test_a_misspelling_in_an_experiment_is_named_with_the_nearest(experiments, content, pattern):
+    (experiments / "small.yaml").write_text(content)
+    with pytest.raises(InputError, match=pattern):
+        Study.from_config({"experiments": ["small"]})
+
+
+YAML = st.recursive(
+    st.one_of(st.none(), st.integers(), st.text(max_size=3)),
+    lambda inner: st.dictionaries(st.text(max_size=2), inner, max_size=3),
+    max_leaves=8,
+)
+BLOCK = st.dictionaries(st.text(max_size=2), YAML, max_size=3)
+
+
+@given(BLOCK, BLOCK)
+def test_merging_twice_is_merging_once_and_leaves_its_arguments(base, changes):
+    before = copy.deepcopy((base, changes))
+    merged = merge(base, changes)
+    assert merge(merged, changes) == merged
+    assert merge(base, {}) == base
+    assert (base, changes) == before
+
+
+def test_the_root_may_start_with_an_environment_variable(tmp_path, monkeypatch):
+    (tmp_path / "ct").mkdir()
+    source = DATASETS.parse({"kind": "local", "root": "$MY_DATA/ct", "volumes": "$HOME/a.csv"})
+    monkeypatch.setenv("MY_DATA", str(tmp_path))
+    assert source.root_folder == tmp_path / "ct"
+    assert source.volumes == "$HOME/a.csv"
+    monkeypatch.delenv("MY_DATA")
+    with pytest.raises(InputError, match="MY_DATA, which is not set"):
+        source.require_root()
+
+
+def test_path_variables_are_filled_in():
+    path = PathVariables(results="/tmp/other").resolve("<benchmarks>/{shard}.tsv")
+    assert path == "/tmp/other/benchmarks/{shard}.tsv"
+    with pytest.raises(InputError, match="in a circle"):
+        PathVariables(results="<logs>").resolve("<benchmarks>")
+
+
+@pytest.fixture
+def results(tmp_path, monkeypatch) -> Path:
+    """The results folder in a new working directory."""
+    monkeypatch.chdir(tmp_path)
+    Path(".snakemake").mkdir()
+    return Path("results")
+
+
+def test_results_of_another_source_are_refused(results):
+    refuse_other_results(results, PHANTOM)
+    claim_results(results, PHANTOM)
+    refuse_other_results(results, PHANTOM.replace(keep_dicom=True))
+    with pytest.raises(InputError, match="contains results of the source"):
+        refuse_other_results(results, DATASETS.parse({"kind": "idc"}))
+
+
+def test_a_moved_or_copied_results_folder_needs_its_history(results, tmp_path, monkeypatch):
+    claim_results(results, PHANTOM)
+    other_clone = tmp_path / "other"
+    shutil.copytree(results, other_clone / results)
+    monkeypatch.chdir(other_clone)
+    with pytest.raises(InputError, match="moved or copied here without the folder"):
+        refuse_other_results(results, PHANTOM)
+    shutil.copytree(tmp_path / ".snakemake", ".snakemake")
+    refuse_other_results(results, PHANTOM)
+    with pytest.raises(InputError, match="the folder renamed was moved"):
+        refuse_other_results(results.rename("renamed"), PHANTOM)
+
+
+def test_patients_in_file_names_can_be_added_but_not_forgotten(results):
+    folder = DATASETS.parse({"kind": "folder", "root": "."})
+    with_patients = folder.replace(patient=r"p\d+")
+    claim_results(results, folder)
+    refuse_other_results(results, with_patients)
+    claim_results(results, with_patients)
+    refuse_other_results(results, with_patients)
+    with pytest.raises(InputError, match="counts each image as a patient"):
+        refuse_other_results(results, folder)
+
+
+def test_a_torn_marker_of_the_source_is_one_sentence(tmp_path):
+    (tmp_path / "source.json").write_text('{"kind": "pha')
+    with pytest.raises(InputError, match=r"source\.json"):
+        refuse_other_results(tmp_path, PHANTOM)
+
+
+def test_quoted_settings_dont_say_where_files_are(tmp_path):
+    root = tmp_path / "jane" / "patients"
+    root.mkdir(parents=True)
+    content = {
+        "source": {"kind": "local", "root": str(root)},
+        "label_malignancy": {"diagnosis": "~/secret/diagnosis.xls"},
+        "read_annotations": {"xml": "$MY_DATA/xml"},
+    }
+    quoted = Study.from_config(content).shareable_config()
+    assert quoted["source"]["root"] == "patients"
+    assert quoted["read_annotations"]["xml"] == "$MY_DATA/xml"
+    assert not [word for word in ("jane", "secret", "pathvars") if word in str(quoted)]
+
+
+def test_values_from_the_command_line_get_their_types():
+    """Snakemake passes `--config block={key: 8}` as text."""
+    config = parse(
+        select_nodules={"num_patients": "8", "patients": ["LIDC-IDRI-0001"]},
+        run_folds=["0", "1"],
+        source={"kind": "phantom", "root": "null", "keep_dicom": "true"},
+        train_model={"network": {"channels": ["4", "8"]}, "max_gradient_norm": "null"},
+    )
+    assert config.select_nodules.num_patients == 8
+    assert config.select_nodules.patients == ("LIDC-IDRI-0001",)
+    assert config.run_folds == (0, 1)
+    assert config.source.root is None
+    assert config.source.keep_dicom is True
+    assert config.train_model.network.channels == (4, 8)
+    assert config.train_model.max_gradient_norm is None
+
+
+@pytest.mark.parametrize("name", ["config", "sample", "lidc"])
+def test_settings_survive_the_way_through_json(name):
+    config = StudyConfig.read(CONFIG / f"{name}.yaml")
+    assert parse(**config.to_dict()).to_dict() == config.to_dict()
+
+
+def test_a_model_in_a_sweep_is_named_by_its_experiment():
+    names = parse(experiments=["forty"]).experiment_names()
+    assert names == ["forty~weights=reader_outline", "forty~weights=none"]
+
+
+def test_a_sweep_stands_for_its_points_and_has_seeds_of_its_own(experiments):
+    grid = "sweep: {optimizer.learning_rate: [0.001, 0.00001], losses.dice: [1, 0.5]}\n"
+    (experiments / "rates.yaml").write_text(f"{grid}seeds: [3, 4]\nbatch_size: 2\n")
+    (experiments / "plain.yaml").write_text("")
+    config = parse(experiments=["plain", "rates"])
+    names = config.experiment_names()
+    assert names == [
+        "plain",
+        "rates~dice=1~learning_rate=0.001",
+        "rates~dice=0.5~learning_rate=0.001",
+        "rates~dice=1~learning_rate=1e-05",
+        "rates~dice=0.5~learning_rate=1e-05",
+    ]
+    settings = config.experiment(names[4]).settings
+    assert (settings.optimizer.learning_rate, settings.losses["dice"]) == (1e-5, 0.5)
+    assert settings.batch_size == 2
+    assert config.experiment(names[1]).changes["losses"] == {"dice": 1}
+    assert config.seeds_of(names[4]) == (3, 4)
+    assert config.seeds_of("plain") == config.seeds
+    assert parse(experiments=names).experiment_names() == names
+
+
+def test_a_list_of_points_is_taken_as_it_is(experiments):
+    config = parse(experiments=["some"])
+    (experiments / "some.yaml").write_text("sweep: [{network: {name: vnet}}, {batch_size: 2}]")
+    with pytest.raises(InputError, match="which is not a valid name"):
+        config.experiment_names()
+    (experiments / "some.yaml").write_text("sweep: [{batch_size: 2}, {network.name: dynunet}]")
+    assert config.experiment_names() == ["some~batch_size=2", "some~name=dynunet"]
+    assert config.experiment("some~name=dynunet").settings.network.name == "dynunet"
+
+
+@pytest.mark.parametrize(
+    ("content", "name", "phrase"),
+    [
+        ("sweep: {batch_size: 2}", "bad", "the sweep {'batch_size': 2}"),
+        ("sweep: []", "bad", "the sweep []"),
+        ("sweep: {batch_size: [2, 2]}", "bad", "'bad~batch_size=2' twice"),
+        ("sweep: {batch_sise: [2]}", "bad", "'batch_size', the closest"),
+        ("sweep: {batch_size: [2]}", "bad~batch_size=3", "'bad~batch_size=2', the closest"),
+        ("seeds: 3", "bad", "seeds"),
+        ("- a list", "bad", "a mapping of the settings"),
+        ("", "bed~batch_size=3", "'bad', the closest"),
+    ],
+)
+def test_experiments_that_cannot_be_run(experiments, content, name, phrase):
+    (experiments / "bad.yaml").write_text(content)
+    with pytest.raises(InputError) as refusal:
+        Study.from_config({"experiments": [name]})
+    assert phrase in str(refusal.value)
+
+
+@pytest.mark.parametrize("name", ["lidc", "lidc_first", "sample", "networks", "folder"])
+def test_the_quick_default_network_changes_no_study_of_real_images(name):
+    assert StudyConfig.read(CONFIG / f"{name}.yaml").train_model.network.num_res_units == 2

@@ -1,0 +1,149 @@
+"""What all steps share: flags, exit statuses, logs and provenance."""
+
+import json
+import logging
+import os
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from quorum import __version__
+from quorum.config.cohort import SplitConfig
+from quorum.core import logs
+from quorum.core.command_line import as_command, call_with_flags, parse_flags
+from quorum.core.errors import InputError, Preempted
+from quorum.core.provenance import Provenance, current_provenance, step
+
+SHA256_OF_ABC = "ba7816bf8f01cfea"
+
+
+@step
+def describe(*, tables: list[Path], out_table: Path, config: SplitConfig) -> Provenance:
+    """Return what made this call."""
+    return current_provenance()
+
+
+def test_an_input_error_becomes_one_sentence_and_status_1(capsys):
+    with pytest.raises(SystemExit) as stop, as_command():
+        raise InputError("the file a.csv is empty", "rows", "make it again")
+    assert stop.value.code == 1
+    assert capsys.readouterr().err == (
+        "error: the file a.csv is empty; expected rows; to fix it, make it again.\n"
+    )
+
+
+def test_a_preempted_job_asks_to_be_run_again():
+    with pytest.raises(SystemExit) as stop, as_command():
+        raise Preempted
+    assert stop.value.code == 75
+
+
+def test_another_exception_is_not_hidden():
+    with pytest.raises(ZeroDivisionError), as_command():
+        _ = 1 / 0
+
+
+@pytest.mark.parametrize(
+    ("line", "statement", "message", "exit_status"),
+    [
+        (
+            "$SCRIPT",
+            "signal.raise_signal(signal.SIGINT)",
+            "interrupted; run again to continue",
+            130,
+        ),
+        ("$SCRIPT > /dev/full", "print('x' * 99)", "error: the disk filled up", 1),
+        ("$SCRIPT | head -1; exit ${PIPESTATUS[0]}", "print('x\\n' * 99999)", "", 141),
+    ],
+)
+def test_what_a_person_or_the_disk_does_is_one_line_at_most(
+    root, line, statement, message, exit_status
+):
+    program = "import signal\nfrom quorum.core.command_line import as_command\n"
+    program += f"with as_command():\n {statement}"
+    script = shlex.join([sys.executable, "-c", program])
+    result = subprocess.run(
+        ["bash", "-c", line.replace("$SCRIPT", script)],
+        capture_output=True,
+        text=True,
+        env={**os.environ, "PYTHONPATH": str(root / "scripts")},
+        check=False,
+    )
+    assert result.returncode == exit_status, result.stderr
+    assert result.stderr.startswith(message)
+    assert result.stderr.count("\n") == bool(message)
+
+
+def test_the_fields_of_settings_are_flags_with_their_defaults():
+    arguments = parse_flags(describe, ["--tables", "a", "b", "--out-table", "c", "--num-folds", 3])
+    assert arguments == {
+        "tables": [Path("a"), Path("b")],
+        "out_table": Path("c"),
+        "config": SplitConfig(num_folds=3),
+    }
+
+
+def test_a_flag_outside_its_limits_is_one_sentence():
+    with pytest.raises(InputError, match="1 at num_folds; expected number of folds"):
+        call_with_flags(describe, ["--tables", "--out-table", "c", "--num-folds", 1])
+
+
+def test_a_flag_may_not_be_shortened():
+    with pytest.raises(SystemExit):
+        call_with_flags(describe, ["--tables", "--out", "c"])
+
+
+def test_unknown_flags_can_be_passed_on_as_they_are():
+    def launch(*, wait_s: float = 1.0, others: tuple[str, ...] = ()) -> None:
+        """Start another program."""
+
+    flags = ["--config", "a_b=1", "--wait-s", "3", "-n", "--", "all"]
+    arguments = parse_flags(launch, flags, unknown_to="others")
+    assert arguments == {"wait_s": 3, "others": ["--config", "a_b=1", "-n", "--", "all"]}
+
+
+def test_counts_that_do_not_add_up_are_refused(caplog):
+    caplog.set_level(logging.INFO)
+    logs.log_counts("nodules", came_in=5, dropped={"too thick": 2}, went_out=3)
+    assert "nodules: 2 dropped: too thick" in caplog.text
+    with pytest.raises(RuntimeError, match="don't add up"):
+        logs.log_counts("nodules", came_in=5, dropped={"too thick": 1}, went_out=3)
+
+
+def test_progress_yields_everything_and_tells_what_is_left(monkeypatch, caplog):
+    caplog.set_level(logging.INFO)
+    clock = iter(range(0, 1000, 6))
+    monkeypatch.setattr(logs.time, "monotonic", lambda: next(clock))
+    assert list(logs.progress(range(4), "cubes")) == [0, 1, 2, 3]
+    # One item takes 6 s of this clock, and a line is due every 10 s.
+    assert [record.getMessage() for record in caplog.records] == [
+        "cubes: 2 of 4 done, about 12 s left",
+        "cubes: 4 of 4 done, about 0 s left",
+    ]
+
+
+def test_provenance_names_settings_inputs_code_and_versions(tmp_path):
+    table = tmp_path / "in.csv"
+    table.write_bytes(b"abc")
+    made_by = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=3))
+    assert made_by["script"] == "describe"
+    assert made_by["flags"] == SplitConfig(seed=3).to_dict()
+    assert made_by["input_sha256"]["tables:in.csv"].startswith(SHA256_OF_ABC)
+    assert made_by["versions"]["quorum"] == __version__
+    assert json.loads(json.dumps(made_by)) == made_by
+    assert describe(tables=[table], out_table=tmp_path / "y", config=SplitConfig(seed=3)) == made_by
+    changed = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=4))
+    assert changed["config_digest"] != made_by["config_digest"]
+    assert current_provenance() == {}
+
+
+def test_inputs_of_the_same_name_are_all_kept(tmp_path):
+    tables = [tmp_path / fold / "scores.csv" for fold in ("fold0", "fold1")]
+    for table in tables:
+        table.parent.mkdir()
+        table.write_text(table.parent.name)
+    made_by = describe(tables=tables, out_table=tmp_path / "x", config=SplitConfig())
+    assert len(made_by["input_sha256"]) == 2

@@ -1,0 +1,233 @@
+"""Tables are checked on every read and write, and survive a round trip."""
+
+import csv
+import json
+import math
+import re
+import typing
+
+import pandas as pd
+import pytest
+import yaml
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from quorum.core import table_schemas, tables
+from quorum.core.errors import InputError
+from quorum.core.provenance import step
+from quorum.core.yaml_files import load_yaml
+
+SHARED = {
+    "count": {"dtype": "integer", "unit": None, "nullable": False, "meaning": "count"},
+    "is_good": {"dtype": "boolean", "unit": None, "nullable": True, "meaning": "good"},
+    "ids": {"dtype": "strings", "unit": None, "nullable": True, "meaning": "ids"},
+    "shape": ["is_good", "ids"],
+}
+SCHEMA = {
+    "table": "things",
+    "made_by": "make_things",
+    "meaning": "one row a thing",
+    "columns": [
+        {"name": "name", "dtype": "string", "unit": None, "nullable": False, "meaning": "its name"},
+        {"name": "size_mm", "dtype": "number", "unit": "mm", "nullable": True, "meaning": "size"},
+        {"name": "count", "nullable": True},
+        "shape",
+        {"name": "rows", "dtype": "integers", "unit": "px", "nullable": True, "meaning": "rows"},
+        {"name": "values", "dtype": "numbers", "unit": None, "nullable": True, "meaning": "values"},
+    ],
+}
+
+
+@pytest.fixture(autouse=True)
+def things(tmp_path_factory, monkeypatch):
+    """A test schema with every type of column."""
+    folder = tmp_path_factory.mktemp("schemas") / "tables"
+    folder.mkdir()
+    (folder / "things.yaml").write_text(yaml.safe_dump(SCHEMA))
+    (folder.parent / "columns.yaml").write_text(yaml.safe_dump(SHARED))
+    monkeypatch.setattr(table_schemas, "SCHEMAS", folder.parent)
+    forget_schemas()
+    yield
+    forget_schemas()
+
+
+def forget_schemas():
+    table_schemas.load_schema.cache_clear()
+    table_schemas._shared_columns.cache_clear()
+
+
+def one_row(**changes) -> pd.DataFrame:
+    """Return a table of one row."""
+    row = {
+        "name": "007",
+        "size_mm": 1.5,
+        "count": 3,
+        "is_good": True,
+        "ids": ["84", "085"],
+        "rows": [1, 2],
+        "values": [0.5, math.nan],
+    }
+    return pd.DataFrame([row | changes])
+
+
+@pytest.mark.parametrize("suffix", [".csv", ".parquet"])
+def test_a_table_survives_the_way_there_and_back(tmp_path, suffix):
+    path = tmp_path / f"things{suffix}"
+    tables.write_table(one_row(), path, "things")
+    row = tables.read_table(path, "things").iloc[0]
+    assert row["name"] == "007"
+    assert (row["size_mm"], row["count"], bool(row["is_good"])) == (1.5, 3, True)
+    assert list(row["ids"]) == ["84", "085"]
+    assert list(row["rows"]) == [1, 2]
+    assert row["values"][0] == 0.5
+    assert math.isnan(row["values"][1])
+
+
+@pytest.mark.parametrize(
+    ("text", "written"),
+    [
+        ("=cmd|' /C calc'!A0", "'=cmd|' /C calc'!A0"),
+        ("@SUM(A1)", "'@SUM(A1)"),
+        ("-2+3+cmd", "'-2+3+cmd"),
+        ("'=1", "''=1"),
+        ("-2.5", "-2.5"),
+        ("it's = fine", "it's = fine"),
+    ],
+)
+def test_a_spreadsheet_runs_no_text_of_a_table(tmp_path, text, written):
+    path = tmp_path / "things.csv"
+    tables.write_table(one_row(name=text), path, "things")
+    with open(path, newline="") as stream:
+        assert next(csv.DictReader(stream))["name"] == written
+    assert tables.read_table(path, "things")["name"][0] == text
+    assert tables.csv_text(pd.DataFrame({"a": [text, 1]})).splitlines()[1] == written
+
+
+@pytest.mark.parametrize("suffix", [".csv", ".parquet"])
+def test_missing_values_stay_missing(tmp_path, suffix):
+    path = tmp_path / f"things{suffix}"
+    nothing = {"size_mm": None, "count": None, "is_good": None, "ids": [], "rows": [], "values": []}
+    frame = pd.concat([one_row(), one_row(**nothing)], ignore_index=True)
+    tables.write_table(frame, path, "things")
+    row = tables.read_table(path, "things").iloc[1]
+    assert row[["size_mm", "count", "is_good"]].isna().all()
+    assert [list(row[name]) for name in ("ids", "rows", "values")] == [[], [], []]
+
+
+@pytest.mark.parametrize("suffix", [".csv", ".parquet"])
+def test_an_empty_table_is_fine(tmp_path, suffix):
+    path = tmp_path / f"things{suffix}"
+    tables.write_table(one_row().iloc[:0], path, "things")
+    frame = tables.read_table(path, "things")
+    assert len(frame) == 0
+    assert list(frame.columns) == ["name", "size_mm", "count", "is_good", "ids", "rows", "values"]
+
+
+@settings(max_examples=30)
+@given(
+    number=st.floats(allow_nan=False, allow_infinity=False),
+    count=st.integers(-(2**62), 2**62),
+    values=st.lists(st.floats(allow_nan=False, allow_infinity=False), min_size=1, max_size=4),
+)
+def test_numbers_come_back_exactly(tmp_path_factory, number, count, values):
+    path = tmp_path_factory.mktemp("numbers") / "things.csv"
+    tables.write_table(one_row(size_mm=number, count=count, values=values), path, "things")
+    row = tables.read_table(path, "things").iloc[0]
+    assert (row["size_mm"], row["count"], list(row["values"])) == (number, count, values)
+
+
+def test_the_metadata_name_units_and_what_made_the_table(tmp_path):
+    path = tmp_path / "things.csv"
+
+    @step
+    def make_things():
+        tables.write_table(one_row(), path, "things")
+
+    make_things()
+    notes = json.loads((tmp_path / "things.csv-metadata.json").read_text())
+    assert notes["made_by"]["script"] == "make_things"
+    assert {c["name"]: c["unit"] for c in notes["columns"]}["size_mm"] == "mm"
+
+
+@pytest.mark.parametrize(
+    ("frame", "phrase"),
+    [
+        (one_row().drop(columns="count"), r"lacks \['count'\]"),
+        (one_row().assign(extra=1), r"unknown columns \['extra'\]"),
+        (one_row(count="three"), "column count .* is no integer"),
+        (one_row(size_mm="wide"), "column size_mm .* is no number"),
+        (one_row(name=None), "column name .* lacks 1 values"),
+    ],
+)
+def test_a_table_that_breaks_its_schema_is_not_written(tmp_path, frame, phrase):
+    with pytest.raises(InputError, match=phrase) as refusal:
+        tables.write_table(frame, tmp_path / "things.csv", "things")
+    assert "make_things" in str(refusal.value)
+    assert list(tmp_path.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    "content",
+    [None, b"", b"name,size_mm\n1,2,3,4,5\n", b"name\nx\n", b"\xff\xfe\x00", b"PAR1 torn"],
+)
+@pytest.mark.parametrize("suffix", [".csv", ".parquet"])
+def test_a_table_that_can_not_be_read_is_one_sentence(tmp_path, content, suffix):
+    path = tmp_path / f"things{suffix}"
+    if content is not None:
+        path.write_bytes(content)
+    with pytest.raises(InputError) as refusal:
+        tables.read_table(path, "things")
+    assert "things" in str(refusal.value)
+    assert "\n" not in str(refusal.value)
+
+
+@pytest.mark.parametrize("rows", ["1 x", "1.5"])
+def test_a_list_with_a_wrong_member_is_one_sentence(tmp_path, rows):
+    path = tmp_path / "things.csv"
+    tables.write_table(one_row(), path, "things")
+    path.write_text(path.read_text().replace("1 2", rows))
+    with pytest.raises(InputError, match="rows"):
+        tables.read_table(path, "things")
+
+
+@pytest.fixture
+def shipped(root, monkeypatch) -> dict:
+    """Return the project's own schemas by table."""
+    monkeypatch.setattr(table_schemas, "SCHEMAS", root / "workflow" / "schemas")
+    forget_schemas()
+    return {table: table_schemas.load_schema(table) for table in table_schemas.schema_paths()}
+
+
+def test_each_shipped_schema_is_well_formed(root, shipped):
+    step_files = [*root.glob("scripts/**/*.py"), *root.glob("workflow/**/*.py")]
+    makers = {"a person", *(path.stem for path in step_files)}
+    column_types = {*typing.get_args(table_schemas.ColumnType), "any"}
+    assert shipped
+    for table, schema in shipped.items():
+        assert schema.table == table
+        assert set(re.split(r", | or ", schema.made_by)) <= makers, table
+        assert schema.meaning
+        names = [column.name for column in schema.columns]
+        assert len(set(names)) == len(names), table
+        for column in schema.columns:
+            assert column.dtype in column_types, (table, column)
+            assert column.meaning, (table, column)
+
+
+def test_no_schema_repeats_a_shared_column(root, shipped):
+    shared = load_yaml(root / "workflow" / "schemas" / "columns.yaml")
+    for path in table_schemas.schema_paths().values():
+        for column in load_yaml(path)["columns"]:
+            if isinstance(column, dict) and column["name"] in shared:
+                assert column.get("meaning") != shared[column["name"]]["meaning"], path
+
+
+UNITS = {"_mm": "mm", "_hu": "HU", "_vox": "voxel", "_s": "s", "_mb": "MB", "_deg": "degree"}
+
+
+def test_a_unit_in_a_columns_name_is_the_unit_of_its_schema(shipped):
+    for table, schema in shipped.items():
+        for column in schema.columns:
+            for suffix, unit in UNITS.items():
+                if column.name.endswith(suffix):
+                    assert column.unit == unit, (table, column.name)

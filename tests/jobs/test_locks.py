@@ -1,0 +1,73 @@
+"""Live runs, leftover jobs and stale locks are distinguished, with real processes."""
+
+import contextlib
+import os
+import socket
+import subprocess
+import sys
+import time
+
+import pytest
+
+from quorum.core.errors import InputError
+from quorum.jobs import locks
+from quorum.jobs.events import EVENTS_FILE, RUN_FOLDER_VARIABLE, RunStarted
+
+
+@contextlib.contextmanager
+def process(folder, *argv, **variables):
+    """Run a program in `folder` during the block; it only sleeps, whatever its name."""
+    child = subprocess.Popen([sys.executable, *argv], cwd=folder, env={**os.environ, **variables})
+    try:
+        time.sleep(0.3)
+        yield child
+    finally:
+        child.kill()
+        child.wait()
+
+
+@pytest.fixture
+def folder(tmp_path):
+    """A folder with a program named like Snakemake and another one; both only sleep."""
+    for name in ("snakemake", "other.py"):
+        (tmp_path / name).write_text("import time\ntime.sleep(60)\n")
+    return tmp_path
+
+
+def test_a_live_run_is_refused_with_its_process(folder):
+    locks.refuse_live_run(folder)
+    with (
+        process(folder, "snakemake", "--cores", "2") as child,
+        pytest.raises(InputError, match=f"process {child.pid}"),
+    ):
+        locks.refuse_live_run(folder)
+    locks.refuse_live_run(folder)
+
+
+def test_a_dry_run_and_a_run_elsewhere_are_none_of_ours(folder, tmp_path_factory):
+    with process(folder, "snakemake", "-n"), process(folder, "snakemake", "--cores", "2"):
+        assert len(locks.live_processes(folder)[0]) == 1
+        assert locks.live_processes(tmp_path_factory.mktemp("other")) == ([], [])
+
+
+def test_a_job_left_behind_is_known_by_its_run(folder):
+    variables = {RUN_FOLDER_VARIABLE: str(folder)}
+    with process(folder, "other.py", **variables) as job, process(folder, "other.py"):
+        runs, jobs = locks.live_processes(folder)
+        assert (runs, [each.pid for each in jobs]) == ([], [job.pid])
+
+
+def test_a_lock_of_another_machine_is_refused(folder):
+    (folder / locks.SNAKEMAKE_LOCKS).mkdir(parents=True)
+    lock = folder / locks.SNAKEMAKE_LOCKS / "0.output.lock"
+    lock.write_text("results/a\n")
+    locks.refuse_live_run(folder)
+    for host in (socket.gethostname(), "not-this-one"):
+        started = RunStarted(time_s=1.0, host=host, pid=1, descriptions={})
+        (folder / EVENTS_FILE).write_text(started.model_dump_json() + "\n")
+        if host != "not-this-one":
+            locks.refuse_live_run(folder)
+    with pytest.raises(InputError, match="not-this-one"):
+        locks.refuse_live_run(folder)
+    lock.unlink()
+    locks.refuse_live_run(folder)

@@ -1,0 +1,1 @@
+"""Networks whose connections can be searched."""

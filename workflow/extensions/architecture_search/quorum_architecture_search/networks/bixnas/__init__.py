@@ -1,0 +1,101 @@
+"""BiX-Net, and its skip connections."""
+
+from typing import TYPE_CHECKING, Literal, TypeAlias
+
+from pydantic import NonNegativeInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.core.errors import InputError
+from quorum.networks.blocks.settings import UNetChannels
+
+if TYPE_CHECKING:
+    from torch import nn
+
+from typing import NamedTuple, Self
+
+SkipTable: TypeAlias = tuple[tuple[tuple[NonNegativeInt, ...], ...], ...]
+"""For each iteration, and each level that receives skips: the levels that they come from."""
+SkipKind: TypeAlias = Literal["decoder_skips", "encoder_skips"]
+
+
+class Skip(NamedTuple):
+    """One skip connection: the entry `source` of the setting `kind[iteration][target]`."""
+
+    kind: SkipKind
+    iteration: int
+    target: int
+    source: int
+
+
+@NETWORKS.register
+class BiXNetConfig(NetworkConfig):
+    """An encoder and a decoder that run several times, joined by skips in both directions.
+
+    The default skips are BiO-Net's, between equal levels. The rule search_skips finds others.
+    """
+
+    source = "Wang 2021, BiX-NAS (arXiv 2106.14033)"
+
+    channels: UNetChannels = (16, 32, 64)
+    """Channels of each level, from the finest to the coarsest."""
+    decoder_skips: SkipTable = (((0,), (1,)), ((0,), (1,)))
+    """`[t][l]` lists the encoder levels that feed the decoder's level l in iteration t."""
+    encoder_skips: SkipTable = (((0,), (1,), ()),)
+    """`[t][l]` lists the decoder levels of iteration t that feed the encoder's level l in t + 1."""
+
+    @property
+    def num_iterations(self) -> int:
+        """How often the encoder and the decoder run."""
+        return len(self.decoder_skips)
+
+    def skip_tables(self) -> dict[SkipKind, SkipTable]:
+        """Return both tables of skips by their keys."""
+        return {"decoder_skips": self.decoder_skips, "encoder_skips": self.encoder_skips}
+
+    def skips(self) -> list[Skip]:
+        """Return all its skips, in the order of the tables."""
+        skips = []
+        for kind, table in self.skip_tables().items():
+            for iteration, sources_per_target in enumerate(table):
+                for target, sources in enumerate(sources_per_target):
+                    skips.extend(Skip(kind, iteration, target, source) for source in sources)
+        return skips
+
+    def with_all_skips(self, num_iterations: int) -> Self:
+        """Return the supernet: each decoder level gets all encoder levels, and vice versa."""
+        encoder_levels = tuple(range(len(self.channels)))
+        decoder_levels = encoder_levels[:-1]
+        to_decoder = (encoder_levels,) * len(decoder_levels)
+        to_encoder = (decoder_levels,) * len(encoder_levels)
+        return self.replace(
+            decoder_skips=(to_decoder,) * num_iterations,
+            encoder_skips=(to_encoder,) * (num_iterations - 1),
+        )
+
+    @override
+    def total_stride(self) -> int:
+        self._check_skips()
+        return 2 ** (len(self.channels) - 1)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum_architecture_search.networks.bixnas.model import BiXNet
+
+        return BiXNet(self, num_inputs, num_outputs)
+
+    def _check_skips(self) -> None:
+        supernet = self.with_all_skips(max(self.num_iterations, 1))
+        has_all_targets = self._targets_per_iteration() == supernet._targets_per_iteration()
+        if not has_all_targets or not set(self.skips()) <= set(supernet.skips()):
+            given = self.to_dict()
+            allowed = {kind: supernet.to_dict()[kind] for kind in self.skip_tables()}
+            raise InputError(
+                f"bixnas has skips {given['decoder_skips']} and {given['encoder_skips']} "
+                f"for {len(self.channels)} levels",
+                f"for {supernet.num_iterations} iterations at most {allowed}",
+                "correct network.decoder_skips and network.encoder_skips",
+            )
+
+    def _targets_per_iteration(self) -> list[list[int]]:
+        return [list(map(len, table)) for table in self.skip_tables().values()]

@@ -1,0 +1,44 @@
+"""A conditional U-Net for inpainting."""
+
+from typing import TYPE_CHECKING, Annotated, TypeAlias
+
+from pydantic import Field
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+NUM_IMAGE_CHANNELS = 2
+"""The first inputs: the image with noise in a gap, and the gap. The condition follows them."""
+NUM_GROUPS = 8
+"""The features are normalised in this many groups."""
+
+_Width: TypeAlias = Annotated[int, Field(gt=0, multiple_of=NUM_GROUPS)]
+
+
+@NETWORKS.register
+class PainterConfig(NetworkConfig):
+    """U-Net that fills a gap in an image with what a condition describes.
+
+    The condition is constant over the image. It scales and shifts the features of each layer after
+    their normalisation, which would otherwise remove it.
+    """
+
+    source = "Ronneberger 2015 (arXiv 1505.04597); Perez 2018, FiLM (arXiv 1709.07871)"
+    kind = "generator"
+
+    channels: Annotated[tuple[_Width, ...], Field(min_length=1)] = (16, 48, 64)
+    """Channels of each level, from the finest to the coarsest; multiples of 8."""
+
+    @override
+    def total_stride(self) -> int:
+        return 2 ** (len(self.channels) - 1)
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum_generation.networks.painter.model import ConditionalUNet
+
+        return ConditionalUNet(self, num_inputs, num_outputs)

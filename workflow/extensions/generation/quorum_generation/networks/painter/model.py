@@ -1,0 +1,74 @@
+"""The layers of the conditional U-Net."""
+
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+from typing_extensions import override
+
+from quorum.networks.blocks.convolution import Layers, upward_pairs
+from quorum_generation.networks.painter import NUM_GROUPS, NUM_IMAGE_CHANNELS, PainterConfig
+
+_EMBEDDING_WIDTH = 64
+
+
+class ConditionalUNet(nn.Module):
+    """An encoder and a decoder, whose blocks all get the condition."""
+
+    def __init__(self, config: PainterConfig, num_inputs: int, num_outputs: int) -> None:
+        super().__init__()
+        layers = Layers(config.dimensions)
+        num_images = min(num_inputs, NUM_IMAGE_CHANNELS)
+        # It embeds the condition. Trained models have its weights under this name.
+        self.words = nn.Sequential(
+            nn.Linear(num_inputs - num_images, _EMBEDDING_WIDTH),
+            nn.SiLU(),
+            nn.Linear(_EMBEDDING_WIDTH, _EMBEDDING_WIDTH),
+        )
+        self.down = nn.ModuleList(
+            _FiLMBlock(layers, num_in, num_out, stride=1 if level == 0 else 2)
+            for level, (num_in, num_out) in enumerate(pairwise([num_images, *config.channels]))
+        )
+        self.up = nn.ModuleList(
+            _FiLMBlock(layers, coarse + fine, fine, stride=1)
+            for coarse, fine in upward_pairs(config.channels)
+        )
+        self.last = layers.Conv(config.channels[0], num_outputs, 1)
+
+    @override
+    def forward(self, inputs: Tensor) -> Tensor:
+        condition = inputs[:, NUM_IMAGE_CHANNELS:].flatten(2)[:, :, 0]
+        embedding = self.words(condition)
+        features = inputs[:, :NUM_IMAGE_CHANNELS]
+        levels = []
+        for block in self.down:
+            features = block(features, embedding)
+            levels.append(features)
+        for block, skip in zip(self.up, reversed(levels[:-1]), strict=True):
+            upsampled = functional.interpolate(features, scale_factor=2, mode="nearest")
+            features = block(torch.cat([upsampled, skip], dim=1), embedding)
+        return self.last(features)
+
+
+class _FiLMBlock(nn.Module):
+    """Two convolutions, whose features are scaled and shifted by the condition."""
+
+    def __init__(self, layers: Layers, num_in: int, num_out: int, stride: int) -> None:
+        super().__init__()
+        first = layers.Conv(num_in, num_out, 3, stride=stride, padding=1)
+        second = layers.Conv(num_out, num_out, 3, padding=1)
+        self.convs = nn.ModuleList([first, second])
+        self.norm = nn.GroupNorm(NUM_GROUPS, num_out, affine=False)
+        # It returns a gain for each convolution, and then a shift for each.
+        self.say = nn.Linear(_EMBEDDING_WIDTH, 4 * num_out)
+
+    def forward(self, features: Tensor, embedding: Tensor) -> Tensor:
+        modulation = self.say(embedding)
+        one_voxel = [1] * (features.ndim - 2)
+        gains, shifts = modulation.reshape(*modulation.shape, *one_voxel).chunk(2, dim=1)
+        for conv, gain, shift in zip(
+            self.convs, gains.chunk(2, dim=1), shifts.chunk(2, dim=1), strict=True
+        ):
+            features = functional.silu(self.norm(conv(features)) * (1 + gain) + shift)
+        return features

@@ -1,0 +1,35 @@
+"""XProtoNet."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS
+from quorum.networks.blocks.stack_settings import StackConfig
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class XProtoNetConfig(StackConfig):
+    """Classification by similarity to parts of training images.
+
+    Each prototype has a map of where it occurs in an image. The features there are summed and
+    compared with the prototype. The logit is a weighted sum of these similarities, without a bias.
+    """
+
+    source = "Kim 2021, XProtoNet: diagnosis with global and local explanations (arXiv 2103.10663)"
+    kind = "classifier"
+
+    num_prototypes: PositiveInt = 5
+    """Number of prototypes for each of the two classes."""
+    width: PositiveInt = 64
+    """Number of features of a prototype."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum_prototypes.networks.xprotonet.model import XProtoNet
+
+        return XProtoNet(self, num_inputs, num_outputs)

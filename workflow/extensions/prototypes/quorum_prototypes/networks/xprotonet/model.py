@@ -1,0 +1,76 @@
+"""The layers of XProtoNet."""
+
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.core.depth_axis import add_depth
+from quorum.networks.blocks.added_inputs import prepare_inputs
+from quorum.networks.blocks.convolution import Layers
+from quorum.networks.blocks.stack import stack_classifier
+from quorum_prototypes.networks.xprotonet import XProtoNetConfig
+
+
+class Evidence(NamedTuple):
+    """What the network finds of each prototype.
+
+    Attributes:
+        maps: Where it occurs, from 0 to 1: (batch, prototype, z, y, x), at the features' size.
+        features: The sum of the features there: (batch, prototype, width).
+        similarities: Their cosine similarity to the prototype: (batch, prototype).
+    """
+
+    maps: Tensor
+    features: Tensor
+    similarities: Tensor
+
+
+class XProtoNet(nn.Module):
+    """A stack of blocks, and prototypes: the first half count against the class, the rest for it.
+
+    Attributes:
+        prototypes: Their features: (prototype, width).
+        last: The linear layer from similarities to logits.
+    """
+
+    def __init__(self, config: XProtoNetConfig, num_inputs: int, num_outputs: int) -> None:
+        super().__init__()
+        layers = Layers(config.dimensions)
+        num_prototypes = 2 * config.num_prototypes
+        num_features = config.channels[-1]
+        width = config.width
+        self.dimensions = config.dimensions
+        self.features = stack_classifier(config, num_inputs, num_outputs).features
+        self.describe = nn.Sequential(
+            layers.Conv(num_features, width, 1),
+            nn.ReLU(),
+            layers.Conv(width, width, 1),
+        )
+        self.locate = nn.Sequential(
+            layers.Conv(num_features, width, 1),
+            nn.ReLU(),
+            layers.Conv(width, num_prototypes, 1),
+            nn.Sigmoid(),
+        )
+        self.prototypes = nn.Parameter(torch.randn(num_prototypes, width))
+        self.last = nn.Linear(num_prototypes, num_outputs, bias=False)
+        signs = torch.tensor([-1.0, 1.0]).repeat_interleave(config.num_prototypes)
+        self.last.weight = nn.Parameter(signs.repeat(num_outputs, 1))
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Return the logits: (batch, num_outputs)."""
+        return self.last(self._compare(image).similarities)
+
+    def evidence(self, inputs: Tensor) -> Evidence:
+        """Return what the logits of inputs (batch, channel, z, y, x) are made of."""
+        return self._compare(prepare_inputs(self, inputs, self.dimensions))
+
+    def _compare(self, image: Tensor) -> Evidence:
+        features = self.features(image)
+        maps = self.locate(features)
+        described = self.describe(features)
+        pooled = torch.einsum("bpn,bwn->bpw", maps.flatten(2), described.flatten(2))
+        similarities = functional.cosine_similarity(pooled, self.prototypes, dim=2)
+        return Evidence(add_depth(maps), pooled, similarities)

@@ -1,0 +1,1 @@
+"""Networks of the textbooks, which see an image as a vector of coarse pixels."""

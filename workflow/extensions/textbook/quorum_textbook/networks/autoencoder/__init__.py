@@ -1,0 +1,40 @@
+"""A dense autoencoder."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import Field, NonNegativeFloat, PositiveInt
+from typing_extensions import override
+
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.networks.blocks.settings import (
+    Activation,
+    Channels,
+)
+
+if TYPE_CHECKING:
+    from torch import nn
+
+
+@NETWORKS.register
+class AutoencoderConfig(NetworkConfig):
+    """A dense autoencoder: single, stacked (trained layer by layer, then together), or sparse."""
+
+    source = "Hinton 2006 (10.1126/science.1127647); sparse: Ng 2011, CS294A lecture notes"
+    kind = "encoder"
+
+    grid: PositiveInt = 8
+    """Pixels along each axis to which the image is averaged; `auto` keeps them all."""
+    dense: Channels = (64,)
+    """Units of each hidden layer. The last one is the code."""
+    activation: Activation = "sigmoid"
+    """The activation function of the hidden layers."""
+    sparsity: NonNegativeFloat = 0.0
+    """Weight of the penalty on units whose mean activation differs from `activity`."""
+    activity: float = Field(default=0.05, gt=0, lt=1)
+    """The mean activation that `sparsity` asks for."""
+
+    @override
+    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+        from quorum_textbook.networks.autoencoder.model import Autoencoder
+
+        return Autoencoder(self, num_inputs)

@@ -1,0 +1,68 @@
+"""The layers and the loss of the dense autoencoder."""
+
+from itertools import pairwise
+
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.networks.blocks.convolution import chain_blocks, make_activation
+from quorum.networks.blocks.encoder import Encoder
+from quorum_textbook.networks.autoencoder import AutoencoderConfig
+
+# Keeps the logarithms in the sparsity penalty finite.
+_EPSILON = 1e-4
+
+
+class Autoencoder(Encoder):
+    """Dense layers from pixels (0 to 1) down to a code, and their mirror images back."""
+
+    def __init__(self, config: AutoencoderConfig, num_inputs: int) -> None:
+        super().__init__(config.dimensions, num_inputs, config.grid)
+        sizes = [self.to_pixels.num_pixels, *config.dense]
+        self.sparsity = config.sparsity
+        self.activity = config.activity
+        self.activation = make_activation(config.activation)
+        self.down = nn.ModuleList(chain_blocks(nn.Linear, sizes))
+        self.up = nn.ModuleList(nn.Linear(upper, lower) for lower, upper in pairwise(sizes))
+
+    def forward(self, image: Tensor, mask: Tensor | None = None) -> list[Tensor]:
+        """Return the code, and the pixels decoded from it. Masks are ignored."""
+        all_layers = range(len(self.down))
+        code = self._encode(self.to_pixels(image), all_layers)[-1]
+        return [code, self._decode(code, all_layers)]
+
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        """Return the error of the layers whose turn it is: each alone, and at last all together."""
+        depth = len(self.down)
+        stage = int(progress * (depth + 1))
+        trained = range(stage, stage + 1) if stage < depth else range(depth)
+
+        values = self._encode(self.to_pixels(image), range(trained.start))[-1]
+        if trained.start > 0:
+            values = values.detach()
+        codes = self._encode(values, trained)[1:]
+        reconstructed = self._decode(codes[-1], trained)
+        penalty = sum(self._divergence(code.mean(0)) for code in codes)
+        return (
+            functional.mse_loss(reconstructed, values) + self.sparsity * penalty / values.shape[1]
+        )
+
+    def _encode(self, values: Tensor, layers: range) -> list[Tensor]:
+        """Return the given values, and then those after each of some layers."""
+        activations = [values]
+        for layer in layers:
+            activations.append(self.activation(self.down[layer](activations[-1])))
+        return activations
+
+    def _decode(self, values: Tensor, layers: range) -> Tensor:
+        for layer in reversed(layers):
+            values = self.up[layer](values).sigmoid()
+        return values
+
+    def _divergence(self, mean_activations: Tensor) -> Tensor:
+        """Return the Kullback-Leibler divergence between the wanted and the mean activations."""
+        means = mean_activations.clamp(_EPSILON, 1 - _EPSILON)
+        wanted = means.new_tensor(self.activity)
+        when_on = wanted * (wanted / means).log()
+        when_off = (1 - wanted) * ((1 - wanted) / (1 - means)).log()
+        return (when_on + when_off).sum()

@@ -1,0 +1,167 @@
+"""The energy, the sampling and the loss of Boltzmann machines.
+
+Layer 0 holds the pixels. The restricted machine (RBM) number k joins the layers k and k + 1.
+States are probabilities or samples of a layer's units: (batch, unit).
+"""
+
+from collections.abc import Sequence
+from itertools import pairwise
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional
+
+from quorum.networks.blocks.encoder import Encoder
+from quorum_textbook.networks.boltzmann import BoltzmannConfig
+
+_MEAN_FIELD_STEPS = 10
+_GENERATION_SWEEPS = 1000
+# Hinton 2010, A practical guide to training restricted Boltzmann machines, section 8.
+_INITIAL_WEIGHT_SD = 0.01
+
+
+class BoltzmannMachine(Encoder):
+    """Units in layers, connected from each layer to the next.
+
+    Each RBM has biases for its lower and its upper layer. Joined into one machine, they use the
+    upper biases, and the lower ones of the pixels.
+    """
+
+    def __init__(self, config: BoltzmannConfig, num_inputs: int) -> None:
+        super().__init__(config.dimensions, num_inputs, config.grid)
+        self.is_joint = config.is_joint
+        self.num_sweeps = config.num_sweeps
+        self.sizes = [self.to_pixels.num_pixels, *config.dense]
+        self.depth = len(config.dense)
+
+        self._rbms = [nn.Linear(lower, upper) for lower, upper in pairwise(self.sizes)]
+        for rbm in self._rbms:
+            nn.init.normal_(rbm.weight, std=_INITIAL_WEIGHT_SD)
+            nn.init.zeros_(rbm.bias)
+        # Named as in the network `dense`, which can start from them.
+        self.down = nn.ModuleList(self._rbms)
+        self.lower = nn.ParameterList(torch.zeros(size) for size in self.sizes[:-1])
+
+    @property
+    def weights(self) -> list[Tensor]:
+        """Each RBM's weights: (lower unit, upper unit)."""
+        return [rbm.weight.T for rbm in self._rbms]
+
+    @property
+    def upper(self) -> list[Tensor]:
+        """Each RBM's biases of its upper layer."""
+        return [rbm.bias for rbm in self._rbms]
+
+    def forward(self, image: Tensor, mask: Tensor | None = None) -> list[Tensor]:
+        """Return the top layer's probabilities, and the pixels they bring back. Ignores masks."""
+        pixels = self.to_pixels(image)
+        if self.is_joint:
+            code = self.mean_field(pixels)[-1]
+            biases = self._joint_biases()
+        else:
+            code = self.propagate_up(pixels, self.depth)[-1]
+            biases = list(self.lower)
+        values = code
+        for rbm in reversed(range(self.depth)):
+            values = (values @ self.weights[rbm].T + biases[rbm]).sigmoid()
+        return [code, values]
+
+    def loss(self, image: Tensor, progress: float) -> Tensor:
+        """Return a loss with the gradient of contrastive divergence, for the RBM whose turn it is.
+
+        In a joint machine, the last turn is that of all layers together.
+        """
+        pixels = self.to_pixels(image)
+        num_stages = self.depth + 1 if self.is_joint else self.depth
+        stage = int(progress * num_stages)
+        if stage == self.depth:
+            return self._joint_loss(pixels)
+        with torch.no_grad():
+            data = self.propagate_up(pixels, stage)[-1]
+            fantasy = self.sample_rbm(data, stage)
+        return (self.free_energy(data, stage) - self.free_energy(fantasy, stage)).mean()
+
+    def generate_images(self, count: int) -> Tensor:
+        """Return the pixels of new images, (count, n), by Gibbs sampling that starts at noise."""
+        if self.is_joint:
+            states = [torch.rand(count, size).bernoulli() for size in self.sizes]
+            for _ in range(_GENERATION_SWEEPS):
+                states = self.sample_joint(states)
+            return self.conditional(states, 0)
+
+        top_rbm = self.depth - 1
+        values = torch.rand(count, self.sizes[top_rbm])
+        for _ in range(_GENERATION_SWEEPS):
+            values = self.sample_rbm(values, top_rbm)
+        for rbm in reversed(range(top_rbm)):
+            values = self._lower_given(values.bernoulli(), rbm)
+        return values
+
+    def energy(self, states: Sequence[Tensor]) -> Tensor:
+        """Return the joint machine's energy of all layers' states: (batch,)."""
+        energy = -states[0] @ self.lower[0]
+        for rbm, (lower, upper) in enumerate(pairwise(states)):
+            interaction = ((lower @ self.weights[rbm]) * upper).sum(1)
+            energy = energy - upper @ self.upper[rbm] - interaction
+        return energy
+
+    def free_energy(self, lower: Tensor, rbm: int) -> Tensor:
+        """Return an RBM's energy of its lower layer, summed over all states of the upper one."""
+        inputs = lower @ self.weights[rbm] + self.upper[rbm]
+        return -lower @ self.lower[rbm] - functional.softplus(inputs).sum(1)
+
+    def propagate_up(self, pixels: Tensor, top_layer: int) -> list[Tensor]:
+        """Return the probabilities of the layers up to `top_layer`, each given the one below."""
+        states = [pixels]
+        for rbm in range(top_layer):
+            states.append(self._upper_given(states[-1], rbm))
+        return states
+
+    def sample_rbm(self, lower: Tensor, rbm: int) -> Tensor:
+        """Return the probabilities of an RBM's lower layer after Gibbs sampling from there."""
+        for _ in range(self.num_sweeps):
+            upper = self._upper_given(lower, rbm).bernoulli()
+            lower = self._lower_given(upper, rbm)
+        return lower
+
+    def conditional(self, states: Sequence[Tensor], layer: int) -> Tensor:
+        """Return the probabilities of a layer of the joint machine, given its neighbours."""
+        inputs = self._joint_biases()[layer]
+        if layer > 0:
+            inputs = inputs + states[layer - 1] @ self.weights[layer - 1]
+        if layer < self.depth:
+            inputs = inputs + states[layer + 1] @ self.weights[layer].T
+        return inputs.sigmoid()
+
+    def mean_field(self, pixels: Tensor) -> list[Tensor]:
+        """Return the mean-field probabilities of the joint machine's layers, given the pixels."""
+        states = self.propagate_up(pixels, self.depth)
+        for _ in range(_MEAN_FIELD_STEPS):
+            for layer in range(1, len(states)):
+                states[layer] = self.conditional(states, layer)
+        return states
+
+    def sample_joint(self, states: Sequence[Tensor]) -> list[Tensor]:
+        """Return the states after one sweep of Gibbs sampling: the even layers, then the odd."""
+        states = list(states)
+        layers = range(len(states))
+        for layer in [*layers[::2], *layers[1::2]]:
+            states[layer] = self.conditional(states, layer).bernoulli()
+        return states
+
+    def _joint_loss(self, pixels: Tensor) -> Tensor:
+        with torch.no_grad():
+            data = self.mean_field(pixels)
+            fantasy = [state.bernoulli() for state in data]
+            for _ in range(self.num_sweeps):
+                fantasy = self.sample_joint(fantasy)
+        return (self.energy(data) - self.energy(fantasy)).mean()
+
+    def _joint_biases(self) -> list[Tensor]:
+        return [self.lower[0], *self.upper]
+
+    def _upper_given(self, lower: Tensor, rbm: int) -> Tensor:
+        return (lower @ self.weights[rbm] + self.upper[rbm]).sigmoid()
+
+    def _lower_given(self, upper: Tensor, rbm: int) -> Tensor:
+        return (upper @ self.weights[rbm].T + self.lower[rbm]).sigmoid()
