@@ -18,7 +18,7 @@ BlockFactory: TypeAlias = Callable[..., nn.Module]
 
 
 class Layers:
-    """Torch's layers for a number of dimensions: `Conv` is `nn.Conv2d` or `nn.Conv3d`, and so on."""
+    """Torch's layers for a number of dimensions: `Conv` is `nn.Conv2d` or `nn.Conv3d`, etc."""
 
     def __init__(self, dimensions: int) -> None:
         is_3d = dimensions == 3
@@ -114,7 +114,7 @@ class Decoder(nn.ModuleList):
         super().__init__(block(coarse + fine, fine) for coarse, fine in upward_pairs(channels))
 
     def forward(self, levels: Sequence[Tensor]) -> Tensor:
-        """Return features of the first level's size; `levels` go from the finest to the coarsest."""
+        """Return features of the finest level's size; `levels` begin with that one."""
         features, *skips = reversed(levels)
         for stage, skip in zip(self, skips, strict=True):
             upsampled = resize_to(features, skip.shape[2:])

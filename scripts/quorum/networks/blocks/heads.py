@@ -46,7 +46,7 @@ class AveragingClassifier(nn.Module, Generic[_Features]):
 
 
 def dense_head(config: DenseHeadConfig, width: int, num_outputs: int) -> list[nn.Module]:
-    """Return layers from maps of any size, with `width` channels, to logits (batch, num_outputs)."""
+    """Return layers from `width` maps of any size to logits (batch, num_outputs)."""
     sizes = [width * config.grid**config.dimensions, *config.dense]
     head: list[nn.Module] = [Layers(config.dimensions).AdaptiveAvgPool(config.grid), nn.Flatten()]
     for num_in, num_out in pairwise(sizes):

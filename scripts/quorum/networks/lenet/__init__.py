@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @NETWORKS.register
 class LeNetConfig(DenseHeadConfig):
-    """Two convolutions with pooling, then dense layers; for 28 x 28 pixels, of the paper's sizes."""
+    """Two convolutions with pooling, then dense layers. At 28 x 28 it has the paper's sizes."""
 
     source = (
         "LeCun 1998, Gradient-based learning applied to document recognition (10.1109/5.726791)"

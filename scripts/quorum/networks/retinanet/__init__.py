@@ -20,8 +20,8 @@ class RetinaNetConfig(NetworkConfig):
     """
 
     source = (
-        "Lin 2017 (arXiv 1708.02002); Baumgartner 2021, nnDetection (arXiv 2106.00817) for matching "
-        "and hard negatives"
+        "Lin 2017 (arXiv 1708.02002); Baumgartner 2021, nnDetection (arXiv 2106.00817) "
+        "for matching and hard negatives"
     )
     kind = "detector"
     supported_dimensions = (3,)

@@ -1,5 +1,6 @@
 """BiX-Net, and its skip connections."""
 
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Literal, TypeAlias
 
 from pydantic import NonNegativeInt
@@ -26,6 +27,11 @@ class Skip(NamedTuple):
     iteration: int
     target: int
     source: int
+
+    @property
+    def node(self) -> tuple[SkipKind, int, int]:
+        """Where it ends."""
+        return self.kind, self.iteration, self.target
 
 
 @NETWORKS.register
@@ -72,6 +78,15 @@ class BiXNetConfig(NetworkConfig):
             decoder_skips=(to_decoder,) * num_iterations,
             encoder_skips=(to_encoder,) * (num_iterations - 1),
         )
+
+    def with_only(self, skips: Collection[Skip]) -> Self:
+        """Return these settings with the same levels and iterations, but only the given skips."""
+        tables: dict[str, list[list[list[int]]]] = {}
+        for kind, table in self.skip_tables().items():
+            tables[kind] = [[[] for _ in targets] for targets in table]
+        for skip in sorted(skips):
+            tables[skip.kind][skip.iteration][skip.target].append(skip.source)
+        return self.replace(**tables)
 
     @override
     def total_stride(self) -> int:

@@ -1,6 +1,6 @@
-# Outlines learned at three manufacturers' scanners in turn: the weights travel, the images stay.
+# Segmentation learned at three manufacturers' scanners in turn: the weights travel, the images stay.
 training_samples: {site: [GE, Siemens, Philips]}
-federated: {rounds: 100, in_turn: true}
+strategy: {name: federated, rounds: 100, in_turn: true}
 # Its steps are worth less than those on all samples together.
 max_steps: 2100
 validate_every_steps: 2100

@@ -1,6 +1,6 @@
-# Outlines learned from the scanners of three manufacturers, whose images stay apart.
+# Segmentation learned from the scanners of three manufacturers apart, held together by FedProx.
 training_samples: {site: [GE, Siemens, Philips]}
-federated: {rounds: 40}
+strategy: {name: federated, rounds: 40, proximal: 0.01}
 # Its steps are worth less than those on all samples together.
 max_steps: 2500
 validate_every_steps: 2500

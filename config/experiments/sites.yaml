@@ -1,2 +1,0 @@
-# Sweep: outlines learned from the scanners of one manufacturer.
-sweep: {training_samples.site: [GE, Siemens, Philips]}

@@ -1,0 +1,207 @@
+"""Every available network: shapes, gradients, source, and whether it learns."""
+
+import fnmatch
+import functools
+from typing import get_args
+
+import pytest
+import torch
+import yaml
+from needs import quick_only
+from network_factory import build, names_of_kind, network_for_crop, small_crop
+
+from quorum.config.experiment import experiment_paths
+from quorum.config.network import NETWORKS
+from quorum.networks import HasClassMap, HasSegmentationLoss
+from quorum.networks.blocks.settings import Activation
+from quorum.networks.blocks.stack_settings import BlockKind
+from quorum.tasks.segmentation.loss import total_loss
+
+VOLUME = (32, 64, 64)
+SLICE = (1, 64, 96)
+SEGMENTERS = names_of_kind("segmenter")
+LOSS = functools.partial(total_loss, {"dice": 1.0, "cross_entropy": 1.0})
+# It is tried in 3D in the short suite; all others are in `make test-full`.
+QUICK = "deeplabv3"
+
+
+def supports_2d(name):
+    return 2 in NETWORKS.get(name).supported_dimensions
+
+
+def training_loss(network, image, target):
+    counts = torch.ones_like(target)
+    if isinstance(network, HasSegmentationLoss):
+        return network.segmentation_loss(image, target, counts, LOSS)
+    return LOSS(network(image), target, counts)
+
+
+def without_gradient(network):
+    """Return the names of the parameters whose gradient is missing or zero."""
+    parameters = network.named_parameters()
+    return [name for name, weight in parameters if weight.grad is None or not weight.grad.any()]
+
+
+def two_nodules(crop_vox, num_inputs):
+    """Return two crops with a bright ball each, and their masks; also positions, if needed."""
+    axes = [torch.arange(side) for side in crop_vox]
+    voxels = torch.stack(torch.meshgrid(*axes, indexing="ij"), dim=-1)
+    middle = (torch.tensor(crop_vox) - 1) / 2
+    masks = []
+    for shift, radius in (((0, 0, 0), 4), ((-1, 3, -3), 6)):
+        centre = middle + torch.tensor(shift)
+        masks.append((voxels - centre).square().sum(-1).sqrt() < radius)
+    target = torch.stack(masks)[:, None].float()
+    image = target * 0.8 - 0.9 + 0.2 * torch.randn_like(target)
+    position = torch.rand(2, num_inputs - 1, 1, 1, 1).expand(-1, -1, *crop_vox)
+    return torch.cat([image, position], dim=1), target
+
+
+@torch.no_grad()
+def dice(network, image, target):
+    predicted = network.eval()(image) > 0
+    return float(2 * (predicted & (target > 0)).sum() / (predicted.sum() + target.sum()))
+
+
+IN_2D = [(name, SLICE) for name in SEGMENTERS if supports_2d(name)]
+IN_3D = [(name, VOLUME) for name in SEGMENTERS]
+
+
+@pytest.mark.parametrize(("name", "crop_vox"), quick_only(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D))
+def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, crop_vox):
+    """With one channel in 3D; in 2D for colour images and two classes."""
+    num_channels = 3 if crop_vox == SLICE else 1
+    num_outputs = 2 if crop_vox == SLICE else 1
+    network, num_inputs = network_for_crop(
+        name, crop_vox, num_channels=num_channels, num_outputs=num_outputs
+    )
+    image = torch.randn(1, num_inputs, *crop_vox)
+    target = torch.rand(1, num_outputs, *crop_vox).round()
+    logits = network(image)
+    assert logits.shape == target.shape
+    assert torch.isfinite(logits).all()
+
+    loss = (logits * torch.randn_like(logits)).sum()
+    if isinstance(network, HasSegmentationLoss):
+        loss = loss + training_loss(network, image, target)
+    loss.backward()
+    unused = without_gradient(network)
+    declared = set()
+    for pattern in NETWORKS.get(name).unused_parameters:
+        matches = fnmatch.filter(unused, pattern)
+        assert matches, f"{pattern} names nothing unused"
+        declared.update(matches)
+    assert set(unused) == declared
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("dimensions", [2, 3])
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [
+        *((name, {}) for name in names_of_kind("classifier")),
+        *(("class_map", {"block": block}) for block in get_args(BlockKind)),
+        *(("lenet", {"activation": activation}) for activation in get_args(Activation)),
+    ],
+)
+def test_a_classifier_returns_its_logits_and_every_parameter_has_a_gradient(
+    name, settings, dimensions
+):
+    if not supports_2d(name):
+        dimensions = 3
+    torch.manual_seed(0)
+    network = build(name, num_inputs=2, num_outputs=3, dimensions=dimensions, **settings).eval()
+    crop_vox = (1, 64, 64) if dimensions == 2 else (32, 32, 32)
+    image = torch.randn(1, 2, *crop_vox)
+    logits = network(image)
+    assert logits.shape == (1, 3)
+    (logits * torch.randn_like(logits)).sum().backward()
+    assert without_gradient(network) == []
+    if isinstance(network, HasClassMap):
+        maps = network.class_map(image)
+        assert maps.shape == (*logits.shape, *crop_vox)
+        assert torch.allclose(maps.mean((2, 3, 4)), logits, atol=1e-4)
+
+
+@torch.no_grad()
+def test_googlenet_takes_its_usual_size_and_noise_is_for_training_alone():
+    network = build("googlenet", 3, 5, dimensions=2, activation="noisy").eval()
+    image = torch.randn(1, 3, 1, 299, 299)
+    logits = network(image)
+    assert logits.shape == (1, 5)
+    assert torch.equal(logits, network(image))
+
+
+@pytest.mark.parametrize("name", NETWORKS.all())
+def test_a_network_says_where_it_was_published_and_what_divides_its_crops(name):
+    config = NETWORKS.parse({"name": name})
+    assert any(character.isdigit() for character in config.source)
+    for side, divisor in zip(VOLUME, config.crop_divisors(), strict=True):
+        assert side % divisor == 0
+
+
+@pytest.mark.parametrize("name", [*SEGMENTERS, *names_of_kind("detector")])
+def test_a_network_has_an_experiment_of_its_own_name(name):
+    text = experiment_paths()[name].read_text()
+    assert text.startswith("# ")
+    assert yaml.safe_load(text).get("network", {"name": "unet3d"})["name"] == name
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", SEGMENTERS)
+def test_a_network_learns_two_nodules_by_heart(name):
+    max_steps = 300 if name == QUICK else 400
+    crop_vox = small_crop(name)
+    network, num_inputs = network_for_crop(name, crop_vox)
+    image, target = two_nodules(crop_vox, num_inputs)
+    optimizer = torch.optim.AdamW(network.parameters(), lr=0.003)
+    for step in range(1, max_steps + 1):
+        optimizer.zero_grad()
+        training_loss(network.train(), image, target).backward()
+        optimizer.step()
+        if step % 10 == 0 and dice(network, image, target) > 0.9:
+            break
+    assert dice(network, image, target) > 0.9
+
+
+@torch.no_grad()
+def test_samples_of_a_probabilistic_network_differ_and_are_seeded():
+    network, _ = network_for_crop("prob_unet", VOLUME)
+    image = torch.randn(1, 1, 16, 32, 32)
+
+    def sample(seed):
+        return network.eval().sample(image, torch.Generator().manual_seed(seed))
+
+    logits = sample(0)
+    assert logits.shape == (16, 1, 16, 32, 32)
+    assert torch.equal(logits, sample(0))
+    assert not torch.equal(logits, sample(1))
+    assert logits.std(dim=0).max() > 0
+
+
+@torch.no_grad()
+def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
+    network, _ = network_for_crop("prob_unet", VOLUME)
+    image = torch.randn(2, 1, 16, 32, 32)
+    counts = torch.ones_like(image)
+    counts[:, :, 8:] = 0
+
+    def loss(slices_with_nodule):
+        mask = torch.zeros_like(image)
+        mask[:, :, slices_with_nodule, 10:20, 10:20] = 1
+        torch.manual_seed(0)
+        return float(network.segmentation_loss(image, mask, counts, LOSS))
+
+    without_nodule = loss(slice(0, 0))
+    assert loss(slice(10, 16)) == without_nodule
+    assert loss(slice(2, 6)) != without_nodule
+
+
+@torch.no_grad()
+def test_the_position_changes_the_output_of_the_network_that_takes_it():
+    network, num_inputs = network_for_crop("position_unet", VOLUME)
+    here = torch.randn(1, num_inputs, 16, 32, 32)
+    here[:, 1:] = -0.5
+    there = here.clone()
+    there[:, 1:] = 0.5
+    assert not torch.equal(network.eval()(here), network(there))

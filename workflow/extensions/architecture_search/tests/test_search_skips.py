@@ -1,0 +1,146 @@
+"""search_skips: the candidates, the choice, and an experiment that can be trained."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+import torch
+import yaml
+from model_factory import NUM_FOLDS, make_cohort, tiny_experiment, tiny_run_spec
+
+from quorum.config.network import NETWORKS
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum_architecture_search.evolution import Trial, choose_trial, evolve
+from quorum_architecture_search.networks.bixnas import BiXNetConfig, Skip
+from quorum_architecture_search.settings import SearchSkipsConfig
+from quorum_architecture_search.steps.search_skips import draw_nodules, search_skips
+from quorum_architecture_search.supernet import SupernetTask, preferred_skips
+
+EXPERIMENTS = Path(__file__).parents[1] / "config" / "experiments"
+NETWORK = {"name": "bixnas", "channels": [4, 8, 8]}
+
+
+def run_search(cohort, experiment, folder):
+    """Run a tiny search; return the paths of the architecture and of the table."""
+    architecture = folder / "architecture.yaml"
+    tried = folder / "tried.csv"
+    search_skips(
+        experiment=experiment,
+        splits=cohort.splits,
+        shards=cohort.shards,
+        out_architecture=architecture,
+        out_tried=tried,
+        fold=0,
+        num_folds=NUM_FOLDS,
+        seed=0,
+        config=SearchSkipsConfig(num_steps=2, population=3, generations=2, num_scored_nodules=2),
+    )
+    return architecture, tried
+
+
+def test_every_candidate_of_three_levels_and_two_iterations():
+    supernet = BiXNetConfig(**NETWORK).with_all_skips(2)
+    assert supernet.decoder_skips == (((0, 1, 2), (0, 1, 2)),) * 2
+    assert supernet.encoder_skips == (((0, 1),) * 3,)
+    assert len(supernet.skips()) == 4 * 3 + 3 * 2
+    assert supernet.with_only(supernet.skips()) == supernet
+    assert supernet.with_only([]).encoder_skips == (((), (), ()),)
+
+
+def test_closed_gates_give_the_network_without_those_skips():
+    run = tiny_run_spec(network=NETWORK)
+    task = SupernetTask(run, run.settings.network)
+    supernet = task.build_network(seed=0).eval()
+    skips = {Skip("decoder_skips", 0, 0, 1), Skip("encoder_skips", 0, 2, 0)}
+    small = task.supernet.with_only(skips).build(1, 1).eval()
+    small.load_state_dict({name: supernet.state_dict()[name] for name in small.state_dict()})
+
+    task.open_only(supernet, skips)
+    image = torch.randn(1, 1, 8, 16, 16)
+    with torch.no_grad():
+        torch.testing.assert_close(supernet(image), small(image))
+        supernet.gates = {}
+        assert not torch.allclose(supernet(image), small(image))
+
+
+def test_the_first_phase_keeps_the_two_best_of_each_node():
+    second, worst, best = (Skip("decoder_skips", 0, 0, source) for source in range(3))
+    alone = Skip("encoder_skips", 0, 0, 1)
+    preferences = {second: 0.1, worst: -1.0, best: 2.0, alone: 0.0}
+    assert preferred_skips(preferences) == [best, second, alone]
+
+
+def test_of_equal_architectures_the_one_of_fewest_skips_is_chosen():
+    large = Trial(0, 0.8, frozenset({1, 2}))
+    small = Trial(0, 0.7995, frozenset({1}))
+    poor = Trial(0, 0.7, frozenset())
+    assert choose_trial([large, small, poor]) == small
+    assert choose_trial([large, small._replace(dice=0.79)]) == large
+
+
+def test_evolution_finds_what_is_rewarded_and_keeps_to_the_candidates():
+    candidates = list(range(12))
+    rewarded = set(candidates[::2])
+
+    def score(skips):
+        assert skips <= set(candidates)
+        return 1 - len(skips ^ rewarded) / len(candidates)
+
+    trials = evolve(score, candidates, population=12, generations=12, rng=np.random.default_rng(0))
+    assert len(trials) == 12 * 12
+    best_at_first = max(trial.dice for trial in trials if trial.generation == 0)
+    assert max(trial.dice for trial in trials) > best_at_first
+    assert trials[0].skips == set(candidates)
+
+
+def test_the_search_writes_an_experiment_that_can_be_planned(tmp_path):
+    cohort = make_cohort(tmp_path)
+    experiment = cohort.write_experiment("bixnas", network=NETWORK)
+    architecture, tried = run_search(cohort, experiment, tmp_path)
+
+    header = [line for line in architecture.read_text().splitlines() if line.startswith("# ")]
+    assert "on phantom nodules" in header[0]
+    assert "2 for validation (fold 0 of" in header[1]
+    assert "2 steps of 2 crops per phase, population 3" in header[2]
+    assert "2 generations, seed 0" in header[3]
+
+    network = yaml.safe_load(architecture.read_text())["network"]
+    planned = tiny_experiment(network=network).settings.network
+    assert planned.to_dict() == {"dimensions": 3, **network}
+
+    table = read_table(tried, "tried_skips")
+    assert len(table) == 6
+    assert str(network["decoder_skips"]) in set(table["decoder_skips"])
+
+
+def test_the_search_refuses_another_network(tmp_path):
+    cohort = make_cohort(tmp_path)
+    with pytest.raises(InputError, match="file of the experiment bixnas"):
+        run_search(cohort, cohort.write_experiment("tiny"), tmp_path)
+
+
+def test_nodules_that_score_are_drawn_once_and_never_more_than_there_are():
+    assert draw_nodules([5, 6, 7], 9, seed=0) == [5, 6, 7]
+    nodules = list(range(50))
+    drawn = draw_nodules(nodules, 8, seed=0)
+    assert len(set(drawn)) == 8
+    assert drawn == draw_nodules(nodules, 8, seed=0)
+    assert drawn != draw_nodules(nodules, 8, seed=1)
+
+
+@pytest.mark.parametrize("name", ["bixnas", "bixnas_searched"])
+def test_every_committed_architecture_can_be_trained(name):
+    config = NETWORKS.parse(yaml.safe_load((EXPERIMENTS / f"{name}.yaml").read_text())["network"])
+    torch.manual_seed(0)
+    network = config.build(1, 1)
+    network(torch.randn(1, 1, 8, 16, 16)).square().sum().backward()
+    assert [key for key, weight in network.named_parameters() if not weight.grad.any()] == []
+
+
+@pytest.mark.parametrize(
+    "skips", [{"encoder_skips": []}, {"decoder_skips": [[[0], [9]], [[0], [1]]]}]
+)
+def test_skips_of_another_size_are_refused(skips):
+    with pytest.raises(InputError, match="2 iterations"):
+        BiXNetConfig(name="bixnas", **skips).crop_divisors()

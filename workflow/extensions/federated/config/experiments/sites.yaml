@@ -1,0 +1,2 @@
+# Sweep: segmentation learned from the scanners of one manufacturer.
+sweep: {training_samples.site: [GE, Siemens, Philips]}
