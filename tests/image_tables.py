@@ -18,11 +18,11 @@ def fill_rows(table: str, rows: list) -> pd.DataFrame:
     filled = []
     for row in rows:
         full = {}
-        for column in load_schema(table)["columns"]:
-            default = None if column.get("nullable") else nothing.get(column["dtype"], [])
-            full[column["name"]] = row.get(column["name"], default)
+        for column in load_schema(table).columns:
+            default = None if column.nullable else nothing.get(column.dtype, [])
+            full[column.name] = row.get(column.name, default)
         filled.append(full)
-    return pd.DataFrame(filled, columns=[c["name"] for c in load_schema(table)["columns"]])
+    return pd.DataFrame(filled, columns=[c.name for c in load_schema(table).columns])
 
 
 def write_tables(folder: Path, z_by_series: dict) -> dict:
@@ -52,8 +52,8 @@ def write_tables(folder: Path, z_by_series: dict) -> dict:
             {"series_uid": uid, "slice_index": index, "z_mm": z_mm}
             for index, z_mm in enumerate(z_values)
         ]
-    write_table(fill_rows("series", series), folder / "series.csv", "series", {})
-    write_table(fill_rows("slices", slices), folder / "slices.parquet", "slices", {})
+    write_table(fill_rows("series", series), folder / "series.csv", "series")
+    write_table(fill_rows("slices", slices), folder / "slices.parquet", "slices")
     return {"--series": folder / "series.csv", "--slices": folder / "slices.parquet"}
 
 
@@ -107,7 +107,7 @@ def run_check(folder: Path, root: Path, z_by_series: dict, nodules: list, files=
             )
         )
     else:
-        write_table(fill_rows("files", files), folder / "files.csv", "files", {})
+        write_table(fill_rows("files", files), folder / "files.csv", "files")
     check_images.main(
         arguments(
             {"--plan": plan, "--files": folder / "files.csv", "--root": root},

@@ -203,6 +203,26 @@ def make_images(folder: Path, shape=(12, 32, 36), *, num_channels=2, is_flat=Fal
     return Cohort(folder, [path], _write_splits(folder, patients, parts, num_nodules=1))
 
 
+def weights_of(out: Path) -> dict:
+    """Return the weights of the run in a folder."""
+    from quorum.training.model_files import load_model
+
+    return load_model(out / "model.pt").weights
+
+
+def history_of(out: Path) -> pd.DataFrame:
+    """Return the history of the run in a folder, without its timings."""
+    return pd.read_csv(out / "history.csv").drop(columns="duration_s")
+
+
+def assert_same_run(first: Path, second: Path) -> None:
+    """Fail unless the runs in two folders have exactly the same history and weights."""
+    import torch
+
+    pd.testing.assert_frame_equal(history_of(first), history_of(second), check_exact=True)
+    torch.testing.assert_close(weights_of(first), weights_of(second), rtol=0, atol=0)
+
+
 def _liver_and_tumour(shape, number: int) -> np.ndarray:
     readers = np.zeros((2, *shape), np.uint8)
     middle = [slice(side // 4, -(side // 4) or None) for side in shape]

@@ -1,7 +1,7 @@
 """A simulated GPU: its tensors hold values on the CPU, but keep CUDA's rules.
 
     with simulated_gpu():
-        train_model.main(argv)
+        train_model(...)
 
 For whole jobs, put tests/gpu_site on PYTHONPATH.
 
@@ -172,23 +172,6 @@ class _Generator(torch.Generator):
         return super().__new__(cls, "cpu")
 
 
-class _Fabric:
-    """Lightning's Fabric for one process: the real one knows no device `meta`."""
-
-    global_rank = 0
-    world_size = 1
-
-    def __init__(self, *, accelerator: str, devices: int, num_nodes: int, **_: Any) -> None:
-        assert devices * num_nodes == 1, "only one GPU is simulated"
-        self.device = torch.device(accelerator)
-
-    def launch(self) -> None:
-        pass
-
-    def broadcast(self, value: Any) -> Any:
-        return value
-
-
 def _made_on_cpu(make: Callable[..., torch.Tensor]) -> Callable[..., torch.Tensor]:
     """Return a constructor that moves its tensor afterwards: on `meta`, torch drops the values."""
 
@@ -219,7 +202,6 @@ def simulated_gpu(memory_mb: int = 16_000) -> Iterator[torch.device]:
     replacements = {
         "quorum.training.devices.GPU": DEVICE,
         "quorum.training.devices.inspect_machine": lambda: MACHINE,
-        "lightning_fabric.Fabric": _Fabric,
         "torch.cuda.mem_get_info": lambda: (memory_bytes, memory_bytes),
         "torch.Generator": _Generator,
         "torch.inference_mode": _without_gradients,

@@ -4,7 +4,7 @@ Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative strati
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 import pandas as pd
@@ -114,7 +114,7 @@ def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:
     return part_of
 
 
-def patient_sites(values: pd.Series, patient_ids: pd.Series) -> pd.Series:
+def patient_sites(values: pd.Series, patient_ids: Sequence[str]) -> pd.Series:
     """Return each patient's site: that of the first sample which has one.
 
     Args:

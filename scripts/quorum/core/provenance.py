@@ -1,12 +1,14 @@
 """Provenance: which code, settings and inputs made an output."""
 
+import contextlib
+import dataclasses
 import functools
 import importlib.metadata
 import inspect
 import json
 import os
 import platform
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
@@ -33,6 +35,7 @@ _PACKAGES = (
     "SimpleITK",
     "torch",
     "monai",
+    "pylidc",
 )
 # Larger inputs are the images themselves. They have their own manifest, and hashing them would
 # read the whole collection again.
@@ -79,6 +82,30 @@ def current_provenance() -> Provenance:
     """Return the provenance of the `step` that is running; outside a step, it is empty."""
     call = _running_step.get()
     return call.provenance if call else {}
+
+
+def record_inputs(**files: Path) -> None:
+    """Add files that the running step finds by itself, such as a package's, to its provenance."""
+    if call := _running_step.get():
+        _running_step.set(dataclasses.replace(call, arguments={**call.arguments, **files}))
+
+
+@contextlib.contextmanager
+def without_input_digests() -> Iterator[None]:
+    """Leave the input files out of the provenance of the outputs that a block writes.
+
+    Such an output stays the same file as long as its content does, whatever else has changed.
+    """
+    call = _running_step.get()
+    if call:
+        arguments = call.arguments.items()
+        settings = {name: value for name, value in arguments if not _existing_files(value)}
+        call = dataclasses.replace(call, arguments=settings)
+    token = _running_step.set(call)
+    try:
+        yield
+    finally:
+        _running_step.reset(token)
 
 
 @functools.cache

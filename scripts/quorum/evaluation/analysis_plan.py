@@ -1,50 +1,174 @@
-"""The analysis plan, frozen before the test set is used, and the log of every such use.
+"""The analysis plan, frozen before the test set is used, and the log of every access to that set.
 
-Each use is a separate file in the folder `looks` next to the frozen plan, so that parallel jobs
-never write to the same file, and none is lost when a job's declared outputs are removed.
+Each access is a file of its own, so that parallel jobs never write to the same file, and none is
+lost when Snakemake removes a job's outputs.
 """
 
 import datetime
 import hashlib
 import json
+from collections.abc import Iterable
 from pathlib import Path
+from typing import Annotated, Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
+from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
 
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
-from quorum.core.schema import read_checked
+from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
 
-TEST = "test"
-DAMAGED = (OSError, ValueError, KeyError, TypeError)  # what reading a broken JSON file raises
+EndpointName: TypeAlias = Literal["others", "readers", "volume"]
+
+# Whole numbers stay whole, so that the digest is that of the file's content.
+_Edges: TypeAlias = Annotated[tuple[int | float, ...], Field(min_length=1), AfterValidator(unique)]
+_Sentence: TypeAlias = Annotated[str, Field(min_length=10)]
+_Explanation: TypeAlias = Annotated[str, Field(min_length=40)]
 
 
-def read_plan(path) -> dict:
-    """Return the analysis plan after checking it against its schema."""
-    return read_checked(path, "analysis_plan", "the analysis plan", "config/analysis_plan.yaml")
+class Endpoint(Settings):
+    """One way in which the model must be as good as a reader."""
+
+    name: EndpointName
+    """Which endpoint: others, readers or volume."""
+    meaning: _Sentence
+    """Description of the endpoint."""
 
 
-def plan_digest(plan: dict) -> str:
-    """Return the SHA-256 of a plan's content, which ignores comments."""
-    return sha256_text(json.dumps(plan, sort_keys=True))
+class IncludedNodules(Settings):
+    """The nodules that the test includes."""
+
+    num_readers: int = Field(ge=4, le=8)
+    """Number of readers per nodule, at least 4."""
+    meaning: _Sentence
+    """Description of the choice."""
 
 
-def read_frozen_plan(path) -> dict:
-    """Return the frozen plan: plan, plan_sha256, frozen_utc; refuse one that was edited by hand."""
+class GroupEdges(Settings):
+    """The boundaries between subgroups. A value on one belongs to the upper group."""
+
+    diameter_mm: _Edges
+    """By the nodule's diameter [mm]."""
+    texture: _Edges
+    """By the readers' median rating of texture."""
+    subtlety: _Edges
+    """By their median rating of subtlety."""
+    spiculation: _Edges
+    """By their median rating of spiculation."""
+    malignancy: _Edges
+    """By their median rating of malignancy."""
+    slice_thickness_mm: _Edges
+    """By the scan's slice thickness [mm]."""
+
+
+class AnalysisPlan(Settings):
+    """The content of config/analysis_plan.yaml. Nothing has a default: a plan states it all."""
+
+    question: _Sentence
+    """The research question."""
+    part: Literal["test"]
+    """The part of the split that gives the verdict: test, the locked test set."""
+    network: str = Field(min_length=1)
+    """The experiment that gets the verdict, for its first access to the test set."""
+    co_primary: tuple[Endpoint, Endpoint, Endpoint]
+    """The three endpoints, which must all pass."""
+    nodules: IncludedNodules
+    """The nodules to include."""
+    margin_dice: float = Field(gt=0, le=0.2)
+    """Non-inferiority margin for Dice, above 0 and at most 0.2."""
+    margin_reason: _Explanation
+    """Reason for that margin."""
+    margin_volume: float = Field(gt=0, le=0.2)
+    """Non-inferiority margin for the relative error of the volume, above 0 and at most 0.2."""
+    margin_volume_reason: _Explanation
+    """Reason for that margin."""
+    averaging: _Explanation
+    """What a network gains by averaging readers alone."""
+    one_sided_alpha: float = Field(gt=0, le=0.05)
+    """One-sided significance level, above 0 and at most 0.05."""
+    interval: _Sentence
+    """Description of the confidence interval."""
+    resamples: int = Field(ge=2000)
+    """Bootstrap resamples of patients, at least 2000."""
+    seed: NonNegativeInt
+    """Seed of the bootstrap."""
+    min_seeds: int = Field(ge=3)
+    """Minimum number of training seeds, at least 3."""
+    min_patients: int = Field(ge=10)
+    """Minimum number of patients for a verdict, at least 10."""
+    groups: GroupEdges
+    """The exploratory subgroups."""
+    experiments_alpha: float = Field(gt=0, le=0.1)
+    """Two-sided significance level for comparing experiments, above 0 and at most 0.1."""
+    experiments_correction: Literal["holm", "fdr_bh", "bonferroni"]
+    """Correction for multiple tests, by its name in statsmodels."""
+    limits: _Explanation
+    """Limitations of the test."""
+
+    @property
+    def sha256(self) -> str:
+        """The digest of its content. The file's comments don't count."""
+        return sha256_text(json.dumps(self.to_dict(), sort_keys=True))
+
+    @property
+    def bootstrap(self) -> Bootstrap:
+        """The resampling that it prescribes."""
+        return Bootstrap(self.resamples, self.seed)
+
+
+class FrozenPlan(Settings):
+    """The file plan.json of the rule freeze_plan."""
+
+    plan: AnalysisPlan
+    """The analysis plan."""
+    plan_sha256: str
+    """Its digest."""
+    frozen_utc: str
+    """When it was frozen, ISO 8601."""
+    made_by: dict[str, JsonValue] = {}
+    """The step's provenance."""
+
+    def save(self, path: Path) -> None:
+        """Write the file that `read_frozen_plan` reads."""
+        write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
+
+    def check_predictions(self, analysis_plan_sha256: str | None) -> None:
+        """Check the digest that predictions of the test set carry.
+
+        Raises:
+            InputError: If they were made under another plan, or under none.
+        """
+        if analysis_plan_sha256 != self.plan_sha256:
+            other_plan = (analysis_plan_sha256 or "none")[:16]
+            raise InputError(
+                f"the predictions of the test set were made under the analysis plan {other_plan}",
+                f"the frozen plan {self.plan_sha256[:16]}",
+                "predict the test set again with the rule predict_samples, under this plan",
+            )
+
+
+def read_frozen_plan(path: str | Path | None) -> FrozenPlan:
+    """Read the plan under which the test set may be used.
+
+    Raises:
+        InputError: If there is none, or if it is damaged or was edited.
+    """
     expected = "plan.json of the rule freeze_plan, stored before the test set was predicted"
-    if not path:
+    if path is None:
         raise InputError(
             "the test set can't be used without a frozen analysis plan",
             expected,
             "run the rule freeze_plan first, and pass its file as --frozen-plan",
         )
-    with reading(f"the frozen plan {path}", expected, "run freeze_plan again", DAMAGED):
-        frozen = json.loads(Path(path).read_text(encoding="utf-8"))
-        is_whole = frozen["plan_sha256"] == plan_digest(frozen["plan"])
-    if not is_whole:
+    origin = f"the frozen plan {path}"
+    with reading(origin, expected, "run freeze_plan again", (OSError, ValueError)):
+        content = json.loads(Path(path).read_text(encoding="utf-8"))
+    frozen = FrozenPlan.parse(content, origin)
+    if frozen.plan_sha256 != frozen.plan.sha256:
         raise InputError(
             f"the plan in {path} doesn't match the digest stored with it",
             expected,
@@ -53,69 +177,90 @@ def read_frozen_plan(path) -> dict:
     return frozen
 
 
-def check_same_plan(attributes, frozen: dict):
-    """Raise an InputError unless test set predictions, by their attributes, follow this plan."""
-    found = str(attributes.get("analysis_plan_sha256", "none"))
-    if found != frozen["plan_sha256"]:
-        raise InputError(
-            f"the predictions of the test set were made under the analysis plan {found[:16]}",
-            f"the frozen plan {frozen['plan_sha256'][:16]}",
-            "predict the test set again with the rule predict_samples, under this plan",
-        )
+def log_test_set_access(
+    folder: Path | None, experiment: str, *, predictions: Iterable[Path], frozen: FrozenPlan
+) -> None:
+    """Log that the test set is used now. Call it before anything is scored.
 
+    Args:
+        folder: The log.
+        experiment: The name of the experiment that is scored.
+        predictions: The files that are scored: predicted masks, or the models.
+        frozen: The plan in force.
 
-def log_look(folder, experiment: str, *, predictions: list, plan: dict):
-    """Log that the test set is used now, before anything is scored; refuse to without a log.
-
-    `predictions` are the files to be scored: predicted images, or the models.
+    Raises:
+        InputError: If there is no log.
     """
-    if not folder:
+    if folder is None:
         raise InputError(
             "the test set can't be used without logging it",
             "a folder that logs each use of the test set",
-            "pass it as --looks",
+            "pass it as --access-log",
         )
     now = datetime.datetime.now(datetime.UTC)
-    look = {
-        "time_utc": now.isoformat(timespec="seconds"),
-        "experiment": str(experiment),
-        "network": plan["plan"]["network"],
-        "predictions_sha256": sha256_text(" ".join(map(content_digest, predictions))),
-        "plan_sha256": plan["plan_sha256"],
-        "frozen_utc": plan["frozen_utc"],
-        "code_digest": code_digest("score_predictions"),
-    }
-    path = Path(folder) / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
-    write_text(path, json.dumps(look, indent=1) + "\n")
+    access = _Access(
+        time_utc=now.isoformat(timespec="seconds"),
+        experiment=experiment,
+        network=frozen.plan.network,
+        predictions_sha256=sha256_text(" ".join(map(content_digest, predictions))),
+        plan_sha256=frozen.plan_sha256,
+        frozen_utc=frozen.frozen_utc,
+        code_digest=code_digest("quorum.steps.score_predictions"),
+    )
+    path = folder / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
+    write_text(path, access.model_dump_json(indent=1) + "\n")
 
 
-def content_digest(path) -> str:
-    """Return a digest of a file; of HDF5, only of its arrays, not of when and how it was made."""
+def read_test_set_accesses(folder: Path | None) -> pd.DataFrame:
+    """Return the log as the table `looks`, oldest first; empty if there is none.
+
+    Scoring the same predictions again is the same access. Only the first of all is not exploratory,
+    and only if it is by the network that the plan names.
+
+    Raises:
+        InputError: If an entry is damaged.
+    """
+    paths = sorted(folder.glob("*.json")) if folder else []
+    entries = sorted(map(_read_access, paths), key=lambda access: access.time_utc)
+    numbers: dict[tuple[str, str], int] = {}
+    rows = []
+    for access in entries:
+        number = numbers.setdefault((access.experiment, access.predictions_sha256), len(numbers) + 1)
+        is_exploratory = number > 1 or access.experiment != access.network
+        rows.append(access.to_dict() | {"look": number, "is_exploratory": is_exploratory})
+    return pd.DataFrame(rows, columns=column_names("looks"))
+
+
+def content_digest(path: Path) -> str:
+    """Return a file's SHA-256; for HDF5, that of its arrays, not of when and how it was made."""
     import h5py
 
     if not h5py.is_hdf5(path):
         return sha256_file(path)
-    with h5py.File(path, "r", locking=False) as file:  # as `open_hdf5`, which may have it open
-        rows = (np.asarray(row).tobytes() for name in sorted(file) for row in file[name])
-        return hashlib.sha256(b"".join(hashlib.sha256(row).digest() for row in rows)).hexdigest()
+    digest = hashlib.sha256()
+    # Without locking, like `open_hdf5`, which may have it open.
+    with h5py.File(path, "r", locking=False) as file:
+        for name in sorted(file):
+            for row in file[name]:
+                digest.update(hashlib.sha256(np.asarray(row).tobytes()).digest())
+    return digest.hexdigest()
 
 
-def read_looks(folder) -> pd.DataFrame:
-    """Return the table `looks`, oldest first; empty if there are none.
+class _Access(Settings):
+    """An entry of the log. The table `looks` describes its fields."""
 
-    Scoring the same predictions again is the same look. Only the first look of all is not
-    exploratory, if it is at the network that the plan names.
-    """
-    names = [name for name in column_names("looks") if name not in ("look", "is_exploratory")]
-    rows, fix = [], "restore it: the log is part of the result"
-    for path in sorted(Path(folder).glob("*.json")) if folder else []:
-        with reading(path, "a log entry for the test set, by score_predictions", fix, DAMAGED):
-            look = json.loads(path.read_text(encoding="utf-8"))
-            is_named = look.get("network") == look["experiment"]
-            rows.append({name: look[name] for name in names} | {"is_exploratory": not is_named})
-    frame = pd.DataFrame(rows, columns=column_names("looks"), dtype=object)
-    frame = frame.sort_values("time_utc", kind="stable", ignore_index=True)
-    seen = frame["experiment"] + " " + frame["predictions_sha256"]
-    frame["look"] = pd.factorize(seen)[0] + 1
-    frame["is_exploratory"] |= frame["look"] > 1
-    return frame
+    time_utc: str
+    experiment: str
+    network: str | None = None
+    """The experiment that the plan named."""
+    predictions_sha256: str
+    plan_sha256: str
+    frozen_utc: str
+    code_digest: str
+
+
+def _read_access(path: Path) -> _Access:
+    expected = "a log entry for the test set, by score_predictions"
+    fix = "restore it: the log is part of the result"
+    with reading(path, expected, fix, (OSError, ValueError)):
+        return _Access.model_validate_json(path.read_bytes())

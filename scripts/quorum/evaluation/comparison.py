@@ -1,66 +1,107 @@
-"""Values of every measure per sample and run, from the tables of scores.
+"""Select rows of the table `scores`, and average them.
 
-Always averaged over references (left-out readers, single readers or pairs) within a structure and
-run, then over structures, seeds and samples; folds contain different samples and are pooled.
+Means are always taken in this order: over references (left-out readers, single readers or pairs)
+within a structure and run, then over structures, seeds and samples. Folds contain different
+samples, and are pooled.
 """
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Literal, NamedTuple, TypeAlias
 
 import pandas as pd
 
-from quorum.core.bootstrap import bootstrap_mean
+from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.evaluation.measures import MEASURES
+from quorum.evaluation.scores import CONSENSUS, LATENT, MODEL
+
+CROSS_VALIDATION = "cross_validation"
+"""The name of all folds together, in the column `part`."""
 
 # ASSUME: readers are only left out if three others remain; two have no majority, only a union. If
 # nobody has more than two readers, each is compared with the other one.
 MIN_READERS_LEFT_OUT = 4
-KEY = ["fold", "seed", "sample_id", "patient_id", "is_truncated"]
-RATES = {"hit_rate": "is_hit", "share_empty": "is_empty"}
-TO_READERS = ("brier_band", "bias_band", "ged_squared", "ged_squared_distinct", "readers_diversity")
-TO_STAPLE = ("staple_dice_vote", "model_dice_staple", "model_dice_vote")
+
 NO_CLAIM = {
     "phantom": "phantom images say nothing about patients",
     "cut_out": "images cut out around the readers' annotations give part of the answer away",
     "pasted": "pasted nodules are easier to find than nodules where they grew",
 }
+"""The kinds of data from which no conclusion is drawn, and why."""
+
+_RUN = ["experiment", "fold", "seed"]
+_SAMPLE = ["sample_id", "patient_id", "is_truncated"]
+_RUN_AND_SAMPLE = ["fold", "seed", *_SAMPLE]
+# Measures that are the mean of a boolean column.
+_RATES = {"hit_rate": "is_hit", "share_empty": "is_empty"}
+# Columns of the table `distributions`.
+_AGAINST_ALL_READERS = (
+    "brier_band",
+    "bias_band",
+    "ged_squared",
+    "ged_squared_distinct",
+    "readers_diversity",
+)
+_AGAINST_STAPLE = ("staple_dice_vote", "model_dice_staple", "model_dice_vote")
+
+Side: TypeAlias = Literal["model", "reader", "difference"]
+"""Whose result a row of the summary is. A difference is the model's minus the reader's."""
 
 
-def read_runs(paths, table: str) -> pd.DataFrame:
-    """Return one table for all runs; refuse duplicates, and phantoms mixed with real images."""
-    tables = [part for part in (read_table(path, table) for path in paths) if len(part)]
-    runs = [tuple(part[["experiment", "fold", "seed"]].iloc[0]) for part in tables]
-    if len(set(runs)) < len(runs) or not runs:
+class MeasureKey(NamedTuple):
+    """A measure, and its reference: `consensus`, `latent`, `others`, `readers` or `staple`."""
+
+    measure: str
+    reference: str
+
+
+SampleValues: TypeAlias = dict[MeasureKey, pd.DataFrame]
+"""One experiment's `run_means` of every measure."""
+
+
+def read_runs(paths: Iterable[Path], table: str) -> pd.DataFrame:
+    """Read the same table of several runs as one.
+
+    Raises:
+        InputError: If there is no run, if one is given twice, or if the kinds of data differ.
+    """
+    tables = [read_table(path, table) for path in paths]
+    tables = [rows for rows in tables if len(rows)]
+    run_counts = Counter(tuple(rows[_RUN].iloc[0]) for rows in tables)
+    if set(run_counts.values()) != {1}:
         raise InputError(
             f"a run's table of {table} was given twice, or not at all",
             "each run once",
             f"correct --{table.replace('_', '-')}",
         )
-    frame = pd.concat(tables, ignore_index=True)
-    kinds = sorted(frame["data_kind"].unique())
+    all_rows = pd.concat(tables, ignore_index=True)
+    kinds = sorted(all_rows["data_kind"].unique())
     if len(kinds) > 1:
         raise InputError(
             f"the tables of {table} mix {' and '.join(kinds)} data",
             "one kind",
             "keep the results of each source separate",
         )
-    return frame
+    return all_rows
 
 
-def refuse_other_cohort(frame: pd.DataFrame, *others: pd.DataFrame):
-    """Raise an InputError if experiments were scored on different nodules or runs.
+def require_same_cohort(scores: pd.DataFrame, distributions: pd.DataFrame | None = None) -> None:
+    """Check that all experiments were scored on the same samples.
 
-    The other tables must contain the same experiments, runs and nodules.
+    Raises:
+        InputError: If they weren't, or if `distributions` are of other runs or samples.
     """
-    cohorts = frame.groupby("experiment", sort=False)["sample_id"].agg(frozenset)
+    cohorts = scores.groupby("experiment", sort=False)["sample_id"].agg(frozenset)
     if cohorts.nunique() > 1:
         raise InputError(
             f"the experiments {', '.join(cohorts.index)} were scored on different nodules",
             "the same nodules for every row of a table",
             "run the same folds for every experiment",
         )
-    key = ["experiment", "fold", "seed", "sample_id"]
-    runs = {frozenset(one[key].itertuples(index=False, name=None)) for one in (frame, *others)}
-    if len(runs) > 1:
+    if distributions is not None and _scored_samples(distributions) != _scored_samples(scores):
         raise InputError(
             "scores and distributions are from different runs or samples",
             "both tables of every run, made together by score_predictions",
@@ -68,133 +109,157 @@ def refuse_other_cohort(frame: pd.DataFrame, *others: pd.DataFrame):
         )
 
 
-def central(rows: pd.DataFrame) -> pd.DataFrame:
-    """Return the rows with the smallest click offset, and all rows of readers."""
-    is_model = rows["subject"] == "model"
-    return rows[~is_model | (rows["offset_mm"] == rows.loc[is_model, "offset_mm"].min())]
+def central_clicks(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the model's rows with the smallest click offset, and all rows of readers."""
+    is_model = scores["subject"] == MODEL
+    is_central = scores["offset_mm"] == scores.loc[is_model, "offset_mm"].min()
+    return scores[~is_model | is_central]
 
 
-def whole(rows: pd.DataFrame) -> pd.DataFrame:
+def untruncated(rows: pd.DataFrame) -> pd.DataFrame:
     """Return the rows of nodules that lie entirely within the cube."""
     return rows[~rows["is_truncated"].astype(bool)]
 
 
-def with_consensus(rows: pd.DataFrame, reference: str = "consensus") -> pd.DataFrame:
-    """Return the rows that compare the model with the consensus, or with another reference."""
-    return rows[(rows["subject"] == "model") & (rows["reference"] == reference)]
+def model_against(scores: pd.DataFrame, reference: str = CONSENSUS) -> pd.DataFrame:
+    """Return the rows that compare the model with one reference."""
+    return scores[(scores["subject"] == MODEL) & (scores["reference"] == reference)]
 
 
-def with_others(rows: pd.DataFrame) -> pd.DataFrame:
-    """Return the rows that compare with the majority of the others, of samples with enough readers.
+def against_others(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the rows whose reference is the majority of all readers but one.
 
-    There is one such reference per left-out reader: as many as the sample has readers.
+    Samples with too few readers are left out; see `MIN_READERS_LEFT_OUT`.
     """
-    rows = rows[rows["reference"].str.fullmatch(r"others\d+")]
+    rows = scores[scores["reference"].str.fullmatch(r"others\d+")]
     num_readers = rows.groupby("sample_id")["reference"].transform("nunique")
-    return rows if (num_readers == 2).all() else rows[num_readers >= MIN_READERS_LEFT_OUT]
+    if (num_readers == 2).all():
+        return rows
+    return rows[num_readers >= MIN_READERS_LEFT_OUT]
+
+
+def against_single_readers(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the rows whose reference is one reader: the model's, and those of other readers."""
+    return scores[scores["reference"].str.fullmatch(r"reader\d+")]
 
 
 def run_means(rows: pd.DataFrame, measure: str) -> pd.DataFrame:
-    """Return the mean of a measure per run and sample: the columns of KEY, value."""
-    found = rows[measure].astype(float).groupby([rows[k] for k in (*KEY, "structure")], sort=False)
-    return found.mean().groupby(KEY, sort=False).mean().reset_index(name="value")
+    """Return the mean of a column per run and sample.
 
-
-def average_seeds(frame: pd.DataFrame, columns=("value",)) -> pd.DataFrame:
-    """Return each nodule's means over its runs: index sample_id; patient_id, is_truncated, .."""
-    by = ["sample_id", "patient_id", "is_truncated"]
-    means = frame.groupby(by, as_index=False, sort=False)[list(columns)].mean()
-    return means.set_index("sample_id")
-
-
-def mean_of(rows: pd.DataFrame, measure: str, **chance) -> dict:
-    """Return a measure's mean over samples with its interval: see `bootstrap_mean`."""
-    means = average_seeds(run_means(rows, measure))
-    return bootstrap_mean(means["value"], means["patient_id"], **chance)
-
-
-def beside_readers(rows: pd.DataFrame, measures=("dice",)) -> dict:
-    """Return measures of model and readers on the same nodules, by measure and group of references.
-
-    With three readers, no majority remains when one is left out (see `with_others`). If the others
-    and the model (or the reader) are both empty, one side has no value, and both are left out. For
-    pairs of readers, only Dice is used: volume errors have no sign there, and distances no
-    reference.
-
-    `rows` are one experiment's scores at its smallest click offset. Each value is a table of means
-    per run and nodule: the columns of KEY, model, reader and difference.
+    Returns:
+        The columns fold, seed, sample_id, patient_id, is_truncated and value.
     """
-    found = {}
-    pairs = rows[rows["reference"].str.fullmatch(r"reader\d+")]
-    for group, part in (("others", with_others(rows)), ("readers", pairs)):
-        is_model = part["subject"] == "model"
-        if is_model.all():
-            continue
-        for measure in measures if group == "others" else ("dice",):
-            model, readers = part[is_model], part[~is_model]
-            if group == "others":
-                key = ["fold", "seed", "sample_id", "structure", "reference"]
-                both = model[[*key, measure]].merge(readers[[*key, measure]], on=key).dropna()
-                model, readers = model.merge(both[key], on=key), readers.merge(both[key], on=key)
-            means = run_means(model, measure).merge(run_means(readers, measure), on=KEY).dropna()
-            means = means.rename(columns={"value_x": "model", "value_y": "reader"})
-            found[measure, group] = means.assign(difference=means["model"] - means["reader"])
-    return found
+    keys = [rows[name] for name in (*_RUN_AND_SAMPLE, "structure")]
+    by_structure = rows[measure].astype(float).groupby(keys, sort=False).mean()
+    return by_structure.groupby(_RUN_AND_SAMPLE, sort=False).mean().reset_index(name="value")
 
 
-def nodule_values(scores: pd.DataFrame, nodules: pd.DataFrame) -> dict:
-    """Return all values of one experiment by run and nodule, for (measure, reference).
+def average_seeds(means: pd.DataFrame, columns: Sequence[str] = ("value",)) -> pd.DataFrame:
+    """Average `run_means` over each sample's runs.
 
-    STAPLE is only compared where it differs from the vote.
+    Returns:
+        The columns patient_id, is_truncated and `columns`, with sample_id as the index.
     """
-    rows, found = central(scores), {}
-    rows = rows.assign(**{name: rows[column] for name, column in RATES.items()})
-    for reference in ("consensus", "latent"):
-        part = with_consensus(rows, reference)
-        for measure in (*MEASURES, *RATES) if len(part) else ():
-            found[measure, reference] = run_means(part, measure)
-    for (measure, group), both in beside_readers(rows, MEASURES).items():
-        names = (measure, f"reader_{measure}", f"{measure}_difference")
-        for name, column in zip(names, ("model", "reader", "difference"), strict=True):
-            found[name, group] = both[[*KEY, column]].rename(columns={column: "value"})
-    found |= {(name, "readers"): run_means(nodules, name) for name in TO_READERS}
-    apart = nodules[nodules["staple_voxels_different"] > 0]
-    if len(apart):
-        found |= {(name, "staple"): run_means(apart, name) for name in TO_STAPLE}
-    return found
+    by_sample = means.groupby(_SAMPLE, as_index=False, sort=False)[list(columns)].mean()
+    return by_sample.set_index("sample_id")
 
 
-def penalized_nodules(scores: pd.DataFrame) -> dict:
-    """Return the nodules whose distance is the penalty in any run, by subject and reference.
+def estimate_mean(rows: pd.DataFrame, measure: str, bootstrap: Bootstrap) -> CohortEstimate:
+    """Return the mean of a column over samples, with its confidence interval."""
+    by_sample = average_seeds(run_means(rows, measure))
+    return bootstrap.mean(by_sample["value"], by_sample["patient_id"])
 
-    Subjects are model, reader and difference (if either of the two has the penalty).
+
+def pair_with_readers(
+    scores: pd.DataFrame, measures: Iterable[str] = ("dice",)
+) -> dict[MeasureKey, pd.DataFrame]:
+    """Return the model's results beside the readers', on the same samples and references.
+
+    Against `others`, the majority without one reader, every measure is paired. Against `readers`,
+    one at a time, only Dice is: between two readers, a volume error has no sign, and a distance
+    no reference. A reference that no sample has is absent.
+
+    Args:
+        scores: One experiment's `central_clicks`.
+        measures: Columns of the scores.
+
+    Returns:
+        Tables like `run_means`, with the columns model, reader and difference instead of value.
     """
-    rows = central(scores)
-    rows = rows[rows["is_penalized"]]
-    subject = rows["subject"].where(rows["subject"] == "model", "reader")
-    reference = rows["reference"].where(~rows["reference"].str.match(r"others\d"), "others")
-    found = {key: set(part["sample_id"]) for key, part in rows.groupby([subject, reference])}
-    for name in {reference for _, reference in found}:
-        both = [found.get((subject, name), set()) for subject in ("model", "reader")]
-        found["difference", name] = set.union(*both)
-    return found
+    paired = {}
+    model, readers = _split_by_subject(against_others(scores))
+    if len(readers):
+        for measure in measures:
+            complete_model, complete_readers = _drop_incomplete_pairs(model, readers, measure)
+            key = MeasureKey(measure, "others")
+            paired[key] = _paired_means(complete_model, complete_readers, measure)
+    model, readers = _split_by_subject(against_single_readers(scores))
+    if len(readers):
+        paired[MeasureKey("dice", "readers")] = _paired_means(model, readers, "dice")
+    return paired
 
 
-def split_measure(measure: str) -> tuple:
-    """Return what a row of the summary refers to (model, reader or difference), and its measure."""
-    if measure.startswith("reader_"):
-        return "reader", measure.removeprefix("reader_")
-    if measure.endswith("_difference"):
-        return "difference", measure.removesuffix("_difference")
-    return "model", measure
+def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
+    """Return everything that the summary averages, from one experiment's two tables.
 
-
-def is_headline(measure: str, subset: str, data_kind: str) -> bool:
-    """Return whether a result may be used as a headline.
-
-    Never for phantoms, truncated nodules, or surface distances of cut-out volumes.
+    STAPLE is only compared where it differs from the majority vote.
     """
-    if data_kind == "phantom" or subset == "truncated":
-        return False
-    own = MEASURES.get(split_measure(measure)[1])
-    return not (own and own.is_of_surface and data_kind == "cut_out")
+    rows = central_clicks(scores)
+    rows = rows.assign(**{rate: rows[column] for rate, column in _RATES.items()})
+    values = {}
+    for reference in (CONSENSUS, LATENT):
+        model = model_against(rows, reference)
+        if len(model):
+            for measure in (*MEASURES, *_RATES):
+                values[MeasureKey(measure, reference)] = run_means(model, measure)
+
+    for (measure, reference), paired in pair_with_readers(rows, MEASURES).items():
+        names = {
+            "model": measure,
+            "reader": f"reader_{measure}",
+            "difference": f"{measure}_difference",
+        }
+        for side, name in names.items():
+            values[MeasureKey(name, reference)] = paired[_RUN_AND_SAMPLE].assign(value=paired[side])
+
+    for measure in _AGAINST_ALL_READERS:
+        values[MeasureKey(measure, "readers")] = run_means(distributions, measure)
+    unlike_vote = distributions[distributions["staple_voxels_different"] > 0]
+    if len(unlike_vote):
+        for measure in _AGAINST_STAPLE:
+            values[MeasureKey(measure, "staple")] = run_means(unlike_vote, measure)
+    return values
+
+
+def split_measure(name: str) -> tuple[Side, str]:
+    """Split a name of the summary, such as `reader_dice`, into its side and its measure."""
+    if name.startswith("reader_"):
+        return "reader", name.removeprefix("reader_")
+    if name.endswith("_difference"):
+        return "difference", name.removesuffix("_difference")
+    return "model", name
+
+
+def _scored_samples(rows: pd.DataFrame) -> set[tuple[object, ...]]:
+    return set(rows[[*_RUN, "sample_id"]].itertuples(index=False, name=None))
+
+
+def _split_by_subject(scores: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:
+    is_model = scores["subject"] == MODEL
+    return scores[is_model], scores[~is_model]
+
+
+def _drop_incomplete_pairs(
+    model: pd.DataFrame, readers: pd.DataFrame, measure: str
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Leave out both sides where one has no value, because it and the reference are empty."""
+    key = ["fold", "seed", "sample_id", "structure", "reference"]
+    complete = model[[*key, measure]].merge(readers[[*key, measure]], on=key).dropna()[key]
+    return model.merge(complete, on=key), readers.merge(complete, on=key)
+
+
+def _paired_means(model: pd.DataFrame, readers: pd.DataFrame, measure: str) -> pd.DataFrame:
+    model_means = run_means(model, measure).rename(columns={"value": "model"})
+    reader_means = run_means(readers, measure).rename(columns={"value": "reader"})
+    paired = model_means.merge(reader_means, on=_RUN_AND_SAMPLE).dropna()
+    return paired.assign(difference=paired["model"] - paired["reader"])

@@ -1,8 +1,16 @@
-"""Calibration near the outlines, and the generalised energy distance between model and readers."""
+"""Scores that use all readers at once: calibration, and the generalised energy distance."""
+
+import dataclasses
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import ArrayLike
 from scipy.ndimage import distance_transform_edt
 
+from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
+from quorum.core.tables import Row
 from quorum.images.geometry import tight_box
 from quorum.samples.consensus import (
     MAJORITY_LEVEL,
@@ -12,130 +20,212 @@ from quorum.samples.consensus import (
     share_of_readers,
 )
 
-# ASSUME: calibration is measured inside any reader's outline and within 5 mm of it; farther away,
+# ASSUME: calibration is measured inside any reader's mask and within 5 mm of it; farther away,
 # many easy background voxels would hide the errors at the border (choice).
 BAND_MM = 5.0
 NUM_BINS = 10
 
+_ROUNDING_MM = 1e-6
 
-def band_around(readers, coverage, spacing_mm) -> tuple:
-    """Return the voxels for measuring calibration: the band's window, and the band within it.
 
-    These are the covered voxels inside any reader's outline or within BAND_MM of one. `readers` is
-    uint8 (z, y, x), bit k for reader k + 1; `coverage` is bool (z, y, x).
+class Band(NamedTuple):
+    """The voxels in which calibration is measured: a window, and a mask within it."""
+
+    window: tuple[slice, ...]
+    mask: BoolArray
+
+
+@dataclass(frozen=True)
+class BandCalibration:
+    """How a model's probability differs from the fraction of readers; nan without voxels."""
+
+    num_band_voxels: int
+    brier_band: float
+    """The mean squared difference."""
+    bias_band: float
+    """The mean signed difference."""
+
+
+@dataclass(frozen=True)
+class EnergyDistance:
+    """The squared generalised energy distance between a model's masks and its readers'."""
+
+    ged_squared: float
+    """Over all ordered pairs, including a mask with itself (V-statistic)."""
+    ged_squared_distinct: float
+    """Over distinct pairs (U-statistic); nan with one sample or one reader."""
+    samples_diversity: float
+    """The mean distance between two of the model's masks."""
+    readers_diversity: float
+    """The mean distance between two readers."""
+    num_samples: int
+    num_readers: int
+
+
+@dataclass(frozen=True)
+class StapleComparison:
+    """How much STAPLE and the majority vote differ, and the model's Dice with either."""
+
+    staple_voxels_different: int = 0
+    staple_dice_vote: float = np.nan
+    model_dice_staple: float = np.nan
+    model_dice_vote: float = np.nan
+
+
+class DistributionScores(NamedTuple):
+    """Columns of the table `distributions`, and the `count_bins` of the band."""
+
+    row: Row
+    bins: FloatArray
+
+
+def score_distribution(
+    probability: FloatArray | None,
+    masks: BoolArray,
+    *,
+    readers: ReaderBits,
+    reader_indices: Sequence[int],
+    coverage: BoolArray,
+    spacing_mm: Sequence[float],
+) -> DistributionScores:
+    """Return the calibration and the energy distance of one structure.
+
+    Args:
+        probability: The model's, (z, y, x); None if only its mask was kept.
+        masks: The masks that the model sampled, or its only one: (masks, z, y, x).
+        readers: The readers' masks, (z, y, x).
+        reader_indices: The readers who segmented it, from 0.
+        coverage: The voxels to score, (z, y, x).
+        spacing_mm: The voxels' spacing along z, y, x.
     """
+    band_probability: FloatArray = np.empty(0)
+    band_share: FloatArray = np.empty(0)
+    if probability is not None:
+        band = band_around(readers, coverage, spacing_mm)
+        band_probability = probability[band.window][band.mask]
+        band_share = share_of_readers(readers[band.window], len(reader_indices))[band.mask]
+
+    window = tight_box(*masks, readers > 0)
+    is_covered = coverage[window]
+    model_voxels = np.stack([mask[window][is_covered] for mask in masks])
+    covered_bits = readers[window][is_covered]
+    reader_voxels = np.stack([(covered_bits >> index & 1) > 0 for index in reader_indices])
+    row: Row = {
+        **dataclasses.asdict(measure_calibration(band_probability, band_share)),
+        **dataclasses.asdict(energy_distance(model_voxels, reader_voxels)),
+        "band_mm": BAND_MM,
+    }
+    return DistributionScores(row, count_bins(band_probability, band_share))
+
+
+def band_around(readers: ReaderBits, coverage: BoolArray, spacing_mm: Sequence[float]) -> Band:
+    """Return the covered voxels inside any reader's mask, or within `BAND_MM` of one."""
     union = readers > 0
     window = tight_box(union, margin=int(np.ceil(BAND_MM / min(spacing_mm))))
     if not union.any():
-        return window, np.zeros(union[window].shape, bool)
-    near = distance_transform_edt(~union[window], sampling=spacing_mm) <= BAND_MM + 1e-6
-    return window, near & coverage[window]
+        return Band(window, np.zeros(union[window].shape, bool))
+    distances_mm = distance_transform_edt(~union[window], sampling=spacing_mm)
+    return Band(window, (distances_mm <= BAND_MM + _ROUNDING_MM) & coverage[window])
 
 
-def calibration_measures(probability, share) -> dict:
-    """Return num_band_voxels, brier_band and bias_band for voxels: float (n,) each.
+def measure_calibration(probability: ArrayLike, share: ArrayLike) -> BandCalibration:
+    """Compare voxels' probabilities with the fractions of readers who included them."""
+    errors = np.asarray(probability, float) - np.asarray(share, float)
+    if not errors.size:
+        return BandCalibration(0, np.nan, np.nan)
+    return BandCalibration(errors.size, float((errors**2).mean()), float(errors.mean()))
 
-    The mean squared and mean signed difference between probability and fraction of readers; nan
-    without voxels.
+
+def count_bins(probability: FloatArray, share: FloatArray) -> FloatArray:
+    """Sort voxels into bins of probability. A bin includes its lower limit, and the last one 1.
+
+    Returns:
+        (NUM_BINS, 3): the number of voxels, their summed probability, and their summed fraction
+        of readers. Those of several samples can be added.
     """
-    apart, brier, bias = np.asarray(probability, float) - np.asarray(share, float), np.nan, np.nan
-    if apart.size:
-        brier, bias = float((apart**2).mean()), float(apart.mean())
-    return {"num_band_voxels": apart.size, "brier_band": brier, "bias_band": bias}
+    bins = np.minimum((probability.astype(float) * NUM_BINS).astype(int), NUM_BINS - 1)
+    sums = [np.bincount(bins, weights, NUM_BINS) for weights in (None, probability, share)]
+    return np.stack(sums, axis=1, dtype=float)
 
 
-def count_bins(probability, share) -> np.ndarray:
-    """Return number of voxels, summed probability and summed fraction by bin: (NUM_BINS, 3).
-
-    Bins of probability include their lower limit; the last one also includes 1.
-    """
-    bins = np.minimum((np.asarray(probability, float) * NUM_BINS).astype(int), NUM_BINS - 1)
-    weights = (None, probability, share)
-    return np.stack([np.bincount(bins, w, minlength=NUM_BINS) for w in weights], axis=1)
-
-
-def mean_distances(masks, others) -> np.ndarray:
-    """Return 1 - IoU of masks (m, voxels) with others (n, voxels): (m, n); 0 if both are empty."""
-    both, union = (
-        np.array([[np.count_nonzero(join(a, b)) for b in others] for a in masks], float)
-        for join in (np.logical_and, np.logical_or)
-    )
-    return 1.0 - np.divide(both, union, out=np.ones_like(both), where=union > 0)
+def bin_rows(bins: FloatArray) -> list[Row]:
+    """Return the rows of the table `calibration` for summed `count_bins`, without the run."""
+    return [
+        {
+            "bin": number,
+            "bin_low": number / NUM_BINS,
+            "bin_high": (number + 1) / NUM_BINS,
+            "num_voxels": int(count),
+            "mean_probability": summed_probability / count if count else np.nan,
+            "mean_share": summed_share / count if count else np.nan,
+        }
+        for number, (count, summed_probability, summed_share) in enumerate(bins)
+    ]
 
 
-def energy_distance(samples, readers) -> dict:
-    """Return the squared generalised energy distance between a model's masks and its readers'.
-
-    2 E[d(S, Y)] - E[d(S, S')] - E[d(Y, Y')] with d = 1 - IoU, where IoU is 1 if both are empty.
-    Both arguments are bool (masks, voxels), with at least one mask.
-
-    ged_squared is over all ordered pairs, including a mask with itself (V-statistic), and
-    ged_squared_distinct over distinct pairs (U-statistic; nan with one sample or reader);
-    samples_diversity and readers_diversity are E[d] over distinct pairs.
+def energy_distance(samples: BoolArray, readers: BoolArray) -> EnergyDistance:
+    """Return 2 E[d(S, Y)] - E[d(S, S')] - E[d(Y, Y')], with d = 1 - IoU.
 
     Source: Kohl 2018, arXiv 1806.05034, equation 2 and its code (V-statistic); Szekely 2013.
+
+    Args:
+        samples: The model's masks S, at least one: (masks, voxels).
+        readers: The readers' masks Y, likewise.
     """
-    across = mean_distances(samples, readers).mean()
-    within = [mean_distances(masks, masks) for masks in (samples, readers)]
-    every = sum(distances.mean() for distances in within)
-    distinct = [float(d.sum() / (len(d) * (len(d) - 1))) if len(d) > 1 else np.nan for d in within]
-    return {
-        "ged_squared": float(2 * across - every),
-        "ged_squared_distinct": float(2 * across - sum(distinct)),
-        "samples_diversity": distinct[0],
-        "readers_diversity": distinct[1],
-        "num_samples": len(samples),
-        "num_readers": len(readers),
-    }
+    across = iou_distances(samples, readers).mean()
+    within_samples = iou_distances(samples, samples)
+    within_readers = iou_distances(readers, readers)
+    samples_diversity = _mean_of_distinct_pairs(within_samples)
+    readers_diversity = _mean_of_distinct_pairs(within_readers)
+    return EnergyDistance(
+        ged_squared=float(2 * across - (within_samples.mean() + within_readers.mean())),
+        ged_squared_distinct=float(2 * across - (samples_diversity + readers_diversity)),
+        samples_diversity=samples_diversity,
+        readers_diversity=readers_diversity,
+        num_samples=len(samples),
+        num_readers=len(readers),
+    )
 
 
-def compare_staple(model, readers, *, num_readers: int, staple, coverage) -> dict:
-    """Return how much STAPLE and the majority vote differ, and the model's Dice with either.
+def iou_distances(masks: BoolArray, others: BoolArray) -> FloatArray:
+    """Return 1 - IoU of masks (m, voxels) with others (n, voxels): (m, n); 0 if both are empty."""
+    distances = np.zeros((len(masks), len(others)))
+    for row, column in np.ndindex(distances.shape):
+        if union := np.count_nonzero(masks[row] | others[column]):
+            distances[row, column] = 1.0 - np.count_nonzero(masks[row] & others[column]) / union
+    return distances
 
-    All arrays are (z, y, x): model and coverage bool, readers uint8, staple STAPLE's probability,
-    or None for samples without.
+
+def compare_staple(
+    model: BoolArray,
+    readers: ReaderBits,
+    *,
+    num_readers: int,
+    staple: FloatArray | None,
+    coverage: BoolArray,
+) -> StapleComparison:
+    """Compare the model's mask, the majority vote and STAPLE within the covered voxels.
+
+    All arrays are (z, y, x). `staple` is STAPLE's probability, or None for a sample without.
     """
     if staple is None:
-        return {"staple_voxels_different": 0}
-    window = tight_box(model, readers > 0, np.asarray(staple) >= STAPLE_THRESHOLD)
-    known = coverage[window]
-    vote = level_mask(readers[window], num_readers, MAJORITY_LEVEL) & known
-    label = (np.asarray(staple[window], np.float32) >= STAPLE_THRESHOLD) & known
-    answer = model[window] & known
-    return {
-        "staple_dice_vote": dice(label, vote),
-        "staple_voxels_different": int(np.count_nonzero(label != vote)),
-        "model_dice_staple": dice(answer, label),
-        "model_dice_vote": dice(answer, vote),
-    }
+        return StapleComparison()
+    window = tight_box(model, readers > 0, staple >= STAPLE_THRESHOLD)
+    is_covered = coverage[window]
+    vote_mask = level_mask(readers[window], num_readers, MAJORITY_LEVEL) & is_covered
+    staple_mask = (staple[window].astype(np.float32) >= STAPLE_THRESHOLD) & is_covered
+    model_mask = model[window] & is_covered
+    return StapleComparison(
+        staple_voxels_different=int(np.count_nonzero(staple_mask != vote_mask)),
+        staple_dice_vote=dice(staple_mask, vote_mask),
+        model_dice_staple=dice(model_mask, staple_mask),
+        model_dice_vote=dice(model_mask, vote_mask),
+    )
 
 
-def score_distribution(probability, masks, *, readers, numbers, coverage, spacing_mm):
-    """Return an outline's calibration and energy distance, and `count_bins` of its band.
-
-    All arrays are (z, y, x): probability float32, or None if only masks were kept, readers uint8,
-    coverage bool. `numbers` are the readers', from 0. `masks` are the model's samples, or its
-    single thresholded mask: bool (s, z, y, x).
-    """
-    likely = share = np.empty(0)
-    if probability is not None:
-        window, band = band_around(readers, coverage, spacing_mm)
-        share = share_of_readers(readers[window], len(numbers))[band]
-        likely = probability[window][band]
-    box = tight_box(*masks, readers > 0)
-    inside = coverage[box]
-    drawn = np.stack([mask[box][inside] for mask in masks])
-    marked = np.stack([(readers[box][inside] >> k & 1) > 0 for k in numbers])
-    measures = calibration_measures(likely, share) | energy_distance(drawn, marked)
-    return measures | {"band_mm": BAND_MM}, count_bins(likely, share)
-
-
-def bin_rows(bins) -> list:
-    """Return the rows of the table `calibration` from summed `count_bins`; 0 for no nodules."""
-    bins = np.zeros((NUM_BINS, 3)) + bins
-    return [
-        {"bin": k, "bin_low": k / NUM_BINS, "bin_high": (k + 1) / NUM_BINS,
-         "num_voxels": int(count), "mean_probability": probability / count if count else np.nan,
-         "mean_share": share / count if count else np.nan}
-        for k, (count, probability, share) in enumerate(bins)
-    ]  # fmt: skip
+def _mean_of_distinct_pairs(distances: FloatArray) -> float:
+    """Return the mean of a square matrix without its diagonal, which is 0."""
+    num_masks = len(distances)
+    if num_masks < 2:
+        return np.nan
+    return float(distances.sum() / (num_masks * (num_masks - 1)))

@@ -1,141 +1,223 @@
 """The fifth-reader test: does the model agree with the readers as well as they do with each other?
 
-It shows agreement with readers who saw each other's marks, not superiority. Endpoints, margin and
-groups: config/analysis_plan.yaml.
+It shows agreement with readers who saw each other's contours, not superiority. Endpoints, margins
+and groups are those of config/analysis_plan.yaml.
 """
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
-from quorum.core.bootstrap import bootstrap_mean, weights_of
+from quorum.cohort.split import TEST_PART
+from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.run_files import ENSEMBLE
-from quorum.evaluation.analysis_plan import TEST
-from quorum.evaluation.comparison import NO_CLAIM, average_seeds, beside_readers, central, whole
+from quorum.core.tables import Row
+from quorum.evaluation.analysis_plan import AnalysisPlan, EndpointName, FrozenPlan
+from quorum.evaluation.comparison import (
+    NO_CLAIM,
+    MeasureKey,
+    against_single_readers,
+    average_seeds,
+    central_clicks,
+    pair_with_readers,
+    untruncated,
+)
+from quorum.evaluation.scores import MODEL
 
-VOLUME_SHARE = "volume_share"
-# By endpoint: the column of the scores, the references, and the plan's margin.
-ENDPOINTS = {
-    "others": ("dice", "others", "margin_dice"),
-    "readers": ("dice", "readers", "margin_dice"),
-    "volume": (VOLUME_SHARE, "others", "margin_volume"),
+_VOLUME_SHARE = "volume_share"
+_ENDPOINTS: dict[EndpointName, MeasureKey] = {
+    "others": MeasureKey("dice", "others"),
+    "readers": MeasureKey("dice", "readers"),
+    "volume": MeasureKey(_VOLUME_SHARE, "others"),
 }
 
 
-def endpoint_values(scores: pd.DataFrame, plan: dict) -> dict:
-    """Return model and reader by endpoint, run and nodule, for one experiment and part.
+@dataclass(frozen=True)
+class EndpointResult:
+    """Model and reader by one endpoint, on the untruncated nodules with enough readers."""
 
-    Each value is a table with model, reader and value (the model's advantage). Nodules with too few
-    readers are left out, truncated ones are included.
-    """
-    rows = central(scores)
-    volume, error = (rows[name].astype(float) for name in ("volume_mm3", "volume_error_mm3"))
-    # Of the mean of both volumes: then no model gains by outlining too little rather than too much.
-    rows = rows.assign(**{VOLUME_SHARE: error.abs() / (volume - error / 2)})
-    readers = rows[rows["reference"].str.fullmatch(r"reader\d+") & (rows["subject"] == "model")]
-    count = readers.groupby("sample_id")["reference"].nunique()
-    enough = count.index[count >= plan["nodules"]["num_readers"]]
-    found = beside_readers(rows[rows["sample_id"].isin(enough)], ("dice", VOLUME_SHARE))
-    values = {}
-    for name, (measure, group, _) in ENDPOINTS.items():
-        if (both := found.get((measure, group))) is not None:
-            sign = -1 if measure == VOLUME_SHARE else 1  # an error is better if it is smaller
-            values[name] = both.assign(value=sign * both["difference"])
-    return values
+    endpoint: EndpointName
+    model: float
+    reader: float
+    advantage: CohortEstimate
+    """By how much the model is better than a reader."""
+    advantage_by_seed: pd.Series
+    margin: float
+    p_non_inferior: float
+    num_truncated: int
+    num_too_few_readers: int
+
+    @property
+    def is_above_margin(self) -> bool | None:
+        """Whether the whole interval lies above minus the margin; None without an interval."""
+        if np.isnan(self.advantage.low):
+            return None
+        return self.advantage.low > -self.margin
+
+    def as_row(self) -> Row:
+        """Return its columns of the table `fifth_reader`."""
+        return self.advantage.as_row() | {
+            "endpoint": self.endpoint,
+            "model": self.model,
+            "reader": self.reader,
+            "difference": self.advantage.value,
+            "seed_smallest": self.advantage_by_seed.min(),
+            "seed_largest": self.advantage_by_seed.max(),
+            "margin": self.margin,
+            "p_non_inferior": self.p_non_inferior,
+            "is_above_margin": self.is_above_margin,
+            "num_truncated": self.num_truncated,
+            "num_too_few_readers": self.num_too_few_readers,
+        }
 
 
-def non_inferiority_p(values, patients, *, margin: float, resamples: int, seed: int) -> float:
-    """Return the one-sided p value for a mean difference at or below -margin.
+@dataclass(frozen=True)
+class Trial:
+    """The circumstances of one experiment's test, which decide whether it gets a verdict."""
 
-    This is the fraction of resampled means at or below it, from the same resamples as the interval,
-    so it is below 0.025 if the interval's lower end is above -margin (to within two resamples). nan
+    data_kind: str
+    part: str
+    """`test` or `cross_validation`."""
+    num_seeds: int
+    """The number of seeds that the experiment was trained with."""
+    accesses: pd.DataFrame
+    """The experiment's rows of the table `looks`."""
+    frozen: FrozenPlan
+
+    def no_verdict_reason(self, num_patients: int) -> str | None:
+        """Return why an endpoint with this many patients gets no verdict; None if it gets one."""
+        plan = self.frozen.plan
+        if self.data_kind in NO_CLAIM:
+            return NO_CLAIM[self.data_kind]
+        if self.part != TEST_PART:
+            return "cross-validation: the plan requires the locked test set"
+        if reason := self._improper_access():
+            return reason
+        if self.num_seeds < plan.min_seeds:
+            return f"trained with {self.num_seeds} seeds, the plan requires {plan.min_seeds}"
+        if num_patients < plan.min_patients:
+            return f"{num_patients} patients, the plan requires {plan.min_patients}"
+        return None
+
+    def judge(self, results: Sequence[EndpointResult]) -> Row:
+        """Return the verdict on all endpoints together, as columns of the table `fifth_reader`."""
+        reasons = [self.no_verdict_reason(result.advantage.num_patients) for result in results]
+        if len(results) < len(_ENDPOINTS):
+            reasons.append("one of the endpoints has no value")
+        reason = next(filter(None, reasons), None)
+        if reason:
+            verdict = "none"
+        elif all(result.is_above_margin for result in results):
+            verdict = "not_inferior"
+        else:
+            verdict = "not_shown"
+        has_access = self.part == TEST_PART and len(self.accesses) > 0
+        return {
+            "verdict": verdict,
+            "no_verdict_reason": reason,
+            "look": int(self.accesses["look"].iloc[-1]) if has_access else None,
+            "plan_sha256": self.frozen.plan_sha256,
+        }
+
+    def _improper_access(self) -> str | None:
+        if self.accesses.empty:
+            return "the use of the test set was not logged"
+        if (self.accesses["plan_sha256"] != self.frozen.plan_sha256).any():
+            return "the test set was used under a plan other than the frozen one"
+        if (self.accesses["time_utc"] < self.accesses["frozen_utc"]).any():
+            return "the test set was used before the plan was frozen"
+        latest = self.accesses.iloc[-1]
+        if latest["is_exploratory"]:
+            return (
+                f"exploratory: this is access {latest['look']} to the test set, and the plan "
+                f"gives the verdict to the first, by {self.frozen.plan.network}"
+            )
+        return None
+
+
+@dataclass(frozen=True)
+class AveragingGain:
+    """A reader's Dice with the `majority` of the others, and with a single one in a `pair`."""
+
+    majority: float
+    pair: float
+
+    @property
+    def gain(self) -> float:
+        """What averaging readers gives."""
+        return self.majority - self.pair
+
+
+def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[EndpointResult]:
+    """Return the endpoints of one experiment's table `scores`, except those that no nodule has."""
+    num_nodules = scores["sample_id"].nunique()
+    num_truncated = num_nodules - untruncated(scores)["sample_id"].nunique()
+    paired = _pair_nodules(scores, plan.nodules.num_readers)
+    results = []
+    for endpoint, key in _ENDPOINTS.items():
+        if key not in paired or (runs := untruncated(paired[key])).empty:
+            continue
+        is_error = key.measure == _VOLUME_SHARE
+        margin = plan.margin_volume if is_error else plan.margin_dice
+        runs = runs.assign(advantage=-runs["difference"] if is_error else runs["difference"])
+        nodules = average_seeds(runs, ("advantage", "model", "reader"))
+        advantage = plan.bootstrap.mean(nodules["advantage"], nodules["patient_id"])
+        p_value = non_inferiority_p(
+            nodules["advantage"], nodules["patient_id"], margin, plan.bootstrap
+        )
+        results.append(
+            EndpointResult(
+                endpoint=endpoint,
+                model=nodules["model"].mean(),
+                reader=nodules["reader"].mean(),
+                advantage=advantage,
+                advantage_by_seed=runs[runs["seed"] != ENSEMBLE].groupby("seed")["advantage"].mean(),
+                margin=margin,
+                p_non_inferior=p_value,
+                num_truncated=num_truncated,
+                num_too_few_readers=num_nodules - num_truncated - advantage.num_nodules,
+            )
+        )
+    return results
+
+
+def non_inferiority_p(
+    advantages: ArrayLike, patients: ArrayLike, margin: float, bootstrap: Bootstrap
+) -> float:
+    """Return the one-sided p value for a mean at or below minus the margin.
+
+    It is the fraction of resampled means at or below that, from the same resamples as the interval.
+    So it is below 0.025 if the interval's lower end is above it (to within two resamples), and nan
     if there is no interval.
     """
-    weights = weights_of(patients, resamples=resamples, seed=seed)[1:]
-    means = weights @ np.asarray(values, float) / weights.sum(1)
-    return (1 + (means <= -margin).sum()) / (resamples + 1) if len(means) else np.nan
+    weights = bootstrap.weights(patients)[1:]
+    if not len(weights):
+        return np.nan
+    means = weights @ np.asarray(advantages, float) / weights.sum(1)
+    return float((1 + (means <= -margin).sum()) / (bootstrap.resamples + 1))
 
 
-def endpoint_rows(scores: pd.DataFrame, *, part: str, plan: dict) -> list:
-    """Return the rows of `fifth_reader` for one experiment and part, without verdict.
-
-    Empty if no nodule has an endpoint.
-    """
-    rows, num_nodules = [], scores["sample_id"].nunique()
-    chance = {"resamples": plan["resamples"], "seed": plan["seed"]}
-    truncated = scores.loc[scores["is_truncated"].astype(bool), "sample_id"].nunique()
-    for endpoint, frame in endpoint_values(scores, plan).items():
-        frame = whole(frame)
-        nodules = average_seeds(frame, ("value", "model", "reader"))
-        if nodules.empty:
-            continue
-        found = bootstrap_mean(nodules["value"], nodules["patient_id"], **chance)
-        seeds = frame[frame["seed"] != ENSEMBLE].groupby("seed")["value"].mean()
-        margin = plan[ENDPOINTS[endpoint][-1]]
-        p = non_inferiority_p(nodules["value"], nodules["patient_id"], margin=margin, **chance)
-        rows.append({
-            **scores[["experiment", "data_kind"]].iloc[0], "part": part, "endpoint": endpoint,
-            **found, "num_truncated": truncated,
-            "num_too_few_readers": num_nodules - truncated - found["num_nodules"],
-            "model": nodules["model"].mean(), "reader": nodules["reader"].mean(),
-            "difference": found["value"],
-            "seed_smallest": seeds.min(), "seed_largest": seeds.max(),
-            "margin": margin, "p_non_inferior": p,
-            "is_above_margin": found["low"] > -margin if np.isfinite(found["low"]) else None,
-            "num_resamples": plan["resamples"],
-        })  # fmt: skip
-    return rows
-
-
-def no_verdict_reason(row: dict, plan: dict, looks: pd.DataFrame, frozen: dict) -> str | None:
-    """Return why a row of the test gets no verdict, or None if it gets one.
-
-    `row` is one of `endpoint_rows` with num_seeds, `looks` are the logged uses of the test set for
-    this experiment, and `frozen` comes from `read_frozen_plan`.
-    """
-    if row["data_kind"] in NO_CLAIM:
-        return NO_CLAIM[row["data_kind"]]
-    if row["part"] != TEST:
-        return "cross-validation: the plan requires the locked test set"
-    if looks.empty:
-        return "the use of the test set was not logged"
-    if (looks["plan_sha256"] != frozen["plan_sha256"]).any():
-        return "the test set was used under a plan other than the frozen one"
-    if (looks["time_utc"] < looks["frozen_utc"]).any():
-        return "the test set was used before the plan was frozen"
-    if looks["is_exploratory"].iloc[-1]:
-        return (
-            f"exploratory: this is look {looks['look'].iloc[-1]} at the test set, and the plan "
-            f"gives the verdict to the first, at {plan['network']}"
-        )
-    if row["num_seeds"] < plan["min_seeds"]:
-        return f"trained with {row['num_seeds']} seeds, the plan requires {plan['min_seeds']}"
-    if row["num_patients"] < plan["min_patients"]:
-        return f"{row['num_patients']} patients, the plan requires {plan['min_patients']}"
-    return None
-
-
-def judge(rows: list, plan: dict, looks: pd.DataFrame, frozen: dict) -> list:
-    """Return one experiment's and part's rows with a common verdict for all endpoints."""
-    reasons = [no_verdict_reason(row, plan, looks, frozen) for row in rows]
-    reason = next((text for text in reasons if text), None)
-    if reason is None and {row["endpoint"] for row in rows} != set(ENDPOINTS):
-        reason = "one of the endpoints has no value"
-    passes = all(row["is_above_margin"] for row in rows)
-    verdict = "none" if reason else "not_inferior" if passes else "not_shown"
-    shared = {"verdict": verdict, "no_verdict_reason": reason, "look": None}
-    if len(looks) and rows and rows[0]["part"] == TEST:
-        shared["look"] = int(looks["look"].iloc[-1])
-    return [{**row, **shared, "plan_sha256": frozen["plan_sha256"]} for row in rows]
-
-
-def averaging_gain(rows: list) -> dict | None:
-    """Return what averaging readers gives, from one experiment's and part's rows, as dicts.
-
-    That is how much better a reader agrees with the majority of the others (`majority`) than with a
-    single one (`pair`); None if one of the two is missing.
-    """
-    found = {row["endpoint"]: row["reader"] for row in rows}
-    majority, pair = found.get("others"), found.get("readers")
-    if majority is None or pair is None:
+def averaging_gain(rows: Iterable[Mapping[str, Any]]) -> AveragingGain | None:
+    """Return the gain in one experiment's and part's rows of `fifth_reader`, if both are there."""
+    reader_dice = {row["endpoint"]: row["reader"] for row in rows}
+    if reader_dice.get("others") is None or reader_dice.get("readers") is None:
         return None
-    return {"majority": majority, "pair": pair, "gain": majority - pair}
+    return AveragingGain(majority=reader_dice["others"], pair=reader_dice["readers"])
+
+
+def _pair_nodules(scores: pd.DataFrame, min_readers: int) -> dict[MeasureKey, pd.DataFrame]:
+    """Return `pair_with_readers` of Dice and of the volume's error, where readers are enough."""
+    rows = central_clicks(scores)
+    errors_mm3 = rows["volume_error_mm3"].astype(float)
+    # Of the mean of both volumes: then no model gains by segmenting too little rather than too much.
+    means_mm3 = rows["volume_mm3"].astype(float) - errors_mm3 / 2
+    rows = rows.assign(**{_VOLUME_SHARE: errors_mm3.abs() / means_mm3})
+
+    model_rows = against_single_readers(rows[rows["subject"] == MODEL])
+    num_readers = model_rows.groupby("sample_id")["reference"].nunique()
+    included = num_readers.index[num_readers >= min_readers]
+    return pair_with_readers(rows[rows["sample_id"].isin(included)], ("dice", _VOLUME_SHARE))

@@ -1,77 +1,127 @@
 """Apply published guidelines for lung nodules, which are data in config/published, to findings."""
 
-import numpy as np
+import math
+from dataclasses import dataclass
 
 from quorum.core.errors import InputError
 from quorum.datasets.lidc.ratings import TEXTURES
-from quorum.evaluation.published_rows import PUBLISHED, read_file
+from quorum.evaluation.published_rows import (
+    PUBLISHED,
+    Guideline,
+    GuidelineConditions,
+    GuidelineRule,
+    SizeRange,
+)
 
 GUIDELINES = ("lung_rads", "fleischner")
-WORDS = {
+"""The names of their files, and of their columns in the table of findings."""
+
+SIZE_LABELS = {
     "diameter_mm": "diameter",
     "whole_mm": "rounded diameter",
     "solid_diameter_mm": "solid part",
 }
+"""What the sizes in a rule's conditions are called."""
 
 
-def read_guidelines() -> dict:
-    """Return the guidelines by name, checked against their schema."""
-    return {name: read_file(PUBLISHED / f"{name}.yaml") for name in GUIDELINES}
+@dataclass(frozen=True)
+class Recommendation:
+    """What a guideline says about a nodule."""
+
+    answer: str
+    """The category or recommendation."""
+    rule: str
+    """The guideline's name, the conditions that led to the answer, and its advice."""
 
 
-def add_guidelines(rows: list, guidelines: dict, num_findings: int):
-    """Add each guideline's answer and rule to the rows of `scan_findings`.
+def read_guidelines() -> dict[str, Guideline]:
+    """Return all `GUIDELINES` by name."""
+    return {name: Guideline.read(PUBLISHED / f"{name}.yaml") for name in GUIDELINES}
 
-    Without a rating of its texture, a nodule gets every answer that some texture would give it. The
-    scan can have more findings than these.
+
+def apply_guideline(
+    guideline: Guideline,
+    *,
+    diameter_mm: float,
+    solid_diameter_mm: float,
+    texture: str | None,
+    is_single: bool,
+) -> Recommendation:
+    """Return what a guideline says about a nodule.
+
+    Args:
+        guideline: From `read_guidelines`.
+        diameter_mm: The mean of the nodule's long and short axis.
+        solid_diameter_mm: The same of its solid part.
+        texture: `solid`, `part-solid` or `ground glass`. Without one, the nodule gets every answer
+            that some texture would give it.
+        is_single: Whether it is the scan's only finding.
+
+    Raises:
+        InputError: If no rule fits.
     """
-    for row in rows:
-        textures = [row["texture"]] if row["texture"] else [name for _, name in TEXTURES]
-        for name, guideline in guidelines.items():
-            rules = {}
-            for texture in textures:
-                answer, rule = apply_guideline(guideline, facts_of(row, texture, num_findings))
-                rules.setdefault(answer, rule)
-            row[name] = " or ".join(sorted(rules))
-            row[f"{name}_rule"] = "; or ".join(rules[answer] for answer in sorted(rules))
+    textures = [texture] if texture else [name for _, name in TEXTURES]
+    rules_by_answer: dict[str, str] = {}
+    for name in textures:
+        nodule = _Nodule(diameter_mm, solid_diameter_mm, name, is_single)
+        rule = _first_matching_rule(guideline, nodule)
+        rules_by_answer.setdefault(rule.answer, _describe_rule(guideline, rule))
+    answers = sorted(rules_by_answer)
+    rules = [rules_by_answer[answer] for answer in answers]
+    return Recommendation(answer=" or ".join(answers), rule="; or ".join(rules))
 
 
-def facts_of(row: dict, texture: str, num_findings: int) -> dict:
-    """Return what the rules ask about a finding."""
-    return {
+@dataclass(frozen=True)
+class _Nodule:
+    diameter_mm: float
+    solid_diameter_mm: float
+    texture: str
+    is_single: bool
+
+    def meets(self, when: GuidelineConditions) -> bool:
         # Lung-RADS compares diameters with one decimal, the Fleischner Society whole millimetres
         # (Bankier 2017, doi 10.1148/radiol.2017162894).
-        "diameter_mm": round(row["diameter_mm"], 1),
-        "whole_mm": int(np.floor(row["diameter_mm"] + 0.5)),
-        "solid_diameter_mm": round(row["solid_diameter_mm"], 1),
-        "texture": texture,
-        "is_single": num_findings == 1,
-    }
+        return (
+            when.texture in (None, self.texture)
+            and when.is_single in (None, self.is_single)
+            and _is_within(round(self.diameter_mm, 1), when.diameter_mm)
+            and _is_within(math.floor(self.diameter_mm + 0.5), when.whole_mm)
+            and _is_within(round(self.solid_diameter_mm, 1), when.solid_diameter_mm)
+        )
 
 
-def apply_guideline(guideline: dict, facts: dict) -> tuple[str, str]:
-    """Return the first rule that fits: its answer, and its conditions and advice in words."""
-    for rule in guideline["rows"]:
-        if all(
-            one[0] <= facts[name] < one[1] if isinstance(one, list) else one == facts[name]
-            for name, one in rule["when"].items()
-        ):
-            about = ", ".join(in_words(name, value) for name, value in rule["when"].items())
-            advice = f"; then {rule['advice']}" if "advice" in rule else ""
-            return rule["answer"], f"{guideline['name']} {guideline['version']}: {about}{advice}"
+def _is_within(size_mm: float, sizes: SizeRange | None) -> bool:
+    return sizes is None or sizes[0] <= size_mm < sizes[1]
+
+
+def _first_matching_rule(guideline: Guideline, nodule: _Nodule) -> GuidelineRule:
+    for rule in guideline.rows:
+        if nodule.meets(rule.when):
+            return rule
     raise InputError(
-        f"{guideline['name']} {guideline['version']} has no rule for {facts}",
+        f"{guideline.name} {guideline.version} has no rule for {vars(nodule)}",
         "rules for every nodule",
         "complete its file in config/published",
     )
 
 
-def in_words(name: str, wanted) -> str:
-    """Return a condition in words."""
-    if name == "is_single":
-        return "the only finding" if wanted else "one of several findings"
-    if not isinstance(wanted, list):
-        return str(wanted)
-    low, high = wanted
-    size = f"below {high:g} mm" if not low else f"from {low:g} mm"
-    return f"{WORDS[name]} {size}" + (f" to below {high:g} mm" if low and high < np.inf else "")
+def _describe_rule(guideline: Guideline, rule: GuidelineRule) -> str:
+    conditions: list[str] = []
+    if rule.when.texture is not None:
+        conditions.append(rule.when.texture)
+    if rule.when.is_single is not None:
+        conditions.append("the only finding" if rule.when.is_single else "one of several findings")
+    for name, label in SIZE_LABELS.items():
+        if sizes := getattr(rule.when, name):
+            conditions.append(f"{label} {_describe_range(sizes)}")
+    advice = f"; then {rule.advice}" if rule.advice else ""
+    return f"{guideline.name} {guideline.version}: {', '.join(conditions)}{advice}"
+
+
+def _describe_range(sizes: SizeRange) -> str:
+    from_mm, below_mm = sizes
+    if from_mm == 0:
+        return f"below {below_mm:g} mm"
+    if below_mm == math.inf:
+        return f"from {from_mm:g} mm"
+    return f"from {from_mm:g} mm to below {below_mm:g} mm"

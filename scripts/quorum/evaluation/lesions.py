@@ -1,56 +1,110 @@
-"""Score findings by lesion: found or not, how well outlined, and both in one number."""
+"""Score findings by lesion: found or not, how well segmented, and both in one number."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 from scipy import ndimage
 from scipy.optimize import linear_sum_assignment
 
+from quorum.config.types import Consensus
+from quorum.core.arrays import BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.evaluation.scores import HIT_IOU
 from quorum.samples.consensus import consensus_mask
+from quorum.samples.series_masks import SeriesMask
 from quorum.samples.user_masks import TOUCHING
 
 
-def score_lesions(findings: list, bits, num_readers: int, consensus="majority") -> dict:
-    """Return the table lesion_summary's counts and scores of one series.
+@dataclass(frozen=True)
+class LesionSummary:
+    """The counts and scores of one series, as in the table `lesion_summary`."""
+
+    num_findings: int
+    num_not_counted: int
+    num_lesions: int
+    num_found: int
+    num_false: int
+    dice_of_hits: float | None
+    panoptic_quality: float
+
+
+def score_lesions(
+    findings: Sequence[SeriesMask],
+    readers: ReaderBits,
+    num_readers: int,
+    consensus: Consensus = "majority",
+) -> LesionSummary:
+    """Match a series' findings with its lesions.
 
     Only lesions that at least half of the readers marked are to be found. Findings that overlap
-    others don't count. A finding and a lesion belong together if their IoU is at least 0.1, one to
-    one, with the largest sum of IoU.
-    The findings are SeriesMasks with one component each, `bits` from `read_readers`.
+    only other lesions don't count. A finding and a lesion belong together if their IoU is at least
+    0.1, one to one, with the largest sum of IoU.
+
+    Source of the panoptic quality: Kirillov 2019, doi 10.1109/CVPR.2019.00963.
+
+    Args:
+        findings: One component each, on the grid of `readers`.
+        readers: The readers' masks of the series, (z, y, x).
+        num_readers: How many readers read it.
+        consensus: How their masks of a lesion are combined.
     """
-    truth, is_wanted = consensus_lesions(bits, num_readers, consensus)
-    sizes = np.bincount(truth.ravel(), minlength=len(is_wanted) + 1)[1:]
-    overlaps, own = np.zeros((len(findings), len(sizes))), np.zeros((len(findings), 1))
-    for row, finding in enumerate(findings):
-        box = [slice(a, a + n) for a, n in zip(finding.start, finding.mask.shape, strict=True)]
-        inside = truth[tuple(box)][finding.mask]
-        overlaps[row] = np.bincount(inside, minlength=len(sizes) + 1)[1:]
-        own[row] = len(inside)
-    is_counted = ~(overlaps[:, ~is_wanted] > 0).any(1) | (overlaps[:, is_wanted] > 0).any(1)
-    overlaps, own = overlaps[is_counted][:, is_wanted], own[is_counted]
-    iou = overlaps / np.maximum(own + sizes[is_wanted] - overlaps, 1)
-    hits = iou[linear_sum_assignment(iou, maximize=True)]
-    hits = hits[hits >= HIT_IOU]
-    num_false, num_missed = len(iou) - len(hits), int(is_wanted.sum()) - len(hits)
-    total = len(hits) + num_false / 2 + num_missed / 2
-    return {
-        "num_findings": len(findings), "num_not_counted": int((~is_counted).sum()),
-        "num_lesions": int(is_wanted.sum()), "num_found": len(hits), "num_false": num_false,
-        "dice_of_hits": float(np.mean(2 * hits / (1 + hits))) if len(hits) else None,
-        # Kirillov 2019, doi 10.1109/CVPR.2019.00963
-        "panoptic_quality": float(hits.sum() / total) if total else float("nan"),
-    }  # fmt: skip
+    labels, is_required = _consensus_lesions(readers, num_readers, consensus)
+    overlaps = _count_overlaps(findings, labels, len(is_required))
+    touches_required = overlaps[:, is_required].any(axis=1)
+    touches_doubtful = overlaps[:, ~is_required].any(axis=1)
+    is_counted = touches_required | ~touches_doubtful
+
+    finding_sizes = np.array([np.count_nonzero(finding.mask) for finding in findings])
+    lesion_sizes = np.bincount(labels.ravel(), minlength=len(is_required) + 1)[1:]
+    unions = finding_sizes[:, None] + lesion_sizes - overlaps
+    ious = (overlaps / np.maximum(unions, 1))[np.ix_(is_counted, is_required)]
+    matched_ious = ious[linear_sum_assignment(ious, maximize=True)]
+    hit_ious = matched_ious[matched_ious >= HIT_IOU]
+
+    num_counted, num_lesions = ious.shape
+    num_found = len(hit_ious)
+    num_false = num_counted - num_found
+    num_missed = num_lesions - num_found
+    denominator = num_found + num_false / 2 + num_missed / 2
+    return LesionSummary(
+        num_findings=len(findings),
+        num_not_counted=len(findings) - num_counted,
+        num_lesions=num_lesions,
+        num_found=num_found,
+        num_false=num_false,
+        dice_of_hits=float(np.mean(2 * hit_ious / (1 + hit_ious))) if num_found else None,
+        panoptic_quality=float(hit_ious.sum() / denominator) if denominator else np.nan,
+    )
 
 
-def consensus_lesions(bits, num_readers: int, consensus) -> tuple:
-    """Return the lesions' consensus masks, numbered from 1, and which at least half marked."""
-    labels, count = ndimage.label(bits > 0, structure=TOUCHING)
-    truth, is_wanted = np.zeros(bits.shape, np.int32), np.zeros(count, bool)
-    for number, window in enumerate(ndimage.find_objects(labels), 1):
-        part = np.where(labels[window] == number, bits[window], 0)
-        marked_by = int(np.bitwise_or.reduce(part, axis=None)).bit_count()
+class _Lesions(NamedTuple):
+    labels: IntArray
+    """The lesions' consensus masks, numbered from 1: (z, y, x)."""
+    is_required: BoolArray
+    """Which of them at least half of the readers marked."""
+
+
+def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consensus) -> _Lesions:
+    components, num_lesions = ndimage.label(readers > 0, structure=TOUCHING)
+    labels = np.zeros(readers.shape, np.int32)
+    is_required = np.zeros(num_lesions, bool)
+    is_one_reader = str(consensus).startswith("reader")
+    for number, window in enumerate(ndimage.find_objects(components), start=1):
+        lesion = np.where(components[window] == number, readers[window], 0)
+        num_marking = int(np.bitwise_or.reduce(lesion, axis=None)).bit_count()
         # As for a region's scores, a majority is one of the readers who marked the lesion.
-        count = num_readers if str(consensus).startswith("reader") else marked_by
-        mask = consensus_mask(part, count, None, consensus)
-        truth[window][mask] = number
-        is_wanted[number - 1] = 2 * marked_by >= num_readers and mask.any()
-    return truth, is_wanted
+        num_voters = num_readers if is_one_reader else num_marking
+        mask = consensus_mask(lesion, num_voters, None, consensus)
+        labels[window][mask] = number
+        is_required[number - 1] = 2 * num_marking >= num_readers and mask.any()
+    return _Lesions(labels, is_required)
+
+
+def _count_overlaps(findings: Sequence[SeriesMask], labels: IntArray, num_lesions: int) -> FloatArray:
+    """Return the number of voxels that each finding shares with each lesion."""
+    overlaps = np.zeros((len(findings), num_lesions))
+    for row, finding in enumerate(findings):
+        window = tuple(map(slice, finding.start, np.add(finding.start, finding.mask.shape)))
+        overlaps[row] = np.bincount(labels[window][finding.mask], minlength=num_lesions + 1)[1:]
+    return overlaps

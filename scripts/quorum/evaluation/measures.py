@@ -1,8 +1,7 @@
-"""Measures that compare two masks, each declared once.
+"""Measures that compare two masks.
 
-A measure is a function of a `Pair` with the decorator `measure`. Its name is a column of the table
-`scores`, its docstring the definition. The summary, the report, workflow/schemas/evaluation.md and
-the tests follow from this file.
+To add one, write a function of a `MaskPair`, list it in `MEASURES`, and declare its column in
+workflow/schemas/columns.yaml. The summary, the report and the tests follow from that.
 
 Surface voxels are mask voxels with at least one of their 6 neighbours outside the mask, and
 distances are measured between voxel centres, as in MONAI.
@@ -13,36 +12,48 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import ArrayLike
 
-from quorum.samples import consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.table_schemas import Column, load_schema
+from quorum.samples.consensus import dice
 
-NAN = float("nan")
 PERCENTILE = 95.0
 # ASSUME: surface Dice at 1 mm, the nodules' grid, as smaller distances aren't resolved (choice).
 TOLERANCE_MM = 1.0
-# ASSUME: the value of a distance if one of two masks is empty is the image's diagonal, the largest
-# possible one, as in challenges (Maier-Hein 2024, 10.1038/s41592-023-02151-z: a missing value would
-# reward an empty prediction).
-FARTHEST = "farthest"
-# Lengths and volumes of photographs are in pixels, which the columns' names can't say.
-UNITS = {"_mm": "mm", "_mm3": "mm³"}
-MEASURES = {}
+
+# A distance of 1 mm is within 1 mm, despite rounding errors in its square root.
+_ROUNDING_MM = 1e-6
 
 
-class Outline:
-    """A mask on a grid; what measures need of it is computed on first use.
+class GridMask:
+    """A mask on a grid. What the measures need of it is computed on first use.
 
-    `mask` is bool (z, y, x), and so is `known`: the covered voxels, if the image ends inside the
-    array. Beyond them, a mask has neither voxels nor surface; without `known`, the array's border
-    is surface. `slice_z_mm` are the slices' z, if they are unevenly spaced.
+    Args:
+        mask: (z, y, x).
+        spacing_mm: The voxels' spacing along z, y, x.
+        coverage: Where the image has data, if it ends inside the array. Beyond that, a mask has
+            neither voxels nor surface. Without it, the array's border is surface.
+        slice_z_mm: The z of each slice, if they are unevenly spaced.
+
+    Raises:
+        ValueError: If the mask isn't 3D, or the spacing isn't three positive numbers.
     """
 
-    def __init__(self, mask, spacing_mm, *, known=None, slice_z_mm=None):
-        if np.ndim(mask) != 3 or len(spacing_mm) != 3 or min(spacing_mm) <= 0:
-            raise ValueError(f"a mask of {np.shape(mask)} with voxels of {spacing_mm} mm (z, y, x)")
-        self.mask = np.asarray(mask, bool) if known is None else mask & known
-        self.known, self.slice_z_mm = known, slice_z_mm
+    def __init__(
+        self,
+        mask: Array,
+        spacing_mm: ArrayLike,
+        *,
+        coverage: BoolArray | None = None,
+        slice_z_mm: FloatArray | None = None,
+    ) -> None:
         self.spacing_mm = np.array(spacing_mm, float)
+        if mask.ndim != 3 or len(self.spacing_mm) != 3 or self.spacing_mm.min() <= 0:
+            raise ValueError(f"a mask of {mask.shape} with voxels of {self.spacing_mm} mm (z, y, x)")
+        self.mask: BoolArray = np.asarray(mask, bool) if coverage is None else mask & coverage
+        self.coverage = coverage
+        self.slice_z_mm = slice_z_mm
 
     @functools.cached_property
     def num_voxels(self) -> int:
@@ -55,191 +66,280 @@ class Outline:
         return self.num_voxels * float(np.prod(self.spacing_mm))
 
     @functools.cached_property
-    def center_mm(self) -> np.ndarray:
-        """The centre of mass, from the array's first voxel: float (3,)."""
-        sums = [self.mask.sum(axis=others) for others in ((1, 2), (0, 2), (0, 1))]
-        means = [own @ np.arange(len(own)) / self.num_voxels for own in sums]
-        return np.array(means) * self.spacing_mm
+    def center_mm(self) -> FloatArray:
+        """The centre of mass along z, y, x, from the array's first voxel."""
+        profiles = [self.mask.sum(axis=other_axes) for other_axes in ((1, 2), (0, 2), (0, 1))]
+        center_vox = [profile @ np.arange(len(profile)) / self.num_voxels for profile in profiles]
+        return np.array(center_vox) * self.spacing_mm
 
     @functools.cached_property
-    def surface(self) -> np.ndarray:
-        """The surface voxels: bool (z, y, x)."""
+    def surface(self) -> BoolArray:
+        """The surface voxels: (z, y, x)."""
         from scipy.ndimage import binary_erosion
 
-        if self.known is None:
-            return self.mask & ~binary_erosion(self.mask)
-        return self.mask & ~binary_erosion(self.mask | ~self.known, border_value=1)
+        interior: BoolArray
+        if self.coverage is None:
+            interior = binary_erosion(self.mask)
+        else:
+            interior = binary_erosion(self.mask | ~self.coverage, border_value=1)
+        return self.mask & ~interior
 
     @functools.cached_property
-    def tree(self):
-        """The surface voxels' centres as a search tree; its `data` are in mm, (n, 3)."""
+    def surface_points_mm(self) -> FloatArray:
+        """The centres of the surface voxels: (points, 3), along z, y, x."""
+        voxels = np.argwhere(self.surface)
+        points_mm: FloatArray = voxels * self.spacing_mm
+        if self.slice_z_mm is not None:
+            points_mm[:, 0] = self.slice_z_mm[voxels[:, 0]]
+        return points_mm
+
+    def distances_to_surface_mm(self, points_mm: FloatArray) -> FloatArray:
+        """Return each point's distance to the nearest surface voxel: (points,)."""
+        return self._query_surface(points_mm)[0]
+
+    @functools.cached_property
+    def _query_surface(self) -> Callable[[FloatArray], tuple[FloatArray, Array]]:
         from scipy.spatial import cKDTree
 
-        index = np.argwhere(self.surface)
-        points_mm = index * self.spacing_mm
-        if self.slice_z_mm is not None:
-            points_mm[:, 0] = np.asarray(self.slice_z_mm, float)[index[:, 0]]
-        return cKDTree(points_mm)
+        return cKDTree(self.surface_points_mm).query  # type: ignore[no-any-return]
 
 
-@dataclass
-class Pair:
-    """Two outlines on one grid."""
+@dataclass(frozen=True)
+class MaskPair:
+    """Two masks on one grid."""
 
-    subject: Outline
-    reference: Outline
-    readers_distance_mm: float | None = None  # typical distance between two readers' surfaces
+    subject: GridMask
+    reference: GridMask
+    readers_distance_mm: float | None = None
+    """The typical distance between two readers' surfaces, if known."""
 
     @property
     def num_empty(self) -> int:
         """How many of the two masks are empty."""
-        return (not self.subject.num_voxels) + (not self.reference.num_voxels)
+        return [self.subject.num_voxels, self.reference.num_voxels].count(0)
+
+    @property
+    def has_surfaces(self) -> bool:
+        """Whether both masks have a surface. One that fills the covered region has none."""
+        return bool(len(self.subject.surface_points_mm) and len(self.reference.surface_points_mm))
 
     @functools.cached_property
-    def distances_mm(self) -> tuple:
-        """Each surface voxel's distance to the other surface, from the subject and back.
+    def distances_mm(self) -> tuple[FloatArray, FloatArray]:
+        """Each surface voxel's distance to the other surface: from the subject, and back."""
+        return (
+            self.reference.distances_to_surface_mm(self.subject.surface_points_mm),
+            self.subject.distances_to_surface_mm(self.reference.surface_points_mm),
+        )
 
-        Both are empty if either mask has no surface.
-        """
-        trees = self.subject.tree, self.reference.tree
-        if not trees[0].n or not trees[1].n:
-            return np.empty(0), np.empty(0)
-        return trees[1].query(trees[0].data)[0], trees[0].query(trees[1].data)[0]
+    @property
+    def pooled_distances_mm(self) -> FloatArray:
+        """The distances of both directions together."""
+        return np.concatenate(self.distances_mm)
 
 
 @dataclass(frozen=True, kw_only=True)
 class Measure:
-    """A measure, and what a test and the report have to know about it."""
+    """A measure, and what the tests and the report have to know about it."""
 
-    function: Callable  # of a Pair
-    label: str  # its name in the report
-    # Its value for a cube of 6 mm compared with one half of it, 3 mm along x, on a grid of 1 mm;
-    # the readers' distance is 0.5 mm.
+    name: str
+    """Its column in the table `scores`."""
+    label: str
+    """Its name in the report."""
+    function: Callable[[MaskPair], float]
     example: float
-    # Its value if one of the masks is empty; it is missing if both are. None: the function's own.
-    empty: float | str | None
-    larger_is_better: bool | None  # None for measures with a sign, whose mean is a bias
-    is_symmetric: bool = True  # whether subject and reference can be swapped
-    # It uses `distances_mm`: it is missing without any, and never a headline where images end at
-    # the readers' outlines.
-    is_of_surface: bool = False
+    """Its value for a cube of 6 mm against one half of it, 3 mm along x, on a grid of 1 mm.
 
-    @property
-    def name(self) -> str:
-        """Its column, with the unit's suffix."""
-        return self.function.__name__
+    The readers' distance is 0.5 mm.
+    """
+    larger_is_better: bool | None
+    """None for a measure with a sign, whose mean is a bias."""
+    is_overlap: bool = False
+    """Whether it is 0 if one mask is empty, and missing if both are."""
+    is_distance: bool = False
+    """Whether it is a penalty if one mask is empty, and missing if both are."""
+    is_symmetric: bool = True
+    """Whether subject and reference can be swapped."""
+    is_of_surface: bool = False
+    """Whether it compares surfaces. These mislead where images end at the readers' contours."""
 
     @property
     def unit(self) -> str | None:
-        """Its unit, as its name says."""
-        return next((unit for end, unit in UNITS.items() if self.name.endswith(end)), None)
+        """Its unit. Lengths and volumes of photographs are in pixels all the same."""
+        return self._column.unit
 
     @property
     def definition(self) -> str:
-        """What it is, in a sentence without full stop."""
-        return " ".join(self.function.__doc__.split()).rstrip(".")
+        """What it is, in a sentence without a full stop."""
+        return self._column.meaning
 
-    def value(self, pair: Pair, farthest_mm: float = NAN) -> float:
-        """Return the measure of a pair; `farthest_mm` is a distance if one mask is empty."""
-        if self.empty is not None and pair.num_empty:
-            one = farthest_mm if self.empty == FARTHEST else self.empty
-            return one if pair.num_empty == 1 else NAN
-        if self.is_of_surface and not len(pair.distances_mm[0]):
-            return NAN
+    def value(self, pair: MaskPair, penalty_mm: float = np.nan) -> float:
+        """Return the measure of a pair. A distance is `penalty_mm` if one mask is empty."""
+        if pair.num_empty == 2 and (self.is_overlap or self.is_distance):
+            return np.nan
+        if pair.num_empty == 1 and self.is_overlap:
+            return 0.0
+        if pair.num_empty == 1 and self.is_distance:
+            return penalty_mm
+        if self.is_of_surface and not pair.has_surfaces:
+            return np.nan
         return float(self.function(pair))
 
-
-def measure(label: str, **about):
-    """Declare a function of a `Pair` as a measure; `about` are the other fields of `Measure`."""
-
-    def declare(function):
-        MEASURES[function.__name__] = Measure(function=function, label=label, **about)
-        return function
-
-    return declare
+    @property
+    def _column(self) -> Column:
+        return next(column for column in load_schema("scores").columns if column.name == self.name)
 
 
-def columns() -> list:
-    """Return the measures' columns in the schemas of tables."""
-    return [
-        {"name": one.name, "dtype": "number", "unit": one.unit, "nullable": True,
-         "meaning": one.definition} for one in MEASURES.values()
-    ]  # fmt: skip
+def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
+    """Return the fraction of both surfaces within a distance of the other one.
+
+    Source: Nikolov 2021, doi 10.2196/26151.
+    """
+    return float((pair.pooled_distances_mm <= tolerance_mm + _ROUNDING_MM).mean())
 
 
-@measure("Dice", example=2 / 3, empty=0.0, larger_is_better=True)
-def dice(pair: Pair) -> float:
-    """2 |A∩B| / (|A| + |B|)."""
-    return consensus.dice(pair.subject.mask, pair.reference.mask)
+def _dice(pair: MaskPair) -> float:
+    return dice(pair.subject.mask, pair.reference.mask)
 
 
-@measure("IoU", example=0.5, empty=0.0, larger_is_better=True)
-def iou(pair: Pair) -> float:
-    """|A∩B| / |A∪B|."""
-    both = np.count_nonzero(pair.subject.mask & pair.reference.mask)
-    return both / (pair.subject.num_voxels + pair.reference.num_voxels - both)
+def _iou(pair: MaskPair) -> float:
+    intersection = int(np.count_nonzero(pair.subject.mask & pair.reference.mask))
+    return intersection / (pair.subject.num_voxels + pair.reference.num_voxels - intersection)
 
 
-@measure("HD95", example=3, empty=FARTHEST, larger_is_better=False, is_of_surface=True)
-def hd95_mm(pair: Pair) -> float:
-    """Larger of the 95th percentiles of the distances from each surface to the other."""
-    return max(np.percentile(distances, PERCENTILE) for distances in pair.distances_mm)
+def _hd95_mm(pair: MaskPair) -> float:
+    return max(float(np.percentile(distances, PERCENTILE)) for distances in pair.distances_mm)
 
 
-@measure("HD95 with both directions pooled", example=3, empty=FARTHEST, larger_is_better=False,
-         is_of_surface=True)  # fmt: skip
-def hd95_pooled_mm(pair: Pair) -> float:
-    """95th percentile of both directions together; never above HD95, used in some papers."""
-    return np.percentile(np.concatenate(pair.distances_mm), PERCENTILE)
+def _hd95_pooled_mm(pair: MaskPair) -> float:
+    return float(np.percentile(pair.pooled_distances_mm, PERCENTILE))
 
 
-@measure("ASSD", example=188 / 244, empty=FARTHEST, larger_is_better=False, is_of_surface=True)
-def assd_mm(pair: Pair) -> float:
-    """Mean distance from each surface to the other, over both directions together."""
-    return np.concatenate(pair.distances_mm).mean()
+def _assd_mm(pair: MaskPair) -> float:
+    return float(pair.pooled_distances_mm.mean())
 
 
-@measure("surface Dice at 1 mm", example=184 / 244, empty=0.0, larger_is_better=True,
-         is_of_surface=True)  # fmt: skip
-def surface_dice_1mm(pair: Pair) -> float:
-    """Fraction of both surfaces within 1 mm of the other one (Nikolov 2021, 10.2196/26151)."""
-    return share_within(pair, TOLERANCE_MM)
+def _surface_dice_1mm(pair: MaskPair) -> float:
+    return surface_dice(pair, TOLERANCE_MM)
 
 
-@measure("surface Dice at the distance between readers", example=152 / 244, empty=0.0,
-         larger_is_better=True, is_of_surface=True)  # fmt: skip
-def surface_dice_readers(pair: Pair) -> float:
-    """Same, within `readers_distance_mm`: the typical distance between two readers' surfaces."""
-    distance_mm = pair.readers_distance_mm
-    return NAN if distance_mm is None else share_within(pair, distance_mm)
+def _surface_dice_readers(pair: MaskPair) -> float:
+    if pair.readers_distance_mm is None:
+        return np.nan
+    return surface_dice(pair, pair.readers_distance_mm)
 
 
-def share_within(pair: Pair, tolerance_mm: float) -> float:
-    """Return the fraction of both surfaces' voxels within a distance of the other surface."""
-    # A distance of 1 mm is within 1 mm, despite rounding errors in its square root.
-    return (np.concatenate(pair.distances_mm) <= tolerance_mm + 1e-6).mean()
+def _center_distance_mm(pair: MaskPair) -> float:
+    return float(np.linalg.norm(pair.subject.center_mm - pair.reference.center_mm))
 
 
-@measure("distance between centres", example=1.5, empty=FARTHEST, larger_is_better=False)
-def center_distance_mm(pair: Pair) -> float:
-    """Distance between the centres of mass."""
-    return np.linalg.norm(pair.subject.center_mm - pair.reference.center_mm)
-
-
-@measure("volume error", example=108, empty=None, larger_is_better=None, is_symmetric=False)
-def volume_error_mm3(pair: Pair) -> float:
-    """Volume of the mask minus that of the reference."""
+def _volume_error_mm3(pair: MaskPair) -> float:
     return pair.subject.volume_mm3 - pair.reference.volume_mm3
 
 
-@measure("absolute volume error", example=108, empty=None, larger_is_better=False)
-def absolute_volume_error_mm3(pair: Pair) -> float:
-    """Volume error without its sign."""
-    return abs(volume_error_mm3(pair))
+def _absolute_volume_error_mm3(pair: MaskPair) -> float:
+    return abs(_volume_error_mm3(pair))
 
 
-@measure("relative volume error", example=1, empty=None, larger_is_better=None, is_symmetric=False)
-def volume_error_share(pair: Pair) -> float:
-    """Volume error divided by the reference's volume; missing if that is empty."""
-    reference_mm3 = pair.reference.volume_mm3
-    return volume_error_mm3(pair) / reference_mm3 if reference_mm3 else NAN
+def _volume_error_share(pair: MaskPair) -> float:
+    if not pair.reference.num_voxels:
+        return np.nan
+    return _volume_error_mm3(pair) / pair.reference.volume_mm3
+
+
+_ALL_MEASURES = (
+    Measure(
+        name="dice",
+        label="Dice",
+        function=_dice,
+        example=2 / 3,
+        larger_is_better=True,
+        is_overlap=True,
+    ),
+    Measure(
+        name="iou",
+        label="IoU",
+        function=_iou,
+        example=0.5,
+        larger_is_better=True,
+        is_overlap=True,
+    ),
+    Measure(
+        name="hd95_mm",
+        label="HD95",
+        function=_hd95_mm,
+        example=3,
+        larger_is_better=False,
+        is_distance=True,
+        is_of_surface=True,
+    ),
+    Measure(
+        name="hd95_pooled_mm",
+        label="HD95 with both directions pooled",
+        function=_hd95_pooled_mm,
+        example=3,
+        larger_is_better=False,
+        is_distance=True,
+        is_of_surface=True,
+    ),
+    Measure(
+        name="assd_mm",
+        label="ASSD",
+        function=_assd_mm,
+        example=188 / 244,
+        larger_is_better=False,
+        is_distance=True,
+        is_of_surface=True,
+    ),
+    Measure(
+        name="surface_dice_1mm",
+        label="surface Dice at 1 mm",
+        function=_surface_dice_1mm,
+        example=184 / 244,
+        larger_is_better=True,
+        is_overlap=True,
+        is_of_surface=True,
+    ),
+    Measure(
+        name="surface_dice_readers",
+        label="surface Dice at the distance between readers",
+        function=_surface_dice_readers,
+        example=152 / 244,
+        larger_is_better=True,
+        is_overlap=True,
+        is_of_surface=True,
+    ),
+    Measure(
+        name="center_distance_mm",
+        label="distance between centres",
+        function=_center_distance_mm,
+        example=1.5,
+        larger_is_better=False,
+        is_distance=True,
+    ),
+    Measure(
+        name="volume_error_mm3",
+        label="volume error",
+        function=_volume_error_mm3,
+        example=108,
+        larger_is_better=None,
+        is_symmetric=False,
+    ),
+    Measure(
+        name="absolute_volume_error_mm3",
+        label="absolute volume error",
+        function=_absolute_volume_error_mm3,
+        example=108,
+        larger_is_better=False,
+    ),
+    Measure(
+        name="volume_error_share",
+        label="relative volume error",
+        function=_volume_error_share,
+        example=1,
+        larger_is_better=None,
+        is_symmetric=False,
+    ),
+)
+
+MEASURES = {measure.name: measure for measure in _ALL_MEASURES}
+"""All measures by name, in the order of their columns."""

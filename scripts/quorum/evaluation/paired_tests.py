@@ -1,227 +1,241 @@
-"""Comparison of experiments: paired tests, spread, ranks, volumes, always resampled by patient."""
+"""Compare experiments with each other: paired tests and ranks, always resampled by patient."""
 
 import itertools
+from collections.abc import Iterator, Mapping
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 from scipy.stats import rankdata
 
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, bootstrap_mean, patient_weights
+from quorum.core.arrays import FloatArray
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
 from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row
+from quorum.evaluation.analysis_plan import AnalysisPlan
 from quorum.evaluation.comparison import (
     NO_CLAIM,
+    MeasureKey,
+    SampleValues,
     average_seeds,
-    central,
-    mean_of,
-    whole,
-    with_consensus,
-    with_others,
+    untruncated,
 )
 from quorum.evaluation.measures import MEASURES
 
-# Measures for comparing experiments, with their references.
 COMPARED = (
-    ("dice", "others"),
-    ("dice", "consensus"),
-    ("hd95_mm", "consensus"),
-    ("brier_band", "readers"),
-    ("ged_squared", "readers"),
+    MeasureKey("dice", "others"),
+    MeasureKey("dice", "consensus"),
+    MeasureKey("hd95_mm", "consensus"),
+    MeasureKey("brier_band", "readers"),
+    MeasureKey("ged_squared", "readers"),
 )
+"""The measures by which experiments are compared."""
+
 # With this many flips, the smallest p is 0.01 after correcting for all tests in the table.
-FLIPS_PER_TEST = 100
-CHUNK = 10_000  # flips at a time: 20 MB for 500 patients
-TEST = "patient_sign_flip"
-LIMIT = 1.96  # standard normal: 95 % of differences
-# ASSUME: a slope needs at least three volumes (choice).
-MIN_POINTS = 3
+_FLIPS_PER_TEST = 100
+# 20 MB for 500 patients.
+_FLIPS_AT_A_TIME = 10_000
+# Sums that differ by less than this, relatively, are equal: the signs are float32.
+_TIE_TOLERANCE = 1e-6
+# Means that agree to this many decimals share a rank.
+_RANK_DECIMALS = 12
 
 
-def sign_flips(num_patients: int, *, resamples: int, seed: int):
-    """Yield signs float32 (flips, patients); all possible ones if there are few enough."""
-    if num_patients < 31 and 2**num_patients <= resamples:
-        every = np.array(list(itertools.product((1, -1), repeat=num_patients)), np.float32)
-        yield every.reshape(-1, num_patients)
-        return
-    generator = np.random.default_rng(seed)
-    for first in range(0, resamples, CHUNK):
-        shape = (min(CHUNK, resamples - first), num_patients)
-        yield generator.integers(0, 2, shape, dtype=np.int8).astype(np.float32) * 2 - 1
+class SignFlipResult(NamedTuple):
+    """The two-sided p value of each column, and the number of flips behind them."""
+
+    p_values: FloatArray
+    num_flips: int
 
 
-def flip_test(differences, patients, *, resamples: int, seed: int) -> tuple:
-    """Return the two-sided p for each column's mean being 0, and the number of flips.
+def sign_flip_test(
+    differences: ArrayLike, patients: ArrayLike, *, max_flips: int, seed: int
+) -> SignFlipResult:
+    """Test whether the mean of each column of paired differences is 0.
 
-    Under the null hypothesis, a patient's differences are as likely as their negatives; all nodules
-    of a patient change sign together. `differences` is float (nodules, columns); nan is missing.
+    Under the null hypothesis, a patient's differences are as likely as their negatives. All samples
+    of a patient change sign together.
 
     Source: Good 2005, Permutation, Parametric and Bootstrap Tests; as scipy.stats.permutation_test
     with permutation_type `samples` on patients' sums.
+
+    Args:
+        differences: (samples, columns); nan is missing.
+        patients: Each sample's patient.
+        max_flips: If there are no more possible flips than this, the test is exact. Otherwise this
+            many are drawn.
+        seed: Seed of that draw.
     """
-    _, owner = np.unique(np.asarray(patients), return_inverse=True)
+    names, patient_numbers = np.unique(np.asarray(patients), return_inverse=True)
     values = np.nan_to_num(np.asarray(differences, float))
-    sums = np.zeros((owner.max() + 1, values.shape[1]))
-    np.add.at(sums, owner, values)
-    observed, as_large, flips = np.abs(sums.sum(0)), 0, 0
-    for signs in sign_flips(len(sums), resamples=resamples, seed=seed):
-        as_large += (np.abs(signs @ sums) >= observed - 1e-6 * np.maximum(1, observed)).sum(0)
-        flips += len(signs)
-    is_exact = flips == 2 ** min(len(sums), 62)
-    return as_large / flips if is_exact else (as_large + 1) / (flips + 1), flips
+    patient_sums = np.zeros((len(names), values.shape[1]))
+    np.add.at(patient_sums, patient_numbers, values)
+    observed = np.abs(patient_sums.sum(0))
+    extreme = observed - _TIE_TOLERANCE * np.maximum(1, observed)
+
+    def count_extreme(signs: FloatArray) -> FloatArray:
+        counts: FloatArray = (np.abs(signs @ patient_sums) >= extreme).sum(0, dtype=float)
+        return counts
+
+    if 2 ** len(names) <= max_flips:
+        all_signs = np.array(list(itertools.product((1, -1), repeat=len(names))), np.float32)
+        return SignFlipResult(count_extreme(all_signs) / len(all_signs), len(all_signs))
+    counts = [count_extreme(signs) for signs in _random_signs(len(names), max_flips, seed)]
+    return SignFlipResult((np.sum(counts, axis=0) + 1) / (max_flips + 1), max_flips)
 
 
-def values_side_by_side(values: dict, key) -> tuple:
-    """Return the values of untruncated nodules, one column per experiment, and their patients.
+def compare_pairs(
+    values: Mapping[str, SampleValues], *, data_kind: str, plan: AnalysisPlan, bootstrap: Bootstrap
+) -> pd.DataFrame:
+    """Return the table `pairs`: a test of every pair of experiments, by every `COMPARED` measure.
 
-    `values` has the `nodule_values` of each experiment; the key is a measure and a reference.
-    """
-    nodules = {name: whole(average_seeds(own[key])) for name, own in values.items() if key in own}
-    frame = pd.DataFrame({name: own["value"] for name, own in nodules.items()}).sort_index()
-    owners = dict(pair for own in nodules.values() for pair in own["patient_id"].items())
-    return frame, pd.Series(owners, frame.index, dtype=object)
-
-
-def compare_pairs(values: dict, *, data_kind: str, plan: dict, resamples: int, seed: int):
-    """Return the table `pairs`: every pair of experiments, for every measure in COMPARED.
-
-    # ASSUME: all these tests are corrected together, because readers of the table look for
-    # differences in any pair and measure (choice; Holm 1979 needs no independence).
+    Args:
+        values: Each experiment's, by its name.
+        data_kind: The kind of images. Some allow no conclusion.
+        plan: Has the significance level, and the correction for multiple tests.
+        bootstrap: For the confidence intervals. Its seed is also that of the tests.
     """
     from statsmodels.stats.multitest import multipletests
 
-    rows, chance = [], {"resamples": resamples, "seed": seed}
-    for measure, reference in COMPARED:
-        frame, patients = values_side_by_side(values, (measure, reference))
-        pairs = list(itertools.combinations(frame.columns, 2))
-        if not pairs or frame.empty:
-            continue
-        apart = np.stack([(frame[a] - frame[b]).to_numpy(float) for a, b in pairs], axis=1)
-        flips = max(plan["resamples"], FLIPS_PER_TEST * len(pairs) * len(COMPARED))
-        p_values, flips = flip_test(apart, patients, resamples=flips, seed=seed)
-        for (a, b), difference, p in zip(pairs, apart.T, p_values, strict=True):
-            both = np.isfinite(difference)
-            interval = bootstrap_mean(difference, patients, **chance)
-            rows.append({
-                "experiment_a": a, "experiment_b": b, "measure": measure, "reference": reference,
-                **interval, "difference": interval["value"], "num_resamples": flips,
-                "mean_a": frame[a][both].mean(), "mean_b": frame[b][both].mean(),
-                "p_value": p if interval["num_patients"] >= MIN_PATIENTS else np.nan,
-            })  # fmt: skip
+    rows = [row for key in COMPARED for row in _pair_rows(values, key, plan, bootstrap)]
     table = pd.DataFrame(rows, columns=column_names("pairs"))
-    method, tested = plan["experiments_correction"], table["p_value"].notna()
+
+    # ASSUME: all these tests are corrected together, because readers of the table look for
+    # differences in any pair and measure (choice; Holm 1979 needs no independence).
+    is_tested = table["p_value"].notna()
     table["p_adjusted"] = np.nan
-    if tested.any():
-        adjusted = multipletests(table.loc[tested, "p_value"], method=method)[1]
-        table.loc[tested, "p_adjusted"] = adjusted
-    table["num_tests"] = int(tested.sum())
-    reason = NO_CLAIM.get(data_kind)
-    few = np.where(tested, None, f"fewer than {MIN_PATIENTS} patients")
-    table["no_claim_reason"] = reason if reason else few
-    is_different = (table["p_adjusted"] < plan["experiments_alpha"]).astype("boolean")
-    table["is_different"] = is_different.mask(table["no_claim_reason"].notna())
-    return table.assign(test=TEST, correction=method, data_kind=data_kind)
+    if is_tested.any():
+        corrected = multipletests(table["p_value"][is_tested], method=plan.experiments_correction)
+        table.loc[is_tested, "p_adjusted"] = corrected[1]
+
+    if data_kind in NO_CLAIM:
+        table["no_claim_reason"] = NO_CLAIM[data_kind]
+    else:
+        too_few = pd.Series(f"fewer than {MIN_PATIENTS} patients", table.index)
+        table["no_claim_reason"] = too_few.mask(is_tested)
+    is_different = (table["p_adjusted"] < plan.experiments_alpha).astype("boolean")
+    return table.assign(
+        is_different=is_different.mask(table["no_claim_reason"].notna()),
+        num_tests=int(is_tested.sum()),
+        test="patient_sign_flip",
+        correction=plan.experiments_correction,
+        data_kind=data_kind,
+    )
 
 
-def spread_rows(experiment: str, found: dict) -> list:
-    """Return the rows of the table `spread` for one experiment, without data_kind."""
-    rows = []
-    for measure, reference in COMPARED:
-        if (measure, reference) not in found:
-            continue
-        frame = whole(found[measure, reference])
-        of_fold = frame.groupby(["fold", "sample_id"], as_index=False)["value"].mean()
-        means = {
-            "folds": of_fold.groupby("fold")["value"].mean(),
-            "seeds": frame.groupby("seed")["value"].mean(),
-            "runs": frame.groupby(["fold", "seed"])["value"].mean(),
+def rank_rows(values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap) -> list[Row]:
+    """Rank the experiments by one measure, and say how stable that is under resampling.
+
+    Returns:
+        Rows of the table `ranks`, the best first, without the columns on the kind of data.
+    """
+    table, patients = _side_by_side(values, key)
+    table = table.dropna()
+    if table.empty:
+        return []
+    names, patient_numbers = np.unique(patients[table.index].to_numpy(str), return_inverse=True)
+    patient_sums = np.stack([np.bincount(patient_numbers, table[name]) for name in table], axis=1)
+    weights = bootstrap.patient_weights(len(names))
+    resampled_means = (weights @ patient_sums) / (weights @ np.bincount(patient_numbers))[:, None]
+
+    means = table.mean().to_numpy()
+    ranks = _rank(means, key.measure)
+    resampled_ranks = _rank(resampled_means, key.measure)
+    is_first = resampled_ranks == resampled_ranks.min(axis=1, keepdims=True)
+    ranking = pd.DataFrame(
+        {
+            **key._asdict(),
+            "experiment": list(table.columns),
+            "value": means,
+            "rank": ranks,
+            "mean_rank": resampled_ranks.mean(0),
+            "share_first": (is_first / is_first.sum(axis=1, keepdims=True)).mean(0),
+            "num_experiments": len(table.columns),
+            "num_nodules": len(table),
+            "num_patients": len(names),
+            "kendall_tau": mean_kendall_tau(ranks, resampled_ranks),
         }
-        for over, values in means.items():
-            rows.append({
-                "experiment": experiment, "measure": measure, "reference": reference,
-                "over": over, "num_values": len(values), "mean": values.mean(),
-                "standard_deviation": values.std(), "smallest": values.min(),
-                "largest": values.max(),
-            })  # fmt: skip
+    )
+    if len(names) >= MIN_PATIENTS:
+        ranking[["rank_low", "rank_high"]] = np.percentile(resampled_ranks, INTERVAL, axis=0).T
+    rows: list[Row] = ranking.sort_values("rank").to_dict("records")
     return rows
 
 
-def rank_rows(values: dict, key, *, resamples: int, seed: int) -> list:
-    """Return the rows of the table `ranks` for one measure, best first, without data_kind."""
-    frame, patients = values_side_by_side(values, key)
-    frame = frame.dropna()
-    patients = patients[frame.index]
-    if frame.empty:
+def mean_kendall_tau(ranks: FloatArray, resampled_ranks: FloatArray) -> float:
+    """Return the mean Kendall tau-b of a ranking with that of each resample.
+
+    Args:
+        ranks: (experiments,). For a single experiment, the result is nan.
+        resampled_ranks: (resamples, experiments).
+    """
+    first, second = np.triu_indices(len(ranks), 1)
+    order = np.sign(ranks[first] - ranks[second])
+    resampled_order = np.sign(resampled_ranks[:, first] - resampled_ranks[:, second])
+    concordance = resampled_order @ order
+    scale = np.sqrt((order**2).sum() * (resampled_order**2).sum(1))
+    taus = np.divide(concordance, scale, out=np.full(len(scale), np.nan), where=scale > 0)
+    return float(np.nanmean(taus)) if np.isfinite(taus).any() else np.nan
+
+
+def _random_signs(num_patients: int, num_flips: int, seed: int) -> Iterator[FloatArray]:
+    generator = np.random.default_rng(seed)
+    for first in range(0, num_flips, _FLIPS_AT_A_TIME):
+        shape = (min(_FLIPS_AT_A_TIME, num_flips - first), num_patients)
+        yield generator.integers(0, 2, shape, dtype=np.int8).astype(np.float32) * 2 - 1
+
+
+def _side_by_side(
+    values: Mapping[str, SampleValues], key: MeasureKey
+) -> tuple[pd.DataFrame, pd.Series]:
+    """Return the untruncated samples' values, a column per experiment, and their patients."""
+    columns = {}
+    patient_of: dict[str, str] = {}
+    for experiment, experiment_values in values.items():
+        if key in experiment_values:
+            samples = untruncated(average_seeds(experiment_values[key]))
+            columns[experiment] = samples["value"]
+            patient_of.update(samples["patient_id"].items())
+    table = pd.DataFrame(columns).sort_index()
+    return table, pd.Series(patient_of, table.index, dtype=object)
+
+
+def _pair_rows(
+    values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
+) -> list[Row]:
+    table, patients = _side_by_side(values, key)
+    pairs = list(itertools.combinations(table.columns, 2))
+    if not pairs or table.empty:
         return []
-    names, owner = np.unique(patients.to_numpy(str), return_inverse=True)
-    sums = np.stack([np.bincount(owner, frame[e], len(names)) for e in frame], axis=1)
-    weights = patient_weights(len(names), resamples=resamples, seed=seed)
-    means = (weights @ sums) / (weights @ np.bincount(owner))[:, None]
-    # Of those that don't compare two masks, the lowest is best.
-    sign = -1.0 if key[0] in MEASURES and MEASURES[key[0]].larger_is_better else 1.0
-    drawn = rankdata(sign * np.round(means, 12), axis=1)
-    own = rankdata(sign * np.round(frame.mean().to_numpy(), 12))
-    firsts = drawn == drawn.min(axis=1, keepdims=True)
-    low, high = np.where(len(names) >= MIN_PATIENTS, np.percentile(drawn, INTERVAL, axis=0), np.nan)
-    shared = {
-        "measure": key[0], "reference": key[1], "num_experiments": len(frame.columns),
-        "num_nodules": len(frame), "num_patients": len(names), "kendall_tau": mean_tau(own, drawn),
-    }  # fmt: skip
-    columns = {
-        "experiment": list(frame.columns), "value": frame.mean().to_numpy(), "rank": own,
-        "mean_rank": drawn.mean(0), "rank_low": low, "rank_high": high,
-        "share_first": (firsts / firsts.sum(axis=1, keepdims=True)).mean(0),
-    }  # fmt: skip
-    return pd.DataFrame(columns).assign(**shared).sort_values("rank").to_dict("records")
+    columns = [(table[first] - table[second]).to_numpy(float) for first, second in pairs]
+    max_flips = max(plan.resamples, _FLIPS_PER_TEST * len(pairs) * len(COMPARED))
+    test = sign_flip_test(np.stack(columns, 1), patients, max_flips=max_flips, seed=bootstrap.seed)
+
+    rows: list[Row] = []
+    for (first, second), differences, p_value in zip(pairs, columns, test.p_values, strict=True):
+        has_both = np.isfinite(differences)
+        difference = bootstrap.mean(differences, patients)
+        rows.append(
+            {
+                **key._asdict(),
+                **difference.as_row(),
+                "experiment_a": first,
+                "experiment_b": second,
+                "mean_a": table[first][has_both].mean(),
+                "mean_b": table[second][has_both].mean(),
+                "difference": difference.value,
+                "num_resamples": test.num_flips,
+                "p_value": p_value if difference.num_patients >= MIN_PATIENTS else np.nan,
+            }
+        )
+    return rows
 
 
-def mean_tau(own, drawn) -> float:
-    """Return the mean Kendall tau-b of ranks with those in each resample; nan for one experiment.
-
-    `own` is float (experiments,), `drawn` float (resamples, experiments).
-    """
-    first, second = np.triu_indices(len(own), 1)
-    ours, theirs = np.sign(own[first] - own[second]), np.sign(drawn[:, first] - drawn[:, second])
-    scale = np.sqrt((ours**2).sum() * (theirs**2).sum(1))
-    agree = theirs @ ours
-    tau = np.divide(agree, scale, out=np.full(len(agree), np.nan), where=scale > 0)
-    return float(np.nanmean(tau)) if np.isfinite(tau).any() else np.nan
-
-
-def bland_altman_rows(experiment: str, scores: pd.DataFrame, **chance) -> list:
-    """Return the rows of the table `bland_altman` for one experiment, without data_kind.
-
-    `chance` are the options of `bootstrap_mean`.
-
-    Source: Bland and Altman 1986, doi 10.1016/S0140-6736(86)90837-8.
-    """
-    rows, found = whole(central(scores)), []
-    beside = with_others(rows)
-    is_model = beside["subject"] == "model"
-    for subject, reference, part in (
-        ("model", "consensus", with_consensus(rows)),
-        ("model", "others", beside[is_model]),
-        ("reader", "others", beside[~is_model]),
-    ):
-        difference = part["volume_error_mm3"].astype(float)
-        mean = part["volume_mm3"].astype(float) - difference / 2
-        share = 100 * difference / mean.where(mean > 0)
-        for scale, values in (("mm3", difference), ("percent", share)):
-            if values.notna().any():
-                shared = {"experiment": experiment, "subject": subject, "reference": reference}
-                found.append({**shared, "scale": scale, **agree(part, values, mean, **chance)})
-    return found
-
-
-def agree(part: pd.DataFrame, differences, means, **chance) -> dict:
-    """Return bias with its interval, limits of agreement and slope."""
-    found = mean_of(part.assign(apart=differences), "apart", **chance)
-    is_known, deviation = differences.notna(), differences.std()
-    single, size = differences[is_known], means[is_known]
-    has_slope = len(single) >= MIN_POINTS and np.ptp(size) > 0
-    return {
-        "num_nodules": found["num_nodules"], "num_patients": found["num_patients"],
-        "bias": found["value"], "bias_low": found["low"], "bias_high": found["high"],
-        "standard_deviation": deviation,
-        "limit_low": found["value"] - LIMIT * deviation,
-        "limit_high": found["value"] + LIMIT * deviation,
-        "slope": np.polyfit(size, single, 1)[0] if has_slope else None,
-    }  # fmt: skip
+def _rank(means: FloatArray, measure: str) -> FloatArray:
+    """Rank along the last axis, from 1 for the best."""
+    rounded = np.round(means, _RANK_DECIMALS)
+    # Of the measures that don't compare two masks, the lowest is best.
+    larger_is_better = measure in MEASURES and MEASURES[measure].larger_is_better
+    ranks: FloatArray = rankdata(-rounded if larger_is_better else rounded, axis=-1)
+    return ranks

@@ -1,123 +1,229 @@
-"""Compare published results with our runs of the closest protocol."""
+"""Put published results beside our runs of the closest protocol."""
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
 
-from quorum.evaluation.comparison import central, mean_of, whole, with_consensus, with_others
+from quorum.cohort.split import TEST_PART
+from quorum.config.types import Consensus
+from quorum.core.bootstrap import Bootstrap, CohortEstimate
+from quorum.core.tables import Row
+from quorum.evaluation.comparison import (
+    against_others,
+    against_single_readers,
+    central_clicks,
+    estimate_mean,
+    model_against,
+    untruncated,
+)
+from quorum.evaluation.published_rows import PublishedDetection, PublishedScore, ScoreTopic
+from quorum.evaluation.scores import CONSENSUS, MODEL
 
-METRICS = {"Dice": "dice", "IoU": "iou"}
-GED = "GED²"
 UNKNOWN = "unknown"
-PHANTOM = "phantom images are not compared with papers"
-TASKS = {
+
+OTHER_TASKS = {
     "malignancy": "not compared here: these runs segment nodules; results of classifiers, if any "
     "were trained, are in score_experiment",
     "detection": "no run of this task: these runs segment nodules but don't detect them",
 }
-# Where our protocol is another for a distance between distributions.
-ENERGY = {
-    "consensus": "none: distance to each reader",
-    "input": "3D cubes around the nodule's centre, given; 1 mm grid, covered region",
-    "estimator": "{} samples per nodule, all ordered pairs (V-statistic), 1 - IoU in 3D",
+"""The topics on which we have no result here, and why."""
+
+Protocol: TypeAlias = Mapping[str, str]
+"""How a result was obtained, as a text for each aspect: nodules, readers, consensus and so on."""
+
+_ASPECTS = ("nodules", "readers", "consensus", "split", "input")
+_MEASURES = {"Dice": "dice", "IoU": "iou"}
+_GED = "GED²"
+_CONSENSUS_LABELS = {
+    "majority": "majority, at least half of the readers",
+    "staple": "STAPLE, probability at least 0.5",
 }
-DEFINITIONS = {
-    "pairs": "reader against reader, in pairs",
-    "others": "reader against the majority of the other three",
-    "all": "reader against the majority of all, including itself",
-    "diversity": "1 - IoU of distinct pairs of readers",
+_CLOSEST = "readers' result is closest to ours for"
+_DEFINITION_LABELS = {
+    "pairs": f"{_CLOSEST} reader against reader, in pairs",
+    "others": f"{_CLOSEST} reader against the majority of the other three",
+    "all": f"{_CLOSEST} reader against the majority of all, including itself",
+    "diversity": "our readers' result is 1 - IoU of distinct pairs of readers",
 }
 
 
-def compare_row(topic: str, row: dict, scores, nodules, protocol: dict, **options) -> dict:
-    """Return a published result as a row of the table `papers`, beside our closest run.
+class ReaderResult(NamedTuple):
+    """Our readers' agreement, and the definition by which it was measured."""
 
-    `protocol` is ours by aspect; the options are those of `our_columns`.
-    """
-    paper = {**row, "topic": topic, **{name: row.get(name) or UNKNOWN for name in protocol}}
-    if topic == "detection":
-        paper |= {"metric": "CPM", "value": row["cpm"]}
-    ours = {"no_value_reason": TASKS.get(topic)}
-    if row.get("nearest"):
-        ours = our_columns(row, scores, nodules, **options)
-    if paper["metric"] == GED and ours.get("our_experiment"):
-        drawn = nodules.loc[nodules["experiment"] == ours["our_experiment"], "num_samples"]
-        counts = " or ".join(map(str, sorted(drawn.unique())))
-        protocol = protocol | {aspect: words.format(counts) for aspect, words in ENERGY.items()}
-    return {**paper, **ours, "differences": spell_differences(paper, ours, protocol)}
+    definition: str | None = None
+    value: float = np.nan
 
 
-def readers_agreement(scores: pd.DataFrame, measure: str, consensus: str, **chance) -> dict:
-    """Return our readers' agreement by each definition: name to mean over nodules.
+@dataclass(frozen=True)
+class OurResult:
+    """What we have to put beside a published result."""
 
-    `scores` are one experiment's, and the measure is dice or iou; `all` needs the majority.
-    """
-    rows = whole(central(scores))
-    rows = rows[rows["subject"] != "model"]
-    parts = {
-        "pairs": rows[rows["reference"].str.startswith("reader")],
-        "others": with_others(rows),
-        "all": rows[(rows["reference"] == "consensus") & (consensus == "majority")],
-    }
-    found = {name: mean_of(part, measure, **chance) for name, part in parts.items() if len(part)}
-    return {name: one["value"] for name, one in found.items()}
+    experiment: str | None = None
+    data_kind: str | None = None
+    reference: str | None = None
+    estimate: CohortEstimate | None = None
+    readers: ReaderResult = dataclasses.field(default_factory=ReaderResult)
+    no_value_reason: str | None = None
+
+    def as_row(self) -> Row:
+        """Return its columns of the table `papers`."""
+        estimate = self.estimate.as_row() if self.estimate else {}
+        return {
+            **{f"our_{name}": value for name, value in estimate.items()},
+            "our_experiment": self.experiment,
+            "our_reference": self.reference,
+            "our_reader_definition": self.readers.definition,
+            "our_reader_value": self.readers.value,
+            "data_kind": self.data_kind,
+            "no_value_reason": self.no_value_reason,
+        }
 
 
-def our_columns(row: dict, scores, nodules, *, consensus: str, **chance) -> dict:
-    """Return the columns about our run for one published row, which names the `nearest` ones.
+@dataclass(frozen=True)
+class OurRuns:
+    """The tables `scores` and `distributions` of all our experiments, and how they were made."""
 
-    `scores` and `nodules` are the scores and nodule scores of all experiments.
-    """
-    names = [name for name in row["nearest"] if name in set(scores["experiment"])]
-    data_kind = scores["data_kind"].iloc[0]
-    if not names:
-        wanted = row["nearest"][0]
-        reason = f"no run of {wanted} here (snakemake reproduce_papers makes one)"
-        return {"no_value_reason": reason}
-    if data_kind == "phantom":
-        return {"our_experiment": names[0], "data_kind": data_kind, "no_value_reason": PHANTOM}
-    own, own_nodules = (whole(one[one["experiment"] == names[0]]) for one in (scores, nodules))
-    if row["metric"] == GED:
-        found, reference = mean_of(own_nodules, "ged_squared", **chance), "readers"
-        diversity = mean_of(own_nodules, "readers_diversity", **chance)
-        definition, value = "diversity", diversity["value"]
-    else:
-        measure, reference = METRICS[row["metric"]], "consensus"
-        found = mean_of(with_consensus(central(own)), measure, **chance)
-        ours = readers_agreement(own, measure, consensus, **chance)
-        definition, value = nearest_definition(row, ours)
+    scores: pd.DataFrame
+    distributions: pd.DataFrame
+    splits: pd.DataFrame
+    consensus: Consensus
+    bootstrap: Bootstrap
+
+    def compare(self, paper: PublishedScore, topic: ScoreTopic) -> Row:
+        """Return a row of the table `papers`: a published score beside our closest run."""
+        ours = OurResult(no_value_reason=OTHER_TASKS.get(topic))
+        if paper.nearest:
+            ours = self._closest_result(paper)
+        our_protocol = self._protocol()
+        if paper.metric == _GED and ours.experiment:
+            our_protocol |= self._energy_distance_protocol(ours.experiment)
+        their_protocol = {aspect: getattr(paper, aspect) for aspect in _ASPECTS}
+        return {
+            **paper.to_dict(),
+            **ours.as_row(),
+            "topic": topic,
+            "differences": describe_differences(their_protocol, our_protocol, ours),
+        }
+
+    def _closest_result(self, paper: PublishedScore) -> OurResult:
+        available = set(self.scores["experiment"])
+        experiment = next((name for name in paper.nearest if name in available), None)
+        if experiment is None:
+            reason = f"no run of {paper.nearest[0]} here (snakemake reproduce_papers makes one)"
+            return OurResult(no_value_reason=reason)
+        data_kind = self.scores["data_kind"].iloc[0]
+        if data_kind == "phantom":
+            reason = "phantom images are not compared with papers"
+            return OurResult(experiment, data_kind, no_value_reason=reason)
+
+        if paper.metric == _GED:
+            rows = untruncated(_rows_of(self.distributions, experiment))
+            estimate = estimate_mean(rows, "ged_squared", self.bootstrap)
+            diversity = estimate_mean(rows, "readers_diversity", self.bootstrap)
+            readers = ReaderResult("diversity", diversity.value)
+            return OurResult(experiment, data_kind, "readers", estimate, readers)
+
+        rows = central_clicks(untruncated(_rows_of(self.scores, experiment)))
+        measure = _MEASURES[paper.metric]
+        estimate = estimate_mean(model_against(rows), measure, self.bootstrap)
+        readers = nearest_definition(paper.reader_values, self._readers_agreement(rows, measure))
+        return OurResult(experiment, data_kind, CONSENSUS, estimate, readers)
+
+    def _readers_agreement(self, scores: pd.DataFrame, measure: str) -> dict[str, float]:
+        """Return our readers' mean agreement by each definition that the scores allow."""
+        readers = scores[scores["subject"] != MODEL]
+        definitions = {"pairs": against_single_readers(readers), "others": against_others(readers)}
+        if self.consensus == "majority":
+            definitions["all"] = readers[readers["reference"] == CONSENSUS]
+        return {
+            definition: estimate_mean(rows, measure, self.bootstrap).value
+            for definition, rows in definitions.items()
+            if len(rows)
+        }
+
+    def _protocol(self) -> dict[str, str]:
+        scores = self.scores
+        readers = scores[scores["subject"].str.startswith("reader")]
+        num_readers = _join_distinct(readers.groupby("sample_id")["subject"].nunique(), " or ")
+        held_out = _join_distinct(scores["fold"], ", ")
+        num_folds = len(set(self.splits["part"]) - {TEST_PART})
+        inputs = "the nodule's centre from a reader; 1 mm grid, covered region"
+        if scores["diameter_mm"].isna().all():
+            inputs = "whole images"
+        num_patients = scores["patient_id"].nunique()
+        return {
+            "nodules": f"{scores['sample_id'].nunique()} of {num_patients} patients",
+            "readers": f"marked by {num_readers or 'one'} readers",
+            "consensus": _CONSENSUS_LABELS.get(str(self.consensus), str(self.consensus)),
+            "split": f"by patient, fold {held_out} of {num_folds} held out, test set locked",
+            "input": inputs,
+        }
+
+    def _energy_distance_protocol(self, experiment: str) -> dict[str, str]:
+        num_samples = _join_distinct(_rows_of(self.distributions, experiment)["num_samples"], " or ")
+        return {
+            "consensus": "none: distance to each reader",
+            "input": "3D cubes around the nodule's centre, given; 1 mm grid, covered region",
+            "estimator": f"{num_samples} samples per nodule, all ordered pairs (V-statistic), "
+            "1 - IoU in 3D",
+        }
+
+
+def detection_row(paper: PublishedDetection) -> Row:
+    """Return a detector's row of the table `papers`. We have nothing to put beside it here."""
+    protocol = dict.fromkeys(_ASPECTS, UNKNOWN) | {"split": paper.split}
+    ours = OurResult(no_value_reason=OTHER_TASKS["detection"])
     return {
-        "our_experiment": names[0], "our_reference": reference, "data_kind": data_kind,
-        **{f"our_{key}": one for key, one in found.items()},
-        "our_reader_definition": definition, "our_reader_value": value,
-    }  # fmt: skip
+        **paper.to_dict(),
+        **protocol,
+        **ours.as_row(),
+        "topic": "detection",
+        "metric": "CPM",
+        "value": paper.cpm,
+        "differences": describe_differences(protocol, {}, ours),
+    }
 
 
-def nearest_definition(row: dict, ours: dict) -> tuple:
-    """Return the definition whose value is closest to the paper's readers', and that value."""
-    stated = row.get("reader_values") or []
-    if not stated or not ours:
-        return None, np.nan
-    name = min(ours, key=lambda each: min(abs(ours[each] - value) for value in stated))
-    return name, ours[name]
+def nearest_definition(stated: Sequence[float | None], ours: Mapping[str, float]) -> ReaderResult:
+    """Return the definition of agreement by which our readers come closest to a paper's.
 
-
-def spell_differences(paper: dict, ours: dict, protocol: dict) -> str:
-    """Return the differences between two protocols; unknown details are listed as such.
-
-    `paper` is the published row, and `ours` is from `our_columns`; without an experiment of ours,
-    none of our details are listed. `protocol` is ours by aspect: nodules, readers and so on.
+    Args:
+        stated: The paper's result for its readers; several if it is ambiguous.
+        ours: Our readers' result by each definition.
     """
-    if not ours.get("our_experiment"):
-        left = [aspect for aspect in protocol if paper.get(aspect, UNKNOWN) == UNKNOWN]
-        return f"the paper's {', '.join(left)} unknown" if left else "no run of ours to compare"
-    parts = [f"network: the paper's own; ours {ours['our_experiment']}"]
-    for aspect, words in protocol.items():
-        parts.append(f"{aspect}: {paper.get(aspect, UNKNOWN)}; ours {words}")
-    if ours.get("our_reader_definition"):
-        definition = ours["our_reader_definition"]
-        is_own = definition == "diversity"  # can't be compared with a paper's result
-        lead = "our readers' result is" if is_own else "readers' result is closest to ours for"
-        parts.append(f"{lead} {DEFINITIONS[definition]}")
-    if ours.get("data_kind") == "cut_out":
-        parts.append("our volumes are cut out around the readers' annotations: optimistic")
-    return ". ".join(parts)
+    values = [value for value in stated if value is not None]
+    if not values or not ours:
+        return ReaderResult()
+
+    def gap(definition: str) -> float:
+        return min(abs(ours[definition] - value) for value in values)
+
+    definition = min(ours, key=gap)
+    return ReaderResult(definition, ours[definition])
+
+
+def describe_differences(theirs: Protocol, our_protocol: Protocol, ours: OurResult) -> str:
+    """Return two protocols side by side. Without a run of ours, only what the paper omits."""
+    if ours.experiment is None:
+        omitted = [aspect for aspect, text in theirs.items() if text == UNKNOWN]
+        return f"the paper's {', '.join(omitted)} unknown" if omitted else "no run of ours to compare"
+    sentences = [f"network: the paper's own; ours {ours.experiment}"]
+    for aspect, text in our_protocol.items():
+        sentences.append(f"{aspect}: {theirs.get(aspect, UNKNOWN)}; ours {text}")
+    if ours.readers.definition:
+        sentences.append(_DEFINITION_LABELS[ours.readers.definition])
+    if ours.data_kind == "cut_out":
+        sentences.append("our volumes are cut out around the readers' annotations: optimistic")
+    return ". ".join(sentences)
+
+
+def _rows_of(table: pd.DataFrame, experiment: str) -> pd.DataFrame:
+    return table[table["experiment"] == experiment]
+
+
+def _join_distinct(values: pd.Series, separator: str) -> str:
+    return separator.join(str(value) for value in sorted(values.unique()))

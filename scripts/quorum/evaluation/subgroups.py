@@ -1,70 +1,96 @@
-"""Samples with the worst results first, and results by subgroup.
+"""Results by sample, the worst first, and by subgroup.
 
-Subgroups come from the table samples: its columns `class`, `site` and `about_*`, which hold what
+Subgroups come from the table `samples`: its columns `class`, `site` and `about_*`, which hold what
 the data set knows, such as a nodule's diameter or any column of a user's table.
 """
+
+from collections.abc import Sequence
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import bootstrap_mean
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.tables import Row
+from quorum.evaluation.analysis_plan import GroupEdges
 from quorum.evaluation.comparison import (
+    MeasureKey,
+    against_single_readers,
     average_seeds,
-    beside_readers,
-    central,
+    central_clicks,
+    model_against,
+    pair_with_readers,
     run_means,
-    whole,
-    with_consensus,
+    untruncated,
 )
+from quorum.evaluation.scores import MODEL
 
-ABOUT, MEDIAN = "about_", "_median"  # readers' ratings are medians
 # ASSUME: numbers are divided into thirds, and texts with more than twelve values are names
 # (choice).
-MOST_TEXTS = 12
-GROUP = ["group", "level_order", "level"]
-BESIDE = {"model": "model_dice", "reader": "reader_dice", "difference": "difference"}
+_MAX_TEXT_LEVELS = 12
+_COVARIATE_PREFIX = "about_"
+# The readers' ratings are medians.
+_MEDIAN_SUFFIX = "_median"
+_LEVEL = ["group", "level_order", "level"]
 
 
-def dice_beside_readers(rows: pd.DataFrame) -> pd.DataFrame:
-    """Return each sample's columns of BESIDE; empty if no reader can be left out."""
-    both = beside_readers(rows).get(("dice", "others"))
-    if both is None:
-        return pd.DataFrame(columns=list(BESIDE.values()), dtype=float)
-    return average_seeds(both, tuple(BESIDE)).rename(columns=BESIDE)[list(BESIDE.values())]
+def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return one experiment's rows of the table `sample_results`, without its name and part.
+
+    Failures come first, then the samples on which the model lost most against a reader.
+    """
+    by_structure = [_structure_results(rows) for _, rows in scores.groupby("structure", sort=False)]
+    results = pd.concat(by_structure)
+    is_failure = results["is_failure"]
+    failures = results[is_failure].sort_values("consensus_iou", kind="stable")
+    hits = results[~is_failure].sort_values(["difference", "pair_dice", "consensus_iou"])
+    ordered = pd.concat([failures, hits]).reset_index()
+    return ordered.assign(place=range(1, len(ordered) + 1))
 
 
-def sample_rows(scores: pd.DataFrame, *, part: str) -> pd.DataFrame:
-    """Return the table `sample_results` for one experiment and part, failures first."""
-    found = pd.concat([structure_rows(own) for _, own in scores.groupby("structure", sort=False)])
-    failed = found[found["is_failure"]].sort_values("consensus_iou", kind="stable")
-    rest = found[~found["is_failure"]].sort_values(["difference", "pair_dice", "consensus_iou"])
-    found = pd.concat([failed, rest]).reset_index()
-    shared = scores[["experiment", "data_kind"]].iloc[0]
-    return found.assign(**shared, part=part, place=range(1, len(found) + 1))
+def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
+    """Sort samples into subgroups.
+
+    If the samples have any of the planned numbers, other numbers make no groups. Otherwise each
+    number is divided into thirds. Texts are divided by value.
+
+    Args:
+        samples: The table `samples`.
+        planned: The analysis plan's groups.
+
+    Returns:
+        A row per sample and group, with the columns sample_id, group, level and level_order.
+    """
+    covariates = {
+        name.removeprefix(_COVARIATE_PREFIX).removesuffix(_MEDIAN_SUFFIX): samples[name]
+        for name in samples
+        if name.startswith(_COVARIATE_PREFIX)
+    }
+    planned_edges = {group: edges for group, edges in planned if group in covariates}
+    covariates |= {"class": samples["class"], "site": samples["site"]}
+
+    tables = []
+    for group, column in covariates.items():
+        values = column.dropna()
+        is_number = pd.api.types.is_numeric_dtype(values) and values.dtype != bool
+        if values.empty:
+            continue
+        if not is_number:
+            levels = _text_levels(values)
+        elif not planned_edges:
+            levels = _number_levels(values, _thirds(values))
+        elif group in planned_edges:
+            levels = _number_levels(values, planned_edges[group])
+        else:
+            continue
+        if is_number or levels["level"].nunique() <= _MAX_TEXT_LEVELS:
+            tables.append(levels.assign(sample_id=samples["sample_id"], group=group))
+    if not tables:
+        return pd.DataFrame(columns=["sample_id", *_LEVEL])
+    return pd.concat(tables, ignore_index=True)
 
 
-def structure_rows(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return how well one structure was outlined, by sample."""
-    rows = central(scores)
-    model = with_consensus(rows)
-    found = model.groupby(["sample_id", "patient_id"]).agg(
-        num_runs=("seed", "size"), consensus_dice=("dice", "mean"), consensus_iou=("iou", "mean"),
-        is_failure=("is_hit", lambda hits: hits.mean() <= 0.5), structure=("structure", "first"),
-        is_truncated=("is_truncated", "first"), diameter_mm=("diameter_mm", "first"),
-    ).reset_index("patient_id")  # fmt: skip
-    # Only if the model's own mask is empty, not the reference.
-    missed = model[model["is_penalized"] & (model["volume_mm3"] == 0)]
-    found["is_empty"] = found.index.isin(missed["sample_id"])
-    readers = rows["reference"].str.fullmatch(r"reader\d+") & (rows["subject"] != "model")
-    pairs = rows[readers].groupby("sample_id")["dice"]
-    found["pair_dice"], found["lowest_pair_dice"] = pairs.mean(), pairs.min()
-    found = found.join(dice_beside_readers(rows))
-    found["is_in_test"] = ~found["is_truncated"].astype(bool) & found["difference"].notna()
-    return found
-
-
-def level_words(edges: list, order: int) -> str:
-    """Return a group as text: below 6, 6 to 8, .., 30 or more."""
+def level_label(edges: Sequence[float], order: int) -> str:
+    """Return the name of the group above `order` edges: below 6, 6 to 8, ..., 30 or more."""
     if order == 0:
         return f"below {edges[0]:g}"
     if order == len(edges):
@@ -72,75 +98,114 @@ def level_words(edges: list, order: int) -> str:
     return f"{edges[order - 1]:g} to {edges[order]:g}"
 
 
-def sample_groups(samples: pd.DataFrame, plan: dict) -> pd.DataFrame:
-    """Return the groups of each sample: sample_id, group, level, level_order.
+def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return one experiment's rows of the table `by_group`, without its name and part.
 
-    The plan has limits for some numbers. If the samples have these, other numbers make no groups;
-    otherwise, each is divided into thirds.
+    If readers can be left out, only the samples where that is possible count. Truncated nodules
+    form a group of their own.
+
+    Args:
+        scores: The experiment's table `scores`.
+        groups: From `sample_groups`.
+        bootstrap: For the confidence intervals.
     """
-    names = [name for name in samples if name.startswith(ABOUT)]
-    columns = {name.removeprefix(ABOUT).removesuffix(MEDIAN): samples[name] for name in names}
-    planned, parts = {name for name in plan["groups"] if name in columns}, []
-    for group, values in {**columns, "class": samples["class"], "site": samples["site"]}.items():
-        values = values.dropna()
-        is_number = pd.api.types.is_numeric_dtype(values) and values.dtype != bool
-        if len(values) < 1 or (is_number and planned and group not in planned):
-            continue
-        if is_number:
-            values = values.astype(float)
-            edges = plan["groups"][group] if planned else thirds(values)
-            order = np.digitize(values, edges)
-            levels = [level_words(edges, k) for k in order]
-        else:
-            order, texts = pd.factorize(values.astype(str), sort=True)
-            if len(texts) > MOST_TEXTS:
-                continue
-            levels = texts[order]
-        frame = pd.DataFrame({"sample_id": samples["sample_id"][values.index]})
-        parts.append(frame.assign(group=group, level=levels, level_order=order))
-    empty = pd.DataFrame(columns=["sample_id", *GROUP])
-    return pd.concat(parts, ignore_index=True) if parts else empty
+    central = central_clicks(scores)
+    model = model_against(central)
+    samples = average_seeds(run_means(model, "dice")).rename(columns={"value": "consensus_dice"})
+    samples["hit_rate"] = average_seeds(run_means(model, "is_hit"))["value"]
+    paired = _paired_dice(central)
+    samples = samples.join(paired, how="inner" if len(paired) else "left")
+
+    memberships = groups[groups["sample_id"].isin(untruncated(samples).index)]
+    if samples["is_truncated"].any():
+        memberships = pd.concat([memberships, _truncation_groups(samples)])
+    rows = []
+    for level, members in memberships.groupby(_LEVEL, sort=False):
+        results = _group_results(samples.loc[members["sample_id"]], bootstrap)
+        rows.append(results | dict(zip(_LEVEL, level, strict=True)))
+    return rows
 
 
-def thirds(values) -> list:
-    """Return limits that divide numbers into thirds, to three digits; fewer for equal numbers."""
-    edges = [float(f"{edge:.3g}") for edge in np.quantile(values, [1 / 3, 2 / 3])]
-    return sorted({edge for edge in edges if edge > values.min()}) or [float(values.max())]
+def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
+    """Return model_dice, reader_dice and difference by sample; empty if no reader is left out."""
+    columns = ["model_dice", "reader_dice", "difference"]
+    paired = pair_with_readers(central).get(MeasureKey("dice", "others"))
+    if paired is None:
+        return pd.DataFrame(columns=columns, dtype=float)
+    paired = paired.rename(columns={"model": "model_dice", "reader": "reader_dice"})
+    return average_seeds(paired, columns)[columns]
 
 
-def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, *, part: str, plan: dict) -> list:
-    """Return the rows of `by_group` for one experiment and part.
+def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
+    central = central_clicks(scores)
+    model = model_against(central)
+    results = model.groupby(["sample_id", "patient_id"]).agg(
+        num_runs=("seed", "size"),
+        consensus_dice=("dice", "mean"),
+        consensus_iou=("iou", "mean"),
+        is_failure=("is_hit", lambda hits: hits.mean() <= 0.5),
+        structure=("structure", "first"),
+        is_truncated=("is_truncated", "first"),
+        diameter_mm=("diameter_mm", "first"),
+    )
+    results = results.reset_index("patient_id")
+    # Only if the model's own mask is empty, not the reference.
+    empty_predictions = model[model["is_penalized"] & (model["volume_mm3"] == 0)]
+    results["is_empty"] = results.index.isin(empty_predictions["sample_id"])
 
-    If readers can be left out, only samples where this is possible count.
-    """
-    rows = central(scores)
-    model, beside = with_consensus(rows), dice_beside_readers(rows)
-    means, hits = (average_seeds(run_means(model, measure)) for measure in ("dice", "is_hit"))
-    means = means.rename(columns={"value": "consensus"}).assign(hit=hits["value"])
-    means = means.join(beside, how="inner" if len(beside) else "left")
-    inside = groups[groups["sample_id"].isin(whole(means).index)]
-    is_cut = means["is_truncated"].astype(bool)
-    cut = pd.DataFrame({
-        "sample_id": means.index, "group": "is_truncated", "level_order": is_cut.astype(int),
-        "level": np.where(is_cut, "extends beyond the cube", "whole"),
-    })  # fmt: skip
-    shared = {"part": part, **scores[["experiment", "data_kind"]].iloc[0]}
-    parts = pd.concat([inside, cut] if is_cut.any() else [inside])
-    return [
-        {**shared, **dict(zip(GROUP, level, strict=True)),
-         **level_row(means.loc[members["sample_id"]], plan)}
-        for level, members in parts.groupby(GROUP, sort=False)
-    ]  # fmt: skip
+    reader_pairs = against_single_readers(central[central["subject"] != MODEL])
+    pair_dice = reader_pairs.groupby("sample_id")["dice"]
+    results["pair_dice"] = pair_dice.mean()
+    results["lowest_pair_dice"] = pair_dice.min()
+    results = results.join(_paired_dice(central))
+    results["is_in_test"] = ~results["is_truncated"].astype(bool) & results["difference"].notna()
+    return results
 
 
-def level_row(chosen: pd.DataFrame, plan: dict) -> dict:
-    """Return the results of a group: Dice with the consensus, and compared with a reader."""
-    chance = {"resamples": plan["resamples"], "seed": plan["seed"]}
-    own, beside = (bootstrap_mean(chosen[name], chosen["patient_id"], **chance)
-                   for name in ("consensus", "difference"))  # fmt: skip
+def _text_levels(values: pd.Series) -> pd.DataFrame:
+    order, texts = pd.factorize(values.astype(str), sort=True)
+    return pd.DataFrame({"level_order": order, "level": texts[order]}, values.index)
+
+
+def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
+    order = np.digitize(values.astype(float), edges)
+    labels = [level_label(edges, position) for position in order]
+    return pd.DataFrame({"level_order": order, "level": labels}, values.index)
+
+
+def _thirds(values: pd.Series) -> list[float]:
+    """Return edges that divide numbers into thirds, to three digits; fewer for equal numbers."""
+    tertiles = np.quantile(values.astype(float), [1 / 3, 2 / 3])
+    rounded = {float(f"{edge:.3g}") for edge in tertiles}
+    edges = sorted(edge for edge in rounded if edge > values.min())
+    return edges or [float(values.max())]
+
+
+def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
+    is_truncated = samples["is_truncated"].astype(bool)
+    return pd.DataFrame(
+        {
+            "sample_id": samples.index,
+            "group": "is_truncated",
+            "level_order": is_truncated.astype(int),
+            "level": np.where(is_truncated, "extends beyond the cube", "whole"),
+        }
+    )
+
+
+def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+    consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
+    difference = bootstrap.mean(samples["difference"], samples["patient_id"])
     return {
-        **own, "consensus_dice": own["value"], "consensus_low": own["low"],
-        "consensus_high": own["high"], "hit_rate": chosen["hit"].mean(),
-        "difference": beside["value"], "low": beside["low"], "high": beside["high"],
-        **chosen[["model_dice", "reader_dice"]].mean(),
-    }  # fmt: skip
+        "num_nodules": consensus_dice.num_nodules,
+        "num_patients": consensus_dice.num_patients,
+        "consensus_dice": consensus_dice.value,
+        "consensus_low": consensus_dice.low,
+        "consensus_high": consensus_dice.high,
+        "hit_rate": samples["hit_rate"].mean(),
+        "model_dice": samples["model_dice"].mean(),
+        "reader_dice": samples["reader_dice"].mean(),
+        "difference": difference.value,
+        "low": difference.low,
+        "high": difference.high,
+    }

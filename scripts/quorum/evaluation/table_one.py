@@ -1,139 +1,173 @@
 """Table 1: characteristics of each part of the split, and the model's Dice per subgroup."""
 
+from collections.abc import Sequence
+from dataclasses import dataclass
 from itertools import pairwise
+from typing import Literal
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.bootstrap import bootstrap_mean
+from quorum.cohort.split import TEST_PART
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
-from quorum.evaluation.comparison import central, whole, with_consensus
+from quorum.core.tables import Row
+from quorum.evaluation.comparison import central_clicks, model_against, untruncated
 from quorum.images.dicom_headers import UNKNOWN
 
-# Characteristic: its unit of counting, and whether it is a number.
-CHARACTERISTICS = {
-    "diameter_mm": ("nodule", True),
-    "sex": ("patient", False),
-    "age_years": ("patient", True),
-    "manufacturer": ("series", False),
-    "kernel": ("series", False),
-    "contrast": ("series", False),
-    "slice_spacing_mm": ("series", True),
-    "pixel_spacing_mm": ("series", True),
-}
-KEYS = {"nodule": "sample_id", "patient": "patient_id", "series": "series_uid"}
+
+@dataclass(frozen=True)
+class Characteristic:
+    """A line of Table 1."""
+
+    name: str
+    unit: Literal["nodule", "patient", "series"]
+    """What is counted."""
+    edges: tuple[float, ...] = ()
+    """The limits between the groups of a number; empty for a text."""
+
+
 # ASSUME: limits of numeric groups; a value on a limit belongs to the upper group (diameters as in
 # config/analysis_plan.yaml; 1.5 and 2.5 mm are usual limits for thin slices).
-EDGES = {
-    "diameter_mm": (6, 8, 15, 30),
-    "age_years": (50, 60, 70),
-    "slice_spacing_mm": (1.5, 2.5),
-    "pixel_spacing_mm": (0.6, 0.75),
+CHARACTERISTICS = (
+    Characteristic("diameter_mm", "nodule", edges=(6, 8, 15, 30)),
+    Characteristic("sex", "patient"),
+    Characteristic("age_years", "patient", edges=(50, 60, 70)),
+    Characteristic("manufacturer", "series"),
+    Characteristic("kernel", "series"),
+    Characteristic("contrast", "series"),
+    Characteristic("slice_spacing_mm", "series", edges=(1.5, 2.5)),
+    Characteristic("pixel_spacing_mm", "series", edges=(0.6, 0.75)),
+)
+
+_ID_COLUMNS = {"nodule": "sample_id", "patient": "patient_id", "series": "series_uid"}
+_OVERALL = "all"
+_QUANTILES = {
+    "minimum": 0,
+    "lower_quartile": 0.25,
+    "median": 0.5,
+    "upper_quartile": 0.75,
+    "maximum": 1,
 }
-OVERALL = "all"
-QUANTILES = ("minimum", "lower_quartile", "median", "upper_quartile", "maximum")
 
 
-def join_facts(nodules, splits, findings, facts) -> pd.DataFrame:
-    """Return one row per nodule with its part and every characteristic."""
-    frame = nodules[["sample_id", "patient_id", "series_uid", "diameter_mm"]].merge(
-        splits[["patient_id", "part"]], on="patient_id", how="left"
-    )
-    if frame["part"].isna().any():
-        lost = frame.loc[frame["part"].isna(), "patient_id"].iloc[0]
+def characterize_nodules(
+    nodules: pd.DataFrame, splits: pd.DataFrame, findings: pd.DataFrame, demographics: pd.DataFrame
+) -> pd.DataFrame:
+    """Return one row per nodule, with its ids, its `part` and all `CHARACTERISTICS`.
+
+    Args:
+        nodules: The table `nodules`.
+        splits: The table `splits`.
+        findings: The table `findings` of check_images.
+        demographics: From `quorum.images.dicom_headers.read_demographics`.
+
+    Raises:
+        InputError: If a nodule's patient isn't in the split.
+    """
+    table = nodules[["sample_id", "patient_id", "series_uid", "diameter_mm"]]
+    table = table.merge(splits[["patient_id", "part"]], on="patient_id", how="left")
+    unassigned = table.loc[table["part"].isna(), "patient_id"]
+    if len(unassigned):
         raise InputError(
-            f"the patient {lost} has nodules but is not in the split",
+            f"the patient {unassigned.iloc[0]} has nodules but is not in the split",
             "nodules and split of one cohort",
             "recreate the split with split_patients",
         )
-    found = findings.drop_duplicates("series_uid")
-    columns = ["manufacturer", "kernel", "slice_spacing_mm", "pixel_spacing_mm"]
-    series = found[["series_uid", *columns]].merge(facts, how="left", on="series_uid")
-    frame = frame.merge(series, on="series_uid", how="left")
-    for name, (_, is_number) in CHARACTERISTICS.items():
-        if not is_number:
-            frame[name] = frame[name].astype(object).where(frame[name].notna(), UNKNOWN)
-    return frame
-
-
-def describe_parts(frame, data_kind: str) -> list:
-    """Return Table 1: the rows of all patients, of all folds together, and of each part."""
-    parts = {OVERALL: frame, "folds": frame[frame["part"] != "test"]}
-    parts |= dict(list(frame.groupby("part")))
-    return [row for part, own in parts.items() for row in describe_part(part, own, data_kind)]
-
-
-def count_rows(rows) -> dict:
-    """Return the numbers of patients, series and nodules in some rows."""
-    keys = {"num_patients": "patient_id", "num_series": "series_uid", "num_nodules": "sample_id"}
-    return {name: rows[key].nunique() for name, key in keys.items()}
-
-
-def describe_part(part: str, rows, data_kind: str) -> list:
-    """Return Table 1's rows for one part."""
-    base = {"part": part, "data_kind": data_kind}
-    table = [{**base, "characteristic": "size", "level": OVERALL, **count_rows(rows)}]
-    for name, (unit, is_number) in CHARACTERISTICS.items():
-        own = rows.drop_duplicates(KEYS[unit])
-        if is_number:
-            values = own[name].dropna().astype(float)
-            numbers = dict(zip(QUANTILES, values.quantile([0, 0.25, 0.5, 0.75, 1]), strict=True))
-            known = rows[rows[name].notna()]
-            numbers["share"] = len(values) / max(len(own), 1)
-            table.append({**base, "characteristic": name, "level": "known", "unit": unit,
-                          **count_rows(known), **numbers})  # fmt: skip
-            continue
-        for level, count in own[name].value_counts().sort_index().items():
-            counts = count_rows(rows[rows[name] == level])
-            table.append({**base, "characteristic": name, "level": str(level), "unit": unit,
-                          **counts, "share": count / len(own)})  # fmt: skip
+    columns = ["series_uid", "manufacturer", "kernel", "slice_spacing_mm", "pixel_spacing_mm"]
+    series = findings.drop_duplicates("series_uid")[columns]
+    series = series.merge(demographics, on="series_uid", how="left")
+    table = table.merge(series, on="series_uid", how="left")
+    for characteristic in CHARACTERISTICS:
+        if not characteristic.edges:
+            texts = table[characteristic.name].astype(object)
+            table[characteristic.name] = texts.where(texts.notna(), UNKNOWN)
     return table
 
 
-def cut(values, edges) -> pd.Series:
-    """Return the group of each number, `not known` if missing."""
-    names = [f"< {edges[0]}", *[f"{a} to < {b}" for a, b in pairwise(edges)]]
-    names.append(f">= {edges[-1]}")
-    cuts = pd.cut(values.astype(float), [-np.inf, *edges, np.inf], right=False, labels=names)
-    return cuts.cat.add_categories(UNKNOWN).fillna(UNKNOWN)
+def describe_parts(nodules: pd.DataFrame) -> list[Row]:
+    """Return the rows of `table_one`: for all patients, for all folds together, and for each part.
 
-
-def model_dice(scores) -> pd.DataFrame:
-    """Return the model's Dice with the consensus, one row per experiment and nodule.
-
-    Truncated nodules are left out, as in all other means.
+    Args:
+        nodules: From `characterize_nodules`.
     """
-    own = whole(with_consensus(central(scores)))
-    return own.groupby(["experiment", "sample_id"], as_index=False)["dice"].mean()
-
-
-def performance_rows(scores, frame, data_kind: str, **chance) -> list:
-    """Return the rows of performance.csv; `chance` are the options of `bootstrap_mean`."""
-    groups, rows = {OVERALL: OVERALL, "part": frame["part"]}, []
-    for name, (_, is_number) in CHARACTERISTICS.items():
-        groups[name] = cut(frame[name], EDGES[name]) if is_number else frame[name]
-    levels = pd.DataFrame(groups, frame.index).add_prefix("level ")
-    joined = model_dice(scores).merge(frame.join(levels), on="sample_id", how="inner")
-    for experiment, own in joined.groupby("experiment", sort=False):
-        for name in groups:
-            for level, chosen in own.groupby(f"level {name}", observed=True):
-                found = bootstrap_mean(chosen["dice"], chosen["patient_id"], **chance)
-                rows.append({"experiment": experiment, "characteristic": name, "level": level,
-                             "data_kind": data_kind, **found})  # fmt: skip
+    parts = {_OVERALL: nodules, "folds": nodules[nodules["part"] != TEST_PART]}
+    parts.update(list(nodules.groupby("part")))
+    rows: list[Row] = []
+    for part, members in parts.items():
+        rows.append({"part": part, "characteristic": "size", "level": _OVERALL, **_count(members)})
+        for characteristic in CHARACTERISTICS:
+            describe = _describe_number if characteristic.edges else _describe_text
+            names = {"part": part, "characteristic": characteristic.name, "unit": characteristic.unit}
+            rows += [level | names for level in describe(members, characteristic)]
     return rows
 
 
-def one_kind(findings, scores) -> str:
-    """Return the common data_kind of series and scores, or refuse them."""
-    if scores.empty:
-        raise InputError(
-            "the scores are empty", "a scored run", "train and score an experiment first"
-        )
-    kinds = set(findings["data_kind"].dropna()) | set(scores["data_kind"])
-    if len(kinds) > 1:
-        raise InputError(
-            f"series and scores contain {' and '.join(sorted(kinds))} data",
-            "one kind",
-            "keep the results of each source in a separate folder",
-        )
-    return kinds.pop()
+def performance_rows(scores: pd.DataFrame, nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return the rows of `performance`: each experiment's Dice by part and by characteristic.
+
+    Args:
+        scores: The table `scores`.
+        nodules: From `characterize_nodules`.
+        bootstrap: For the confidence intervals.
+    """
+    levels = {_OVERALL: _OVERALL, "part": nodules["part"]}
+    for characteristic in CHARACTERISTICS:
+        values = nodules[characteristic.name]
+        if characteristic.edges:
+            values = bin_numbers(values, characteristic.edges)
+        levels[characteristic.name] = values
+    grouped = nodules[["sample_id", "patient_id"]].assign(**levels)
+    scored = model_dice(scores).merge(grouped, on="sample_id")
+
+    rows = []
+    for experiment, experiment_rows in scored.groupby("experiment", sort=False):
+        for name in levels:
+            for level, members in experiment_rows.groupby(name, observed=True):
+                dice = bootstrap.mean(members["dice"], members["patient_id"])
+                names = {"experiment": experiment, "characteristic": name, "level": level}
+                rows.append(dice.as_row() | names)
+    return rows
+
+
+def bin_numbers(values: pd.Series, edges: Sequence[float]) -> pd.Series:
+    """Return the name of each number's group, such as `6 to < 8`; `not known` if it is missing."""
+    inner_names = [f"{lower} to < {upper}" for lower, upper in pairwise(edges)]
+    names = [f"< {edges[0]}", *inner_names, f">= {edges[-1]}"]
+    groups = pd.cut(values.astype(float), [-np.inf, *edges, np.inf], right=False, labels=names)
+    return groups.cat.add_categories(UNKNOWN).fillna(UNKNOWN)
+
+
+def model_dice(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the model's Dice with the consensus, one row per experiment and untruncated nodule."""
+    rows = untruncated(model_against(central_clicks(scores)))
+    return rows.groupby(["experiment", "sample_id"], as_index=False)["dice"].mean()
+
+
+def _count(nodules: pd.DataFrame) -> Row:
+    return {
+        "num_patients": nodules["patient_id"].nunique(),
+        "num_series": nodules["series_uid"].nunique(),
+        "num_nodules": nodules["sample_id"].nunique(),
+    }
+
+
+def _value_per_unit(nodules: pd.DataFrame, characteristic: Characteristic) -> pd.Series:
+    return nodules.drop_duplicates(_ID_COLUMNS[characteristic.unit])[characteristic.name]
+
+
+def _describe_number(nodules: pd.DataFrame, characteristic: Characteristic) -> list[Row]:
+    values = _value_per_unit(nodules, characteristic)
+    known = values.dropna().astype(float)
+    row = _count(nodules[nodules[characteristic.name].notna()])
+    row |= {name: known.quantile(share) for name, share in _QUANTILES.items()}
+    return [row | {"level": "known", "share": len(known) / max(len(values), 1)}]
+
+
+def _describe_text(nodules: pd.DataFrame, characteristic: Characteristic) -> list[Row]:
+    values = _value_per_unit(nodules, characteristic)
+    rows = []
+    for level, count in values.value_counts().sort_index().items():
+        members = nodules[nodules[characteristic.name] == level]
+        rows.append(_count(members) | {"level": str(level), "share": count / len(values)})
+    return rows

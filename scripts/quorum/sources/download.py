@@ -1,106 +1,176 @@
-"""Download a shard's series to verified folders, resuming after a killed job.
+"""Download series to verified folders, resuming after a killed job.
 
 Verified files are never downloaded again. Missing or wrong ones are, with growing pauses, until
 several attempts in a row brought no new file.
 """
 
 import random
+import sys
 import time
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
+from typing import Literal
+
+from pydantic import Field, PositiveFloat, PositiveInt
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.sources.manifest import FileRecord, check_listing, doubled_instance, inspect_or_remove
-from quorum.sources.nbia import fetch_archive
-from quorum.sources.s3 import list_files
-from quorum.sources.transfers import HttpClient, StoredFile, TransferError
+from quorum.core.settings import Settings
+from quorum.sources import nbia, s3
+from quorum.sources.manifest import FileRecord, check_listing, doubled_instance, inspect_file
+from quorum.sources.transfers import HttpClient, RemoteSeries, StoredFile, TransferError
 
-# Pauses before another attempt, doubled each time, plus up to as much again at random [s].
-FIRST_PAUSE_S = 0.5
-LONGEST_PAUSE_S = 60.0
-SERIES_AT_ONCE = 4  # so that files arrive while the next series is listed; TCIA allows no more
+# The pause before another attempt doubles each time, plus up to as much again at random.
+_FIRST_PAUSE_S = 0.5
+_LONGEST_PAUSE_S = 60.0
+# So that files arrive while the next series is listed. TCIA allows no more.
+_SERIES_AT_ONCE = 4
+_PROGRESS_ON_TERMINAL_S = 5.0
+_PROGRESS_IN_LOG_S = 60.0
+
+
+class DownloadConfig(Settings):
+    """Where series are downloaded from, and how persistently."""
+
+    source: Literal["idc", "tcia"]
+    """The archive: the Imaging Data Commons, or The Cancer Imaging Archive, which is slower."""
+    endpoint: str | None = Field(default=None, pattern="^https?://")
+    """URL of another server than the public one."""
+    workers: PositiveInt = 16
+    """Number of files that are downloaded at a time."""
+    attempts: PositiveInt = 6
+    """Number of attempts in a row that may bring no new file."""
+    stall_s: PositiveFloat = 60.0
+    """Time without a byte after which a transfer is aborted [s]."""
 
 
 class Download:
-    """Downloads series to `<partial>/<shard>/<series_uid>/`, with download_images' flags."""
+    """One download of series, to `<folder>/<series_uid>/`."""
 
-    def __init__(self, args):
-        self.args, self.shard = args, args.partial / args.out_folder.name
-        self.client = HttpClient(args.stall_s, args.workers + SERIES_AT_ONCE)
-        self.series = ThreadPoolExecutor(SERIES_AT_ONCE)
-        self.files = ThreadPoolExecutor(args.workers)
-        self.num_fetched = 0
+    def __init__(self, folder: Path, config: DownloadConfig) -> None:
+        self._folder = folder
+        self._config = config
+        self._client = HttpClient(config.stall_s, config.workers + _SERIES_AT_ONCE)
+        self._series_pool = ThreadPoolExecutor(_SERIES_AT_ONCE)
+        self._file_pool = ThreadPoolExecutor(config.workers)
+        # Files downloaded and series completed. Only whether it grows matters.
+        self._num_successes = 0
 
-    def complete_all(self, rows: list, progress) -> dict:
-        """Return the FileRecords of every series by its UID, once all are complete."""
-        records, futile = {}, 0
+    def run(
+        self, wanted: Sequence[RemoteSeries], describe_progress: Callable[[], str]
+    ) -> list[FileRecord]:
+        """Return the records of all files, by series and name, once all series are complete.
+
+        Args:
+            wanted: The series. What the folder already holds of them is verified and kept.
+            describe_progress: Returns a line for the log.
+
+        Raises:
+            InputError: After too many attempts without progress.
+        """
+        records: list[FileRecord] = []
+        num_futile_attempts = 0
         try:
-            while pending := [row for row in rows if row.series_uid not in records]:
-                before, reasons = self.num_fetched, []
-                jobs = [self.series.submit(self.complete_series, row) for row in pending]
-                while wait(jobs, timeout=progress.every_s).not_done:
-                    LOG.info("%s", progress.line())
-                for row, job in zip(pending, jobs, strict=True):
-                    try:
-                        records[row.series_uid] = job.result()
-                    except TransferError as error:
-                        reasons.append((row, str(error)))
-                has_come = self.num_fetched > before or len(reasons) < len(pending)
-                futile = 1 if has_come else futile + 1
-                if reasons:
-                    self.pause_or_raise(reasons, futile)
+            while wanted:
+                successes_before = self._num_successes
+                new_records, failures = self._attempt(wanted, describe_progress)
+                records += new_records
+                if self._num_successes > successes_before:
+                    num_futile_attempts = 0
+                num_futile_attempts += 1
+                if failures:
+                    self._pause_or_give_up(failures, num_futile_attempts)
+                wanted = list(failures)
         finally:
-            for pool in (self.files, self.series):
-                pool.shutdown(cancel_futures=True)
-        return records
+            self._file_pool.shutdown(cancel_futures=True)
+            self._series_pool.shutdown(cancel_futures=True)
+        return sorted(records, key=lambda record: (record.series_uid, record.name))
 
-    def complete_series(self, row) -> list[FileRecord]:
-        """Download what a series lacks, and return its files' records; raise TransferError."""
-        folder = self.shard / row.series_uid
+    def _attempt(
+        self, wanted: Sequence[RemoteSeries], describe_progress: Callable[[], str]
+    ) -> tuple[list[FileRecord], dict[RemoteSeries, TransferError]]:
+        """Try each series once; return the files of the complete ones, and why others failed."""
+        jobs = [self._series_pool.submit(self._complete_series, series) for series in wanted]
+        interval_s = _PROGRESS_ON_TERMINAL_S if sys.stderr.isatty() else _PROGRESS_IN_LOG_S
+        while wait(jobs, timeout=interval_s).not_done:
+            LOG.info("%s", describe_progress())
+        records = []
+        failures = {}
+        for series, job in zip(wanted, jobs, strict=True):
+            try:
+                records += job.result()
+                self._num_successes += 1
+            except TransferError as error:
+                failures[series] = error
+        return records, failures
+
+    def _complete_series(self, series: RemoteSeries) -> list[FileRecord]:
+        """Download what a series lacks, and return its files' records."""
+        folder = self._folder / series.series_uid
         folder.mkdir(exist_ok=True)
-        if self.args.source == "tcia":
-            stored = fetch_archive(self.client, self.args.endpoint, row, folder)
+        if self._config.source == "tcia":
+            files = nbia.fetch_archive(self._client, self._config.endpoint, series, folder)
         else:
-            stored = list_files(self.client, self.args.endpoint, row)
-        check_listing(stored, num_instances=row.num_instances, num_bytes=row.num_bytes)
-        jobs = [self.files.submit(self.complete_file, folder, item) for item in stored]
-        wait(jobs)  # also if one fails, so that the next attempt doesn't overlap with this one
+            files = s3.list_files(self._client, self._config.endpoint, series)
+        check_listing(files, num_instances=series.num_instances, num_bytes=series.num_bytes)
+
+        jobs = [self._file_pool.submit(self._complete_file, folder, file) for file in files]
+        # For all of them, also if one fails, so that the next attempt doesn't overlap with this one.
+        wait(jobs)
         records = [job.result() for job in jobs]
+        paths = {folder / file.name for file in files}
         if doubled := doubled_instance(records):
-            for item in stored:
-                (folder / item.name).unlink()
+            for path in paths:
+                path.unlink()
             raise TransferError(doubled)
-        for path in set(folder.iterdir()) - {folder / item.name for item in stored}:
-            path.unlink()
+        for stray in set(folder.iterdir()) - paths:
+            stray.unlink()
         return records
 
-    def complete_file(self, folder: Path, item: StoredFile) -> FileRecord:
+    def _complete_file(self, folder: Path, file: StoredFile) -> FileRecord:
         """Return a file's record; download it if it is missing or damaged."""
-        path = folder / item.name
+        path = folder / file.name
         if path.is_file():
             try:
-                return inspect_or_remove(path, item, folder.name)
+                return _inspect_or_remove(path, file)
             except TransferError:
-                if not item.url:  # just unpacked from an archive
+                # A file from an archive can only come again with the whole archive.
+                if not file.url:
                     raise
-        self.client.fetch(item.url, path, limit=item.num_bytes)
-        record = inspect_or_remove(path, item, folder.name)
-        self.num_fetched += 1
+        self._client.fetch(file.url, path, limit=file.num_bytes)
+        record = _inspect_or_remove(path, file)
+        self._num_successes += 1
         return record
 
-    def pause_or_raise(self, reasons: list, futile: int):
-        """Pause before the next attempt, or raise after too many futile ones."""
-        row, reason = reasons[0]
-        if futile >= self.args.attempts:
+    def _pause_or_give_up(
+        self, failures: dict[RemoteSeries, TransferError], num_futile_attempts: int
+    ) -> None:
+        series, error = next(iter(failures.items()))
+        if num_futile_attempts >= self._config.attempts:
             raise InputError(
-                f"{len(reasons)} series are incomplete after {futile} attempts without progress, "
-                f"the first {row.series_uid} ({reason})",
-                f"{row.num_instances} files with {row.num_bytes} bytes from "
-                f"{self.args.endpoint or row.url}",
+                f"{len(failures)} series are incomplete after {num_futile_attempts} attempts "
+                f"without progress, the first {series.series_uid} ({error})",
+                f"{series.num_instances} files with {series.num_bytes} bytes from "
+                f"{self._config.endpoint or series.url}",
                 "check the network and source.endpoint, and run again: complete files are kept",
             )
-        pause_s = min(LONGEST_PAUSE_S, FIRST_PAUSE_S * 2 ** (futile - 1)) * (1 + random.random())
-        LOG.info("%s: %d series incomplete, the first %s (%s); trying again in %.1f s",
-                 self.shard.name, len(reasons), row.series_uid, reason, pause_s)  # fmt: skip
+        pause_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2 ** (num_futile_attempts - 1))
+        pause_s *= 1 + random.random()
+        LOG.info(
+            "%s: %d series incomplete, the first %s (%s); trying again in %.1f s",
+            self._folder.name,
+            len(failures),
+            series.series_uid,
+            error,
+            pause_s,
+        )
         time.sleep(pause_s)
+
+
+def _inspect_or_remove(path: Path, file: StoredFile) -> FileRecord:
+    try:
+        return inspect_file(path, file, series_uid=path.parent.name)
+    except TransferError:
+        path.unlink()
+        raise

@@ -17,67 +17,88 @@ import zlib
 from pathlib import Path
 
 from quorum.images.limits import checked_file_name
-from quorum.sources.transfers import HttpClient, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, RemoteSeries, StoredFile, TransferError
 
-PUBLIC_ENDPOINT = "https://services.cancerimagingarchive.net/nbia-api/services/v4"
-HASHES = "md5hashes.csv"
-MD5 = re.compile(r"[0-9a-fA-F]{32}")
+_PUBLIC_ENDPOINT = "https://services.cancerimagingarchive.net/nbia-api/services/v4"
+_HASHES_NAME = "md5hashes.csv"
+_MD5 = re.compile(r"[0-9a-fA-F]{32}")
 # A series' zip can't be larger than its files plus this margin for headers and licence.
-ALLOWANCE_BYTES = 16 << 20
-MAX_MEMBERS = 20_000
+_MARGIN_BYTES = 16 << 20
+_MAX_MEMBERS = 20_000
 
 
-def fetch_archive(client: HttpClient, endpoint: str, row, folder: Path) -> list[StoredFile]:
-    """Download a series' zip and unpack its DICOM files; return what they should be."""
-    there = {path.name: path.stat().st_size for path in folder.glob("*.dcm")}
+def fetch_archive(
+    client: HttpClient, endpoint: str | None, series: RemoteSeries, folder: Path
+) -> list[StoredFile]:
+    """Download a series' zip, unpack its DICOM files into a folder, and return what they should be.
+
+    Raises:
+        TransferError: If the archive's series isn't the index's, or the zip is damaged.
+        InputError: If a member's name isn't safe to use.
+    """
     # A killed job may have completed them.
-    if (len(there), sum(there.values())) == (row.num_instances, row.num_bytes):
-        return [StoredFile(name, size, "") for name, size in sorted(there.items())]
-    place, wanted = (endpoint or PUBLIC_ENDPOINT).rstrip("/"), {"SeriesInstanceUID": row.series_uid}
-    limit, archive = int(row.num_bytes) + ALLOWANCE_BYTES, folder / f".{row.series_uid}.zip"
+    present = [StoredFile(path.name, path.stat().st_size, "") for path in folder.glob("*.dcm")]
+    present_bytes = sum(file.num_bytes for file in present)
+    if (len(present), present_bytes) == (series.num_instances, series.num_bytes):
+        return sorted(present, key=lambda file: file.name)
+
+    url = (endpoint or _PUBLIC_ENDPOINT).rstrip("/")
+    _check_image_count(client, url, series)
+    max_bytes = series.num_bytes + _MARGIN_BYTES
+    archive = folder / f".{series.series_uid}.zip"
+    query = {"SeriesInstanceUID": series.series_uid}
     try:
-        listed = json.loads(client.read(f"{place}/getSeries", limit=ALLOWANCE_BYTES, **wanted))
-        listed = {one["SeriesInstanceUID"]: int(one["ImageCount"]) for one in listed}
-    except (ValueError, TypeError, KeyError) as error:
-        raise TransferError(f"{place} returned no list of series") from error
-    if listed.get(row.series_uid) != row.num_instances:
-        raise TransferError(
-            f"{place} lists {listed.get(row.series_uid, 'no')} images of the series, but the index "
-            f"{row.num_instances}"
-        )
-    try:
-        client.fetch(f"{place}/getImageWithMD5Hash", archive, limit=limit, **wanted)
-        return unpack(archive, folder, max_bytes=limit)
+        client.fetch(f"{url}/getImageWithMD5Hash", archive, limit=max_bytes, query=query)
+        return _unpack(archive, folder, max_bytes)
     except (zipfile.BadZipFile, zlib.error, EOFError) as error:
-        raise TransferError(f"{place} sent an invalid zip file ({error})") from error
+        raise TransferError(f"{url} sent an invalid zip file ({error})") from error
     finally:
         archive.unlink(missing_ok=True)
 
 
-def unpack(archive: Path, folder: Path, *, max_bytes: int) -> list[StoredFile]:
-    """Check every member of a zip, then write its DICOM files; return the archive's MD5 list."""
+def _check_image_count(client: HttpClient, url: str, series: RemoteSeries) -> None:
+    query = {"SeriesInstanceUID": series.series_uid}
+    try:
+        listing = json.loads(client.read(f"{url}/getSeries", limit=_MARGIN_BYTES, query=query))
+        counts = {entry["SeriesInstanceUID"]: int(entry["ImageCount"]) for entry in listing}
+    except (ValueError, TypeError, KeyError) as error:
+        raise TransferError(f"{url} returned no list of series") from error
+    count = counts.get(series.series_uid, "no")
+    if count != series.num_instances:
+        raise TransferError(
+            f"{url} lists {count} images of the series, but the index {series.num_instances}"
+        )
+
+
+def _unpack(archive: Path, folder: Path, max_bytes: int) -> list[StoredFile]:
+    """Check every member of a zip, then write its DICOM files."""
     with zipfile.ZipFile(archive) as content:
         members = content.infolist()
-        if len(members) > MAX_MEMBERS or sum(member.file_size for member in members) > max_bytes:
+        if len(members) > _MAX_MEMBERS or sum(member.file_size for member in members) > max_bytes:
             raise TransferError(f"the archive unpacks to more than {max_bytes} bytes")
         for member in members:
             checked_file_name(member.filename, "the archive")
-        hashes, stored = read_hashes(content), []
+
+        hashes = _read_hashes(content)
+        files = []
         for member in members:
-            if member.filename.lower().endswith(".dcm"):
-                if member.filename not in hashes:
-                    raise TransferError(f"the archive states no MD5 for {member.filename}")
-                content.extract(member, folder)
-                md5 = hashes[member.filename]
-                stored.append(StoredFile(member.filename, member.file_size, md5))
-    return sorted(stored, key=lambda item: item.name)
+            if not member.filename.lower().endswith(".dcm"):
+                continue
+            if member.filename not in hashes:
+                raise TransferError(f"the archive states no MD5 for {member.filename}")
+            content.extract(member, folder)
+            files.append(StoredFile(member.filename, member.file_size, hashes[member.filename]))
+    return sorted(files, key=lambda file: file.name)
 
 
-def read_hashes(content: zipfile.ZipFile) -> dict:
+def _read_hashes(content: zipfile.ZipFile) -> dict[str, str]:
     """Return the archive's own list of MD5 by file name."""
     try:
-        text = content.read(HASHES).decode("utf-8", errors="replace")
+        text = content.read(_HASHES_NAME).decode("utf-8", errors="replace")
     except KeyError:
-        raise TransferError(f"the archive has no {HASHES}") from None
-    rows = [row for row in csv.reader(io.StringIO(text)) if len(row) >= 2]
-    return {row[0].strip(): row[1].strip().lower() for row in rows if MD5.fullmatch(row[1].strip())}
+        raise TransferError(f"the archive has no {_HASHES_NAME}") from None
+    hashes = {}
+    for row in csv.reader(io.StringIO(text)):
+        if len(row) >= 2 and _MD5.fullmatch(row[1].strip()):
+            hashes[row[0].strip()] = row[1].strip().lower()
+    return hashes

@@ -6,51 +6,70 @@ from xml.etree import ElementTree
 
 from quorum.core.errors import InputError
 from quorum.images.limits import checked_file_name
-from quorum.sources.transfers import HttpClient, StoredFile, TransferError
+from quorum.sources.transfers import HttpClient, RemoteSeries, StoredFile, TransferError
 
-FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]{1,99}")
-MD5 = re.compile(r"[0-9a-f]{32}")  # the ETag of an object stored in parts isn't an MD5
-MAX_PAGE_BYTES = 4 << 20  # a page lists 1,000 objects
+_BUCKET_OR_FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]{1,99}")
+_MD5 = re.compile(r"[0-9a-f]{32}")
+# A page lists 1,000 objects.
+_MAX_PAGE_BYTES = 4 << 20
 
 
-def list_files(client: HttpClient, endpoint: str, row) -> list[StoredFile]:
-    """Return the files of a series, sorted by name; `endpoint` is empty for the public server."""
-    place, found, page = bucket_url(endpoint, row), [], {}
-    while page is not None and len(found) <= row.num_instances:  # never endless
-        query = {"list-type": 2, "prefix": f"{row.crdc_series_uuid}/", **page}
-        text = client.read(place, limit=MAX_PAGE_BYTES, **query)
+def list_files(client: HttpClient, endpoint: str | None, series: RemoteSeries) -> list[StoredFile]:
+    """Return the files of a series, sorted by name; without `endpoint`, on the public server.
+
+    Raises:
+        TransferError: If the server doesn't answer with a listing.
+        InputError: If the index or the listing has a name that isn't safe to use.
+    """
+    url = bucket_url(endpoint, series)
+    query = {"list-type": "2", "prefix": f"{series.crdc_series_uuid}/"}
+    files: list[StoredFile] = []
+    # A listing that is longer than the index says may never end.
+    while len(files) <= series.num_instances:
+        content = client.read(url, limit=_MAX_PAGE_BYTES, query=query)
         try:
-            if b"<!DOCTYPE" in text:
-                raise ValueError("entities")
-            tree = ElementTree.fromstring(text)
-            if not tree.tag.endswith("ListBucketResult"):
-                raise ValueError("a page")
-            objects = tree.findall("{*}Contents")
-            found += [stored_file(place, one, row.series_uid) for one in objects]
+            page = _parse_page(content)
+            files += [_stored_file(url, item, series) for item in page.findall("{*}Contents")]
         except (ElementTree.ParseError, ValueError) as error:
-            raise TransferError(f"no listing of {row.url}: invalid answer from {place}") from error
-        token = tree.findtext("{*}NextContinuationToken")
-        page = {"continuation-token": token} if token else None
-    return sorted(found, key=lambda item: item.name)
+            raise TransferError(f"no listing of {series.url}: invalid answer from {url}") from error
+        token = page.findtext("{*}NextContinuationToken")
+        if not token:
+            break
+        query["continuation-token"] = token
+    return sorted(files, key=lambda file: file.name)
 
 
-def stored_file(place: str, item, uid: str) -> StoredFile:
-    """Return an object, an element of a listing, as a StoredFile."""
-    key, size, etag = (item.findtext(f"{{*}}{name}", "") for name in ("Key", "Size", "ETag"))
-    name = checked_file_name(key.rpartition("/")[2], f"the bucket's listing of {uid}")
-    md5 = etag.strip('"').lower()
-    return StoredFile(name, int(size), md5 if MD5.fullmatch(md5) else "", f"{place}/{quote(key)}")
-
-
-def bucket_url(endpoint: str, row) -> str:
-    """Return the URL of a series' bucket, or raise an InputError if it is invalid."""
-    for part in (row.bucket, row.crdc_series_uuid):
-        if not FOLDER.fullmatch(part):
+def bucket_url(endpoint: str | None, series: RemoteSeries) -> str:
+    """Return the URL of a series' bucket, or raise an InputError if its location is invalid."""
+    for name in (series.bucket, series.crdc_series_uuid):
+        if not _BUCKET_OR_FOLDER.fullmatch(name):
             raise InputError(
-                f"the index gives {part[:80]!r} as the location of the series {row.series_uid}",
+                f"the index gives {name[:80]!r} as the location of the series {series.series_uid}",
                 "a bucket and a folder of letters, digits, dots and dashes",
                 "install the version of idc-index-data pinned in envs/constraints.txt",
             )
     if endpoint:
-        return f"{endpoint.rstrip('/')}/{row.bucket}"
-    return f"https://{row.bucket}.s3.amazonaws.com"
+        return f"{endpoint.rstrip('/')}/{series.bucket}"
+    return f"https://{series.bucket}.s3.amazonaws.com"
+
+
+def _parse_page(content: bytes) -> ElementTree.Element:
+    if b"<!DOCTYPE" in content:
+        raise ValueError("it could define entities that expand without bounds")
+    page = ElementTree.fromstring(content)
+    if not page.tag.endswith("ListBucketResult"):
+        raise ValueError("it is another document")
+    return page
+
+
+def _stored_file(url: str, item: ElementTree.Element, series: RemoteSeries) -> StoredFile:
+    key = item.findtext("{*}Key", "")
+    etag = item.findtext("{*}ETag", "").strip('"').lower()
+    origin = f"the bucket's listing of {series.series_uid}"
+    return StoredFile(
+        name=checked_file_name(key.rpartition("/")[2], origin),
+        num_bytes=int(item.findtext("{*}Size", "")),
+        # The ETag of an object that was stored in parts isn't an MD5.
+        md5=etag if _MD5.fullmatch(etag) else "",
+        url=f"{url}/{quote(key)}",
+    )

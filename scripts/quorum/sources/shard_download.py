@@ -1,11 +1,12 @@
-"""Download a shard: progress, and publishing its folder and tables once it is finished."""
+"""Download a shard: disk space, progress, and publishing its folder and tables once it is whole."""
 
 import contextlib
 import fcntl
 import os
 import shutil
-import sys
 import time
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 import pandas as pd
@@ -14,41 +15,193 @@ import psutil
 from quorum.core.errors import InputError
 from quorum.core.files import raise_for_disk_error
 from quorum.core.logs import LOG, log_counts
+from quorum.core.tables import write_table
 from quorum.images.limits import checked_uid
-from quorum.sources.disk_space import check_disk, folder_size
-from quorum.sources.download import Download
+from quorum.sources.disk_space import estimate_disk, folder_size, refuse_overflow
+from quorum.sources.download import Download, DownloadConfig
 from quorum.sources.local_files import read_index
+from quorum.sources.manifest import FileRecord
+from quorum.sources.transfers import RemoteSeries
 
 
-def download_shard(wanted: pd.DataFrame, args, script: str):
+@dataclass(frozen=True)
+class ShardPaths:
+    """Where a shard is downloaded to.
+
+    Attributes:
+        partial: The folder of all shards' unfinished downloads.
+        folder: The finished shard. Its name is the shard's.
+        files: Its table `files`, beside those of the other shards.
+        manifest: Its table `manifest`.
+    """
+
+    partial: Path
+    folder: Path
+    files: Path
+    manifest: Path
+
+    @property
+    def name(self) -> str:
+        """The shard's name."""
+        return self.folder.name
+
+    @property
+    def unfinished(self) -> Path:
+        """The shard's folder while it is downloaded."""
+        return self.partial / self.name
+
+    def finished_shards(self, names: Iterable[str]) -> list[str]:
+        """Return which shards have been downloaded; their images may be deleted by now."""
+        return [name for name in names if self.files.with_name(f"{name}.csv").is_file()]
+
+
+def download_shard(
+    wanted: list[RemoteSeries],
+    shards: pd.DataFrame,
+    paths: ShardPaths,
+    config: DownloadConfig,
+    *,
+    concurrent_shards: int,
+    budget_gb: float | None,
+) -> None:
     """Download series and publish their folder and tables, all or nothing.
 
-    If this fails, files downloaded so far stay in the partial folder.
+    Args:
+        wanted: The shard's series.
+        shards: Table `shard_plan`, of all shards.
+        paths: Where to write.
+        config: Where to download from.
+        concurrent_shards: See `check_disk`.
+        budget_gb: See `check_disk`.
+
+    Raises:
+        InputError: If the disk is too small, or a series can't be completed. Files downloaded so
+            far stay in the partial folder.
     """
-    run = starting_run()
-    for uid in wanted["series_uid"]:
-        checked_uid(uid, "list_series/series.csv")
+    snakemake = _parent_snakemake()
+    for series in wanted:
+        checked_uid(series.series_uid, "list_series/series.csv")
     try:
-        with only_job(args.partial / f"{args.out_folder.name}.lock"):
-            records = fetch(wanted, args)
-            if run is not None and not run.is_running():
+        with only_job(paths.partial / f"{paths.name}.lock"):
+            _remove_unwanted_series(paths.unfinished, wanted)
+            check_disk(shards, paths, concurrent_shards=concurrent_shards, budget_gb=budget_gb)
+            if config.source == "tcia":
+                LOG.info("TCIA creates each series' zip while sending it: slower than idc")
+            progress = Progress(sum(series.num_bytes for series in wanted), shards, paths)
+            records = Download(paths.unfinished, config).run(wanted, progress.line)
+            if snakemake is not None and not snakemake.is_running():
                 # Snakemake would delete a dead run's outputs, and download them again.
                 raise InputError(
                     "the run that started this job has died",
                     "a live run to record the job's outputs",
-                    f"run again: all series are kept, verified, in {args.partial}",
+                    f"run again: all series are kept, verified, in {paths.partial}",
                 )
-            publish(records, args, script)
+            _publish(records, paths)
     except OSError as error:
-        raise_for_disk_error(error, args.partial)
+        raise_for_disk_error(error, paths.partial)
         raise
+    # Fails while other shards are in it.
     with contextlib.suppress(OSError):
-        args.partial.rmdir()
-    log_counts("series", came_in=len(wanted), dropped={}, went_out=len(records))
+        paths.partial.rmdir()
+    num_downloaded = len({record.series_uid for record in records})
+    log_counts("series", came_in=len(wanted), went_out=num_downloaded)
 
 
-def starting_run() -> psutil.Process | None:
-    """Return the Snakemake process that started this one, or None if started by hand."""
+def check_disk(
+    shards: pd.DataFrame, paths: ShardPaths, *, concurrent_shards: int, budget_gb: float | None
+) -> None:
+    """Log a run's peak disk space, and raise an InputError if it won't fit.
+
+    Args:
+        shards: Table `shard_plan`.
+        paths: Those of any of the shards.
+        concurrent_shards: How many shards may have their images on the disk at a time.
+        budget_gb: The most that the run may take; None for all free space.
+    """
+    image_folders = [paths.partial, *(paths.files.with_name(name) for name in shards["shard"])]
+    estimate = estimate_disk(
+        shards,
+        concurrent=concurrent_shards,
+        done=paths.finished_shards(shards["shard"]),
+        present_gb=sum(folder_size(folder) for folder in image_folders) / 1e9,
+    )
+    free_gb = shutil.disk_usage(paths.partial).free / 1e9
+    LOG.info(
+        "%d series, %.1f GB to download; peak disk space %.1f GB (%d shards at once), %.1f GB free",
+        estimate.num_series,
+        estimate.fetched_gb,
+        estimate.peak_gb,
+        estimate.concurrent_shards,
+        free_gb,
+    )
+    refuse_overflow(estimate, budget_gb=budget_gb, free_gb=free_gb)
+
+
+class Progress:
+    """Progress, speed and time left of a download, based on the files on the disk.
+
+    Args:
+        shard_bytes: The size of this shard's series.
+        shards: Table `shard_plan`.
+        paths: Those of this shard.
+    """
+
+    def __init__(self, shard_bytes: int, shards: pd.DataFrame, paths: ShardPaths) -> None:
+        self._shard_bytes = shard_bytes
+        self._bytes_by_shard = shards.set_index("shard")["num_bytes"]
+        self._paths = paths
+        self._started = time.monotonic()
+        self._shard_bytes_at_start = folder_size(paths.unfinished)
+        self._all_bytes_at_start = self._all_bytes_present()
+
+    def line(self) -> str:
+        """Return progress, speed and time left, for the shard and in total."""
+        shard = self._describe(
+            folder_size(self._paths.unfinished), self._shard_bytes_at_start, self._shard_bytes
+        )
+        total = self._describe(
+            self._all_bytes_present(), self._all_bytes_at_start, int(self._bytes_by_shard.sum())
+        )
+        return f"{self._paths.name}: {shard}; total {total}"
+
+    def _all_bytes_present(self) -> int:
+        finished = self._paths.finished_shards(self._bytes_by_shard.index)
+        return int(self._bytes_by_shard[finished].sum()) + folder_size(self._paths.partial)
+
+    def _describe(self, present_bytes: int, bytes_at_start: int, total_bytes: int) -> str:
+        elapsed_s = max(time.monotonic() - self._started, 1e-9)
+        bytes_per_s = (present_bytes - bytes_at_start) / elapsed_s
+        outlook = "waiting"
+        if bytes_per_s > 0:
+            minutes_left = max(total_bytes - present_bytes, 0) / bytes_per_s / 60
+            outlook = f"about {minutes_left:.0f} min left"
+        amount = f"{present_bytes / 1e9:.2f} of {total_bytes / 1e9:.2f} GB"
+        return f"{amount}, {bytes_per_s / 1e6:.1f} MB/s, {outlook}"
+
+
+@contextlib.contextmanager
+def only_job(path: Path) -> Iterator[None]:
+    """Hold a lock file that the kernel releases when this process dies; wait if another has it."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    while True:
+        with open(path, "ab") as stream:
+            try:
+                fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                LOG.info("waiting for another job on the same series (%s)", path)
+                fcntl.flock(stream, fcntl.LOCK_EX)
+            # The previous holder may have removed the file meanwhile, leaving the lock on nothing.
+            if not path.exists() or not os.path.samestat(os.fstat(stream.fileno()), path.stat()):
+                continue
+            try:
+                yield
+            finally:
+                path.unlink(missing_ok=True)
+            return
+
+
+def _parent_snakemake() -> psutil.Process | None:
+    """Return the Snakemake process that started this one, or None if it was started by hand."""
     for process in psutil.Process().parents():
         with contextlib.suppress(psutil.Error):
             if any("snakemake" in os.path.basename(word) for word in process.cmdline()[:3]):
@@ -56,82 +209,20 @@ def starting_run() -> psutil.Process | None:
     return None
 
 
-@contextlib.contextmanager
-def only_job(path: Path):
-    """Hold a lock file that the kernel releases when this process dies; wait if another has it."""
-    path.parent.mkdir(parents=True, exist_ok=True)
-    while True:
-        stream = open(path, "a")  # noqa: SIM115 (closed below, whichever way this ends)
-        try:
-            fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            LOG.info("waiting for another job on the same series (%s)", path)
-            fcntl.flock(stream, fcntl.LOCK_EX)
-        # The previous holder may have removed the file meanwhile, leaving the lock on nothing.
-        if path.exists() and os.path.samestat(os.fstat(stream.fileno()), path.stat()):
-            break
-        stream.close()
-    try:
-        yield
-    finally:
-        path.unlink(missing_ok=True)
-        stream.close()
+def _remove_unwanted_series(folder: Path, wanted: list[RemoteSeries]) -> None:
+    """Create a shard's folder, or remove what a run with another cohort left in it."""
+    folder.mkdir(parents=True, exist_ok=True)
+    wanted_uids = {series.series_uid for series in wanted}
+    for series_folder in folder.iterdir():
+        if series_folder.name not in wanted_uids:
+            shutil.rmtree(series_folder)
 
 
-def fetch(wanted: pd.DataFrame, args) -> dict:
-    """Download a shard's series to the partial folder; return their records by UID."""
-    shard = args.partial / args.out_folder.name
-    shard.mkdir(parents=True, exist_ok=True)
-    for left in shard.iterdir():
-        if left.name not in set(wanted["series_uid"]):
-            shutil.rmtree(left)
-    shards = args.read("shards")
-    if shards is None:
-        row = {"shard": shard.name, "num_series": len(wanted), "num_nodules": 0}
-        shards = pd.DataFrame([row | {"num_bytes": wanted["num_bytes"].sum()}])
-    check_disk(shards, args)
-    if args.source == "tcia":
-        LOG.info("TCIA creates one zip per series while sending it: slower than source.kind idc")
-    rows = list(wanted.itertuples(index=False))
-    return Download(args).complete_all(rows, Progress(wanted, shards, args))
-
-
-class Progress:
-    """Progress, speed and time left of a download, based on the files on the disk."""
-
-    def __init__(self, wanted: pd.DataFrame, shards: pd.DataFrame, args):
-        self.wanted, self.shards, self.args = wanted, shards.set_index("shard")["num_bytes"], args
-        self.every_s = 5.0 if sys.stderr.isatty() else 60.0
-        self.start, self.before = time.monotonic(), self.bytes_there()
-
-    def bytes_there(self) -> tuple[int, int]:
-        """Return the bytes downloaded for this shard, and for all shards."""
-        partial, tables = self.args.partial, self.args.out_files.parent
-        whole = [shard for shard in self.shards.index if (tables / f"{shard}.csv").is_file()]
-        own = folder_size(partial / self.args.out_folder.name)
-        return own, int(self.shards[whole].sum()) + folder_size(partial)
-
-    def line(self) -> str:
-        """Return progress, speed and time left for the shard and in total."""
-        passed_s, words = max(time.monotonic() - self.start, 1e-9), []
-        totals = (self.wanted["num_bytes"].sum(), self.shards.sum())
-        for there, before, total in zip(self.bytes_there(), self.before, totals, strict=True):
-            rate = (there - before) / passed_s
-            left = (
-                f"about {max(total - there, 0) / rate / 60:.0f} min left" if rate > 0 else "waiting"
-            )
-            words.append(
-                f"{there / 1e9:.2f} of {total / 1e9:.2f} GB, {rate / 1e6:.1f} MB/s, {left}"
-            )
-        return f"{self.args.out_folder.name}: {words[0]}; total {words[1]}"
-
-
-def publish(records: dict, args, script: str):
+def _publish(records: list[FileRecord], paths: ShardPaths) -> None:
     """Write both tables, and publish the shard's folder with one rename."""
-    rows = [{"series_uid": uid, **vars(one)} for uid in sorted(records) for one in records[uid]]
-    folder = args.partial / args.out_folder.name
-    files = read_index(folder)[0].assign(data_kind="scan")
-    files["path"] = [str(args.out_folder / path) for path in files["path"]]
-    args.write(script, manifest=rows, files=files)
-    shutil.rmtree(args.out_folder, ignore_errors=True)
-    os.replace(folder, args.out_folder)
+    files = read_index(paths.unfinished).files.assign(data_kind="scan")
+    files["path"] = [str(paths.folder / path) for path in files["path"]]
+    write_table([vars(record) for record in records], paths.manifest, "manifest")
+    write_table(files, paths.files, "files")
+    shutil.rmtree(paths.folder, ignore_errors=True)
+    os.replace(paths.unfinished, paths.folder)

@@ -1,23 +1,48 @@
 """HTTP transfers with a size limit and a timeout."""
 
 import contextlib
-import dataclasses
 import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple, TypeAlias
 
 import requests
 from requests.adapters import HTTPAdapter
 
-BLOCK_BYTES = 1 << 20
+Query: TypeAlias = Mapping[str, str]
+
+_BLOCK_BYTES = 1 << 20
+# S3 names the reason of an error at the start of its response.
+_S3_ERROR_CODE = re.compile(rb"<Code>(\w+)</Code>")
+_ERROR_BODY_BYTES = 2000
 
 
 class TransferError(Exception):
     """A failed transfer that may be retried; its text is the reason."""
 
 
-@dataclasses.dataclass(frozen=True)
+class RemoteSeries(NamedTuple):
+    """What the public index says of a series: columns of the table `series`."""
+
+    series_uid: str
+    num_instances: int
+    num_bytes: int
+    bucket: str
+    crdc_series_uuid: str
+    url: str
+
+
+@dataclass(frozen=True)
 class StoredFile:
-    """A file as stated by its source: name, size in bytes, MD5 (empty if unknown) and URL."""
+    """A file as its source states it.
+
+    Attributes:
+        name: A plain file name.
+        num_bytes: Its size.
+        md5: Empty if it is unknown.
+        url: Empty if the file comes only inside an archive.
+    """
 
     name: str
     num_bytes: int
@@ -25,58 +50,67 @@ class StoredFile:
     url: str = ""
 
 
-class Client:
-    """Persistent HTTP connections for several threads, aborted after `stall_s` without a byte."""
+class HttpClient:
+    """Persistent HTTP connections for several threads. Failures raise a `TransferError`.
 
-    def __init__(self, stall_s: float, workers: int = 4):
-        self.stall_s, self.session = stall_s, requests.Session()
+    Args:
+        stall_s: A transfer is aborted after this long without a byte.
+        workers: The number of connections to keep.
+    """
+
+    def __init__(self, stall_s: float, workers: int = 4) -> None:
+        self._stall_s = stall_s
+        self._session = requests.Session()
         for scheme in ("http://", "https://"):
-            self.session.mount(scheme, HTTPAdapter(pool_maxsize=workers))
+            self._session.mount(scheme, HTTPAdapter(pool_maxsize=workers))
 
-    @contextlib.contextmanager
-    def ask(self, url: str, **params):
-        """Yield the unread response to a GET; raise a TransferError if there is none."""
+    def read(self, url: str, *, limit: int, query: Query | None = None) -> bytes:
+        """Return the content of a URL, which may have at most `limit` bytes."""
+        with self._get(url, query) as response:
+            return b"".join(_blocks(response, limit))
+
+    def fetch(self, url: str, path: Path, *, limit: int, query: Query | None = None) -> None:
+        """Write the content of a URL to a file, like `read`; an incomplete file is removed."""
         try:
-            with self.session.get(
-                url, params=params, stream=True, timeout=self.stall_s,
-                headers={"Accept-Encoding": "identity"},
-            ) as answer:  # fmt: skip
-                if answer.status_code != 200:
-                    told = re.search(rb"<Code>(\w+)</Code>", next(answer.iter_content(2000), b""))
-                    reason = told.group(1).decode() if told else answer.reason
-                    raise TransferError(f"{url} answered {answer.status_code} {reason}")
-                yield answer
-        except requests.RequestException as error:
-            raise TransferError(f"{url} failed ({deepest_reason(error)})") from error
-
-    def read(self, url: str, *, limit: int, **params) -> bytes:
-        """Return the content of a URL, at most `limit` bytes."""
-        with self.ask(url, **params) as answer:
-            return b"".join(blocks_of(answer, limit))
-
-    def fetch(self, url: str, path: Path, *, limit: int, **params):
-        """Write the content of a URL to a file; incomplete files are removed."""
-        try:
-            with self.ask(url, **params) as answer, open(path, "wb") as stream:
-                for block in blocks_of(answer, limit):
-                    stream.write(block)
+            with self._get(url, query) as response, open(path, "wb") as stream:
+                stream.writelines(_blocks(response, limit))
         except BaseException:
             path.unlink(missing_ok=True)
             raise
 
+    @contextlib.contextmanager
+    def _get(self, url: str, query: Query | None) -> Iterator[requests.Response]:
+        try:
+            with self._session.get(
+                url,
+                params=query,
+                stream=True,
+                timeout=self._stall_s,
+                headers={"Accept-Encoding": "identity"},
+            ) as response:
+                if response.status_code != requests.codes.ok:
+                    reason = _refusal_reason(response)
+                    raise TransferError(f"{url} answered {response.status_code} {reason}")
+                yield response
+        except requests.RequestException as error:
+            raise TransferError(f"{url} failed ({_root_cause(error)})") from error
 
-def blocks_of(answer, limit: int):
-    """Yield a response's blocks; raise a TransferError beyond `limit` bytes."""
-    total = 0
-    for block in answer.iter_content(BLOCK_BYTES):
-        total += len(block)
-        if total > limit:
-            raise TransferError(f"{answer.url} sends more than {limit} bytes")
+
+def _blocks(response: requests.Response, limit: int) -> Iterator[bytes]:
+    num_bytes = 0
+    for block in response.iter_content(_BLOCK_BYTES):
+        num_bytes += len(block)
+        if num_bytes > limit:
+            raise TransferError(f"{response.url} sends more than {limit} bytes")
         yield block
 
 
-def deepest_reason(error: BaseException) -> str:
-    """Return the root cause of an error in one short line."""
+def _refusal_reason(response: requests.Response) -> str:
+    code = _S3_ERROR_CODE.search(next(response.iter_content(_ERROR_BODY_BYTES), b""))
+    return code[1].decode() if code else response.reason
+
+
+def _root_cause(error: BaseException) -> str:
     while error.__context__ is not None:
         error = error.__context__
     return " ".join(str(error).split())[:200] or type(error).__name__

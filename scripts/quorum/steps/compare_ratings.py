@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from quorum.config.cohort import AgreementConfig
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
@@ -41,12 +42,8 @@ def compare_ratings(
         config: The bootstrap.
     """
     cases = inverted_cases(read_table(nodules, "nodules"))
-    summary = inverted_summary(
-        read_table(annotations, "annotations"),
-        cases,
-        resamples=config.bootstrap_resamples,
-        seed=config.seed,
-    )
+    bootstrap = Bootstrap(resamples=config.bootstrap_resamples, seed=config.seed)
+    summary = inverted_summary(read_table(annotations, "annotations"), cases, bootstrap)
     LOG.info("\n%s", summary.to_string())
     write_table(cases, out_cases, "inverted_cases")
     write_table(summary, out_summary, "inverted_summary")

@@ -17,6 +17,7 @@ from quorum.datasets.lidc.nodule_table import describe_nodules
 from quorum.datasets.lidc.pylidc_database import read_contours, read_marks
 from quorum.datasets.lidc.pylidc_grouping import group_like_pylidc
 from quorum.datasets.lidc.reader_nodules import read_overrides
+from quorum.evaluation.published_rows import PublishedCounts
 
 
 @step
@@ -67,7 +68,7 @@ def count_nodules(
     Raises:
         InputError: If a publication is missing, or only some of the XML's tables are given.
     """
-    published_counts = funnel.read_published_counts(published)
+    published_counts = _read_publications(published)
     pylidc = _read_pylidc(pylidc_annotations, pylidc_contours, slices, series)
     if pylidc_nodules:
         pylidc_groups = read_table(pylidc_nodules, "nodules")
@@ -104,6 +105,21 @@ def count_nodules(
     LOG.info("\n%s", table[["definition", "num", "num_by_four", "difference"]].to_string())
     write_table(table, out_funnel, "funnel")
     write_table(four_readers, out_four_readers, "four_readers")
+
+
+def _read_publications(path: Path) -> dict[str, funnel.Publication]:
+    """Return the published counts by the first word of their source."""
+    publications = {}
+    for row in PublishedCounts.read(path).rows:
+        name = row.source.split()[0]
+        publications[name] = funnel.Publication(row.source, row.value, row.marked_by_all, row.note)
+    if missing := [name for name in funnel.PUBLICATIONS if name not in publications]:
+        raise InputError(
+            f"{path} has no row whose source starts with {missing[0]}",
+            "the counts of Armato, pylidc, Reeves and Biancardi, and LUNA16",
+            "add the row",
+        )
+    return publications
 
 
 def _read_pylidc(

@@ -2,18 +2,72 @@
 
 from pathlib import Path
 
+import pandas as pd
+
+from quorum.cohort.stratification import (
+    assign_parts,
+    count_strata,
+    part_shares,
+    patient_sites,
+    published_parts,
+)
 from quorum.config.cohort import SplitConfig
+from quorum.core.errors import check_name
+from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
-from quorum.core.tables import write_table
+from quorum.core.tables import read_table, write_table
+from quorum.samples.listing import read_listing
 
 
 @step
 def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> None:
     """Split patients into a locked test set and balanced folds.
 
+    All scans and samples of a patient are in the same part. If the data set has a published test
+    set or published folds, they are kept. The other patients are assigned so that the parts are
+    balanced by their numbers of patients, samples, and samples per class or stratum (for nodules:
+    thirds of the diameter, and median malignancy below, at and above 3). With no more patients than
+    folds, there is no test set.
+
+    Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative stratification).
+
     Args:
         samples: Table `listed_samples`, one row per sample.
         out_splits: Table `splits` to write, one row per patient.
         config: Sizes of the parts.
+
+    Raises:
+        InputError: If there are fewer patients than folds, or a patient is in several parts of the
+            published split.
     """
-    raise NotImplementedError
+    sample_table = read_table(samples, "listed_samples")
+    counts = count_strata(sample_table)
+    part_of = published_parts(sample_table, config.num_folds)
+    unassigned = counts.drop(index=list(part_of))
+    if len(unassigned):
+        test_fraction = 0.0 if part_of else _feasible_test_fraction(config, len(counts))
+        shares = part_shares(test_fraction, config.num_folds)
+        part_of |= assign_parts(unassigned, shares, config.seed)
+
+    splits = pd.DataFrame({"patient_id": counts.index, "num_nodules": counts["samples"].to_numpy()})
+    splits["part"] = splits["patient_id"].map(part_of)
+    splits["site"] = splits["patient_id"].map(_sites(samples, config.site)) if config.site else None
+
+    log_counts("patients", came_in=len(counts), went_out=len(splits))
+    for part, totals in counts.groupby(pd.Series(part_of)).sum().iterrows():
+        LOG.info("%s: %s", part, ", ".join(f"{name} {count}" for name, count in totals.items()))
+    write_table(splits, out_splits, "splits")
+
+
+def _feasible_test_fraction(config: SplitConfig, num_patients: int) -> float:
+    if config.test_fraction and num_patients <= config.num_folds:
+        LOG.info("no test set: only %d patients for %d folds", num_patients, config.num_folds)
+        return 0.0
+    return config.test_fraction
+
+
+def _sites(samples: Path, column: str) -> pd.Series:
+    listed = read_listing(samples)
+    covariates = pd.DataFrame([sample.covariates for sample in listed])
+    check_name(column, sorted(covariates), "column of the samples", "correct split_patients.site")
+    return patient_sites(covariates[column], [sample.patient_id for sample in listed])

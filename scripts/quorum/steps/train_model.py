@@ -129,6 +129,8 @@ def _fit_baseline(run: RunSpec, data: TrainingData) -> TrainingResult:
     cases = load_cases(data.samples, data.parts.train, seed=run.seed, consensus=run.consensus)
     numbers = fit_baseline(run.settings.method, cases)
     LOG.info("%s: %s", run.settings.method, json.dumps(numbers))
-    num_parameters = sum(np.size(value) for name, value in numbers.items() if name != "training_dice")
+    num_parameters = sum(
+        np.size(value) for name, value in numbers.items() if name != "training_dice"
+    )
     statistics = TrainingStatistics(num_parameters=num_parameters)
     return TrainingResult(TrainedModel(run, numbers=numbers), statistics)

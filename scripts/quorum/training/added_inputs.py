@@ -63,7 +63,11 @@ def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | N
 
 
 def sample_positions(
-    centers_lps_mm: ArrayLike, series_uids: Sequence[str], *, slices: pd.DataFrame, spacing_mm: float
+    centers_lps_mm: ArrayLike,
+    series_uids: Sequence[str],
+    *,
+    slices: pd.DataFrame,
+    spacing_mm: float,
 ) -> FloatArray:
     """Return each sample's position (z, y, x) and its change per voxel: float32 (n, 2, 3).
 

@@ -75,7 +75,9 @@ def resolve_auto(settings: TrainingConfig, samples: SampleStatistics | None) -> 
     network = settings.network
     if "network.strides" in auto:
         num_levels = len(network.to_dict()["channels"]) - 1
-        network = network.replace(strides=choose_strides(widest_vox, samples.spacing_mm, num_levels))
+        network = network.replace(
+            strides=choose_strides(widest_vox, samples.spacing_mm, num_levels)
+        )
     crop_vox = np.array(settings.crop_vox)
     if "crop_vox" in auto:
         crop_vox = _nearest_supported_crop(widest_vox, shape_vox, network)

@@ -48,6 +48,8 @@ class Stream(IntEnum):
     ELASTIC = 4
     PLACES = 5
     """For a task that moves crops to places of its own choice."""
+    NODULES = 6
+    """For a detector, which moves crops to nodules."""
 
 
 class BatchKey(NamedTuple):

@@ -5,14 +5,15 @@ a model from a stranger can't run code.
 """
 
 import pickle
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Self, TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 import torch
-from pydantic import InstanceOf, model_validator
+from pydantic import InstanceOf
 from torch import Tensor, nn
+from torch.overrides import TorchFunctionMode
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
@@ -36,6 +37,9 @@ Weights: TypeAlias = dict[str, Tensor]
 """A network's state dict."""
 BaselineNumbers: TypeAlias = dict[str, float | list[float] | list[list[float]]]
 """The parameters of a baseline, by name."""
+
+# The settings that say how a model is applied.
+_PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "hu_window")
 
 _Calibration = TypeVar("_Calibration", bound=Calibration)
 
@@ -75,10 +79,20 @@ class TrainedModel:
         Raises:
             InputError: If the weights don't fit the network of the settings.
         """
-        network = self.create_task().build_network(self.run.seed, torch.device(device).type)
-        expected = f"weights of the network {self.settings.network.name}"
-        with reading("the model's weights", expected, "train it again", RuntimeError):
+        task = self.create_task()
+        try:
+            # A trial that needs no memory, however large a stranger's settings want the network.
+            with torch.device("meta"), _LinspaceOnCpu():
+                task.build_network(self.run.seed).load_state_dict(self.weights, assign=True)
+            network = task.build_network(self.run.seed, torch.device(device).type)
             network.load_state_dict(self.weights)
+        except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
+            reason = str(error).partition("\n")[0]
+            raise InputError(
+                f"the weights don't fit the network {self.settings.network.name} ({reason})",
+                "weights of the experiment's network",
+                "train this experiment again",
+            ) from error
         return network.to(device).eval()
 
     def calibration_as(self, kind: type[_Calibration]) -> _Calibration:
@@ -198,6 +212,22 @@ def pretrained_path(task: str) -> Path:
     return PRETRAINED / f"{task}.pt"
 
 
+class _LinspaceOnCpu(TorchFunctionMode):
+    """Keeps the values of `linspace` while a network is built on `meta`: Swin UNETR reads them."""
+
+    def __torch_function__(
+        self,
+        function: Callable[..., object],
+        types: object,
+        args: tuple[object, ...] = (),
+        kwargs: dict[str, object] | None = None,
+    ) -> object:
+        kwargs = dict(kwargs or {})
+        if function is torch.linspace:
+            kwargs["device"] = "cpu"
+        return function(*args, **kwargs)
+
+
 class _ModelFile(Settings):
     """The content of a model file after its schema and version."""
 
@@ -212,17 +242,23 @@ class _ModelFile(Settings):
     patients: tuple[str, ...] = ()
     """Digests of the training patients."""
 
-    @model_validator(mode="after")
-    def _require_parameters(self) -> Self:
-        is_network = self.run.settings.method == "network"
-        if not (self.weights if is_network else self.numbers):
-            lacking = "weights" if is_network else "numbers"
-            raise InputError(f"the model has no {lacking}", f"its {lacking}", "train it again")
-        return self
+    def missing_keys(self) -> list[str]:
+        """Return what the file must state but doesn't: defaults would silently be wrong."""
+        missing = [name for name in RunSpec.model_fields if name not in self.run.model_fields_set]
+        stated_settings = self.run.settings.model_fields_set
+        missing += [name for name in _PREDICTION_SETTINGS if name not in stated_settings]
+        if self.run.settings.method == "network":
+            if not self.weights:
+                missing.append("weights")
+        elif not self.numbers:
+            missing.append("numbers")
+        return missing
 
 
 def _parse_model(content: Mapping[str, object]) -> TrainedModel:
     file = _ModelFile.parse(content, "the model")
+    if missing := file.missing_keys():
+        raise InputError(f"the model has no {missing[0]}", "a complete model", "train it again")
     for name, weight in file.weights.items():
         if not torch.isfinite(weight).all():
             raise InputError(f"the weight {name} isn't finite", "numbers", "train it again")

@@ -46,7 +46,15 @@ def hardware_usage(*, uses_gpu: bool) -> HardwareUsage:
 
 def git_state(folder: Path) -> GitState | None:
     """Return the state of the clone that a folder is in; None if there is none, or no git."""
-    argv = ["git", "-C", str(folder), "status", "--porcelain=v2", "--branch", "--untracked-files=no"]
+    argv = [
+        "git",
+        "-C",
+        str(folder),
+        "status",
+        "--porcelain=v2",
+        "--branch",
+        "--untracked-files=no",
+    ]
     try:
         status = subprocess.check_output(
             argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_GIT_TIMEOUT_S

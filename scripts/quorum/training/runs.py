@@ -122,7 +122,9 @@ def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
         history = pd.DataFrame(result.history)
     else:
         # A baseline has no steps, and none of the columns that depend on the task.
-        history = pd.DataFrame(columns=[name for name in column_names("history") if "*" not in name])
+        history = pd.DataFrame(
+            columns=[name for name in column_names("history") if "*" not in name]
+        )
     return history.assign(
         experiment=run.experiment.name, fold=run.fold, seed=run.seed, data_kind=run.data_kind
     )

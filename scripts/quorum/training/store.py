@@ -184,7 +184,9 @@ class StreamedStore(Store):
         arrays = {}
         for name in self._array_names:
             crops = []
-            for index, box, visible in zip(indices, boxes.numpy(), visible_boxes.numpy(), strict=True):
+            for index, box, visible in zip(
+                indices, boxes.numpy(), visible_boxes.numpy(), strict=True
+            ):
                 within = visible if name == "image" else None
                 crops.append(self.samples.crop(name, index, box[0], box[1], within))
             arrays[name] = torch.from_numpy(np.stack(crops)).to(self.device)

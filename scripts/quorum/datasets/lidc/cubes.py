@@ -1,127 +1,125 @@
-"""Cut one nodule's cube from its scan and outlines; only the voxels needed are read."""
+"""Cut one nodule's cube out of its scan. Only the voxels that it needs are read."""
 
 import numpy as np
+from numpy.typing import ArrayLike
 
-from quorum.core.errors import Dropped
+from quorum.config.samples import SamplesConfig
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import Dropped, InputError
+from quorum.datasets.lidc.nodules import Nodule
 from quorum.datasets.lidc.ratings import RATINGS
-from quorum.images.geometry import Axis, Geometry, cube_geometry, to_place
-from quorum.images.contours import Contour
-from quorum.images.scans import Scan, read_cube
+from quorum.datasets.phantom.latent import read_latent
+from quorum.images.geometry import Axis, Geometry, cube_geometry
+from quorum.images.scans import Raster, ScanIndex, choose_scan, read_cube
 from quorum.samples.consensus import staple_probability
 from quorum.samples.reader_masks import (
     NativeMasks,
-    rasterize_readers,
     crop_with_margin,
     paste,
+    rasterize_readers,
     resample_readers,
 )
-from quorum.samples.sample import GRID, TEXT, Field, Sample
-from quorum.samples.sample import MAX_READERS
-
-# Additional fields of a nodule's cube.
-FIELDS = (
-    Field("image", "int16", f"channel {GRID}", "HU", "the scan; uncovered: nearest covered"),
-    Field("staple", "float16", GRID, "probability", "STAPLE's probability of being inside"),
-    Field("center_lps_mm", "float64", (3,), "mm", "the nodule's centre: x y z in LPS"),
-    Field("native_spacing_mm", "float64", (3,), "mm", "voxel spacing of the series: z y x"),
-    Field("volume_native_mm3", "float64", (8,), "mm3", "each reader's volume on the native grid"),
-    Field("consensus_native_mm3", "float64", (), "mm3", "the majority's volume on the native grid"),
-    Field("diameter_mm", "float64", (), "mm", "mean of the readers' diameters"),
-    Field("is_truncated", "bool", (), "", "a reader's outline extends beyond the cube"),
-    Field("reader_status", "uint8", (8,), "", "0 none, 1 marked, 2 not marked, 3 small or other"),
-    Field("ratings", "float64", (9, 8), "", "the nine ratings by reader; nan if missing"),
-    Field("images_uid", TEXT, (), "", "SeriesInstanceUID of the images"),
-    Field("series_uid", TEXT, (), "", "SeriesInstanceUID of the annotated series"),
-    Field("annotation_ids", TEXT, (), "", "space-separated, in the readers' order"),
-)
-LATENT = Field("latent", "uint8", GRID, "", "phantoms only: 1 inside the true surface")
+from quorum.samples.sample import MAX_READERS, Sample
 
 
-def make_cube(nodule, outlines: list, scan: Scan, *, shape, spacing_mm: float, padding_vox: int):
-    """Return a nodule's Sample, given its row of the table nodules.
+def make_cube(nodule: Nodule, images: ScanIndex, grid: SamplesConfig) -> Sample:
+    """Return the cube around a nodule, with every reader's mask and the values of `CUBE_FIELDS`.
 
-    `outlines` has a list of Contour per reader, in the order of its annotation_ids, `shape` the
-    cube's voxels along z, y, x; STAPLE sees the readers' box with `padding_vox`. Raises Dropped if
-    the scan has no data in the cube, or no outline encloses a voxel.
+    Raises:
+        Dropped: If the nodule has too many readers, its scan has no data in the cube, or no contour
+            encloses a voxel.
+        InputError: If the grid has no fixed size, or its voxels aren't cubic.
     """
-    raster = scan.raster
-    places = (nodule[f"center_{name}"] for name in ("row_px", "column_px", "z_mm"))
-    center = raster.center_lps_mm(*places)
-    cube = cube_geometry(raster.geometry, center, shape=shape, spacing_mm=spacing_mm)
-    native = rasterize_readers(outlines, raster, margin_mm=spacing_mm)
+    num_readers = len(nodule.annotation_ids)
+    if num_readers > MAX_READERS:
+        raise Dropped("too many annotations", f"{num_readers}, but a shard can store {MAX_READERS}")
+    shape_vox, spacing_mm = _cubic_grid(grid)
+    scan = choose_scan(images.scans(nodule.series_uid, nodule.sample_id), vars(nodule))
+    center_mm = scan.raster.center_lps_mm(
+        nodule.center_row_px, nodule.center_column_px, nodule.center_z_mm
+    )
+    cube = cube_geometry(scan.geometry, center_mm, shape=shape_vox, spacing_mm=spacing_mm)
+
+    native = rasterize_readers(nodule.contours, scan.raster, margin_mm=spacing_mm)
     if not native.readers.any():
-        raise Dropped("no voxel inside", "no reader's outline encloses a voxel")
-    block, start = crop_with_margin(*resample_readers(native, cube), padding_vox)
-    readers = paste(block, start, shape)
+        raise Dropped("no voxel inside", "no reader's contour encloses a voxel")
     image, coverage = read_cube(scan, cube)
     if not coverage.any():
         raise Dropped("outside the images", "the series has no data in the cube")
-    staple = staple_probability(block, native.num_readers)
-    labels = {
-        "staple": paste(staple.astype(np.float16), start, shape),
-        "is_truncated": np.count_nonzero(readers) < np.count_nonzero(block),
-        "center_lps_mm": center,
-        "native_spacing_mm": np.array(raster.geometry.spacing_mm),
-        "images_uid": str(scan.first_row["images_uid"]),
-        **reader_labels(nodule, native),
-    }
-    if isinstance(scan.first_row["latent"], str):
-        labels["latent"] = latent_mask(scan, cube, str(nodule["sample_id"]))
-    ids, kind = (str(nodule["sample_id"]), str(nodule["patient_id"])), str(scan.first_row["data_kind"])
-    arrays = image[None], readers[None], native.num_readers, coverage
-    return Sample(*ids, *arrays, cube, kind, labels)
 
+    # STAPLE sees the whole nodule, even where it extends beyond the cube.
+    whole_masks, start = resample_readers(native, cube)
+    whole_masks, start = crop_with_margin(whole_masks, start, grid.staple_padding_vox)
+    staple = staple_probability(whole_masks, num_readers).astype(np.float16)
+    readers = paste(whole_masks, start, shape_vox)
 
-def reader_labels(nodule, native: NativeMasks) -> dict:
-    """Return the readers' volumes and ratings, and the ids of their annotations."""
-    count = native.num_readers
-    volumes = np.full(MAX_READERS, np.nan)
-    volumes[:count] = native.volumes_mm3()
-    ratings = np.full((len(RATINGS), MAX_READERS), np.nan)
-    for row, name in enumerate(RATINGS):
-        values = np.asarray(nodule[f"{name}_values"], float)[:count]
-        ratings[row, : len(values)] = values
-    return {
-        "volume_native_mm3": volumes,
+    labels: dict[str, ArrayLike] = {
+        "staple": paste(staple, start, shape_vox),
+        "is_truncated": np.count_nonzero(readers) < np.count_nonzero(whole_masks),
+        "center_lps_mm": center_mm,
+        "native_spacing_mm": np.array(scan.geometry.spacing_mm),
+        "images_uid": scan.images_uid,
+        "volume_native_mm3": _pad_readers(native.volumes_mm3()),
         "consensus_native_mm3": native.consensus_mm3(),
-        "diameter_mm": float(nodule["diameter_mm"]),
-        "reader_status": reader_status(nodule, count),
-        "ratings": ratings,
-        "series_uid": str(nodule["series_uid"]),
-        "annotation_ids": " ".join(nodule["annotation_ids"]),
+        "diameter_mm": nodule.diameter_mm,
+        "reader_status": _reader_status(nodule),
+        "ratings": [_pad_readers(nodule.ratings[name][:num_readers]) for name in RATINGS],
+        "series_uid": nodule.series_uid,
+        "annotation_ids": " ".join(nodule.annotation_ids),
     }
+    if scan.latent_path:
+        labels["latent"] = _latent_mask(scan.latent_path, nodule.sample_id, scan.raster, cube)
+    return Sample(
+        sample_id=nodule.sample_id,
+        patient_id=nodule.patient_id,
+        image=image[None],
+        readers=readers[None],
+        num_readers=num_readers,
+        coverage=coverage,
+        geometry=cube,
+        data_kind=scan.data_kind,
+        labels=labels,
+    )
 
 
-def reader_status(nodule, count: int) -> np.ndarray:
-    """Return what each reader did, uint8 (8,); without sessions, only who marked it is known."""
-    known = nodule.get("reader_status")
-    known = list(known)[:MAX_READERS] if isinstance(known, list | np.ndarray) else []
-    status = (np.arange(MAX_READERS) < count).astype(np.uint8)
+def _cubic_grid(grid: SamplesConfig) -> tuple[tuple[int, int, int], float]:
+    if grid.spacing_mm is None or len(set(grid.spacing_mm)) > 1:
+        what = f"make_samples.spacing_mm is {grid.spacing_mm}"
+        raise InputError(what, "cubic voxels for nodules", "set it to three equal numbers")
+    if grid.shape_vox is None:
+        what = "make_samples.shape_vox is empty"
+        raise InputError(what, "the size of a nodule's cube", "set it, such as to [40, 80, 80]")
+    return grid.shape_vox, grid.spacing_mm[0]
+
+
+def _pad_readers(values: FloatArray | list[float]) -> FloatArray:
+    """Return one value for each of the eight readers; nan for those that don't exist."""
+    padded = np.full(MAX_READERS, np.nan)
+    padded[: len(values)] = values
+    return padded
+
+
+def _reader_status(nodule: Nodule) -> Array:
+    """Return what each reader did, uint8 (8,). Without sessions, only who marked it is known."""
+    status = (np.arange(MAX_READERS) < len(nodule.annotation_ids)).astype(np.uint8)
+    known = nodule.reader_status[:MAX_READERS]
     status[: len(known)] = known
     return status
 
 
-def latent_mask(scan: Scan, cube: Geometry, sample_id: str) -> np.ndarray:
+def _latent_mask(path: str, sample_id: str, raster: Raster, cube: Geometry) -> Array:
     """Return a phantom's true surface on the cube's grid: uint8 (z, y, x)."""
-    from quorum.datasets.phantom.latent import read_latent
+    latent, slice_z_mm = read_latent(path, sample_id)
+    spacing_mm = raster.geometry.spacing_mm
+    # Resampling needs an empty border of at least one voxel of the cube.
+    border = np.ceil(np.divide(cube.spacing_mm, spacing_mm)).astype(int) + 1
+    mask = np.pad(latent.mask, [(width, width) for width in border])
+    start = latent.start_zyx - border
+    slice_range, row_range, column_range = zip(start, start + mask.shape, strict=True)
 
-    latent, z_mm = read_latent(scan.first_row["latent"], sample_id)
-    spacing = scan.raster.geometry.spacing_mm
-    pad = np.ceil(np.divide(cube.spacing_mm, spacing)).astype(int) + 1
-    mask = np.pad(latent.mask, [(width, width) for width in pad])
-    first = latent.start_zyx - pad
-    slices, *in_plane = zip(first, first + mask.shape, strict=True)
-    known = Axis.uneven(scan.raster.z_to_position(z_mm), spacing[0])
-    axis_z = Axis.uneven([to_place(known, index) for index in range(*slices)], spacing[0])
-    native = NativeMasks(mask.astype(np.uint8), 1, scan.raster.part(axis_z, *in_plane))
-    block, start = resample_readers(native, cube)
-    return paste(block, start, cube.shape)
-
-
-def outlines_of(row: dict) -> list:
-    """Return a nodule's outlines, one list of Contour per reader, from its row of the list."""
-    return [
-        [Contour(z_mm, is_inclusion, np.asarray(rows), np.asarray(columns))
-         for z_mm, is_inclusion, rows, columns in own]
-        for own in row["outlines"]
-    ]  # fmt: skip
+    # The border may lie beyond the series' slices.
+    series_axis = Axis.uneven(raster.z_to_position(slice_z_mm), spacing_mm[0])
+    positions_mm = [series_axis.index_to_mm(index) for index in range(*slice_range)]
+    geometry = raster.part(Axis.uneven(positions_mm, spacing_mm[0]), row_range, column_range)
+    resampled, corner = resample_readers(NativeMasks(mask.astype(np.uint8), 1, geometry), cube)
+    return paste(resampled, corner, cube.shape)

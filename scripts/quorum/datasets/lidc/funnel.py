@@ -7,14 +7,10 @@ of readers, indexed by the nodule's series.
 import dataclasses
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
-from typing import Self
+from typing import NamedTuple, Self
 
 import pandas as pd
-from pydantic import ConfigDict
 
-from quorum.core.errors import InputError
-from quorum.core.settings import Settings
 from quorum.datasets.lidc.marks import AnnotationTables
 from quorum.datasets.lidc.nodule_counts import (
     count_overlapping_readers,
@@ -28,29 +24,18 @@ from quorum.datasets.lidc.reader_grouping import Override
 from quorum.datasets.lidc.reader_nodules import group_by_reader
 from quorum.datasets.lidc.xml_parser import CT_ROOT
 
-_PUBLICATIONS = ("Armato", "pylidc", "Reeves", "LUNA16")
+PUBLICATIONS = ("Armato", "pylidc", "Reeves", "LUNA16")
+"""The publications whose counts are reproduced. Each is a branch of the funnel."""
 _LUNA16_MIN_READERS = 3
 
 
-class PublishedCount(Settings):
-    """A row of config/published/counts.yaml. Its other keys are for those who read the file."""
-
-    model_config = ConfigDict(extra="ignore")
+class Publication(NamedTuple):
+    """A published number of nodules, and of those that all four readers marked, if it is stated."""
 
     source: str
-    """The publication. Its first word names its branch of the funnel."""
     value: int
-    """The number of nodules."""
     marked_by_all: int | None = None
-    """The number of those that all four readers marked."""
     note: str | None = None
-    """A remark for the report."""
-
-
-class _CountsFile(Settings):
-    model_config = ConfigDict(extra="ignore")
-
-    rows: tuple[PublishedCount, ...]
 
 
 @dataclass(frozen=True)
@@ -94,22 +79,6 @@ class XmlGroupings:
     unmerged: pd.Series
     overlapping: pd.Series
     by_radii: pd.DataFrame
-
-
-def read_published_counts(path: Path) -> dict[str, PublishedCount]:
-    """Return the published counts by the first word of their source.
-
-    Raises:
-        InputError: If the file lacks one of the four publications.
-    """
-    counts = {count.source.split()[0]: count for count in _CountsFile.read(path).rows}
-    if missing := [name for name in _PUBLICATIONS if name not in counts]:
-        raise InputError(
-            f"{path} has no row whose source starts with {missing[0]}",
-            "the counts of Armato, pylidc, Reeves and Biancardi, and LUNA16",
-            "add the row",
-        )
-    return counts
 
 
 def group_xml(
@@ -211,7 +180,7 @@ def count_reader_groups(xml: XmlGroupings) -> list[Count]:
 
 
 def reproduce_publications(
-    published: Mapping[str, PublishedCount],
+    published: Mapping[str, Publication],
     tables: AnnotationTables,
     pylidc_nodules: pd.DataFrame,
     xml: XmlGroupings | None,
@@ -236,7 +205,7 @@ def reproduce_publications(
     ]
 
 
-def compare_counts(candidates: Sequence[Count], published: PublishedCount) -> list[Count]:
+def compare_counts(candidates: Sequence[Count], published: Publication) -> list[Count]:
     """Return the published count, then the candidates with their differences and the nearest one."""
     distances = []
     compared = []

@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import interval
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.table_schemas import column_names
 
 # ASSUME: TCIA's first 399 cases are the patients up to LIDC-IDRI-0399 (its page gives their number,
@@ -71,21 +71,18 @@ def inverted_cases(nodules: pd.DataFrame) -> pd.DataFrame:
     return cases[column_names("inverted_cases")].round(6)
 
 
-def inverted_summary(
-    annotations: pd.DataFrame, cases: pd.DataFrame, *, resamples: int, seed: int
-) -> pd.DataFrame:
+def inverted_summary(annotations: pd.DataFrame, cases: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
     """Return the table `inverted_summary`.
 
     Args:
         annotations: Table `annotations`.
         cases: The result of `inverted_cases`.
-        resamples: Bootstrap resamples of the patients.
-        seed: Seed of the bootstrap.
+        bootstrap: For the interval of the share of inverted cases.
     """
     early = is_early(annotations["patient_id"])
     rows = []
     for rating in _AFFECTED_RATINGS:
-        rows.append(_mixture_estimate(annotations, rating, resamples=resamples, seed=seed))
+        rows.append(_mixture_estimate(annotations, rating, bootstrap))
         rows.append(_correlation(annotations[early], rating, "early"))
         rows.append(_correlation(annotations[~early], rating, "later"))
     rows.append(_suspect_share(cases[cases["is_early"]], "early"))
@@ -135,7 +132,7 @@ def _level_indices(medians: pd.Series) -> IntArray:
 
 
 def _mixture_estimate(
-    annotations: pd.DataFrame, rating: str, *, resamples: int, seed: int
+    annotations: pd.DataFrame, rating: str, bootstrap: Bootstrap
 ) -> _Statistic:
     values = annotations[rating].to_numpy(dtype=float, na_value=np.nan)
     patient_ids = annotations["patient_id"]
@@ -151,7 +148,7 @@ def _mixture_estimate(
         ]
     ).astype(float)
     value = float(inverted_share(counts.sum(axis=0)))
-    low, high = interval(counts, patient_ids, inverted_share, resamples=resamples, seed=seed)
+    low, high = bootstrap.interval(counts, patient_ids, inverted_share)
     note = "fraction of early cases on an inverted scale; negative: fewer fives than later"
     return _Statistic("inverted_share_of_early", rating, value, note, low, high)
 

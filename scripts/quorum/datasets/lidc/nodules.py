@@ -1,105 +1,167 @@
-"""LIDC-IDRI's nodules: each is a place in a series, outlined by several readers.
+"""List LIDC-IDRI's nodules as samples."""
 
-The sources phantom, local, idc and tcia only differ in where the series come from.
-"""
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self, TypeAlias
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table
-from quorum.datasets.lidc.cubes import FIELDS, LATENT, make_cube, outlines_of
 from quorum.datasets.lidc.ratings import MIDDLE, RATINGS
-from quorum.images.contours import contours_by_annotation
-from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
-from quorum.images.scans import choose_scan
-from quorum.samples.consensus import STAPLE_RULE, TIE_RULE
-from quorum.samples.sample import Sample
-from quorum.samples.sample import MAX_READERS
+from quorum.images.contours import Contour, contours_by_annotation
+from quorum.samples.sample import Covariate, ListedSample, Place
 
-SOURCE = "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
-KEYS = {}
-TABLES = {
-    "nodules": "select_nodules/nodules.csv",
-    "series": "list_series/series.csv",
-    "contours": "read_annotations/contours.parquet",
-}
-# What else is known about the cohort and its readers, for the evaluation and the report.
-COHORT = {
-    "series": "list_series/series.csv",
-    "nodules": "select_nodules/nodules.csv",
-    "attrition": "select_nodules/attrition.csv",
-    "agreement": "compare_readers/agreement.csv",
-    "scanners": "summarize_series/series.csv",
-    "decisions": "group_annotations/decisions.csv",
-    "funnel": "count_nodules/funnel.csv",
-    "readers": "summarize_agreement/summary.csv",
-    "extremes": "summarize_agreement/extremes.csv",
-    "scales": "compare_ratings/summary.csv",
-    "labels": "label_malignancy/label_counts.csv",
-    "diagnoses": "label_malignancy/diagnoses.csv",
-}
+_NODULE_COVARIATES = ["diameter_mm", *(f"{rating}_median" for rating in RATINGS)]
+_SERIES_COVARIATES = ["manufacturer", "slice_thickness_mm"]
+
+_PlainContour: TypeAlias = tuple[float, bool, list[int], list[int]]
+"""A `Contour` as JSON can hold it."""
 
 
-def list_samples(source: dict, tables: dict) -> pd.DataFrame:
-    """Return one row per selected nodule: its row of the table nodules, with all outlines."""
-    nodules = read_table(tables["nodules"], "nodules")
-    series = read_table(tables["series"], "series").set_index("series_uid")
-    wanted = {name for ids in nodules["annotation_ids"] for name in ids}
-    outlines = contours_by_annotation(read_table(tables["contours"], "contours"), wanted)
-    scans = series.loc[nodules["series_uid"], ["manufacturer", "slice_thickness_mm"]]
-    own = nodules[["diameter_mm", *(f"{name}_median" for name in RATINGS)]]
-    about = pd.concat([own.reset_index(drop=True), scans.reset_index(drop=True)], axis=1)
-    return nodules.assign(
-        strata=nodule_strata(nodules),
-        images=[[uid] for uid in nodules["series_uid"]],
-        about=about.to_dict("records"),
-        outlines=[[outlines[name] for name in ids] for ids in nodules["annotation_ids"]],
-    )
+@dataclass(frozen=True)
+class Nodule:
+    """All that is needed to cut out or simulate a nodule: the recipe of its `ListedSample`.
 
+    Most attributes are the columns of these names in the table `nodules`.
 
-def nodule_strata(nodules: pd.DataFrame) -> list:
-    """Return each nodule's third of the diameters, and whether suspicion is low or high."""
-    diameter = nodules["diameter_mm"].to_numpy(float)
-    size = np.searchsorted(np.quantile(diameter, [1 / 3, 2 / 3]), diameter, side="left")
-    doubt = np.sign(nodules["malignancy_median"].to_numpy(float) - MIDDLE)
-    return [
-        f"diameter{third + 1}" + ("" if np.isnan(one) else f"|malignancy{int(one) + 2}")
-        for third, one in zip(size, doubt, strict=True)
-    ]
+    Attributes:
+        ratings: The values of each rating, in the order of `annotation_ids`; nan if missing.
+        median_ratings: The median of each rating; nan if nobody gave it.
+        reader_status: What each reader made of the nodule; empty without reading sessions.
+        plain_contours: See `contours`.
+    """
 
+    sample_id: str
+    patient_id: str
+    series_uid: str
+    annotation_ids: list[str]
+    center_row_px: float
+    center_column_px: float
+    center_z_mm: float
+    min_row: float
+    max_row: float
+    min_column: float
+    max_column: float
+    min_z_mm: float
+    max_z_mm: float
+    diameter_mm: float
+    ratings: dict[str, list[float]]
+    median_ratings: dict[str, float]
+    reader_status: list[int]
+    plain_contours: list[list[_PlainContour]]
 
-def fields(source: dict) -> list:
-    """Return the fields of a nodule's cube."""
-    return [*FIELDS, LATENT] if source["kind"] == "phantom" else list(FIELDS)
-
-
-def attributes(source: dict) -> dict:
-    """Return how the cubes are made, for the shards."""
-    return {
-        "mask_rule": MASK_RULE,
-        "image_kernel": IMAGE_KERNEL,
-        "coverage_rule": COVERAGE_RULE,
-        "staple_rule": STAPLE_RULE,
-        "staple_padding_vox": source["grid"]["staple_padding_vox"],
-        "tie_rule": TIE_RULE,
-        "rating_names": list(RATINGS),
-    }
-
-
-def read_sample(source: dict, row: dict, images) -> Sample:
-    """Return the cube around a nodule, with every reader's mask."""
-    readers, grid = row["outlines"], source["grid"]
-    if len(readers) > MAX_READERS:
-        detail = f"{len(readers)}, but a shard can store {MAX_READERS}"
-        raise Dropped("too many annotations", detail)
-    if len(set(grid["spacing_mm"])) > 1:
-        raise InputError(
-            f"make_samples.spacing_mm is {grid['spacing_mm']}",
-            "cubic voxels for nodules",
-            "set it to three equal numbers",
+    @classmethod
+    def from_row(cls, row: pd.Series, contours_of: Mapping[str, Sequence[Contour]]) -> Self:
+        """Return the nodule in a row of the table `nodules`, given each annotation's contours."""
+        return cls(
+            sample_id=row["sample_id"],
+            patient_id=row["patient_id"],
+            series_uid=row["series_uid"],
+            annotation_ids=list(row["annotation_ids"]),
+            center_row_px=float(row["center_row_px"]),
+            center_column_px=float(row["center_column_px"]),
+            center_z_mm=float(row["center_z_mm"]),
+            min_row=float(row["min_row"]),
+            max_row=float(row["max_row"]),
+            min_column=float(row["min_column"]),
+            max_column=float(row["max_column"]),
+            min_z_mm=float(row["min_z_mm"]),
+            max_z_mm=float(row["max_z_mm"]),
+            diameter_mm=float(row["diameter_mm"]),
+            ratings={rating: list(row[f"{rating}_values"]) for rating in RATINGS},
+            median_ratings={rating: float(row[f"{rating}_median"]) for rating in RATINGS},
+            reader_status=list(row["reader_status"]),
+            plain_contours=[
+                [_to_plain(contour) for contour in contours_of[annotation_id]]
+                for annotation_id in row["annotation_ids"]
+            ],
         )
-    scan = choose_scan(images.scans(row["series_uid"], row["sample_id"]), row)
-    settings = {"shape": tuple(grid["shape_vox"]), "spacing_mm": grid["spacing_mm"][0]}
-    settings["padding_vox"] = grid["staple_padding_vox"]
-    return make_cube(row, outlines_of(row), scan, **settings)
+
+    @property
+    def contours(self) -> list[list[Contour]]:
+        """Each reader's contours, in the order of `annotation_ids`."""
+        return [[_from_plain(contour) for contour in reader] for reader in self.plain_contours]
+
+    @property
+    def place(self) -> Place:
+        """Where it lies in its series."""
+        return Place(
+            center_z_mm=self.center_z_mm,
+            min_z_mm=self.min_z_mm,
+            max_z_mm=self.max_z_mm,
+            min_row=self.min_row,
+            max_row=self.max_row,
+            min_column=self.min_column,
+            max_column=self.max_column,
+        )
+
+
+def list_selected_nodules(nodules: Path, contours: Path, series: Path) -> list[ListedSample]:
+    """Return one sample per nodule, given the files of the tables so named."""
+    nodule_table = read_table(nodules, "nodules")
+    annotation_ids = {name for ids in nodule_table["annotation_ids"] for name in ids}
+    contours_of = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
+    scanners = read_table(series, "series")[["series_uid", *_SERIES_COVARIATES]]
+    return list_nodules(nodule_table.merge(scanners, on="series_uid", how="left"), contours_of)
+
+
+def list_nodules(
+    nodules: pd.DataFrame, contours_of: Mapping[str, Sequence[Contour]]
+) -> list[ListedSample]:
+    """Return one sample per nodule.
+
+    Args:
+        nodules: Table `nodules`. If it has the `manufacturer` and the `slice_thickness_mm` of each
+            nodule's series, they become covariates too.
+        contours_of: The contours of each annotation.
+    """
+    covariates: list[dict[str, Covariate]] = nodules.filter(
+        [*_NODULE_COVARIATES, *_SERIES_COVARIATES]
+    ).to_dict("records")
+    strata = nodule_strata(nodules)
+    samples = []
+    for index, (_, row) in enumerate(nodules.iterrows()):
+        nodule = Nodule.from_row(row, contours_of)
+        samples.append(
+            ListedSample(
+                sample_id=nodule.sample_id,
+                patient_id=nodule.patient_id,
+                recipe=nodule,
+                strata=strata[index],
+                series_uids=(nodule.series_uid,),
+                place=nodule.place,
+                covariates=covariates[index],
+            )
+        )
+    return samples
+
+
+def nodule_strata(nodules: pd.DataFrame) -> list[str]:
+    """Return what balances the split for each row of the table `nodules`.
+
+    An example is `diameter1|malignancy3`: the smallest third of the diameters, and a median
+    malignancy above 3 (1 is below, 2 is exactly 3). An unrated nodule has only the first part.
+    """
+    if nodules.empty:
+        return []
+    diameters_mm = nodules["diameter_mm"].to_numpy(float)
+    thirds = np.searchsorted(np.quantile(diameters_mm, [1 / 3, 2 / 3]), diameters_mm, side="left")
+    sides_of_middle = np.sign(nodules["malignancy_median"].to_numpy(float) - MIDDLE)
+    strata = []
+    for third, side in zip(thirds, sides_of_middle, strict=True):
+        stratum = f"diameter{third + 1}"
+        if not np.isnan(side):
+            stratum += f"|malignancy{int(side) + 2}"
+        strata.append(stratum)
+    return strata
+
+
+def _to_plain(contour: Contour) -> _PlainContour:
+    return contour.z_mm, contour.is_inclusion, contour.rows.tolist(), contour.columns.tolist()
+
+
+def _from_plain(contour: _PlainContour) -> Contour:
+    z_mm, is_inclusion, rows, columns = contour
+    return Contour(z_mm, is_inclusion, np.asarray(rows), np.asarray(columns))

@@ -12,7 +12,7 @@ from pathlib import Path, PurePosixPath
 from typing import IO, NamedTuple
 
 from quorum.core.errors import InputError, reading
-from quorum.sources.archives import DAMAGED
+from quorum.sources.archives import ARCHIVE_ERRORS
 
 # The largest of LIDC-IDRI's 1,319 XML files has 2.2 MB, all together 165 MB.
 MAX_FILE_BYTES = 16 << 20
@@ -38,7 +38,7 @@ def read_members(path: Path) -> dict[str, bytes]:
     """
     expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
     fix = "correct read_annotations.xml, or download the file again if it is truncated"
-    with reading(path, expected, fix, DAMAGED):
+    with reading(path, expected, fix, ARCHIVE_ERRORS):
         contents = dict(_read_within_limits(path, _open_members(path)))
         common_folder = os.path.commonpath([os.path.dirname(name) for name in contents] or [""])
         return {

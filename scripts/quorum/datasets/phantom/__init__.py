@@ -1,0 +1,25 @@
+"""LIDC-IDRI's nodules, with images from a simulated scanner.
+
+The contours and ratings are real. The chest around them is synthetic, so phantoms test the pipeline
+without a download, but results on them say nothing about patients.
+"""
+
+from quorum.config.source import DATASETS, SeriesRule
+from quorum.datasets.lidc.source import CUBE_FIELDS, LidcNodulesConfig
+from quorum.samples.fields import GRID, SampleField
+
+LATENT_FIELD = SampleField("latent", "uint8", GRID, "", "phantoms only: 1 inside the true surface")
+
+
+@DATASETS.register
+class PhantomConfig(LidcNodulesConfig):
+    """LIDC-IDRI's nodules in simulated scans, to try the pipeline."""
+
+    @property
+    def series_rule(self) -> SeriesRule:
+        """The rule that supplies the DICOM series."""
+        return "simulate_images"
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return the fields of a cube, and its true surface."""
+        return (*CUBE_FIELDS, LATENT_FIELD)

@@ -1,262 +1,315 @@
-"""The phantom's chest: signed distances to lung, skin, muscle and bone, in patient millimetres.
+"""The phantom's chest, as signed distances to lung, skin, muscle, bone and airways.
 
-Distances are analytic, and negative inside. x runs to the patient's left, y to the back, z to the
-head (LPS); the origin of x and y is the image's centre.
+Distances are analytic, in mm, and negative inside. x runs to the patient's left, y to the back, z
+to the head (LPS); x and y are 0 at the chest's centre. The functions take x, y and z as numbers, or
+as arrays that broadcast. Their bare numbers are lengths in mm or proportions, chosen by eye to
+resemble an adult's chest.
 """
 
 from dataclasses import dataclass, replace
+from typing import Any, NamedTuple, TypeAlias
 
 import numpy as np
+from numpy.typing import ArrayLike
 
-AXIAL_PIXELS = 512
-COARSE = 4  # pixels between the points where smooth anatomy is evaluated
+from quorum.core.arrays import FloatArray
+from quorum.datasets.phantom.latent import Attachment
+from quorum.datasets.phantom.slab import Slab
+
 # ASSUME: the chest's width is 0.88 of the field of view, its depth 0.70 of its width (field of view
 # as set by radiographers; proportions of an adult thorax)
-WIDTH_OF_FIELD, DEPTH_OF_WIDTH = 0.88, 0.70
-MAX_HALF_WIDTH_MM = 190.0
-WALL_MM = 23.0  # chest wall between lung and skin
-PLEURA_REACH_MM = 15.0  # minimum width (Gaussian sigma) of the wall's bend at a nodule
-RIB_PITCH_MM, RIB_HEIGHT_MM, RIB_DEPTH_MM = 28.0, 12.0, 8.0
-NUM_WAVES = 6
-# Candidate positions of the image's centre in the patient, starting at the chest's centre.
-SHIFTS_X_MM = (0.0, 8.0, -8.0, 16.0, -16.0, 24.0, -24.0)
-SHIFTS_Y_MM = (0.0, 10.0, -10.0, 20.0, -20.0, 30.0, -30.0)
-SHIFTS_MM = np.array([(x, y, 0.0) for x in SHIFTS_X_MM for y in SHIFTS_Y_MM])
+_WIDTH_PER_FIELD_OF_VIEW = 0.88
+_DEPTH_PER_WIDTH = 0.70
+_MAX_HALF_WIDTH_MM = 190.0
+# Between lung and skin.
+_WALL_MM = 23.0
+# Where the wall bends at a nodule, the bend is a Gaussian with at least this sigma.
+_MIN_BEND_SIGMA_MM = 15.0
+_RIB_PITCH_MM = 28.0
+_RIB_HEIGHT_MM = 12.0
+_RIB_DEPTH_MM = 8.0
+_NUM_WAVES = 6
 
+# The sizes of the chest, and the positions of the image's centre in it, that `fit_chest` tries.
+_SCALES = (1.0, 0.94, 1.06, 0.88, 1.12)
+_SHIFTS_X_MM = (0.0, 8.0, -8.0, 16.0, -16.0, 24.0, -24.0)
+_SHIFTS_Y_MM = (0.0, 10.0, -10.0, 20.0, -20.0, 30.0, -30.0)
+_CLEARANCE_MM = 2.0
+# What these cost, compared with 1 mm by which a nodule sticks out of the lung.
+_COST_PER_SHIFT_MM = 0.15
+_COST_PER_SCALE = 60
 
-@dataclass(frozen=True)
-class Raster:
-    """Slices of one series, and the position of their pixels in the patient."""
-
-    z_mm: np.ndarray  # (slices,), ascending
-    pixel_mm: float
-    thickness_mm: float
-    sign: int = 1  # -1 if rows and columns run against y and x
-    middle_mm: tuple = (0.0, 0.0)  # x and y of the image's centre, between the central pixels
-    num_pixels: int = AXIAL_PIXELS  # of rows, and of columns
-    coarse: int = COARSE  # smooth anatomy is evaluated at every pixel of this number
-    window: tuple = (slice(None), slice(None))  # rendered rows and columns, multiples of `coarse`
-
-    @property
-    def middle(self) -> float:
-        """Row and column of the image's centre."""
-        return (self.num_pixels - 1) / 2
-
-    @property
-    def pixels(self) -> list:
-        """The rendered rows, and the rendered columns."""
-        return [np.arange(self.num_pixels)[part] for part in self.window]
-
-    @property
-    def nodes(self) -> list:
-        """Rows, and columns, where smooth anatomy is evaluated; the last one is past the end."""
-        return [np.arange(part[0], part[-1] + 2, self.coarse) for part in self.pixels]
-
-    def x_of(self, column):
-        """Return x of a column; pixel indices count from 0."""
-        return self.middle_mm[0] + self.sign * (np.asarray(column) - self.middle) * self.pixel_mm
-
-    def y_of(self, row):
-        """Return y of a row."""
-        return self.middle_mm[1] + self.sign * (np.asarray(row) - self.middle) * self.pixel_mm
-
-    def column_of(self, x_mm):
-        """Return the column of an x, not rounded."""
-        return self.sign * (np.asarray(x_mm) - self.middle_mm[0]) / self.pixel_mm + self.middle
-
-    def row_of(self, y_mm):
-        """Return the row of a y, not rounded."""
-        return self.sign * (np.asarray(y_mm) - self.middle_mm[1]) / self.pixel_mm + self.middle
+Millimetres: TypeAlias = Any
+"""A number, or an array of any shape. NumPy's types can't follow such mixed arithmetic."""
 
 
 @dataclass(frozen=True)
 class Site:
-    """The position of a nodule, and what it touches; points are x, y, z."""
+    """The position of a nodule, and what it touches. Points are x, y, z.
 
-    center_mm: np.ndarray
-    radius_mm: float  # of the smallest sphere around its centre that contains its latent surface
-    attachment: str  # none, vessel or wall
-    wall_mm: np.ndarray  # the nodule's point closest to the wall
-    shift_mm: float  # how far the wall is shifted there, into the lung (negative: out of it)
+    Attributes:
+        center_mm: Its centre.
+        radius_mm: That of the smallest sphere around the centre that contains the nodule.
+        attachment: What it touches.
+        wall_mm: Its point closest to the wall.
+        shift_mm: How far the wall is shifted into the lung there; negative for out of it.
+    """
+
+    center_mm: FloatArray
+    radius_mm: float
+    attachment: Attachment
+    wall_mm: FloatArray
+    shift_mm: float
 
 
 @dataclass(frozen=True)
 class Chest:
-    """Dimensions of one chest, in mm, and the random waves of its inner surface."""
+    """The dimensions of one chest.
+
+    Attributes:
+        half_width_mm: From the centre to the skin, along x.
+        half_depth_mm: The same along y.
+        bottom_mm: z of the series' lowest slice.
+        top_mm: z of its highest slice.
+        waves: Ripples of the lungs' surface, (waves, 5): wave vector x, y, z [1/mm], phase, and
+            amplitude [mm].
+        sites: Its nodules.
+        has_apices: Whether the lungs end below the highest slice. Otherwise they go on.
+    """
 
     half_width_mm: float
     half_depth_mm: float
     bottom_mm: float
     top_mm: float
-    waves: np.ndarray  # (waves, 5): wave vector x y z [1/mm], phase, amplitude [mm]
-    sites: tuple = ()
-    has_tips: bool = False  # lungs end in tips below the highest slice; otherwise they go on
+    waves: FloatArray
+    sites: tuple[Site, ...] = ()
+    has_apices: bool = False
+
+    @property
+    def height_mm(self) -> float:
+        """The distance from the lowest to the highest slice."""
+        return self.top_mm - self.bottom_mm
+
+    def with_site(self, site: Site) -> "Chest":
+        """Return this chest with one more nodule."""
+        return replace(self, sites=(*self.sites, site))
 
 
-def make_chest(field_mm: float, z_range_mm: tuple, rng) -> Chest:
+class Surfaces(NamedTuple):
+    """The signed distance to each tissue, in widths of its edge. All arrays have one shape."""
+
+    skin: FloatArray
+    lean_tissue: FloatArray
+    bone: FloatArray
+    airway: FloatArray
+    lung: FloatArray
+
+
+def make_chest(
+    field_of_view_mm: float, z_range_mm: tuple[float, float], rng: np.random.Generator
+) -> Chest:
     """Return a random chest that fills an image of this width, from the lowest to the top slice."""
-    half_width = min(WIDTH_OF_FIELD * field_mm / 2, MAX_HALF_WIDTH_MM) * rng.uniform(0.96, 1.03)
-    lengths = rng.uniform(25, 90, NUM_WAVES)
-    directions = rng.normal(size=(NUM_WAVES, 3))
-    directions /= np.linalg.norm(directions, axis=1, keepdims=True)
-    vectors = directions * (2 * np.pi / lengths[:, None])
-    phases, amplitudes = rng.uniform(0, 2 * np.pi, NUM_WAVES), lengths / 60.0
+    half_width_mm = min(_WIDTH_PER_FIELD_OF_VIEW * field_of_view_mm / 2, _MAX_HALF_WIDTH_MM)
+    half_width_mm *= rng.uniform(0.96, 1.03)
+    waves = _random_waves(rng)
     return Chest(
-        half_width_mm=half_width,
-        half_depth_mm=half_width * DEPTH_OF_WIDTH * rng.uniform(0.95, 1.05),
+        half_width_mm=half_width_mm,
+        half_depth_mm=half_width_mm * _DEPTH_PER_WIDTH * rng.uniform(0.95, 1.05),
         bottom_mm=float(z_range_mm[0]),
         top_mm=float(z_range_mm[1]),
-        waves=np.column_stack([vectors, phases, amplitudes]),
+        waves=waves,
     )
 
 
-def smooth_max(a, b, width: float):
-    """Return the larger of two distances, blended over `width` mm if they are close."""
-    share = np.maximum(width - np.abs(a - b), 0) / width
-    return np.maximum(a, b) + share * share * (width / 4)
+def fit_chest(
+    chest: Chest, centers_mm: FloatArray, radii_mm: FloatArray
+) -> tuple[Chest, tuple[float, float]]:
+    """Resize and move a chest a little, so that all nodules lie well inside its lungs.
+
+    Args:
+        chest: The chest.
+        centers_mm: The nodules, (nodules, 3): x and y from the image's centre, and z.
+        radii_mm: Their radii, (nodules,).
+
+    Returns:
+        The resized chest, and x and y of the image's centre in it.
+    """
+    shifts_mm = np.array([(x, y, 0.0) for x in _SHIFTS_X_MM for y in _SHIFTS_Y_MM])
+    shifted_mm = np.moveaxis(centers_mm + shifts_mm[:, None], -1, 0)
+    shift_costs = _COST_PER_SHIFT_MM * np.hypot(shifts_mm[:, 0], shifts_mm[:, 1])
+    chests = [_resize(chest, scale) for scale in _SCALES]
+    costs = np.empty((len(chests), len(shifts_mm)))
+    for index, scale in enumerate(_SCALES):
+        outside_mm = lung_distance(chests[index], *shifted_mm) + radii_mm + _CLEARANCE_MM
+        scale_cost = _COST_PER_SCALE * abs(scale - 1)
+        costs[index] = np.maximum(outside_mm, 0).sum(axis=1) + shift_costs + scale_cost
+    best_chest, best_shift = np.unravel_index(costs.argmin(), costs.shape)
+    x_mm, y_mm, _ = shifts_mm[best_shift].tolist()
+    return chests[best_chest], (x_mm, y_mm)
 
 
-def ball_distance(point, center, radii):
-    """Return the approximate signed distance to an ellipsoid."""
-    radii = np.asarray(radii, np.float32)
-    parts = zip(point, np.asarray(center, np.float32), radii, strict=True)
-    return (np.sqrt(sum(((p - c) / r) ** 2 for p, c, r in parts)) - 1) * radii.min()
+def lung_distance(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
+    """Return the signed distance to the lungs, ignoring nodules."""
+    width = chest.half_width_mm
+    depth = chest.half_depth_mm
+    lung = _rib_cage_distance(chest, x, y, z)
 
-
-def oval_distance(x, y, half_width, half_depth):
-    """Return the approximate signed distance to a rounded box in the axial plane (exponent 2.5)."""
-    ratio = (np.abs(x / half_width) ** 2.5 + np.abs(y / half_depth) ** 2.5) ** 0.4
-    return (ratio - 1) * half_depth
-
-
-def cage_distance(chest: Chest, x, y, z):
-    """Return the signed distance to the inner side of the ribs [mm]."""
-    height = (z - chest.bottom_mm) / max(chest.top_mm - chest.bottom_mm, 1.0)
-    narrowing = 1 - 0.32 * np.clip((height - 0.6) / 0.4, 0, 1) ** 2
-    half_width = (chest.half_width_mm - WALL_MM) * narrowing
-    half_depth = (chest.half_depth_mm - WALL_MM) * (1 + narrowing) / 2
-    return oval_distance(x, y - 2.0, half_width, half_depth)
-
-
-def lung_distance(chest: Chest, x, y, z):
-    """Return the signed distance to the lungs, ignoring nodules: negative inside [mm]."""
-    width, depth = chest.half_width_mm, chest.half_depth_mm
-    length = chest.top_mm - chest.bottom_mm
-    lung = cage_distance(chest, x, y, z)
-    # Mediastinum: narrow in front and behind, wide at the great vessels and the heart.
-    half = 13 + 17 * np.exp(-(((y + 5) / (0.45 * depth)) ** 2))
-    lung = smooth_max(lung, half - np.abs(x - 4), 8.0)
-    spine_y = depth - WALL_MM - 14
-    lung = smooth_max(lung, 27 - np.hypot(x, y - spine_y) + 0 * z, 8.0)
+    # The mediastinum is narrow in front and behind, and wide at the great vessels and the heart.
+    mediastinum_half_width = 13 + 17 * np.exp(-(((y + 5) / (0.45 * depth)) ** 2))
+    lung = _carve(lung, np.abs(x - 4) - mediastinum_half_width)
+    spine_y = depth - _WALL_MM - 14
+    lung = _carve(lung, np.hypot(x, y - spine_y) - 27)
     aorta = np.hypot(x - 24, y - spine_y + 22) - 13
-    lung = smooth_max(lung, -aorta + 0 * z, 5.0)
-    heart = (0.14 * width, -0.22 * depth, chest.bottom_mm + 0.30 * length)
-    lung = smooth_max(lung, -ball_distance((x, y, z), heart, (0.36 * width, 0.42 * depth, 70)), 8.0)
-    for side, dome in ((-1, 55.0), (1, 40.0)):
-        center = (side * 0.45 * width, 0.05 * depth, chest.bottom_mm)
-        radii = (0.42 * width, 0.75 * depth, dome)
-        lung = smooth_max(lung, -ball_distance((x, y, z), center, radii), 8.0)
-    if chest.has_tips:
-        # ASSUME: the tips are domes 60 mm high, 10 mm below the highest slice (adult chest CT)
-        across = ((np.abs(x) / width - 0.35) / 0.45) ** 2 + (y / (0.8 * depth)) ** 2
-        lung = smooth_max(lung, (z - chest.top_mm + 10 + 60 * across) / 2, 8.0)
+    lung = _carve(lung, aorta, blend_mm=5.0)
+    heart_center = (0.14 * width, -0.22 * depth, chest.bottom_mm + 0.30 * chest.height_mm)
+    heart_radii = (0.36 * width, 0.42 * depth, 70)
+    lung = _carve(lung, _ellipsoid_distance(x, y, z, heart_center, heart_radii))
+    # The diaphragm's right dome is the higher one.
+    for side, dome_height in ((-1, 55.0), (1, 40.0)):
+        dome_center = (side * 0.45 * width, 0.05 * depth, chest.bottom_mm)
+        dome_radii = (0.42 * width, 0.75 * depth, dome_height)
+        lung = _carve(lung, _ellipsoid_distance(x, y, z, dome_center, dome_radii))
+    if chest.has_apices:
+        # ASSUME: the apices are domes 60 mm high, 10 mm below the highest slice (adult chest CT)
+        off_axis = ((np.abs(x) / width - 0.35) / 0.45) ** 2 + (y / (0.8 * depth)) ** 2
+        above_apex = (z - chest.top_mm + 10 + 60 * off_axis) / 2
+        lung = _carve(lung, -above_apex)
+
     for kx, ky, kz, phase, amplitude in chest.waves.astype(np.float32):
         lung = lung + amplitude * np.cos(kx * x + ky * y + (kz * z + phase))
     return lung
 
 
-def lung_with_sites(chest: Chest, x, y, z):
+def lung_with_sites(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
     """Return the signed distance to the lungs, whose walls bend around or towards nodules."""
     lung = lung_distance(chest, x, y, z)
-    for site in (site for site in chest.sites if site.shift_mm):
-        reach_mm = np.float32(max(PLEURA_REACH_MM, site.radius_mm + 6, abs(site.shift_mm)))
-        wall = site.wall_mm.astype(np.float32)
-        distance2 = (x - wall[0]) ** 2 + (y - wall[1]) ** 2 + (z - wall[2]) ** 2
-        lung = lung + np.float32(site.shift_mm) * np.exp(distance2 / (-2 * reach_mm**2))
+    for site in chest.sites:
+        if not site.shift_mm:
+            continue
+        sigma_mm = np.float32(max(_MIN_BEND_SIGMA_MM, site.radius_mm + 6, abs(site.shift_mm)))
+        wall_x, wall_y, wall_z = site.wall_mm.astype(np.float32)
+        squared_distance = (x - wall_x) ** 2 + (y - wall_y) ** 2 + (z - wall_z) ** 2
+        lung = lung + np.float32(site.shift_mm) * np.exp(squared_distance / (-2 * sigma_mm**2))
     return lung
 
 
-def wall_normal(chest: Chest, point_mm) -> np.ndarray:
-    """Return the direction from a point towards the nearest wall: unit vector (x, y, z)."""
-    steps = np.eye(3) * 2.0
-    points = np.concatenate([point_mm + steps, point_mm - steps])
-    distance = lung_with_sites(chest, *points.T)
-    gradient = distance[:3] - distance[3:]
+def wall_normal(chest: Chest, point_mm: FloatArray) -> FloatArray:
+    """Return the direction from a point towards the nearest wall: a unit vector (x, y, z)."""
+    steps_mm = np.eye(3) * 2.0
+    neighbours_mm = np.concatenate([point_mm + steps_mm, point_mm - steps_mm])
+    distances = lung_with_sites(chest, *neighbours_mm.T)
+    gradient: FloatArray = distances[:3] - distances[3:]
     length = np.linalg.norm(gradient)
     return gradient / length if length > 1e-6 else np.array([0.0, 1.0, 0.0])
 
 
-def fit_chest(chest: Chest, points_mm: np.ndarray, radii_mm: np.ndarray) -> tuple:
-    """Return the chest with a size and position that keep all nodules well inside its lungs.
+def surfaces_at_nodes(chest: Chest, slab: Slab) -> Surfaces:
+    """Return the distances to all tissues at a slab's nodes: float32 (slices, nodes, nodes).
 
-    Also returns x and y of the image's centre in the patient. `points_mm` (nodules, 3) are the
-    centres of the nodules: x and y relative to the image's centre, z in the patient.
+    An edge is one pixel wide. Where the lung's is slanted against the slice, it is as wide as its
+    cross-section.
     """
-    found = []
-    for scale in (1.0, 0.94, 1.06, 0.88, 1.12):
-        halves = {name: getattr(chest, name) * scale for name in ("half_width_mm", "half_depth_mm")}
-        sized = replace(chest, **halves)
-        moved = points_mm + SHIFTS_MM[:, None]
-        outside = lung_distance(sized, *np.moveaxis(moved, -1, 0)) + radii_mm + 2.0
-        costs = np.maximum(outside, 0).sum(axis=1) + 0.15 * np.hypot(*SHIFTS_MM[:, :2].T)
-        costs += 60 * abs(scale - 1)
-        place = int(costs.argmin())
-        found.append((costs[place], sized, tuple(SHIFTS_MM[place, :2].tolist())))
-    return min(found, key=lambda one: one[0])[1:]
-
-
-def fat_distance(chest: Chest, x, y, z, skin):
-    """Return the signed distance to the lean tissue below the subcutaneous fat [mm]."""
-    waves = chest.waves.astype(np.float32)
-    layer_mm = 9 + 5 * np.cos(waves[0, 3] + 3 * np.arctan2(y, x) + waves[0, 2] * z)
-    lumps = sum(np.cos(2 * (w[0] * x + w[1] * y + w[2] * z) + w[3]) for w in waves[:4])
-    return np.maximum(skin + layer_mm, (lumps - 1.6) * 6)
-
-
-def bone_distance(chest: Chest, x, y, z):
-    """Return the signed distance to ribs, spine and sternum [mm]."""
-    depth = chest.half_depth_mm
-    cage = cage_distance(chest, x, y, z)
-    ring = np.abs(cage - 7.0) - RIB_DEPTH_MM / 2
-    slope = (z - 0.45 * y - chest.bottom_mm) / RIB_PITCH_MM
-    rib = np.abs(slope - np.round(slope)) * RIB_PITCH_MM - RIB_HEIGHT_MM / 2
-    ribs = np.maximum(np.maximum(ring, rib * 0.8), 24 - np.abs(x))
-    spine_y = depth - WALL_MM - 12
-    spine = np.minimum(
-        np.hypot(x, (y - spine_y) * 1.2) - 17,
-        np.maximum(np.abs(x) * 0.5 - 9, np.abs(y - spine_y - 27) - 4),
+    x = slab.x_of(slab.node_columns).astype(np.float32)[None, None, :]
+    y = slab.y_of(slab.node_rows).astype(np.float32)[None, :, None]
+    z = slab.z_mm.astype(np.float32)[:, None, None]
+    quarter_mm = np.float32(slab.thickness_mm / 4)
+    lung_below = lung_with_sites(chest, x, y, z - quarter_mm)
+    lung_above = lung_with_sites(chest, x, y, z + quarter_mm)
+    skin = _oval_distance(x, y, chest.half_width_mm, chest.half_depth_mm)
+    skin = np.broadcast_to(skin, lung_below.shape)
+    edge_mm = np.float32(slab.pixel_mm)
+    return Surfaces(
+        skin=skin / edge_mm,
+        lean_tissue=_lean_tissue_distance(chest, x, y, z, skin) / edge_mm,
+        bone=_bone_distance(chest, x, y, z) / edge_mm,
+        airway=_airway_distance(chest, x, y, z) / edge_mm,
+        lung=(lung_below + lung_above) / 2 / (edge_mm + 2 * np.abs(lung_above - lung_below)),
     )
-    breastbone = np.maximum(np.abs(x) - 17, np.abs(y + depth - WALL_MM + 6) - 5)
-    return np.minimum(np.minimum(ribs, spine), breastbone)
 
 
-def airway_distance(chest: Chest, x, y, z):
-    """Return the signed distance to the trachea, and to the main bronchi below its fork [mm]."""
-    fork_mm = chest.bottom_mm + 0.62 * (chest.top_mm - chest.bottom_mm)
-    below = np.maximum(fork_mm - z, 0)
-    ends = 0.35 * np.minimum(below, 90.0)
-    across = np.minimum(np.abs(x - 2 - ends), np.abs(x - 2 + ends))
-    radius = np.where(below > 70, -5.0, 8.5 - 0.04 * below)
-    return np.hypot(across, y - 2) - radius
+def _random_waves(rng: np.random.Generator) -> FloatArray:
+    wavelengths_mm = rng.uniform(25, 90, _NUM_WAVES)
+    directions = rng.normal(size=(_NUM_WAVES, 3))
+    directions /= np.linalg.norm(directions, axis=1, keepdims=True)
+    wave_vectors = directions * (2 * np.pi / wavelengths_mm[:, None])
+    phases = rng.uniform(0, 2 * np.pi, _NUM_WAVES)
+    amplitudes_mm = wavelengths_mm / 60.0
+    return np.column_stack([wave_vectors, phases, amplitudes_mm])
 
 
-def coarse_surfaces(chest: Chest, raster: Raster) -> dict:
-    """Return each surface's distance in edge widths at every 4th pixel: (slices, nodes, nodes).
+def _resize(chest: Chest, scale: float) -> Chest:
+    return replace(
+        chest, half_width_mm=chest.half_width_mm * scale, half_depth_mm=chest.half_depth_mm * scale
+    )
 
-    The edge of a surface that is slanted against the slice is as wide as its cross-section.
-    """
-    rows, columns = raster.nodes
-    x = raster.x_of(columns).astype(np.float32)[None, None, :]
-    y = raster.y_of(rows).astype(np.float32)[None, :, None]
-    z = raster.z_mm.astype(np.float32)[:, None, None]
-    quarter = np.float32(raster.thickness_mm / 4)
-    low, high = (lung_with_sites(chest, x, y, z + step) for step in (-quarter, quarter))
-    skin = oval_distance(x, y, chest.half_width_mm, chest.half_depth_mm) + 0 * z
-    width = np.float32(raster.pixel_mm)
-    return {
-        "skin": skin / width,
-        "lean": fat_distance(chest, x, y, z, skin) / width,
-        "bone": bone_distance(chest, x, y, z) / width,
-        "airway": airway_distance(chest, x, y, z) / width,
-        "lung": (low + high) / 2 / (width + 2 * np.abs(high - low)),
-    }
+
+def _carve(shape: Millimetres, removed: Millimetres, blend_mm: float = 8.0) -> Millimetres:
+    """Return the distance to a shape from which another is cut out, with a rounded rim."""
+    outside_removed = -removed
+    closeness = np.maximum(blend_mm - np.abs(shape - outside_removed), 0) / blend_mm
+    return np.maximum(shape, outside_removed) + closeness * closeness * (blend_mm / 4)
+
+
+def _ellipsoid_distance(
+    x: Millimetres, y: Millimetres, z: Millimetres, center: ArrayLike, radii: ArrayLike
+) -> Millimetres:
+    """Return the approximate signed distance to an ellipsoid."""
+    cx, cy, cz = np.asarray(center, np.float32)
+    rx, ry, rz = np.asarray(radii, np.float32)
+    relative_radius = np.sqrt(((x - cx) / rx) ** 2 + ((y - cy) / ry) ** 2 + ((z - cz) / rz) ** 2)
+    return (relative_radius - 1) * min(rx, ry, rz)
+
+
+def _oval_distance(
+    x: Millimetres, y: Millimetres, half_width: Millimetres, half_depth: Millimetres
+) -> Millimetres:
+    """Return the approximate signed distance to an axial superellipse with the exponent 2.5."""
+    relative_radius = (np.abs(x / half_width) ** 2.5 + np.abs(y / half_depth) ** 2.5) ** 0.4
+    return (relative_radius - 1) * half_depth
+
+
+def _rib_cage_distance(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
+    """Return the signed distance to the inner side of the ribs, which narrow towards the neck."""
+    relative_height = (z - chest.bottom_mm) / max(chest.height_mm, 1.0)
+    narrowing = 1 - 0.32 * np.clip((relative_height - 0.6) / 0.4, 0, 1) ** 2
+    half_width = (chest.half_width_mm - _WALL_MM) * narrowing
+    half_depth = (chest.half_depth_mm - _WALL_MM) * (1 + narrowing) / 2
+    return _oval_distance(x, y - 2.0, half_width, half_depth)
+
+
+def _lean_tissue_distance(
+    chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres, skin: Millimetres
+) -> Millimetres:
+    """Return the signed distance to what lies below the subcutaneous fat, minus lumps of fat."""
+    waves = chest.waves.astype(np.float32)
+    _, _, first_kz, first_phase, _ = waves[0]
+    fat_layer = 9 + 5 * np.cos(first_phase + 3 * np.arctan2(y, x) + first_kz * z)
+    lumps = sum(np.cos(2 * (kx * x + ky * y + kz * z) + phase) for kx, ky, kz, phase, _ in waves[:4])
+    return np.maximum(skin + fat_layer, (lumps - 1.6) * 6)
+
+
+def _bone_distance(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
+    """Return the signed distance to ribs, spine and sternum."""
+    depth = chest.half_depth_mm
+    # Ribs are where sloping bands cut a shell around the lungs, except near the midline.
+    shell = np.abs(_rib_cage_distance(chest, x, y, z) - 7.0) - _RIB_DEPTH_MM / 2
+    rib_number = (z - 0.45 * y - chest.bottom_mm) / _RIB_PITCH_MM
+    bands = np.abs(rib_number - np.round(rib_number)) * _RIB_PITCH_MM - _RIB_HEIGHT_MM / 2
+    ribs = np.maximum(np.maximum(shell, bands * 0.8), 24 - np.abs(x))
+
+    spine_y = depth - _WALL_MM - 12
+    vertebra = np.hypot(x, (y - spine_y) * 1.2) - 17
+    arch = np.maximum(np.abs(x) * 0.5 - 9, np.abs(y - spine_y - 27) - 4)
+    sternum = np.maximum(np.abs(x) - 17, np.abs(y + depth - _WALL_MM + 6) - 5)
+    return np.minimum(np.minimum(ribs, np.minimum(vertebra, arch)), sternum)
+
+
+def _airway_distance(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
+    """Return the signed distance to the trachea, and to the main bronchi below the carina."""
+    carina_z = chest.bottom_mm + 0.62 * chest.height_mm
+    below_carina = np.maximum(carina_z - z, 0)
+    spread = 0.35 * np.minimum(below_carina, 90.0)
+    sideways = np.minimum(np.abs(x - 2 - spread), np.abs(x - 2 + spread))
+    # A negative radius ends the bronchi.
+    radius = np.where(below_carina > 70, -5.0, 8.5 - 0.04 * below_carina)
+    return np.hypot(sideways, y - 2) - radius

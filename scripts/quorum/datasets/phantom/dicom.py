@@ -1,108 +1,162 @@
 """DICOM CT files of a phantom series: valid, and clearly marked as a phantom."""
 
 import hashlib
+from collections.abc import Iterable
 from pathlib import Path
+from typing import NamedTuple, SupportsFloat
 
 import numpy as np
 import pydicom
+from numpy.typing import NDArray
 from pydicom.dataset import Dataset, FileMetaDataset
-from pydicom.uid import CTImageStorage, ExplicitVRLittleEndian
+from pydicom.uid import UID, CTImageStorage, ExplicitVRLittleEndian
 
-from quorum.datasets.phantom.chest import AXIAL_PIXELS, Raster
+from quorum.datasets.phantom.slab import AXIAL_PIXELS, Slab
 
-MARK = "QUORUM PHANTOM"
-INTERCEPT_HU = -1024
-DATE, TIME = "20000101", "000000"
-IMPLEMENTATION_UID = "2.25.284270817463095013047012936021471385094"
-FREE_UID_VERSION = 8  # RFC 9562: a UUID with custom content, here a digest
+_PHANTOM_NAME = "QUORUM PHANTOM"
+_INTERCEPT_HU = -1024
+# Fixed, so that the same phantom has the same bytes.
+_DATE = "20000101"
+_TIME = "000000"
+_IMPLEMENTATION_UID = UID("2.25.284270817463095013047012936021471385094")
+_MAX_DECIMAL_STRING_LENGTH = 16
 
-
-def phantom_uid(*words) -> str:
-    """Return a UID under 2.25 that only depends on these words: the same on every machine.
-
-    Source: DICOM PS3.5 annex B.2 (2.25 and a UUID as one integer).
-    """
-    digest = hashlib.sha256("\n".join(map(str, ("quorum-phantom", *words))).encode()).digest()
-    bits = int.from_bytes(digest[:16], "big")
-    bits = bits & ~(0xF << 76) | FREE_UID_VERSION << 76
-    bits = bits & ~(0x3 << 62) | 0x2 << 62
-    return f"2.25.{bits}"
+# RFC 9562: version 8 is a UUID with custom content, here a digest.
+_UUID_VERSION_BITS = 0xF << 76
+_UUID_VERSION_8 = 8 << 76
+_UUID_VARIANT_BITS = 0x3 << 62
+_UUID_STANDARD_VARIANT = 0x2 << 62
 
 
-def series_header(source: dict, raster: Raster, seed: int) -> Dataset:
-    """Return the header elements shared by all slices of a phantom series.
+class SliceFile(NamedTuple):
+    """A written slice. Its path is relative to the parent of its series' folder."""
 
-    `source` has series_uid, study_uid and patient_id of the annotated series. The seed is part of
-    every UID, so that phantoms with different seeds are different series.
+    images_uid: str
+    path: str
+    sop_instance_uid: str
+    num_bytes: int
+
+
+def series_header(
+    slab: Slab, *, series_uid: str, study_uid: str, patient_id: str, seed: int
+) -> Dataset:
+    """Return the elements that all slices of a phantom series share.
+
+    The ids are those of the annotated series. The seed is part of every UID, so that phantoms with
+    different seeds are different series.
     """
     header = Dataset()
     header.file_meta = FileMetaDataset()
     header.file_meta.TransferSyntaxUID = ExplicitVRLittleEndian
-    header.file_meta.ImplementationClassUID = IMPLEMENTATION_UID
+    header.file_meta.ImplementationClassUID = _IMPLEMENTATION_UID
     header.SpecificCharacterSet = "ISO_IR 100"
-    header.ImageType = ["DERIVED", "SECONDARY", "AXIAL"]
     header.SOPClassUID = CTImageStorage
-    header.StudyInstanceUID = phantom_uid("study", source["study_uid"], seed)
-    header.SeriesInstanceUID = phantom_uid("series", source["series_uid"], seed)
-    header.FrameOfReferenceUID = phantom_uid("frame", source["series_uid"], seed)
-    header.PatientName = f"{MARK}^"  # highdicom warns of a name without a caret
-    header.PatientID = f"PHANTOM-{source['patient_id']}"
-    header.PatientBirthDate = header.PatientSex = ""
-    header.PatientIdentityRemoved = "YES"
-    header.DeidentificationMethod = "SIMULATED, NO PATIENT"
-    header.StudyDate = header.SeriesDate = header.ContentDate = DATE
-    header.StudyTime = header.SeriesTime = header.ContentTime = TIME
-    header.AccessionNumber = header.ReferringPhysicianName = ""
-    header.StudyID = "PHANTOM"
-    header.StudyDescription = "PHANTOM, not a patient"
-    header.SeriesDescription = "PHANTOM, simulated on readers' outlines of LIDC-IDRI"
-    header.DerivationDescription = "Simulated from readers' outlines, contains no measurement"
-    header.Modality, header.BodyPartExamined, header.PatientPosition = "CT", "CHEST", "HFS"
-    header.Manufacturer = header.ManufacturerModelName = MARK
-    header.QualityControlImage = "YES"
-    header.BurnedInAnnotation = "NO"
-    header.SeriesNumber = header.AcquisitionNumber = 1
-    header.SliceThickness = decimal(raster.thickness_mm)
-    header.KVP = 120
-    header.ConvolutionKernel = "PHANTOM"
-    add_pixel_format(header, raster)
+    header.StudyInstanceUID = phantom_uid("study", study_uid, seed)
+    header.SeriesInstanceUID = phantom_uid("series", series_uid, seed)
+    header.FrameOfReferenceUID = phantom_uid("frame", series_uid, seed)
+    _add_patient(header, patient_id)
+    _add_study(header)
+    _add_acquisition(header, slab)
+    _add_pixel_format(header, slab)
     return header
 
 
-def add_pixel_format(header: Dataset, raster: Raster):
-    """Add the pixel format: signed 16 bit, HU = pixel - 1024."""
-    header.ImageOrientationPatient = [raster.sign, 0, 0, 0, raster.sign, 0]
+def write_slices(
+    folder: Path, header: Dataset, slab: Slab, planes_hu: Iterable[NDArray[np.int16]]
+) -> list[SliceFile]:
+    """Write a series' slices, from the lowest up, as 0001.dcm and so on."""
+    images_uid = str(header.SeriesInstanceUID)
+    corner_x = decimal_string(slab.x_of(0))
+    corner_y = decimal_string(slab.y_of(0))
+    files = []
+    for number, (z_mm, plane_hu) in enumerate(zip(slab.z_mm, planes_hu, strict=True), start=1):
+        instance_uid = phantom_uid("slice", images_uid, number)
+        header.SOPInstanceUID = instance_uid
+        header.InstanceNumber = number
+        header.ImagePositionPatient = [corner_x, corner_y, decimal_string(z_mm)]
+        header.SliceLocation = decimal_string(z_mm)
+        pixels = (plane_hu - np.int16(_INTERCEPT_HU)).astype("<i2")
+        header.add_new("PixelData", "OW", pixels.tobytes())
+        path = folder / f"{number:04d}.dcm"
+        header.save_as(path, enforce_file_format=True)
+        if number == 1:
+            # Faster: pydicom writes elements that it has read without encoding them again.
+            header = pydicom.dcmread(path)
+        relative_path = f"{folder.name}/{path.name}"
+        files.append(SliceFile(images_uid, relative_path, instance_uid, path.stat().st_size))
+    return files
+
+
+def phantom_uid(*parts: str | int) -> str:
+    """Return a UID under 2.25 that depends only on these parts, on every machine.
+
+    Source: DICOM PS3.5 annex B.2 (2.25 and a UUID as one integer).
+    """
+    text = "\n".join(["quorum-phantom", *map(str, parts)])
+    uuid = int.from_bytes(hashlib.sha256(text.encode()).digest()[:16], "big")
+    uuid = (uuid & ~_UUID_VERSION_BITS) | _UUID_VERSION_8
+    uuid = (uuid & ~_UUID_VARIANT_BITS) | _UUID_STANDARD_VARIANT
+    return f"2.25.{uuid}"
+
+
+def decimal_string(value: SupportsFloat) -> str:
+    """Return a number below 1e5 as a DICOM decimal string, to at least 1e-8."""
+    exact = repr(float(value))
+    return exact if len(exact) <= _MAX_DECIMAL_STRING_LENGTH else repr(round(float(value), 8))
+
+
+def _add_patient(header: Dataset, patient_id: str) -> None:
+    # highdicom warns of a name without a caret.
+    header.PatientName = f"{_PHANTOM_NAME}^"
+    header.PatientID = f"PHANTOM-{patient_id}"
+    header.PatientBirthDate = ""
+    header.PatientSex = ""
+    header.PatientIdentityRemoved = "YES"
+    header.DeidentificationMethod = "SIMULATED, NO PATIENT"
+
+
+def _add_study(header: Dataset) -> None:
+    header.StudyDate = header.SeriesDate = header.ContentDate = _DATE
+    header.StudyTime = header.SeriesTime = header.ContentTime = _TIME
+    header.AccessionNumber = ""
+    header.ReferringPhysicianName = ""
+    header.StudyID = "PHANTOM"
+    header.StudyDescription = "PHANTOM, not a patient"
+    header.SeriesDescription = "PHANTOM, simulated on readers' contours of LIDC-IDRI"
+    header.DerivationDescription = "Simulated from readers' contours, contains no measurement"
+
+
+def _add_acquisition(header: Dataset, slab: Slab) -> None:
+    header.ImageType = ["DERIVED", "SECONDARY", "AXIAL"]
+    header.Modality = "CT"
+    header.BodyPartExamined = "CHEST"
+    header.PatientPosition = "HFS"
+    header.Manufacturer = _PHANTOM_NAME
+    header.ManufacturerModelName = _PHANTOM_NAME
+    header.QualityControlImage = "YES"
+    header.BurnedInAnnotation = "NO"
+    header.SeriesNumber = 1
+    header.AcquisitionNumber = 1
+    header.SliceThickness = decimal_string(slab.thickness_mm)
+    header.KVP = 120
+    header.ConvolutionKernel = "PHANTOM"
+
+
+def _add_pixel_format(header: Dataset, slab: Slab) -> None:
+    """Add the pixel format: signed 16 bit, HU = pixel - 1024, shown in a lung window."""
+    header.ImageOrientationPatient = [slab.sign, 0, 0, 0, slab.sign, 0]
     header.PositionReferenceIndicator = ""
-    header.PixelSpacing = [decimal(raster.pixel_mm)] * 2
+    header.PixelSpacing = [decimal_string(slab.pixel_mm), decimal_string(slab.pixel_mm)]
     header.SamplesPerPixel = 1
     header.PhotometricInterpretation = "MONOCHROME2"
-    header.Rows = header.Columns = AXIAL_PIXELS
-    header.BitsAllocated = header.BitsStored = 16
+    header.Rows = AXIAL_PIXELS
+    header.Columns = AXIAL_PIXELS
+    header.BitsAllocated = 16
+    header.BitsStored = 16
     header.HighBit = 15
     header.PixelRepresentation = 1
-    header.WindowCenter, header.WindowWidth = -600, 1600
-    header.RescaleIntercept, header.RescaleSlope = INTERCEPT_HU, 1
+    header.WindowCenter = -600
+    header.WindowWidth = 1600
+    header.RescaleIntercept = _INTERCEPT_HU
+    header.RescaleSlope = 1
     header.RescaleType = "HU"
-
-
-def write_slices(folder: Path, header: Dataset, raster: Raster, planes_hu):
-    """Write int16 slices as <number>.dcm, from the lowest up; yield rows of the table files."""
-    corner = decimal(raster.x_of(0)), decimal(raster.y_of(0))
-    for number, (z_mm, plane) in enumerate(zip(raster.z_mm, planes_hu, strict=True), 1):
-        path = folder / f"{number:04d}.dcm"
-        header.SOPInstanceUID = uid = phantom_uid("slice", header.SeriesInstanceUID, number)
-        header.InstanceNumber = number
-        header.ImagePositionPatient = [*corner, decimal(z_mm)]
-        header.SliceLocation = decimal(z_mm)
-        header.add_new("PixelData", "OW", (plane - np.int16(INTERCEPT_HU)).astype("<i2").tobytes())
-        header.save_as(path, enforce_file_format=True)
-        if number == 1:  # pydicom writes elements that it has read without encoding them again
-            header = pydicom.dcmread(path)
-        name = f"{folder.name}/{path.name}"
-        yield {"path": name, "sop_instance_uid": uid, "num_bytes": path.stat().st_size}
-
-
-def decimal(value) -> str:
-    """Return a number below 1e5 as a DICOM decimal string (16 characters), to at least 1e-8."""
-    text = repr(float(value))
-    return text if len(text) <= 16 else repr(round(float(value), 8))

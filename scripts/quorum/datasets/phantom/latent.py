@@ -1,20 +1,25 @@
 """A phantom's latent surfaces: one HDF5 file next to the slices of each simulated series.
 
+A nodule's *latent* surface is its true one, which real scans never reveal.
+
 `<folder>/<images_uid>/latent.h5`, schema `quorum-latent`, version 1:
 
 - attributes: schema, schema_version, data_kind (`phantom`), images_uid, series_uid, seed
 - `z_mm` float64 (slices,) [mm]: z of every slice of the phantom series, ascending
-- `nodules/<sample_id>/mask` uint8 (z, y, x), 1 = inside the true surface, cropped to its box;
-  attributes: start_zyx int64 (3,) = (slice, row, column) of its first voxel in the phantom series
-  (slice 0 = the lowest of `z_mm`), origin (`reader<k>` or `vote<level>`), attachment (`none`,
-  `vessel` or `wall`), body_hu
+- `nodules/<sample_id>/mask` uint8 (z, y, x), 1 = inside the true surface, cropped to its box, with
+  the other attributes of `Latent`
 """
 
-from dataclasses import dataclass, field
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal, TypeAlias
 
 import h5py
 import numpy as np
+from numpy.typing import ArrayLike
 
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
 from quorum.core.hdf5 import open_hdf5
@@ -23,40 +28,82 @@ FILE_NAME = "latent.h5"
 SCHEMA = "quorum-latent"
 SCHEMA_VERSION = 1
 
+Attachment: TypeAlias = Literal["none", "vessel", "wall"]
+"""What a nodule touches."""
+
 
 @dataclass(frozen=True)
 class Latent:
-    """One nodule's true surface on the grid of its phantom series."""
+    """One nodule's true surface on the grid of its phantom series.
 
-    mask: np.ndarray  # bool (z, y, x), cropped to a box with an empty border where possible
-    start_zyx: tuple  # (slice, row, column) of the box's first voxel; slice 0 is the lowest
-    notes: dict = field(default_factory=dict)  # origin, attachment, body_hu
+    Attributes:
+        mask: (z, y, x), cropped to a box with an empty border where possible.
+        start_zyx: Slice, row and column of the box's first voxel; slice 0 is the lowest.
+        origin: How it was drawn from the readers: `reader<k>`, `vote<level>` or `union`.
+        attachment: What it touches.
+        body_hu: Its mean attenuation, once it has one.
+    """
+
+    mask: BoolArray
+    start_zyx: tuple[int, ...]
+    origin: str = ""
+    attachment: Attachment = "none"
+    body_hu: float = np.nan
 
 
-def write_latent(path, latents: dict, *, z_mm, **attributes):
-    """Write a series' latent surfaces by sample_id, its slices' ascending z, and attributes."""
+def write_latent(
+    path: Path, latents: Mapping[str, Latent], *, z_mm: ArrayLike, **attributes: str | int
+) -> None:
+    """Write a series' latent surfaces.
+
+    Args:
+        path: The file.
+        latents: The surfaces by sample_id.
+        z_mm: The ascending z of the series' slices.
+        **attributes: The file's images_uid, series_uid and seed.
+    """
     with write_whole(path) as temporary, h5py.File(temporary, "w") as file:
-        about = {"schema": SCHEMA, "schema_version": SCHEMA_VERSION, "data_kind": "phantom"}
-        file.attrs.update(about | attributes)
+        file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, data_kind="phantom")
+        file.attrs.update(attributes)
         file["z_mm"] = np.asarray(z_mm, float)
         for sample_id, latent in sorted(latents.items()):
-            name, mask = f"nodules/{sample_id}/mask", latent.mask.astype(np.uint8)
-            dataset = file.create_dataset(name, data=mask, compression="gzip", compression_opts=1)
-            dataset.attrs["start_zyx"] = np.asarray(latent.start_zyx, np.int64)
-            dataset.attrs.update(latent.notes)
+            dataset = file.create_dataset(
+                _dataset_name(sample_id),
+                data=latent.mask.astype(np.uint8),
+                compression="gzip",
+                compression_opts=1,
+            )
+            dataset.attrs.update(
+                start_zyx=np.asarray(latent.start_zyx, np.int64),
+                origin=latent.origin,
+                attachment=latent.attachment,
+                body_hu=latent.body_hu,
+            )
 
 
-def read_latent(path, sample_id: str) -> tuple[Latent, np.ndarray]:
-    """Return one nodule's true surface, and z of every slice of its series, ascending [mm]."""
+def read_latent(path: str | Path, sample_id: str) -> tuple[Latent, FloatArray]:
+    """Return one nodule's true surface, and the ascending z [mm] of its series' slices.
+
+    Raises:
+        InputError: If the file is damaged, or lacks the nodule.
+    """
     with open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="simulate_images") as file:
-        name = f"nodules/{sample_id}/mask"
-        if name not in file:
+        dataset = file.get(_dataset_name(sample_id))
+        if dataset is None:
             raise InputError(
                 f"{path} has no latent surface of the nodule {sample_id}",
                 f"one of {', '.join(file.get('nodules', {}))}",
                 "recreate the series with the rule simulate_images",
             )
-        dataset = file[name]
-        notes = dict(dataset.attrs)
-        start = tuple(notes.pop("start_zyx").tolist())
-        return Latent(dataset[()].astype(bool), start, notes), file["z_mm"][()]
+        latent = Latent(
+            mask=dataset[()].astype(bool),
+            start_zyx=tuple(dataset.attrs["start_zyx"].tolist()),
+            origin=dataset.attrs["origin"],
+            attachment=dataset.attrs["attachment"],
+            body_hu=float(dataset.attrs["body_hu"]),
+        )
+        return latent, file["z_mm"][()]
+
+
+def _dataset_name(sample_id: str) -> str:
+    return f"nodules/{sample_id}/mask"

@@ -1,182 +1,289 @@
 """A phantom's nodules: a true surface sampled from the readers, its position and attenuation."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
+from enum import IntEnum
+from typing import NamedTuple
 
 import numpy as np
 from scipy import ndimage
 
-from quorum.datasets.phantom.chest import Chest, Raster, Site, lung_with_sites, wall_normal
-from quorum.datasets.phantom.latent import Latent
-from quorum.images.contours import annotation_mask, contour_box
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, wall_normal
+from quorum.datasets.phantom.latent import Attachment, Latent
+from quorum.datasets.phantom.slab import Slab
+from quorum.images.contours import Contour, annotation_mask, contour_box
 
 # ASSUME: true surfaces vary like the readers: half are one reader's, half a level between 0.3 and
-# 0.7 of the vote smoothed by 0.8 mm (FACTS: readers agree with a Dice of 0.77 in pairs)
-READER_SHARE, LEVELS, VOTE_SMOOTHING_MM = 0.5, (0.3, 0.7), 0.8
+# 0.7 of the vote smoothed by 0.8 mm (measured: readers agree with a Dice of 0.77 in pairs)
+_SINGLE_READER_SHARE = 0.5
+_VOTE_LEVEL_RANGE = (0.3, 0.7)
+_VOTE_SMOOTHING_MM = 0.8
+_MARGIN_PX = 4
+_MIN_VOXELS = 2
+
 # ASSUME: of the nodules within 15 mm of a wall, 45 % touch it; of the others, 50 % touch a vessel
 # (juxtapleural and juxtavascular nodules are the hard half of LIDC-IDRI)
-WALL_SHARE, VESSEL_SHARE, WALL_REACH_MM = 0.45, 0.5, 15.0
+_WALL_REACH_MM = 15.0
+_WALL_SHARE = 0.45
+_VESSEL_SHARE = 0.5
+WALL_CONTACT_MM = 1.2
+"""How deep a nodule sinks into the wall that it touches, so that they share some area."""
+_WALL_CLEARANCE_MM = 4.0
+
 # ASSUME: attenuation by texture rating 1 (ground glass) to 5 (solid): shell and core [HU]
 # (LIDC's scale; ground glass is about -650 to -450 HU, solid tissue 0 to 60 HU)
-SHELL_HU = {1: (-640, -540), 2: (-560, -430), 3: (-480, -330), 4: (-90, 0), 5: (15, 55)}
-CORE_HU = {1: (-640, -540), 2: (-480, -330), 3: (-40, 30), 4: (10, 40), 5: (15, 55)}
-# ASSUME: calcification rating 1 popcorn, 2 laminated, 3 solid, 4 off-centre, 5 central, 6 absent
-# (LIDC's scale); calcified tissue has 250 to 600 HU
-ABSENT_CALCIFICATION, CALCIFIED_HU = 6, (250, 600)
-WALL_CONTACT_MM, WALL_CLEARANCE_MM = 1.2, 4.0
-SUB_PLANE_MM = 0.8
-MARGIN_PX = 4
-MIN_VOXELS = 2
+_SHELL_HU = {1: (-640, -540), 2: (-560, -430), 3: (-480, -330), 4: (-90, 0), 5: (15, 55)}
+_CORE_HU = {1: (-640, -540), 2: (-480, -330), 3: (-40, 30), 4: (10, 40), 5: (15, 55)}
+_GRAIN_SIGMA_MM = 1.2
+_SOLID_GRAIN_HU = 15.0
+_SUBSOLID_GRAIN_HU = 35.0
+# ASSUME: calcified tissue has 250 to 600 HU
+_CALCIFIED_HU = (250, 600)
+
+_SUB_PLANE_MM = 0.8
+_EDGE_SIGMA_PX = 0.7
+# The steepest slope, per pixel, of a step that is smoothed with this sigma.
+_EDGE_SLOPE = 0.57
+_NUM_BISECTIONS = 16
+
+
+class Calcification(IntEnum):
+    """LIDC's rating of calcification."""
+
+    POPCORN = 1
+    LAMINATED = 2
+    SOLID = 3
+    OFF_CENTER = 4
+    CENTRAL = 5
+    ABSENT = 6
+
+
+class Tissue(NamedTuple):
+    """The ratings that decide a nodule's attenuation. By default it is solid, and not calcified."""
+
+    texture: float = 5.0
+    calcification: float = Calcification.ABSENT
 
 
 @dataclass(frozen=True)
 class Body:
-    """One nodule as the scanner sees it; arrays are float32 (z, y, x)."""
+    """One nodule as the scanner sees it.
 
-    share: np.ndarray  # the fraction of each voxel that it fills, averaged over the slice thickness
-    hu: np.ndarray  # attenuation of that part
-    start_zyx: tuple  # first voxel in the slab
-
-
-def draw_latent(readers: list, raster: Raster, rng) -> Latent:
-    """Sample one true surface from the readers' outlines, a list of Outline per reader.
-
-    Its box refers to the slab's raster, with a margin of 4 pixels in plane and one slice at each
-    end, if the slab has them.
+    Attributes:
+        share: The part of each voxel that it fills, over the slice's thickness: float32 (z, y, x).
+        hu: The attenuation of that part, float32 (z, y, x).
+        start_zyx: The arrays' first voxel in the slab.
     """
-    (low, high), *in_plane = contour_box([o for reader in readers for o in reader], raster.z_mm)
-    box = [(max(low - 1, 0), min(high + 1, len(raster.z_mm)))]
-    box += [(start - MARGIN_PX, stop + MARGIN_PX) for start, stop in in_plane]
-    masks = np.array([annotation_mask(outlines, raster.z_mm, box) for outlines in readers])
-    reader, level = int(rng.integers(len(masks))), float(rng.uniform(*LEVELS))
-    if rng.random() < READER_SHARE:
-        mask, origin = masks[reader], f"reader{reader + 1}"
+
+    share: FloatArray
+    hu: FloatArray
+    start_zyx: tuple[int, ...]
+
+
+class SubPlanes(NamedTuple):
+    """A body on planes that are finer than the slices.
+
+    Attributes:
+        share: The part of each voxel that it fills, (planes, y, x).
+        z_mm: Each plane's position.
+        thickness_mm: Each plane's thickness.
+    """
+
+    share: FloatArray
+    z_mm: FloatArray
+    thickness_mm: FloatArray
+
+
+def sample_latent(
+    readers: Sequence[list[Contour]], slab: Slab, rng: np.random.Generator
+) -> Latent:
+    """Sample one true surface from each reader's contours.
+
+    Its box has a margin of 4 pixels in plane, and one slice at each end if the slab has it.
+    """
+    all_contours = [contour for contours in readers for contour in contours]
+    (first_slice, stop_slice), *in_plane = contour_box(all_contours, slab.z_mm)
+    box = [(max(first_slice - 1, 0), min(stop_slice + 1, len(slab.z_mm)))]
+    box += [(start - _MARGIN_PX, stop + _MARGIN_PX) for start, stop in in_plane]
+    masks = np.array([annotation_mask(contours, slab.z_mm, box) for contours in readers])
+
+    reader = int(rng.integers(len(masks)))
+    level = float(rng.uniform(*_VOTE_LEVEL_RANGE))
+    if rng.random() < _SINGLE_READER_SHARE:
+        mask = _largest_component(masks[reader])
+        origin = f"reader{reader + 1}"
     else:
-        # Only in plane: across thick slices, the vote would leak into slices that nobody marked.
-        sigma = (0, VOTE_SMOOTHING_MM / raster.pixel_mm, VOTE_SMOOTHING_MM / raster.pixel_mm)
-        vote = ndimage.gaussian_filter(masks.mean(axis=0, dtype=np.float32), sigma, truncate=3)
-        mask, origin = vote >= level, f"vote{level:.2f}"
-    mask = largest_part(mask)
-    if mask.sum() < MIN_VOXELS:
-        mask, origin = largest_part(masks.any(axis=0)), "union"
-    return Latent(mask, tuple(start for start, _ in box), {"origin": origin})
+        mask = _largest_component(_smooth_vote(masks, slab.pixel_mm) >= level)
+        origin = f"vote{level:.2f}"
+    if mask.sum() < _MIN_VOXELS:
+        mask = _largest_component(np.logical_or.reduce(masks))
+        origin = "union"
+    return Latent(mask, tuple(start for start, _ in box), origin)
 
 
-def largest_part(mask: np.ndarray) -> np.ndarray:
-    """Return the largest component of a mask (26 neighbours); an empty mask stays empty."""
-    labels, count = ndimage.label(mask, np.ones((3, 3, 3)))
-    return labels == 1 + np.bincount(labels.ravel())[1:].argmax() if count > 1 else mask
+def place_site(latent: Latent, slab: Slab, chest: Chest, rng: np.random.Generator) -> Site:
+    """Choose what a nodule touches, and where. It can only touch a wall that is within reach."""
+    slices, rows, columns = (np.argwhere(latent.mask) + latent.start_zyx).T
+    points_mm = np.column_stack([slab.x_of(columns), slab.y_of(rows), slab.z_mm[slices]])
+    center_mm = (points_mm.min(axis=0) + points_mm.max(axis=0)) / 2
+    offsets_mm = points_mm - center_mm
+    half_voxel_mm = slab.pixel_mm / 2
+    radius_mm = float(np.linalg.norm(offsets_mm, axis=1).max()) + half_voxel_mm
+
+    towards_wall = wall_normal(chest, center_mm)
+    wall_mm = points_mm[(offsets_mm @ towards_wall).argmax()] + towards_wall * half_voxel_mm
+    gap_mm = -float(lung_with_sites(chest, *wall_mm))
+    wall_draw, vessel_draw = rng.random(2)
+    if gap_mm < _WALL_REACH_MM and wall_draw < _WALL_SHARE:
+        return Site(center_mm, radius_mm, "wall", wall_mm, shift_mm=gap_mm + WALL_CONTACT_MM)
+    attachment: Attachment = "vessel" if vessel_draw < _VESSEL_SHARE else "none"
+    shift_mm = min(gap_mm - _WALL_CLEARANCE_MM, 0.0)
+    return Site(center_mm, radius_mm, attachment, wall_mm, shift_mm)
 
 
-def place_site(latent: Latent, raster: Raster, chest: Chest, rng) -> Site:
-    """Choose what a nodule touches, and where; a wall only if the chest's own is within reach."""
-    z, y, x = (np.argwhere(latent.mask) + latent.start_zyx).T
-    points = np.column_stack([raster.x_of(x), raster.y_of(y), raster.z_mm[z]])
-    center = (points.min(axis=0) + points.max(axis=0)) / 2
-    half_voxel_mm = raster.pixel_mm / 2
-    radius_mm = float(np.linalg.norm(points - center, axis=1).max()) + half_voxel_mm
-    draw_wall, draw_vessel = rng.random(2)
-    normal = wall_normal(chest, center)
-    foot = points[((points - center) @ normal).argmax()] + normal * half_voxel_mm
-    free_mm = -float(lung_with_sites(chest, *foot))
-    if free_mm < WALL_REACH_MM and draw_wall < WALL_SHARE:
-        # The farthest voxels touch the wall, so that they share some area.
-        return Site(center, radius_mm, "wall", foot, free_mm + WALL_CONTACT_MM)
-    attachment = "vessel" if draw_vessel < VESSEL_SHARE else "none"
-    return Site(center, radius_mm, attachment, foot, min(free_mm - WALL_CLEARANCE_MM, 0.0))
+def make_body(latent: Latent, slab: Slab, tissue: Tissue, rng: np.random.Generator) -> Body:
+    """Return a nodule as the scanner sees it, blurred only in z. In-plane blur comes later."""
+    latent_start = latent.start_zyx[0]
+    latent_stop = latent_start + len(latent.mask)
+    # Thick, overlapping slices see the nodule from further away.
+    reach = int(np.ceil(slab.thickness_mm)) + 2
+    start = max(latent_start - reach, 0)
+    stop = min(latent_stop + reach, len(slab.z_mm))
+    mask = np.pad(latent.mask, [(latent_start - start, stop - latent_stop), (0, 0), (0, 0)])
+    z_mm = slab.z_mm[start:stop]
+    share = _average_over_thickness(to_sub_planes(mask, z_mm), z_mm, slab.thickness_mm)
+
+    slice_spacing_mm = float(np.median(np.diff(slab.z_mm))) if len(slab.z_mm) > 1 else 1.0
+    hu = attenuation(mask, (slice_spacing_mm, slab.pixel_mm, slab.pixel_mm), tissue, rng)
+    return Body(share, hu, (start, *latent.start_zyx[1:]))
 
 
-def slice_cells(z_mm: np.ndarray) -> tuple:
-    """Return the lower and upper end of the space that each slice represents [mm].
-
-    Cells meet half-way between slices; next to a gap, they end after half the usual spacing.
-    """
-    if len(z_mm) == 1:
-        return z_mm - 0.5, z_mm + 0.5
-    steps = np.diff(z_mm)
-    half = np.minimum(steps, 1.5 * np.median(steps)) / 2
-    return z_mm - np.append(half[0], half), z_mm + np.append(half, half[-1])
-
-
-def fine_share(mask: np.ndarray, z_mm: np.ndarray) -> tuple:
-    """Return a smooth-edged body with the mask's volume on sub-planes of the slices, from 0 to 1.
-
-    Edges are one pixel wide and centred on the mask's edge. Also returns the z and the thickness of
-    each sub-plane.
-    """
-    low, high = slice_cells(z_mm)
-    count = max(1, int(np.ceil(np.median(high - low) / SUB_PLANE_MM)))
-    fraction = (np.arange(count) + 0.5) / count
-    planes = (low[:, None] + (high - low)[:, None] * fraction).ravel()
-    steps = np.repeat((high - low) / count, count)
-    fine = np.repeat(mask, count, axis=0).astype(np.float32)
-    smooth = ndimage.gaussian_filter(fine, (0.35 * count, 0.7, 0.7), mode="nearest", truncate=3)
-    return soft_cut(smooth, float(fine.sum())), planes, steps
-
-
-def soft_cut(smooth: np.ndarray, wanted: float) -> np.ndarray:
-    """Return a smoothed mask with edges one pixel wide, at the level that preserves its volume.
-
-    With a fixed level, small nodules would fade. `smooth` is a mask smoothed by 0.7 pixels, so the
-    steepest slope at its edges is 0.57 per pixel; `wanted` is the sum of the result.
-    """
-    low, high = 0.0, float(smooth.max())
-    for _ in range(16):
-        level = (low + high) / 2
-        share = np.clip((smooth / level - 1) * (0.5 / 0.57) + 0.5, 0, 1)
-        low, high = (low, level) if share.sum() < wanted else (level, high)
-    return share
-
-
-def make_body(latent: Latent, raster: Raster, ratings: dict, rng) -> Body:
-    """Return the nodule as the scanner sees it, blurred only in z (in-plane blur comes later)."""
-    start, reach = latent.start_zyx[0], int(np.ceil(raster.thickness_mm)) + 2
-    first, stop = max(start - reach, 0), min(start + len(latent.mask) + reach, len(raster.z_mm))
-    margin = ((start - first, stop - start - len(latent.mask)), (0, 0), (0, 0))
-    mask, z_mm = np.pad(latent.mask, margin), raster.z_mm[first:stop]
-    fine, planes, steps = fine_share(mask, z_mm)
-    # Of each sub-plane, the part within the slice's thickness counts.
-    half = raster.thickness_mm / 2
-    top = np.minimum(z_mm[:, None] + half, planes + steps / 2)
-    bottom = np.maximum(z_mm[:, None] - half, planes - steps / 2)
-    weights = (np.maximum(top - bottom, 0) / raster.thickness_mm).astype(np.float32)
-    share = np.tensordot(weights, fine, axes=1)
-    step_mm = float(np.median(np.diff(raster.z_mm))) if len(raster.z_mm) > 1 else 1.0
-    spacing = (step_mm, raster.pixel_mm, raster.pixel_mm)
-    hu = attenuation(mask, spacing, ratings, rng)
-    return Body(share, hu, (first, *latent.start_zyx[1:]))
-
-
-def attenuation(mask: np.ndarray, spacing_mm: tuple, ratings: dict, rng) -> np.ndarray:
-    """Return a nodule's HU by its ratings of texture and calcification: float32 (z, y, x)."""
-    texture = int(np.clip(round(ratings["texture"]), 1, 5))
-    shell, core = rng.uniform(*SHELL_HU[texture]), rng.uniform(*CORE_HU[texture])
+def attenuation(
+    mask: BoolArray, spacing_mm: Sequence[float], tissue: Tissue, rng: np.random.Generator
+) -> FloatArray:
+    """Return a nodule's HU, float32 (z, y, x): a shell, a core, some grain, and maybe calcium."""
+    texture = int(np.clip(round(tissue.texture), 1, 5))
+    shell_hu = rng.uniform(*_SHELL_HU[texture])
+    core_hu = rng.uniform(*_CORE_HU[texture])
     depth_mm = ndimage.distance_transform_edt(mask, sampling=spacing_mm)
-    radius_mm = max(float(depth_mm.max()), 0.5)
-    depth = (depth_mm / radius_mm).astype(np.float32)
-    hu = shell + (core - shell) * np.clip((depth - 0.3) / 0.2, 0, 1)
-    sigma = [1.2 / step for step in spacing_mm]
-    grain = ndimage.gaussian_filter(rng.standard_normal(mask.shape, np.float32), sigma, truncate=3)
+    # From 0 at the surface to 1 at the deepest point.
+    depth = (depth_mm / max(float(depth_mm.max()), 0.5)).astype(np.float32)
+    hu: FloatArray = shell_hu + (core_hu - shell_hu) * np.clip((depth - 0.3) / 0.2, 0, 1)
+
+    sigma_vox = [_GRAIN_SIGMA_MM / step for step in spacing_mm]
+    white_noise = rng.standard_normal(mask.shape, np.float32)
+    grain = ndimage.gaussian_filter(white_noise, sigma_vox, truncate=3)
     grain /= max(float(grain.std()), 1e-6)
-    hu += grain * (15.0 if texture >= 4 else 35.0)
-    kind = round(ratings["calcification"])
-    if kind < ABSENT_CALCIFICATION:
-        calcified = calcification_share(kind, depth, grain, rng)
-        hu += (rng.uniform(*CALCIFIED_HU) - hu) * calcified
+    hu += grain * (_SOLID_GRAIN_HU if texture >= 4 else _SUBSOLID_GRAIN_HU)
+
+    pattern = round(tissue.calcification)
+    if pattern < Calcification.ABSENT:
+        calcified = _calcified_share(pattern, depth, grain, rng)
+        hu += (rng.uniform(*_CALCIFIED_HU) - hu) * calcified
     return hu.astype(np.float32)
 
 
-def calcification_share(kind: int, depth: np.ndarray, grain: np.ndarray, rng) -> np.ndarray:
-    """Return how calcified each voxel is, 0 to 1, by the pattern in the readers' rating."""
-    if kind == 1:  # popcorn: lumps all over
-        return np.clip(grain, 0, 1)
-    if kind == 2:  # laminated: shells
-        return np.clip(np.sin(depth * 3 * np.pi) * 2, 0, 1) * (depth > 0.1)
-    if kind == 3:  # solid
-        return np.ones_like(depth)
-    if kind == 5:  # central
-        return np.clip((depth - 0.5) / 0.15, 0, 1)
-    # off-centre: a ball around some voxel half way in
-    places = np.argwhere((depth > 0.3) & (depth < 0.7))
-    center = places[rng.integers(len(places))] if len(places) else np.array(depth.shape) // 2
-    offset = np.indices(depth.shape).astype(np.float32) - center[:, None, None, None]
-    return np.clip(3.0 - np.sqrt((offset**2).sum(axis=0)), 0, 1)
+def to_sub_planes(mask: BoolArray, z_mm: FloatArray) -> SubPlanes:
+    """Return a body with the mask's volume, and edges that are one pixel wide.
+
+    Args:
+        mask: The nodule, (z, y, x).
+        z_mm: The position of each of its slices.
+    """
+    low_mm, high_mm = slice_cells(z_mm)
+    heights_mm = high_mm - low_mm
+    planes_per_slice = max(1, int(np.ceil(np.median(heights_mm) / _SUB_PLANE_MM)))
+    fractions = (np.arange(planes_per_slice) + 0.5) / planes_per_slice
+    fine_mask = np.repeat(mask, planes_per_slice, axis=0).astype(np.float32)
+    sigma = (0.35 * planes_per_slice, _EDGE_SIGMA_PX, _EDGE_SIGMA_PX)
+    smoothed = ndimage.gaussian_filter(fine_mask, sigma, mode="nearest", truncate=3)
+    return SubPlanes(
+        share=_sharpen_to_volume(smoothed, float(fine_mask.sum())),
+        z_mm=(low_mm[:, None] + heights_mm[:, None] * fractions).ravel(),
+        thickness_mm=np.repeat(heights_mm / planes_per_slice, planes_per_slice),
+    )
+
+
+def slice_cells(z_mm: FloatArray) -> tuple[FloatArray, FloatArray]:
+    """Return the lower and the upper end [mm] of the space that each slice represents.
+
+    Cells meet half-way between slices. Next to a gap, they end after 3/4 of the usual spacing.
+    """
+    if len(z_mm) == 1:
+        return z_mm - 0.5, z_mm + 0.5
+    steps_mm = np.diff(z_mm)
+    halves_mm = np.minimum(steps_mm, 1.5 * np.median(steps_mm)) / 2
+    return z_mm - np.append(halves_mm[0], halves_mm), z_mm + np.append(halves_mm, halves_mm[-1])
+
+
+def _smooth_vote(masks: BoolArray, pixel_mm: float) -> FloatArray:
+    # Only in plane: across thick slices, the vote would leak into slices that nobody marked.
+    sigma_px = _VOTE_SMOOTHING_MM / pixel_mm
+    vote = masks.mean(axis=0, dtype=np.float32)
+    smoothed: FloatArray = ndimage.gaussian_filter(vote, (0, sigma_px, sigma_px), truncate=3)
+    return smoothed
+
+
+def _largest_component(mask: BoolArray) -> BoolArray:
+    labels, num_components = ndimage.label(mask, np.ones((3, 3, 3)))
+    if num_components <= 1:
+        return mask
+    sizes = np.bincount(labels.ravel())[1:]
+    largest: BoolArray = labels == 1 + sizes.argmax()
+    return largest
+
+
+def _sharpen_to_volume(smoothed: FloatArray, volume_vox: float) -> FloatArray:
+    """Return a smoothed mask with edges one pixel wide, at the level that gives this volume.
+
+    With a fixed level, small nodules would fade.
+    """
+    low = 0.0
+    high = float(smoothed.max())
+    for _ in range(_NUM_BISECTIONS):
+        level = (low + high) / 2
+        share: FloatArray = np.clip((smoothed / level - 1) * (0.5 / _EDGE_SLOPE) + 0.5, 0, 1)
+        if share.sum() < volume_vox:
+            high = level
+        else:
+            low = level
+    return share
+
+
+def _average_over_thickness(planes: SubPlanes, z_mm: FloatArray, thickness_mm: float) -> FloatArray:
+    """Return each slice as the mean of the sub-planes, weighted by how much of them it contains."""
+    top = np.minimum(z_mm[:, None] + thickness_mm / 2, planes.z_mm + planes.thickness_mm / 2)
+    bottom = np.maximum(z_mm[:, None] - thickness_mm / 2, planes.z_mm - planes.thickness_mm / 2)
+    weights = (np.maximum(top - bottom, 0) / thickness_mm).astype(np.float32)
+    return np.tensordot(weights, planes.share, axes=1)
+
+
+def _calcified_share(
+    pattern: int, depth: FloatArray, grain: FloatArray, rng: np.random.Generator
+) -> FloatArray:
+    """Return how calcified each voxel is, from 0 to 1."""
+    match pattern:
+        case Calcification.POPCORN:
+            share = grain
+        case Calcification.LAMINATED:
+            share = np.sin(depth * 3 * np.pi) * 2 * (depth > 0.1)
+        case Calcification.SOLID:
+            share = np.ones_like(depth)
+        case Calcification.CENTRAL:
+            share = (depth - 0.5) / 0.15
+        case _:
+            share = 3.0 - _distance_from_off_center_point(depth, rng)
+    return np.clip(share, 0, 1)
+
+
+def _distance_from_off_center_point(depth: FloatArray, rng: np.random.Generator) -> FloatArray:
+    """Return each voxel's distance [voxels] from a random one half-way into the nodule."""
+    candidates = np.argwhere((depth > 0.3) & (depth < 0.7))
+    if len(candidates):
+        point = candidates[rng.integers(len(candidates))]
+    else:
+        point = np.array(depth.shape) // 2
+    offsets = np.indices(depth.shape).astype(np.float32) - point[:, None, None, None]
+    distances: FloatArray = np.sqrt((offsets**2).sum(axis=0))
+    return distances

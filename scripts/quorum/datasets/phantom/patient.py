@@ -1,107 +1,157 @@
 """One phantom patient on a real series' grid, and its slices as the scanner produces them."""
 
-import hashlib
-from dataclasses import replace
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
-import pandas as pd
+from numpy.typing import NDArray
 
-from quorum.datasets.lidc.cubes import outlines_of
+from quorum.core.arrays import FloatArray
+from quorum.datasets.lidc.nodules import Nodule
 from quorum.datasets.phantom import scanner
-from quorum.datasets.phantom.chest import AXIAL_PIXELS, COARSE, Chest, Raster, fit_chest, make_chest
-from quorum.datasets.phantom.nodules import draw_latent, make_body, place_site
-from quorum.datasets.phantom.vessels import grow_vessels
+from quorum.datasets.phantom.chest import Chest, fit_chest, make_chest
+from quorum.datasets.phantom.latent import Latent
+from quorum.datasets.phantom.nodules import Body, Tissue, make_body, place_site, sample_latent
+from quorum.datasets.phantom.seeding import seeded_rng
+from quorum.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.datasets.phantom.vessels import Tubes, grow_vessels
 
-CUBE_HALF_MM = 20.0  # a cube is 40 mm high
-WINDOW_MARGIN_MM = 8.0  # for the blur, and for interpolation between pixels
-CHUNK_SLICES = 16  # rendered at a time, about 150 MB
-
-
-def generator(seed: int, *words) -> np.random.Generator:
-    """Return a generator that depends only on the seed and these words."""
-    digest = hashlib.sha256("\n".join(map(str, (seed, *words))).encode()).digest()
-    return np.random.default_rng(int.from_bytes(digest, "big"))
-
-
-def slab_of(nodules: pd.DataFrame, z_mm: np.ndarray) -> np.ndarray:
-    """Return z of the slices that any nodule's cube needs, and of one more at each end."""
-    low = np.minimum(nodules["center_z_mm"] - CUBE_HALF_MM, nodules["min_z_mm"]).min()
-    high = np.maximum(nodules["center_z_mm"] + CUBE_HALF_MM, nodules["max_z_mm"]).max()
-    first = max(int(np.searchsorted(z_mm, low, "left")) - 1, 0)
-    stop = min(int(np.searchsorted(z_mm, high, "right")) + 1, len(z_mm))
-    return z_mm[first:stop]
+# A cube is 40 mm high.
+_CUBE_HALF_HEIGHT_MM = 20.0
+# For the blur, and for interpolation between pixels.
+_WINDOW_MARGIN_MM = 8.0
+# Rendering this many takes about 150 MB.
+_SLICES_PER_CHUNK = 16
+_MAX_NOISE_CORRELATION = 0.9
 
 
-def window_of(nodules: pd.DataFrame, pixel_mm: float, width_mm: float | None) -> tuple:
-    """Return the rows and columns that cubes of this width need; without a width, all."""
-    if width_mm is None:
-        return slice(None), slice(None)
-    reach_px = (width_mm / 2 + WINDOW_MARGIN_MM) / pixel_mm
-    places = nodules[["center_row_px", "center_column_px"]].to_numpy(float)
-    starts = np.floor((places.min(0) - reach_px) / COARSE).astype(int) * COARSE
-    stops = np.ceil((places.max(0) + reach_px) / COARSE).astype(int) * COARSE
-    return tuple(map(slice, np.maximum(starts, 0), np.minimum(stops, AXIAL_PIXELS)))
+@dataclass(frozen=True)
+class Patient:
+    """Everything in front of the scanner.
 
+    Attributes:
+        slab: The slices to render, placed in the patient.
+        chest: The anatomy.
+        tubes: The vessels.
+        latents: The nodules' true surfaces, by sample_id.
+        bodies: The nodules as the scanner sees them.
+    """
 
-class Patient(NamedTuple):
-    """Everything in front of the scanner."""
-
-    raster: Raster  # the slab's, placed in the patient
+    slab: Slab
     chest: Chest
-    tubes: np.ndarray  # vessels, see `grow_vessels`
-    latents: dict  # true surfaces by sample_id
-    bodies: list
+    tubes: Tubes
+    latents: dict[str, Latent]
+    bodies: list[Body]
 
 
-def make_patient(nodules, raster: Raster, z_range_mm: tuple, seed: int) -> Patient:
-    """Return one phantom patient, with a chest built around the readers' nodules of one series.
+def needed_slices(nodules: Sequence[Nodule], z_mm: FloatArray) -> FloatArray:
+    """Return those of a series' ascending z that any cube needs, and one more at each end."""
+    low_mm = min(min(n.center_z_mm - _CUBE_HALF_HEIGHT_MM, n.min_z_mm) for n in nodules)
+    high_mm = max(max(n.center_z_mm + _CUBE_HALF_HEIGHT_MM, n.max_z_mm) for n in nodules)
+    start = int(np.searchsorted(z_mm, low_mm, "left")) - 1
+    stop = int(np.searchsorted(z_mm, high_mm, "right")) + 1
+    return z_mm[max(start, 0) : stop]
 
-    `nodules` are rows of the list of samples. `raster` is the slab's, centred in the image;
-    `z_range_mm` is that of the full series.
+
+def needed_window(
+    nodules: Sequence[Nodule], pixel_mm: float, width_mm: float | None
+) -> tuple[slice, slice]:
+    """Return the rows and the columns that cubes of this width need; without a width, all."""
+    if width_mm is None:
+        return WHOLE_SLICE
+    reach_px = (width_mm / 2 + _WINDOW_MARGIN_MM) / pixel_mm
+    rows = _between_nodes([nodule.center_row_px for nodule in nodules], reach_px)
+    columns = _between_nodes([nodule.center_column_px for nodule in nodules], reach_px)
+    return rows, columns
+
+
+def make_patient(
+    nodules: Sequence[Nodule], slab: Slab, z_range_mm: tuple[float, float], seed: int
+) -> Patient:
+    """Build a chest around the nodules of one series.
+
+    Args:
+        nodules: The nodules, as real readers drew them.
+        slab: The slices to render. They are moved in the patient, so that the nodules are in lung.
+        z_range_mm: The lowest and the highest slice of the full series.
+        seed: Seed of the anatomy and of the nodules' surfaces.
     """
-    uid = nodules["series_uid"].iloc[0]
-    chest = make_chest(AXIAL_PIXELS * raster.pixel_mm, z_range_mm, generator(seed, uid, "chest"))
-    names = ["center_column_px", "center_row_px", "center_z_mm"]
-    columns, rows, z_mm = nodules[names].to_numpy(float).T
-    centers = np.column_stack([raster.x_of(columns), raster.y_of(rows), z_mm])
-    chest, middle_mm = fit_chest(chest, centers, nodules["diameter_mm"].to_numpy(float) / 2)
-    raster = replace(raster, middle_mm=middle_mm)
-    latents, bodies = {}, []
-    for row in nodules.sort_values("sample_id").itertuples():
-        rng = generator(seed, row.sample_id)
-        latent = draw_latent(outlines_of(row._asdict()), raster, rng)
-        site = place_site(latent, raster, chest, rng)
-        chest = replace(chest, sites=(*chest.sites, site))
-        usual = {"texture": 5.0, "calcification": 6.0}  # solid tissue, no calcification
-        medians = {name: getattr(row, f"{name}_median") for name in usual}
-        ratings = {k: usual[k] if pd.isna(value) else float(value) for k, value in medians.items()}
-        body = make_body(latent, raster, ratings, rng)
+    uid = nodules[0].series_uid
+    chest = make_chest(AXIAL_PIXELS * slab.pixel_mm, z_range_mm, seeded_rng(seed, uid, "chest"))
+    centers_mm = np.column_stack(
+        [
+            slab.x_of([nodule.center_column_px for nodule in nodules]),
+            slab.y_of([nodule.center_row_px for nodule in nodules]),
+            [nodule.center_z_mm for nodule in nodules],
+        ]
+    )
+    radii_mm = np.array([nodule.diameter_mm / 2 for nodule in nodules])
+    chest, image_center_mm = fit_chest(chest, centers_mm, radii_mm)
+    slab = replace(slab, center_mm=image_center_mm)
+
+    latents = {}
+    bodies = []
+    for nodule in sorted(nodules, key=lambda nodule: nodule.sample_id):
+        rng = seeded_rng(seed, nodule.sample_id)
+        latent = sample_latent(nodule.contours, slab, rng)
+        site = place_site(latent, slab, chest, rng)
+        chest = chest.with_site(site)
+        body = make_body(latent, slab, _tissue_of(nodule), rng)
         bodies.append(body)
-        start = latent.start_zyx[0] - body.start_zyx[0]
-        inside_hu = body.hu[start : start + len(latent.mask)][latent.mask]
-        latent.notes.update(attachment=site.attachment, body_hu=float(inside_hu.mean()))
-        latents[row.sample_id] = latent
-    tubes = grow_vessels(chest, raster, generator(seed, uid, "vessels"))
-    return Patient(raster, chest, tubes, latents, bodies)
+        body_hu = _mean_hu(body, latent)
+        latents[nodule.sample_id] = replace(latent, attachment=site.attachment, body_hu=body_hu)
+    tubes = grow_vessels(chest, slab, seeded_rng(seed, uid, "vessels"))
+    return Patient(slab, chest, tubes, latents, bodies)
 
 
-def render_planes(patient: Patient, noise_hu: float, rng):
-    """Yield each slice, int16 (rows, columns) [HU]; a few are rendered at a time.
-
-    Outside the raster's window is air.
-    """
-    raster, chest, tubes, _, bodies = patient
-    spacing = np.median(np.diff(raster.z_mm)) if len(raster.z_mm) > 1 else raster.thickness_mm
-    carry = float(np.clip(1 - spacing / raster.thickness_mm, 0, 0.9))
-    previous, shared = None, {"sigma_hu": noise_hu, "rng": rng}
-    for start in range(0, len(raster.z_mm), CHUNK_SLICES):
-        part = replace(raster, z_mm=raster.z_mm[start : start + CHUNK_SLICES])
-        count = len(part.z_mm)
-        texture = scanner.lung_texture(count, rng)
-        seen = scanner.render_slices(chest, part, tubes, bodies, texture, start)
-        noise = scanner.noise_slices(count, raster.window, carry=carry, previous=previous, **shared)
-        previous = noise[-1]
-        image = np.full((count, AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
-        image[:, *raster.window] = scanner.to_pixels(seen + noise)
+def scan_patient(
+    patient: Patient, noise_hu: float, rng: np.random.Generator
+) -> Iterator[NDArray[np.int16]]:
+    """Yield each slice from the lowest up, (rows, columns) [HU]. Outside the window is air."""
+    slab = patient.slab
+    rows, columns = slab.window
+    previous_noise = None
+    for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
+        chunk = replace(slab, z_mm=slab.z_mm[start : start + _SLICES_PER_CHUNK])
+        texture = scanner.lung_texture(chunk, rng)
+        clean = scanner.render_slices(
+            patient.chest, chunk, patient.tubes, patient.bodies, texture, first_slice=start
+        )
+        noise = scanner.noise_slices(
+            len(clean),
+            slab.window,
+            sigma_hu=noise_hu,
+            correlation=_noise_correlation(slab),
+            previous=previous_noise,
+            rng=rng,
+        )
+        previous_noise = noise[-1]
+        image = np.full((len(clean), AXIAL_PIXELS, AXIAL_PIXELS), scanner.AIR_HU, np.int16)
+        image[:, rows, columns] = scanner.to_pixels(clean + noise)
         yield from image
+
+
+def _between_nodes(centers_px: Sequence[float], reach_px: float) -> slice:
+    """Return the pixels within reach of all centres, widened to the next nodes."""
+    start = int(np.floor((min(centers_px) - reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
+    stop = int(np.ceil((max(centers_px) + reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
+    return slice(max(start, 0), min(stop, AXIAL_PIXELS))
+
+
+def _tissue_of(nodule: Nodule) -> Tissue:
+    """Return the readers' median ratings, and the default for one that nobody gave."""
+    medians = {rating: nodule.median_ratings[rating] for rating in Tissue._fields}
+    return Tissue(**{rating: value for rating, value in medians.items() if not np.isnan(value)})
+
+
+def _mean_hu(body: Body, latent: Latent) -> float:
+    start = latent.start_zyx[0] - body.start_zyx[0]
+    return float(body.hu[start : start + len(latent.mask)][latent.mask].mean())
+
+
+def _noise_correlation(slab: Slab) -> float:
+    """Return by how much neighbouring slices overlap, as a share of their thickness."""
+    if len(slab.z_mm) == 1:
+        return 0.0
+    spacing_mm = np.median(np.diff(slab.z_mm))
+    return float(np.clip(1 - spacing_mm / slab.thickness_mm, 0, _MAX_NOISE_CORRELATION))

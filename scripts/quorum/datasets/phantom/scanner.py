@@ -1,129 +1,190 @@
 """The phantom scanner: from a chest, its vessels and nodules to noisy, blurred slices in HU."""
 
 import functools
+from collections.abc import Sequence
 
 import numpy as np
+from numpy.typing import NDArray
 from scipy import fft, ndimage
 
-from quorum.datasets.phantom.chest import AXIAL_PIXELS, COARSE, Chest, Raster, coarse_surfaces
-from quorum.datasets.phantom.vessels import draw_tubes
+from quorum.core.arrays import FloatArray
+from quorum.datasets.phantom.chest import Chest, Surfaces, surfaces_at_nodes
+from quorum.datasets.phantom.nodules import Body
+from quorum.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
+from quorum.datasets.phantom.vessels import Tubes, draw_tubes
 from quorum.samples.reader_masks import paste
 
-AIR_HU, FAT_HU, LEAN_HU, BONE_HU, VESSEL_HU = -1000.0, -100.0, 45.0, 330.0, 50.0
-# ASSUME: lung is -880 HU at the front and 40 HU denser at the back, with a fine texture of 12 HU
+AIR_HU = -1000.0
+_FAT_HU = -100.0
+_LEAN_TISSUE_HU = 45.0
+_VESSEL_HU = 50.0
+_MARROW_HU = 170.0
+_CORTEX_ABOVE_MARROW_HU = 450
+# ASSUME: lung is -865 HU in the middle, and 40 HU denser at the back, with a fine texture of 12 HU
 # (supine adults at full inspiration)
-LUNG_HU, LUNG_GRADIENT_HU, LUNG_TEXTURE_HU = -865.0, 40.0, 12.0
+_LUNG_HU = -865.0
+_LUNG_GRADIENT_HU = 40.0
+_LUNG_TEXTURE_HU = 12.0
 # ASSUME: the in-plane point spread function is a Gaussian with a sigma of 0.6 mm (a standard
 # kernel, MTF 50 % at about 3 line pairs per cm)
-BLUR_SIGMA_MM = 0.6
-# ASSUME: noise power rises with frequency and ends at 0.6 of the pixels' limit (filtered back
+_BLUR_SIGMA_MM = 0.6
+# ASSUME: noise power rises with frequency and ends at 0.6 of the Nyquist frequency (filtered back
 # projection: ramp times a smooth apodisation)
-NOISE_END = 0.6
-HU_RANGE = (-1024, 3071)
-NUM_NODES = AXIAL_PIXELS // COARSE + 1
+_NOISE_CUTOFF = 0.6
+_HU_RANGE = (-1024, 3071)
 
 
-def render_slices(chest: Chest, raster: Raster, tubes, bodies, texture, start=0) -> np.ndarray:
-    """Return slices without noise, after in-plane blurring: float32 (slices, rows, columns) [HU].
+def render_slices(
+    chest: Chest,
+    slab: Slab,
+    tubes: Tubes,
+    bodies: Sequence[Body],
+    texture: FloatArray,
+    first_slice: int = 0,
+) -> FloatArray:
+    """Return the slab's window without noise, blurred in plane: float32 (z, y, x) [HU].
 
-    Only the rows and columns in the raster's window are rendered. `texture` is the lung's fine
-    structure at the raster's nodes, with a standard deviation of 1; `start` is the number of the
-    first slice in the slab that the bodies refer to.
+    Args:
+        chest: The anatomy.
+        slab: The slices.
+        tubes: The vessels.
+        bodies: The nodules.
+        texture: The result of `lung_texture`.
+        first_slice: The number of the slab's first slice, as the bodies count slices.
     """
-    share = draw_tubes(tubes, raster)
-    surfaces = coarse_surfaces(chest, raster)
-    rows_mm = raster.y_of(raster.pixels[0]).astype(np.float32)
-    gradient = (LUNG_GRADIENT_HU * rows_mm / chest.half_depth_mm)[:, None]
-    nodes = tuple(slice(n[0] // raster.coarse, n[-1] // raster.coarse + 1) for n in raster.nodes)
-    corner, image = [part[0] for part in raster.pixels], np.empty_like(share)
-    sigma = BLUR_SIGMA_MM / raster.pixel_mm
-    for index in range(len(raster.z_mm)):
-        fields = {name: enlarge(field[index], raster.coarse) for name, field in surfaces.items()}
-        lung = LUNG_HU + gradient + LUNG_TEXTURE_HU * enlarge(texture[index][nodes], raster.coarse)
-        plane = compose(fields, lung, share[index])
-        add_bodies(plane, start + index, bodies, corner)
-        image[index] = ndimage.gaussian_filter(plane, sigma, mode="nearest", truncate=3)
+    step = slab.node_step_px
+    vessel_share = draw_tubes(tubes, slab)
+    surfaces = surfaces_at_nodes(chest, slab)
+    y_mm = slab.y_of(slab.rows).astype(np.float32)
+    plain_lung_hu = _LUNG_HU + (_LUNG_GRADIENT_HU * y_mm / chest.half_depth_mm)[:, None]
+    texture = texture[:, slab.node_rows // step][:, :, slab.node_columns // step]
+    corner = (slab.rows[0], slab.columns[0])
+    sigma_px = _BLUR_SIGMA_MM / slab.pixel_mm
+
+    image = np.empty_like(vessel_share)
+    for index in range(len(image)):
+        slice_surfaces = Surfaces(*(interpolate_nodes(nodes[index], step) for nodes in surfaces))
+        lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(texture[index], step)
+        plane = _paint_tissues(slice_surfaces, lung_hu, vessel_share[index])
+        _paint_nodules(plane, first_slice + index, bodies, corner)
+        image[index] = ndimage.gaussian_filter(plane, sigma_px, mode="nearest", truncate=3)
     return image
 
 
-def enlarge(nodes: np.ndarray, coarse: int = COARSE) -> np.ndarray:
-    """Return float32 values at every pixel, interpolated linearly between nodes."""
-    height, width = ((count - 1) * coarse for count in nodes.shape)
-    wide = np.empty((len(nodes), width), np.float32)
-    step = np.diff(nodes, axis=1)
-    for part in range(coarse):
-        wide[:, part::coarse] = nodes[:, :-1] + np.float32(part / coarse) * step
-    full = np.empty((height, width), np.float32)
-    step = np.diff(wide, axis=0)
-    for part in range(coarse):
-        full[part::coarse] = wide[:-1] + np.float32(part / coarse) * step
-    return full
+def interpolate_nodes(nodes: FloatArray, step_px: int = NODE_STEP_PX) -> FloatArray:
+    """Return float32 values at every pixel, interpolated linearly between a slice's nodes."""
+    num_rows, num_columns = ((num_nodes - 1) * step_px for num_nodes in nodes.shape)
+    node_rows = np.empty((len(nodes), num_columns), np.float32)
+    increments = np.diff(nodes, axis=1)
+    for offset in range(step_px):
+        node_rows[:, offset::step_px] = nodes[:, :-1] + np.float32(offset / step_px) * increments
+    pixels = np.empty((num_rows, num_columns), np.float32)
+    increments = np.diff(node_rows, axis=0)
+    for offset in range(step_px):
+        pixels[offset::step_px] = node_rows[:-1] + np.float32(offset / step_px) * increments
+    return pixels
 
 
-def compose(fields: dict, lung_hu: np.ndarray, vessel_share: np.ndarray) -> np.ndarray:
-    """Return one slice of the body without nodules, in HU."""
-    shares = {name: np.clip(0.5 - field, 0, 1) for name, field in fields.items()}
-    plane = FAT_HU + (LEAN_HU - FAT_HU) * shares["lean"]
+def lung_texture(slab: Slab, rng: np.random.Generator) -> FloatArray:
+    """Return smooth random structure with a standard deviation of 1.
+
+    Returns:
+        float32 (slices, nodes, nodes), for whole slices, so that it doesn't depend on the window.
+    """
+    num_nodes = slab.num_pixels // slab.node_step_px + 1
+    white_noise = rng.standard_normal((len(slab.z_mm), num_nodes, num_nodes), np.float32)
+    smooth = ndimage.gaussian_filter(white_noise, (1.0, 0.6, 0.6), mode="wrap", truncate=3)
+    texture: FloatArray = smooth / smooth.std()
+    return texture
+
+
+def noise_slices(
+    num_slices: int,
+    window: tuple[slice, slice] = WHOLE_SLICE,
+    *,
+    sigma_hu: float,
+    correlation: float,
+    previous: FloatArray | None,
+    rng: np.random.Generator,
+) -> FloatArray:
+    """Return a CT's correlated noise: float32 (slices, rows, columns) [HU].
+
+    Args:
+        num_slices: How many slices.
+        window: The rows and columns to return.
+        sigma_hu: Its standard deviation.
+        correlation: That between neighbouring slices; overlapping thick slices share photons.
+        previous: The noise of the slice below the first one, if there is one.
+        rng: The source of randomness.
+    """
+    planes = []
+    for _ in range(num_slices):
+        noise = _filtered_noise(window, rng) * sigma_hu
+        if previous is not None and correlation > 0:
+            noise = correlation * previous + np.sqrt(1 - correlation**2) * noise
+        previous = noise.astype(np.float32)
+        planes.append(previous)
+    return np.stack(planes)
+
+
+def to_pixels(image_hu: FloatArray) -> NDArray[np.int16]:
+    """Return HU as integers within a CT scanner's range."""
+    pixels: NDArray[np.int16] = np.clip(np.rint(image_hu), *_HU_RANGE).astype(np.int16)
+    return pixels
+
+
+def _paint_tissues(surfaces: Surfaces, lung_hu: FloatArray, vessel_share: FloatArray) -> FloatArray:
+    """Return one slice of the body without nodules [HU]. Each tissue covers the earlier ones."""
+    shares = Surfaces(*(np.clip(0.5 - distance, 0, 1) for distance in surfaces))
+    plane = _FAT_HU + (_LEAN_TISSUE_HU - _FAT_HU) * shares.lean_tissue
     # Bone is denser at its surface, within about 3 pixels.
-    shell = np.clip(1 - np.abs(fields["bone"] + 2.0) / 3.0, 0, 1)
-    plane += shares["bone"] * (BONE_HU - 160 + 450 * shell - plane)
-    plane = AIR_HU + shares["skin"] * (plane - AIR_HU)
-    plane += shares["lung"] * (lung_hu - plane)
-    plane += shares["airway"] * (AIR_HU - plane)
-    plane += vessel_share * np.maximum(VESSEL_HU - plane, 0)
+    cortex = np.clip(1 - np.abs(surfaces.bone + 2.0) / 3.0, 0, 1)
+    plane += shares.bone * (_MARROW_HU + _CORTEX_ABOVE_MARROW_HU * cortex - plane)
+    plane = AIR_HU + shares.skin * (plane - AIR_HU)
+    plane += shares.lung * (lung_hu - plane)
+    plane += shares.airway * (AIR_HU - plane)
+    plane += vessel_share * np.maximum(_VESSEL_HU - plane, 0)
     return plane.astype(np.float32)
 
 
-def add_bodies(plane: np.ndarray, index: int, bodies: list, corner):
-    """Insert the nodules into one slice that begins at the row and column `corner`."""
+def _paint_nodules(
+    plane: FloatArray, slice_index: int, bodies: Sequence[Body], corner: tuple[int, int]
+) -> None:
+    """Insert the nodules, in place, into a slice that begins at the row and column `corner`."""
     for body in bodies:
-        part = index - body.start_zyx[0]
-        if 0 <= part < len(body.share):
+        index = slice_index - body.start_zyx[0]
+        if 0 <= index < len(body.share):
             start = np.subtract(body.start_zyx[1:], corner)
-            share, hu = (paste(own[part], start, plane.shape) for own in (body.share, body.hu))
+            share = paste(body.share[index], start, plane.shape)
+            hu = paste(body.hu[index], start, plane.shape)
             plane += share * (hu - plane)
 
 
-def lung_texture(num_slices: int, rng, num_nodes: int = NUM_NODES) -> np.ndarray:
-    """Return smooth random structure of standard deviation 1: float32 (slices, nodes, nodes)."""
-    field = rng.standard_normal((num_slices, num_nodes, num_nodes), np.float32)
-    field = ndimage.gaussian_filter(field, (1.0, 0.6, 0.6), mode="wrap", truncate=3)
-    return field / field.std()
+def _filtered_noise(window: tuple[slice, slice], rng: np.random.Generator) -> FloatArray:
+    """Return one slice's noise with unit variance, transforming only what the window needs."""
+    rows, columns = window
+    num_frequencies = int(_NOISE_CUTOFF * AXIAL_PIXELS / 2) + 1
+    white_noise = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
+    spectrum = fft.fft(fft.rfft(white_noise)[:, :num_frequencies], axis=0)
+    spectrum *= _noise_filter()[:, :num_frequencies]
+    row_spectra = fft.ifft(spectrum, axis=0, overwrite_x=True)[rows]
+    noise: FloatArray = fft.irfft(row_spectra, AXIAL_PIXELS)[:, columns]
+    return noise
 
 
 @functools.cache
-def noise_filter() -> np.ndarray:
+def _noise_filter() -> FloatArray:
     """Return noise amplitude by spatial frequency, for unit variance: (rows, columns / 2 + 1)."""
-    rows = fft.fftfreq(AXIAL_PIXELS)[:, None] * 2
-    columns = fft.rfftfreq(AXIAL_PIXELS)[None, :] * 2
-    radius = np.hypot(rows, columns)
+    # In units of the Nyquist frequency.
+    vertical = fft.fftfreq(AXIAL_PIXELS)[:, None] * 2
+    horizontal = fft.rfftfreq(AXIAL_PIXELS)[None, :] * 2
+    frequency = np.hypot(vertical, horizontal)
     # Power ~ frequency, so amplitude ~ its root; the offset leaves some low-frequency noise.
-    amplitude = np.sqrt(radius + 0.02) * np.cos(np.pi / 2 * np.clip(radius / NOISE_END, 0, 1))
-    # Columns between the first and the last represent two frequencies.
-    twice = np.full(columns.shape[1], 2.0)
-    twice[[0, -1]] = 1.0
-    power = (amplitude**2 * twice).sum() / AXIAL_PIXELS**2
-    return (amplitude / np.sqrt(power)).astype(np.float32)
-
-
-def noise_slices(num_slices: int, window=np.s_[:, :], *, sigma_hu, carry: float, previous, rng):
-    """Return correlated noise in a window: float32 (slices, rows, columns) [HU].
-
-    `carry` is its correlation with the slice below (overlapping thick slices share photons);
-    `previous` is the slice below the first one, or None.
-    """
-    noise, used = [], int(NOISE_END * AXIAL_PIXELS / 2) + 1  # higher frequencies are filtered out
-    for _ in range(num_slices):
-        white = rng.standard_normal((AXIAL_PIXELS, AXIAL_PIXELS), np.float32)
-        spectrum = fft.fft(fft.rfft(white)[:, :used], axis=0) * noise_filter()[:, :used]
-        rows = fft.ifft(spectrum, axis=0, overwrite_x=True)[window[0]]
-        fresh = fft.irfft(rows, AXIAL_PIXELS)[:, window[1]] * sigma_hu
-        if previous is not None and carry > 0:
-            fresh = carry * previous + np.sqrt(1 - carry**2) * fresh
-        noise.append(previous := fresh.astype(np.float32))
-    return np.stack(noise)
-
-
-def to_pixels(image_hu: np.ndarray) -> np.ndarray:
-    """Return HU as integers within a CT scanner's range: int16."""
-    return np.clip(np.rint(image_hu), *HU_RANGE).astype(np.int16)
+    apodisation = np.cos(np.pi / 2 * np.clip(frequency / _NOISE_CUTOFF, 0, 1))
+    amplitude = np.sqrt(frequency + 0.02) * apodisation
+    # Each column but the first and the last stands for two frequencies.
+    multiplicity = np.full(amplitude.shape[1], 2.0)
+    multiplicity[[0, -1]] = 1.0
+    variance = (amplitude**2 * multiplicity).sum() / AXIAL_PIXELS**2
+    normalized: FloatArray = (amplitude / np.sqrt(variance)).astype(np.float32)
+    return normalized

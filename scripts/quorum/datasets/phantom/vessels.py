@@ -1,173 +1,228 @@
 """Branching vessels: trees that fill the lungs, drawn as tubes on the grid.
 
-Method: random points in the lung, in the order of their distance from the hilum, each join the tree
-where the distance plus a fraction of the path back to the hilum is smallest. Radii follow Murray's
-law from the number of twigs downstream.
+Random points in the lung, in the order of their distance from the hilum, each join the tree where
+the distance plus a fraction of the path back to the hilum is smallest. Radii follow Murray's law
+from the number of twigs downstream.
 
 Source: Murray 1926, PNAS 12(3), 207-214 (r^3 = sum of the branches' r^3).
 """
 
+from collections.abc import Iterator
+from typing import TypeAlias
+
 import numpy as np
 from scipy.spatial.distance import cdist
 
-from quorum.datasets.phantom.chest import Chest, Raster, lung_with_sites
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites
+from quorum.datasets.phantom.slab import Slab
 
 # ASSUME: twigs with a radius of 0.55 mm, one per 1.5 cm3 of lung, merge into trunks of up to 6 mm
 # at the hilum (arteries and veins that CT with 1 to 3 mm slices resolves)
-TWIG_RADIUS_MM, TRUNK_RADIUS_MM = 0.55, 6.0
-TWIG_VOLUME_MM3 = 1500.0
-PATH_WEIGHT = 0.45
-MARGIN_MM = 15.0  # trees extend this far beyond the slab, so that tubes cross its ends
+_TWIG_RADIUS_MM = 0.55
+_TRUNK_RADIUS_MM = 6.0
+_LUNG_PER_TWIG_MM3 = 1500.0
+_PATH_WEIGHT = 0.45
+# Trees extend this far beyond the slab, so that tubes cross its ends.
+_SLAB_MARGIN_MM = 15.0
+_WALL_CLEARANCE_MM = 3.0
+_NODULE_CLEARANCE_MM = 2.5
 # ASSUME: a vessel that meets a nodule has 0.35 of its radius, at least 1.2 and at most 4 mm
 # (feeding vessels seen on CT)
-FEEDER_SHARE, FEEDER_MM = 0.35, (1.2, 4.0)
-CLEARANCE_MM = 2.5
+_FEEDER_PER_NODULE_RADIUS = 0.35
+_FEEDER_RADIUS_RANGE_MM = (1.2, 4.0)
+# A thick slice is sampled in planes that are at most this far apart.
+_SUB_PLANE_MM = 1.25
+
+Tubes: TypeAlias = FloatArray
+"""Straight pieces of vessels [mm], (tubes, 8): start x y z, end x y z, radius at start and end."""
+_START = slice(0, 3)
+_END = slice(3, 6)
+_RADII = slice(6, 8)
+NO_TUBES: Tubes = np.zeros((0, 8))
 
 
-def grow_vessels(chest: Chest, raster: Raster, rng) -> np.ndarray:
-    """Return the tubes of both lungs, arteries and veins, in the slab of the raster.
-
-    They are float (tubes, 8): start x y z, end x y z, radius at start and end [mm].
-    """
-    tubes, width, depth = [], chest.half_width_mm, chest.half_depth_mm
-    low, high = raster.z_mm[0] - MARGIN_MM, raster.z_mm[-1] + MARGIN_MM
-    count = int(width * 2 * depth * (high - low) / TWIG_VOLUME_MM3)
-    for side in (-1, 1):
-        start = min(0, side * width), -depth, low
-        stop = max(0, side * width), depth, high
-        points = rng.uniform(start, stop, (count, 3))
-        points = points[lung_with_sites(chest, *points.T) < -3.0]
-        for half in (points[::2], points[1::2]):
-            jitter = rng.uniform(-8, 8, 3)
-            hilum = np.array([side * 0.20 * width, 5.0, (low + high) / 2]) + jitter
-            tubes.append(tree(hilum, half, rng))
-    tubes = np.concatenate(tubes)
-    for site in chest.sites:  # `feeders` sets contacts
-        gap = point_distance(tubes, site.center_mm) - tubes[:, 6:8].max(axis=1)
-        tubes = tubes[gap > site.radius_mm + CLEARANCE_MM]
-    return np.concatenate([tubes, feeders(tubes, chest, rng)])
-
-
-def tree(root: np.ndarray, points: np.ndarray, rng) -> np.ndarray:
-    """Return the tubes of one tree from its root to all points: float (tubes, 8)."""
-    if not len(points):
-        return np.zeros((0, 8))
-    order = np.argsort(np.linalg.norm(points - root, axis=1))
-    nodes = np.concatenate([root[None], points[order]])
-    distance = cdist(nodes, nodes)
-    parent, path_mm = np.zeros(len(nodes), int), np.zeros(len(nodes))
-    for index in range(1, len(nodes)):
-        cost = distance[index, :index] + PATH_WEIGHT * path_mm[:index]
-        parent[index] = int(cost.argmin())
-        path_mm[index] = path_mm[parent[index]] + distance[index, parent[index]]
-    cubes = np.zeros(len(nodes))
-    twigs = np.bincount(parent[1:], minlength=len(nodes)) == 0
-    cubes[twigs] = TWIG_RADIUS_MM**3
-    for index in range(len(nodes) - 1, 0, -1):
-        cubes[parent[index]] += cubes[index]
-    radius = np.minimum(np.cbrt(cubes), TRUNK_RADIUS_MM)
-    return bent_tubes(nodes[parent[1:]], nodes[1:], radius[1:], rng)
-
-
-def bent_tubes(start, end, radius, rng) -> np.ndarray:
-    """Return two tubes for each straight segment, with a slight bend between them."""
-    length = np.linalg.norm(end - start, axis=1, keepdims=True)
-    middle = (start + end) / 2 + rng.normal(0, 0.08, start.shape) * length
-    radius = radius[:, None]
-    first = np.hstack([start, middle, radius * 1.05, radius])
-    return np.concatenate([first, np.hstack([middle, end, radius, radius * 0.95])])
-
-
-def point_distance(tubes: np.ndarray, point: np.ndarray) -> np.ndarray:
-    """Return the distance of a point from each tube's axis [mm]."""
-    axis = tubes[:, 3:6] - tubes[:, :3]
-    along = ((point - tubes[:, :3]) * axis).sum(axis=1)
-    along = np.clip(along / np.maximum((axis**2).sum(axis=1), 1e-9), 0, 1)
-    return np.linalg.norm(point - tubes[:, :3] - along[:, None] * axis, axis=1)
-
-
-def feeders(tubes: np.ndarray, chest: Chest, rng) -> np.ndarray:
-    """Return the vessels that touch nodules: one towards the tree, one on the far side."""
-    found = [np.zeros((0, 8))]
+def grow_vessels(chest: Chest, slab: Slab, rng: np.random.Generator) -> Tubes:
+    """Return the arteries and veins of both lungs in a slab. Only feeders touch a nodule."""
+    tubes = np.concatenate([_lung_vessels(chest, slab, side, rng) for side in (-1, 1)])
     for site in chest.sites:
-        if site.attachment != "vessel":
-            continue
-        radius = float(np.clip(FEEDER_SHARE * site.radius_mm, *FEEDER_MM))
-        inward = rng.normal(size=3)
-        if len(tubes):
-            nearest = tubes[point_distance(tubes, site.center_mm).argmin(), :3]
-            inward = nearest - site.center_mm
-        # Flattened, so that the vessel isn't hidden above or below the nodule.
-        inward = inward / np.linalg.norm(inward) * (1, 1, 0.5)
-        turn = rng.normal(size=3)
-        reach_mm = site.radius_mm + rng.uniform(18, 30)
-        ends = [inward, -inward + 0.5 * turn / np.linalg.norm(turn)]
-        for direction, taper in zip(ends, (1.0, 0.75), strict=True):
-            end = site.center_mm + direction / np.linalg.norm(direction) * reach_mm
-            sides = np.full(1, radius * taper)
-            found.append(bent_tubes(site.center_mm[None], end[None], sides, rng))
-    return np.concatenate(found)
+        gaps_mm = _distance_to_axes(tubes, site.center_mm) - tubes[:, _RADII].max(axis=1)
+        tubes = tubes[gaps_mm > site.radius_mm + _NODULE_CLEARANCE_MM]
+    return np.concatenate([tubes, feeding_vessels(tubes, chest, rng)])
 
 
-def draw_tubes(tubes: np.ndarray, raster: Raster) -> np.ndarray:
+def feeding_vessels(tubes: Tubes, chest: Chest, rng: np.random.Generator) -> Tubes:
+    """Return two vessels for each nodule that touches one: towards the trees, and opposite."""
+    feeders = [_feeders_of(site, tubes, rng) for site in chest.sites if site.attachment == "vessel"]
+    return np.concatenate([NO_TUBES, *feeders])
+
+
+def draw_tubes(tubes: Tubes, slab: Slab) -> FloatArray:
     """Return the share of each voxel, as thick as its slice, that tubes fill: float32 (z, y, x)."""
-    rows, columns = raster.pixels
-    share = np.zeros((len(raster.z_mm), len(rows), len(columns)), np.float32)
-    count = max(1, int(np.ceil(raster.thickness_mm / 1.25)))
-    offsets = ((np.arange(count) + 0.5) / count - 0.5) * raster.thickness_mm
-    planes = (raster.z_mm[:, None] + offsets).astype(np.float32)  # (slices, sub-planes)
-    places = planes, *(mm.astype(np.float32) for mm in (raster.y_of(rows), raster.x_of(columns)))
-    tubes_mm = tubes.astype(np.float32)
-    for index, box in seen_boxes(tubes, raster):
-        seen = [place[part] for place, part in zip(places, box, strict=True)]
-        part = tube_share(tubes_mm[index], *seen, np.float32(raster.pixel_mm))
-        np.maximum(share[box], part, out=share[box])
+    num_planes = max(1, int(np.ceil(slab.thickness_mm / _SUB_PLANE_MM)))
+    plane_offsets_mm = ((np.arange(num_planes) + 0.5) / num_planes - 0.5) * slab.thickness_mm
+    z_mm = (slab.z_mm[:, None] + plane_offsets_mm).astype(np.float32)
+    y_mm = slab.y_of(slab.rows).astype(np.float32)
+    x_mm = slab.x_of(slab.columns).astype(np.float32)
+    pixel_mm = np.float32(slab.pixel_mm)
+
+    share = np.zeros((len(z_mm), len(y_mm), len(x_mm)), np.float32)
+    for tube, box in _visible_tubes(tubes, slab):
+        slices, rows, columns = box
+        tube_share = _tube_share(tube, z_mm[slices], y_mm[rows], x_mm[columns], pixel_mm)
+        np.maximum(share[box], tube_share, out=share[box])
     return share
 
 
-def seen_boxes(tubes: np.ndarray, raster: Raster):
-    """Yield the index of each tube visible in the slices, and its slices, rows and columns."""
-    margin = tubes[:, 6:8].max(axis=1, keepdims=True) + raster.pixel_mm
-    low = np.minimum(tubes[:, :3], tubes[:, 3:6]) - margin
-    high = np.maximum(tubes[:, :3], tubes[:, 3:6]) + margin
-    half = raster.thickness_mm / 2
-    first = np.searchsorted(raster.z_mm, low[:, 2] - half)
-    stop = np.searchsorted(raster.z_mm, high[:, 2] + half)
-    seen = raster.pixels
-    rows = pixel_ranges(raster.row_of(low[:, 1]), raster.row_of(high[:, 1]), seen[0])
-    columns = pixel_ranges(raster.column_of(low[:, 0]), raster.column_of(high[:, 0]), seen[1])
-    starts = np.column_stack([first, rows[0], columns[0]])
-    stops = np.column_stack([stop, rows[1], columns[1]])
+def _lung_vessels(chest: Chest, slab: Slab, side: int, rng: np.random.Generator) -> Tubes:
+    """Return two trees in the right lung (side -1) or in the left one (1)."""
+    width = chest.half_width_mm
+    depth = chest.half_depth_mm
+    bottom = slab.z_mm[0] - _SLAB_MARGIN_MM
+    top = slab.z_mm[-1] + _SLAB_MARGIN_MM
+    num_points = int(width * 2 * depth * (top - bottom) / _LUNG_PER_TWIG_MM3)
+    low_corner = (min(0, side * width), -depth, bottom)
+    high_corner = (max(0, side * width), depth, top)
+    points = rng.uniform(low_corner, high_corner, (num_points, 3))
+    points = points[lung_with_sites(chest, *points.T) < -_WALL_CLEARANCE_MM]
+
+    hilum = np.array([side * 0.20 * width, 5.0, (bottom + top) / 2])
+    arteries = _grow_tree(hilum + rng.uniform(-8, 8, 3), points[::2], rng)
+    veins = _grow_tree(hilum + rng.uniform(-8, 8, 3), points[1::2], rng)
+    return np.concatenate([arteries, veins])
+
+
+def _grow_tree(root: FloatArray, points: FloatArray, rng: np.random.Generator) -> Tubes:
+    if not len(points):
+        return NO_TUBES
+    nearest_first = np.argsort(np.linalg.norm(points - root, axis=1))
+    nodes = np.concatenate([root[None], points[nearest_first]])
+    parents = _choose_parents(nodes)
+    radii_mm = _murray_radii(parents)
+    return _bent_tubes(nodes[parents[1:]], nodes[1:], radii_mm[1:], rng)
+
+
+def _choose_parents(nodes: FloatArray) -> IntArray:
+    """Return the earlier node that each node is attached to; node 0 is the root."""
+    distances_mm = cdist(nodes, nodes)
+    parents = np.zeros(len(nodes), int)
+    path_to_root_mm = np.zeros(len(nodes))
+    for node in range(1, len(nodes)):
+        costs = distances_mm[node, :node] + _PATH_WEIGHT * path_to_root_mm[:node]
+        parent = int(costs.argmin())
+        parents[node] = parent
+        path_to_root_mm[node] = path_to_root_mm[parent] + distances_mm[node, parent]
+    return parents
+
+
+def _murray_radii(parents: IntArray) -> FloatArray:
+    is_twig = np.bincount(parents[1:], minlength=len(parents)) == 0
+    cubed_radii = np.where(is_twig, _TWIG_RADIUS_MM**3, 0.0)
+    for node in reversed(range(1, len(parents))):
+        cubed_radii[parents[node]] += cubed_radii[node]
+    radii_mm: FloatArray = np.minimum(np.cbrt(cubed_radii), _TRUNK_RADIUS_MM)
+    return radii_mm
+
+
+def _bent_tubes(
+    starts: FloatArray, ends: FloatArray, radii_mm: FloatArray, rng: np.random.Generator
+) -> Tubes:
+    """Return two tapering tubes for each straight segment, with a slight bend between them."""
+    lengths = np.linalg.norm(ends - starts, axis=1, keepdims=True)
+    bends = (starts + ends) / 2 + rng.normal(0, 0.08, starts.shape) * lengths
+    first_halves = np.column_stack([starts, bends, radii_mm * 1.05, radii_mm])
+    second_halves = np.column_stack([bends, ends, radii_mm, radii_mm * 0.95])
+    return np.concatenate([first_halves, second_halves])
+
+
+def _feeders_of(site: Site, tubes: Tubes, rng: np.random.Generator) -> Tubes:
+    radius_mm = float(np.clip(_FEEDER_PER_NODULE_RADIUS * site.radius_mm, *_FEEDER_RADIUS_RANGE_MM))
+    inward = rng.normal(size=3)
+    if len(tubes):
+        nearest_tube = tubes[_distance_to_axes(tubes, site.center_mm).argmin()]
+        inward = nearest_tube[_START] - site.center_mm
+    # Flattened, so that the vessel isn't hidden above or below the nodule.
+    inward = inward / np.linalg.norm(inward) * (1, 1, 0.5)
+    deflection = rng.normal(size=3)
+    outward = -inward + 0.5 * deflection / np.linalg.norm(deflection)
+    length_mm = site.radius_mm + rng.uniform(18, 30)
+
+    feeders = []
+    for direction, taper in ((inward, 1.0), (outward, 0.75)):
+        end = site.center_mm + direction / np.linalg.norm(direction) * length_mm
+        radii_mm = np.array([radius_mm * taper])
+        feeders.append(_bent_tubes(site.center_mm[None], end[None], radii_mm, rng))
+    return np.concatenate(feeders)
+
+
+def _distance_to_axes(tubes: Tubes, point: FloatArray) -> FloatArray:
+    """Return the distance [mm] of a point from each tube's axis, (tubes,)."""
+    axes = tubes[:, _END] - tubes[:, _START]
+    offsets = point - tubes[:, _START]
+    squared_lengths = np.maximum((axes**2).sum(axis=1), 1e-9)
+    along = np.clip((offsets * axes).sum(axis=1) / squared_lengths, 0, 1)
+    distances: FloatArray = np.linalg.norm(offsets - along[:, None] * axes, axis=1)
+    return distances
+
+
+def _visible_tubes(tubes: Tubes, slab: Slab) -> Iterator[tuple[FloatArray, tuple[slice, ...]]]:
+    """Yield each tube that the slab shows, as float32, with its slices, rows and columns."""
+    margins = tubes[:, _RADII].max(axis=1, keepdims=True) + slab.pixel_mm
+    low_x, low_y, low_z = (np.minimum(tubes[:, _START], tubes[:, _END]) - margins).T
+    high_x, high_y, high_z = (np.maximum(tubes[:, _START], tubes[:, _END]) + margins).T
+    first_slices = np.searchsorted(slab.z_mm, low_z - slab.thickness_mm / 2)
+    stop_slices = np.searchsorted(slab.z_mm, high_z + slab.thickness_mm / 2)
+    first_rows, stop_rows = _window_ranges(slab.row_of([low_y, high_y]), slab.rows)
+    first_columns, stop_columns = _window_ranges(slab.column_of([low_x, high_x]), slab.columns)
+    starts = np.column_stack([first_slices, first_rows, first_columns])
+    stops = np.column_stack([stop_slices, stop_rows, stop_columns])
     for index in np.flatnonzero((starts < stops).all(axis=1)):
-        yield index, tuple(map(slice, starts[index].tolist(), stops[index].tolist()))
+        box = tuple(map(slice, starts[index].tolist(), stops[index].tolist()))
+        yield tubes[index].astype(np.float32), box
 
 
-def pixel_ranges(one_end, other_end, pixels) -> tuple:
-    """Return the first of some rows or columns in each range, and one past the last."""
-    low, high = np.minimum(one_end, other_end), np.maximum(one_end, other_end)
-    ends = np.floor(low), np.ceil(high) + 1
-    return tuple(np.clip(end - pixels[0], 0, len(pixels)).astype(int) for end in ends)
+def _window_ranges(ends_px: FloatArray, rendered: IntArray) -> tuple[IntArray, IntArray]:
+    """Return start and stop among the rendered rows or columns, given both ends: (2, tubes)."""
+    starts = np.floor(ends_px.min(axis=0)) - rendered[0]
+    stops = np.ceil(ends_px.max(axis=0)) + 1 - rendered[0]
+    return starts.clip(0, len(rendered)).astype(int), stops.clip(0, len(rendered)).astype(int)
 
 
-def tube_share(tube, planes, rows, columns, pixel_mm) -> np.ndarray:
-    """Return the share of voxels that a tube fills; their z is (slices, sub-planes) [mm]."""
-    x = columns[None, :] - tube[0]
-    y = rows[:, None] - tube[1]
-    z = planes[:, :, None, None] - tube[2]
-    axis = tube[3:6] - tube[:3]
-    length2 = max(float((axis**2).sum()), 1e-6)
+def _tube_share(
+    tube: FloatArray, z_mm: FloatArray, y_mm: FloatArray, x_mm: FloatArray, pixel_mm: np.float32
+) -> FloatArray:
+    """Return the share of each voxel that one tube fills. `z_mm` is (slices, sub-planes).
+
+    This is the scanner's inner loop, so it works in place.
+    """
+    start_radius, end_radius = tube[_RADII]
+    axis = tube[_END] - tube[_START]
+    x = x_mm[None, :] - tube[0]
+    y = y_mm[:, None] - tube[1]
+    z = z_mm[:, :, None, None] - tube[2]
+
+    # The nearest point of the axis, from 0 at its start to 1 at its end.
     along = x * axis[0] + y * axis[1] + z * axis[2]
-    along /= length2
-    np.minimum(np.maximum(along, 0, out=along), 1, out=along)
-    distance2 = (x - along * axis[0]) ** 2
-    distance2 += (y - along * axis[1]) ** 2
-    distance2 += (z - along * axis[2]) ** 2
-    along *= tube[7] - tube[6]
-    along += tube[6]  # the radius there
-    along -= np.sqrt(distance2, out=distance2)
-    along /= pixel_mm
-    along += 0.5
-    np.minimum(np.maximum(along, 0, out=along), 1, out=along)
+    along /= max(float((axis**2).sum()), 1e-6)
+    _clip_to_unit(along)
+    squared_distance = (x - along * axis[0]) ** 2
+    squared_distance += (y - along * axis[1]) ** 2
+    squared_distance += (z - along * axis[2]) ** 2
+
+    # The radius there, minus the distance, is the depth inside the tube. Its edge is a pixel wide.
+    share: FloatArray = along
+    share *= end_radius - start_radius
+    share += start_radius
+    share -= np.sqrt(squared_distance, out=squared_distance)
+    share /= pixel_mm
+    share += 0.5
+    _clip_to_unit(share)
     # A tube that is thinner than a pixel fills no more than its cross-section.
-    along *= np.minimum(2 * tube[6] / pixel_mm, 1) ** 2
-    return along[:, 0] if along.shape[1] == 1 else along.mean(axis=1)
+    share *= np.minimum(2 * start_radius / pixel_mm, 1) ** 2
+    return share[:, 0] if share.shape[1] == 1 else share.mean(axis=1)
+
+
+def _clip_to_unit(values: FloatArray) -> None:
+    # Faster than np.clip on small arrays.
+    np.maximum(values, 0, out=values)
+    np.minimum(values, 1, out=values)

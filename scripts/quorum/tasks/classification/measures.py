@@ -1,6 +1,6 @@
 """Measures of each class against all others, with intervals by bootstrap over patients.
 
-*Scores* are rows of the table `classifier_scores`. *Weights* are from `bootstrap.weights_of`: each
+*Scores* are rows of the table `classifier_scores`. *Weights* are from `Bootstrap.weights`: each
 row says how often each sample counts, in the data and then in each resample.
 """
 
@@ -11,7 +11,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import bootstrap_mean, each_once, ends_of, pairs_won, weights_of
+from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.tables import Row
 
 NUM_BINS = 5
@@ -53,14 +53,15 @@ def summarize(
     scores: pd.DataFrame, *, resamples: int, seed: int, is_exclusive: bool = False
 ) -> pd.DataFrame:
     """Return the table `classifier_summary`: all runs with 95 % intervals, then each run."""
+    bootstrap = Bootstrap(resamples, seed)
     rows = []
     if is_exclusive:
-        rows.append(_overall_accuracy(scores, resamples, seed))
+        rows.append(_overall_accuracy(scores, bootstrap))
     for name, class_scores in scores.groupby("class", sort=False):
-        for row in _class_rows(class_scores, resamples, seed):
+        for row in _class_rows(class_scores, bootstrap):
             rows.append({"class": name, **row})
         for (fold, run_seed), run_scores in class_scores.groupby(["fold", "seed"]):
-            for row in _class_rows(run_scores, resamples=0, seed=seed):
+            for row in _class_rows(run_scores, Bootstrap(resamples=0)):
                 rows.append({"class": name, "fold": fold, "seed": run_seed, **row})
     return pd.DataFrame(rows, columns=_SUMMARY_COLUMNS)
 
@@ -107,7 +108,7 @@ def measure_class(
     error = np.full(len(weights), np.nan)
     error[0] = calibration_error(is_true, probability)
     return {
-        "auroc": pairs_won(probability, is_true, weights),
+        "auroc": weighted_auc(probability, is_true, weights),
         "average_precision": average_precision(is_true, probability, weights),
         "accuracy": weights @ (is_called == is_true) / total,
         "brier": weights @ (probability - is_true) ** 2 / total,
@@ -158,22 +159,22 @@ def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
     return [subject for subject in _SUBJECTS if subject.probability in scores]
 
 
-def _overall_accuracy(scores: pd.DataFrame, resamples: int, seed: int) -> Row:
+def _overall_accuracy(scores: pd.DataFrame, bootstrap: Bootstrap) -> Row:
     called = scores[scores["is_called"]]
     num_samples = called["sample_id"].nunique()
     return {
         "class": "all",
         "subject": "classifier",
         "measure": "accuracy",
-        **bootstrap_mean(called["is_true"], called["patient_id"], resamples=resamples, seed=seed),
+        **bootstrap.mean(called["is_true"], called["patient_id"]).as_row(),
         "num_samples": num_samples,
         "num_true": num_samples,
     }
 
 
-def _class_rows(scores: pd.DataFrame, resamples: int, seed: int) -> list[Row]:
+def _class_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return one row per subject and measure of one class, averaged over its runs."""
-    runs = [_measure_subjects(run, resamples, seed) for run in each_once(scores)]
+    runs = [_measure_subjects(run, bootstrap) for run in split_repeats(scores)]
     counts = {
         "num_samples": scores["sample_id"].nunique(),
         "num_true": scores.loc[scores["is_true"], "sample_id"].nunique(),
@@ -183,13 +184,14 @@ def _class_rows(scores: pd.DataFrame, resamples: int, seed: int) -> list[Row]:
     for subject in runs[0]:
         for measure in MEASURES:
             values = np.mean([run[subject][measure] for run in runs], axis=0)
-            rows.append({"subject": subject, "measure": measure, **counts, **ends_of(values)})
+            estimate = Estimate.from_resamples(values)
+            rows.append({"subject": subject, "measure": measure, **counts, **estimate.as_row()})
     return rows
 
 
-def _measure_subjects(scores: pd.DataFrame, resamples: int, seed: int) -> dict[str, _Measures]:
+def _measure_subjects(scores: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, _Measures]:
     """Return the classifier's measures and, with a diameter, the baseline's and the difference."""
-    weights = weights_of(scores["patient_id"], resamples=resamples, seed=seed)
+    weights = bootstrap.weights(scores["patient_id"])
     measures = {
         subject.name: measure_class(
             scores["is_true"].to_numpy(),

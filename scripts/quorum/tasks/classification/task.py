@@ -13,7 +13,7 @@ from torch import Tensor
 from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
 
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import pairs_won
+from quorum.core.bootstrap import weighted_auc
 from quorum.core.tables import column_names
 from quorum.samples.shards import SampleSet
 from quorum.tasks.classification import Cost, Label, measures
@@ -127,7 +127,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     def predict_logits(self, predict: Predict, store: Store) -> Tensor:
         """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
         batches = center_crops(store, self.settings)
-        return torch.cat([pool_logits(predict(inputs)).cpu() for _, inputs, _, _ in batches])
+        return torch.cat([pool_logits(predict(batch.inputs)).cpu() for batch in batches])
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the loss, and the mean AUROC over the outputs."""
@@ -135,7 +135,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         target = store.columns["target"]
         unit_weights = np.ones((1, len(target)), int)
         areas = [
-            pairs_won(class_logits, labels > 0, unit_weights)[0]
+            weighted_auc(class_logits, labels > 0, unit_weights)[0]
             for class_logits, labels in zip(logits.T.numpy(), target.T.numpy(), strict=True)
         ]
         loss = self.weighted_cost(logits, target, self.class_weights(store))

@@ -16,7 +16,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 from quorum.cohort.split import among_first, patient_order
 from quorum.core.arrays import Array, FloatArray, IntArray
-from quorum.core.bootstrap import chance_of, each_once, ends_of, weights_of
+from quorum.core.bootstrap import Bootstrap, Difference, Estimate, split_repeats
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, column_names
@@ -114,7 +114,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
 
     @abstractmethod
     def measure(self, scores: pd.DataFrame, weights: IntArray) -> FloatArray:
-        """Return how good one probe is, for each row of `bootstrap.weights_of`."""
+        """Return how good one probe is, for each row of `Bootstrap.weights`."""
 
     def can_fit(self, labels: Array) -> bool:
         """Return whether a probe can learn from these labels."""
@@ -236,7 +236,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         """Return each probe's measure over all runs, and the gain over the untrained network."""
         rows = []
         for _, probe_scores in scores.groupby(["experiment", "data_kind", "probe"], sort=False):
-            rows += self._summarize_probe(probe_scores, resamples, seed)
+            rows += self._summarize_probe(probe_scores, Bootstrap(resamples, seed))
         summary = pd.DataFrame(rows, columns=column_names("probe_summary"))
         # With few patients, several probes see all of them.
         return {"probe_summary": summary.drop_duplicates(["experiment", "features", "num_labels"])}
@@ -296,12 +296,13 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         weights = model.weights / spread
         return LinearModel(weights, model.biases - weights @ mean)
 
-    def _summarize_probe(self, scores: pd.DataFrame, resamples: int, seed: int) -> list[Row]:
+    def _summarize_probe(self, scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
         values = {
-            str(kind): self._resample_runs(kind_scores, resamples, seed)
+            str(kind): self._resample_runs(kind_scores, bootstrap)
             for kind, kind_scores in scores.groupby("features", sort=False)
         }
-        values[GAIN] = values[LEARNED] - values[UNTRAINED]
+        estimates = {kind: Estimate.from_resamples(resampled) for kind, resampled in values.items()}
+        estimates[GAIN] = Difference.from_resamples(values[LEARNED] - values[UNTRAINED])
         shared_columns = {
             "experiment": scores["experiment"].iloc[0],
             "data_kind": scores["data_kind"].iloc[0],
@@ -311,27 +312,25 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
             # With all labels, folds differ by a few.
             "num_labels": scores["num_labels"].min(),
         }
-        rows: list[Row] = []
-        for kind, resampled in values.items():
-            p_value = chance_of(resampled) if kind == GAIN else np.nan
-            rows.append(
-                {**shared_columns, "features": kind, **ends_of(resampled), "p_value": p_value}
-            )
-        return rows
+        return [
+            {**shared_columns, "features": kind, **estimate.as_row()}
+            for kind, estimate in estimates.items()
+        ]
 
-    def _resample_runs(self, scores: pd.DataFrame, resamples: int, seed: int) -> FloatArray:
+    def _resample_runs(self, scores: pd.DataFrame, bootstrap: Bootstrap) -> FloatArray:
         """Return the mean measure over seeds and draws of labels, and then that of each resample.
 
         Seeds and draws are resampled, as the patients are.
         Source: Owen 2007, The pigeonhole bootstrap (10.1214/07-AOAS122).
         """
         by_run = []
-        for seed_scores in each_once(scores):
+        for seed_scores in split_repeats(scores):
             for _, run_scores in seed_scores.groupby("draw"):
-                weights = weights_of(run_scores["patient_id"], resamples=resamples, seed=seed)
+                weights = bootstrap.weights(run_scores["patient_id"])
                 by_run.append(self.measure(run_scores, weights))
         values = np.array(by_run)
-        drawn_runs = np.random.default_rng([seed, 1]).integers(len(values), size=values.shape)
+        generator = np.random.default_rng([bootstrap.seed, 1])
+        drawn_runs = generator.integers(len(values), size=values.shape)
         drawn_runs[:, 0] = range(len(values))
         means: FloatArray = np.take_along_axis(values, drawn_runs, axis=0).mean(0)
         return means

@@ -4,7 +4,7 @@ Suspicion is the readers' median rating of malignancy, and nodules at 3 are left
 literature. Size alone predicts it so well that an AUROC says little; pairs of similar volume are
 more informative.
 
-*Scores* are rows of the table `rating_scores`. *Weights* are from `bootstrap.weights_of`: each row
+*Scores* are rows of the table `rating_scores`. *Weights* are from `Bootstrap.weights`: each row
 says how often each nodule counts, in the data and then in each resample.
 """
 
@@ -15,7 +15,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import each_once, ends_of, pairs_won, weights_of
+from quorum.core.bootstrap import Bootstrap, Estimate, split_repeats, weighted_auc
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.datasets.lidc.ratings import MIDDLE
@@ -26,7 +26,6 @@ SUSPICION = "malignancy"
 
 # ASSUME: volumes are similar if the larger one is at most a quarter larger (choice).
 _MAX_VOLUME_RATIO = 1.25
-_DIAGNOSIS_RESAMPLES = 2000
 # What predicts the readers' suspicion, each with its column. The model comes first.
 _PREDICTORS = {
     "model": "found",
@@ -42,7 +41,7 @@ _READER_PREDICTORS = {
 }
 
 
-class _Estimate(NamedTuple):
+class _Measure(NamedTuple):
     """One measure of one run."""
 
     measure: str
@@ -69,11 +68,12 @@ def summarize(
             "nodules of at least task.min_readers readers",
             "lower task.min_readers, or select other nodules",
         )
+    bootstrap = Bootstrap(resamples, seed)
     rows = []
     for (mask_source, rating), group in scores.groupby(["outline", "rating"], sort=False):
-        runs = [_measure_run(run, rating == SUSPICION, resamples, seed) for run in each_once(group)]
-        for estimates in zip(*runs, strict=True):
-            rows.append({"outline": mask_source, "rating": rating, **_average_runs(estimates)})
+        runs = [_measure_run(run, rating == SUSPICION, bootstrap) for run in split_repeats(group)]
+        for results in zip(*runs, strict=True):
+            rows.append({"outline": mask_source, "rating": rating, **_average_runs(results)})
     return {
         "rating_summary": pd.DataFrame(rows).assign(**run_columns),
         "rating_calibration": calibration_bins(scores).assign(**run_columns),
@@ -111,13 +111,14 @@ def by_diagnosis(scores: pd.DataFrame, diagnoses: pd.DataFrame) -> list[Row]:
         by_nodule = group.groupby(["patient_id", "sample_id"])[list(columns.values())].mean()
         by_patient = by_nodule.groupby("patient_id").max()
         is_malignant = known[by_patient.index].str.startswith("malignant").to_numpy(bool)
-        weights = weights_of(by_patient.index, resamples=_DIAGNOSIS_RESAMPLES, seed=0)
+        weights = Bootstrap().weights(by_patient.index)
         for subject, column in columns.items():
+            areas = weighted_auc(by_patient[column], is_malignant, weights)
             row: Row = {
                 "experiment": experiment,
                 "outline": mask_source,
                 "subject": subject,
-                **ends_of(pairs_won(by_patient[column], is_malignant, weights)),
+                **Estimate.from_resamples(areas).as_row(),
                 "num_patients": len(by_patient),
                 "num_malignant": int(is_malignant.sum()),
             }
@@ -150,7 +151,7 @@ def auroc_like_volume(nodules: pd.DataFrame, weights: IntArray) -> FloatArray:
     decided = nodules[is_decided]
     is_suspicious = (decided["median"] > MIDDLE).to_numpy()
     is_pair = similar_volume_pairs(decided["volume_mm3"].to_numpy(), is_suspicious)
-    return pairs_won(decided["found"], is_suspicious, weights[:, is_decided], is_pair)
+    return weighted_auc(decided["found"], is_suspicious, weights[:, is_decided], is_pair)
 
 
 def similar_volume_pairs(volume_mm3: FloatArray, is_suspicious: BoolArray) -> BoolArray:
@@ -160,61 +161,62 @@ def similar_volume_pairs(volume_mm3: FloatArray, is_suspicious: BoolArray) -> Bo
 
 
 def _measure_run(
-    scores: pd.DataFrame, is_suspicion: bool, resamples: int, seed: int
-) -> list[_Estimate]:
-    weights = weights_of(scores["patient_id"], resamples=resamples, seed=seed)
-    estimates = _agreement_with_readers(scores, weights)
+    scores: pd.DataFrame, is_suspicion: bool, bootstrap: Bootstrap
+) -> list[_Measure]:
+    weights = bootstrap.weights(scores["patient_id"])
+    results = _agreement_with_readers(scores, weights)
     if is_suspicion:
-        estimates += _aurocs_for_median(scores, resamples, seed)
-        estimates += _aurocs_for_other_readers(scores, weights)
-    return estimates
+        results += _aurocs_for_median(scores, bootstrap)
+        results += _aurocs_for_other_readers(scores, weights)
+    return results
 
 
-def _average_runs(estimates: tuple[_Estimate, ...]) -> Row:
+def _average_runs(results: tuple[_Measure, ...]) -> Row:
     """Return the row of one measure. Runs are averaged, not combined into an ensemble."""
-    first = estimates[0]
+    first = results[0]
+    values = np.mean([result.values for result in results], axis=0)
     return {
         "measure": first.measure,
         "subject": first.subject,
-        **ends_of(np.mean([estimate.values for estimate in estimates], axis=0)),
+        **Estimate.from_resamples(values).as_row(),
         "num_nodules": len(first.scores),
         "num_patients": first.scores["patient_id"].nunique(),
     }
 
 
-def _agreement_with_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Estimate]:
+def _agreement_with_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Measure]:
     """Compare the predicted rating with the readers' mean, and the predicted spread with theirs."""
     reader_values = [np.array(values, float) for values in scores["reader_values"]]
     means = np.array([values.mean() for values in reader_values])
     spreads = np.array([values.std() for values in reader_values])
+    errors = np.abs(scores["found"] - means)
     measures = {
         "correlation": correlation(scores["found"], means, weights),
         "spread_correlation": correlation(scores["spread"], spreads, weights),
-        "absolute_error": weights @ np.abs(scores["found"] - means) / weights.sum(1),
+        "absolute_error": weights @ errors / weights.sum(1),
     }
-    return [_Estimate(name, "model", values, scores) for name, values in measures.items()]
+    return [_Measure(name, "model", values, scores) for name, values in measures.items()]
 
 
-def _aurocs_for_median(scores: pd.DataFrame, resamples: int, seed: int) -> list[_Estimate]:
+def _aurocs_for_median(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[_Measure]:
     """Return how well the model, and size alone, predict the readers' median suspicion."""
     median = scores["reader_values"].map(np.median)
     decided = scores[median != MIDDLE]
     is_suspicious = (median[median != MIDDLE] > MIDDLE).to_numpy()
-    weights = weights_of(decided["patient_id"], resamples=resamples, seed=seed)
+    weights = bootstrap.weights(decided["patient_id"])
     similar_pairs = similar_volume_pairs(decided["volume_mm3"].to_numpy(), is_suspicious)
-    all_pairs = np.ones_like(similar_pairs)
 
-    estimates = []
-    for measure, is_pair in (("auroc_like_volume", similar_pairs), ("auroc", all_pairs)):
+    results = []
+    for measure, is_pair in (("auroc_like_volume", similar_pairs), ("auroc", None)):
         areas = {
-            subject: pairs_won(decided[column], is_suspicious, weights, is_pair)
+            subject: weighted_auc(decided[column], is_suspicious, weights, is_pair)
             for subject, column in _PREDICTORS.items()
         }
-        estimates += _with_differences(measure, areas, decided)
-    return estimates
+        results += _with_differences(measure, areas, decided)
+    return results
 
 
-def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Estimate]:
+def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Measure]:
     """Return how well the model, a reader, and the size that this reader drew predict the others.
 
     Each reader is left out in turn, and all of them share one draw of patients. If each had its
@@ -233,7 +235,7 @@ def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_
         is_decided = others != MIDDLE
         is_suspicious = others[is_decided] > MIDDLE
         for subject, values in predictions.items():
-            area = pairs_won(values[is_decided, reader], is_suspicious, weights[:, is_decided])
+            area = weighted_auc(values[is_decided, reader], is_suspicious, weights[:, is_decided])
             areas[subject].append(area)
     mean_areas = {subject: np.mean(by_reader, axis=0) for subject, by_reader in areas.items()}
     return _with_differences("auroc_others", mean_areas, scores)
@@ -241,7 +243,7 @@ def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_
 
 def _with_differences(
     measure: str, areas: dict[str, FloatArray], scores: pd.DataFrame
-) -> list[_Estimate]:
+) -> list[_Measure]:
     """Return each subject's estimate, and then the model's gain over each of the others."""
     differences = {
         f"model - {subject}": areas["model"] - values
@@ -249,7 +251,7 @@ def _with_differences(
         if subject != "model"
     }
     subjects = areas | differences
-    return [_Estimate(measure, subject, values, scores) for subject, values in subjects.items()]
+    return [_Measure(measure, subject, values, scores) for subject, values in subjects.items()]
 
 
 def _share_over_middle(ratings: list[int]) -> float:

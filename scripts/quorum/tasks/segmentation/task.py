@@ -128,8 +128,7 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
         texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
         ground_glass = (texture < _GROUND_GLASS_BELOW).nonzero()[:, 0].tolist()
         if ground_glass:
-            turn = key.number * key.world_size + key.rank
-            sample = ground_glass[turn % len(ground_glass)]
+            sample = ground_glass[key.global_number % len(ground_glass)]
             draw.sample[0] = sample
             draw.reader[0] = NTH_READER[int(store.columns["reader_bits"][sample]), 0]
         return draw

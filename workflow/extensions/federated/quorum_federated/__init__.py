@@ -1,1 +1,1 @@
-"""The extension federated; see its README."""
+"""Federated and differentially private training, and membership inference."""

@@ -28,4 +28,4 @@ class AdversarialConfig(NoduleGeneratorConfig):
         """Return the task that trains and scores a run's network."""
         from quorum_generation.tasks.adversarial.task import AdversarialTask
 
-        return AdversarialTask(run, self)
+        return AdversarialTask(run, self.pixel_weight)

@@ -1,57 +1,96 @@
-"""Make nodules from a description with a generative adversarial network (GAN).
+"""Generate nodules from a description with a generative adversarial network (GAN).
 
-The painter works in one step; a critic learns to tell its nodules from real ones, and knows their
-descriptions.
+The generator works in one step. A critic, which knows the descriptions, learns to tell its nodules
+from real ones.
 """
 
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
+
 import torch
+from torch import Tensor, nn
 from torch.nn.functional import softplus
+from torch.optim import Adam, Optimizer
 
-from quorum.networks import build_network
-from quorum.tasks import generation
+from quorum.networks.class_map import ClassMapConfig
+from quorum.training.run_spec import RunSpec
+from quorum.training.task import Metrics
+from quorum_generation.tasks.generation.task import GenerationBatch, GenerationTask, network_inputs
 
-SOURCE = "Goodfellow 2014 (arXiv 1406.2661); Isola 2017, pix2pix (arXiv 1611.07004) for the L1 loss"
-MAKES = ("nodules",)
-KEYS = {"judge": None, "pixel_weight": 10.0}
-CRITIC = {"name": "class_map", "channels": [32, 64, 96], "strides": [2, 2, 2], "block": "plain"}
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+# The critic is a submodule of the generator, so that checkpoints and model files hold both.
+_CRITIC = "critic"
+# Less momentum than usual keeps a GAN stable (Radford 2016, arXiv 1511.06434).
+_ADAM_BETAS = (0.5, 0.999)
 
 
-class Task(generation.Task):
-    """As in the task `generation`, without intermediate steps."""
+class AdversarialTask(GenerationTask):
+    """As the task `generation`, without intermediate steps."""
 
-    def build(self, seed: int, device: str = "cpu"):
-        """Return the painter, with the critic as its attribute."""
-        network = super().build(seed, device)
-        block = CRITIC | {"dimensions": self.settings["network"].get("dimensions", 3)}
-        network.critic = build_network(block | {"dropout": 0.0}, self.num_inputs(), 1)
+    def __init__(self, run: RunSpec, pixel_weight: float) -> None:
+        super().__init__(run, num_steps=1)
+        self.pixel_weight = pixel_weight
+
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the generator, with the critic as its submodule."""
+        network = super().build_network(seed, device)
+        critic = ClassMapConfig(
+            name="class_map",
+            dimensions=self.settings.network.dimensions,
+            channels=(32, 64, 96),
+            strides=(2, 2, 2),
+            block="plain",
+            dropout=0.0,
+        )
+        network.add_module(_CRITIC, critic.build(self.num_inputs(), 1))
         return network
 
-    def optimizers(self, network) -> list:
-        """Return one optimizer for the painter, and one for the critic."""
-        rate = self.settings["optimizer"]["learning_rate"]
-        critic = list(network.critic.parameters())
-        own = {id(weight) for weight in critic}
-        painter = [weight for weight in network.parameters() if id(weight) not in own]
-        return [torch.optim.Adam(part, rate, betas=(0.5, 0.999)) for part in (painter, critic)]
+    def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
+        """Return the generator's optimizer, and the critic's."""
+        critic_weights = list(network.get_submodule(_CRITIC).parameters())
+        generator_weights = [
+            weight
+            for name, weight in network.named_parameters()
+            if not name.startswith(f"{_CRITIC}.")
+        ]
+        rate = self.settings.optimizer.learning_rate
+        return [
+            Adam(generator_weights, rate, betas=_ADAM_BETAS),
+            Adam(critic_weights, rate, betas=_ADAM_BETAS),
+        ]
 
-    def step(self, run, batches) -> dict:
-        """Update the critic, then the painter, each with all batches."""
-        batches, totals = list(batches), {"loss": 0.0, "loss_critic": 0.0}
-        for image, ball, words, _ in batches:
-            made = self.paint(run.predict, image, words, None).detach()
-            real, fake = (self.judged(run, one, ball, words) for one in (image, made))
-            totals["loss_critic"] += run.backward((softplus(-real) + softplus(fake)).mean())
-        run.update(run.optimizers[1])
-        for image, ball, words, _ in batches:
-            made = self.paint(run.predict, image, words, None)
-            gap = ((made - image).abs() * ball).sum() / ball.sum()
-            fake = softplus(-self.judged(run, made, ball, words)).mean()
-            weight = self.settings["task"]["pixel_weight"]
-            totals["loss"] += run.backward(fake + weight * gap)
-        run.update(run.optimizers[0])
-        return {name: value / len(batches) for name, value in totals.items()}
+    def training_step(self, trainer: "Trainer", batches: Iterable[GenerationBatch]) -> Metrics:
+        """Update the critic, and then the generator, each with all batches."""
+        batches = list(batches)
+        generator_optimizer, critic_optimizer = trainer.optimizers
+        critic_losses = [trainer.backward(self._critic_loss(trainer, batch)) for batch in batches]
+        trainer.update(critic_optimizer)
+        losses = [trainer.backward(self.loss(trainer, batch)) for batch in batches]
+        trainer.update(generator_optimizer)
+        return {
+            "loss": sum(losses) / len(batches),
+            "loss_critic": sum(critic_losses) / len(batches),
+        }
 
-    def judged(self, run, image, ball, words):
-        """Return the critic's logits: above 0 for real nodules."""
-        never = torch.zeros(len(image), device=image.device)
-        return run.network.critic(self.seen(image, image, ball, words, never))
+    def loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
+        """Return the generator's loss: to be found out, and to differ from the real nodule."""
+        generated = self.paint(trainer.predict, batch.images, batch.descriptions)
+        pixel_loss = ((generated - batch.images).abs() * batch.balls).sum() / batch.balls.sum()
+        adversarial_loss = softplus(-_critic_logits(trainer, generated, batch)).mean()
+        return adversarial_loss + self.pixel_weight * pixel_loss
+
+    def _critic_loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
+        generated = self.paint(trainer.predict, batch.images, batch.descriptions).detach()
+        real_logits = _critic_logits(trainer, batch.images, batch)
+        generated_logits = _critic_logits(trainer, generated, batch)
+        return (softplus(-real_logits) + softplus(generated_logits)).mean()
+
+
+def _critic_logits(trainer: "Trainer", images: Tensor, batch: GenerationBatch) -> Tensor:
+    """Return the critic's logits, which are above 0 for what it takes to be real."""
+    time = torch.zeros(len(images), device=images.device)
+    inputs = network_inputs(images, images, batch.balls, batch.descriptions, time)
+    logits: Tensor = trainer.network.get_submodule(_CRITIC)(inputs)
+    return logits

@@ -36,4 +36,4 @@ class GenerationConfig(NoduleGeneratorConfig):
         """Return the task that trains and scores a run's network."""
         from quorum_generation.tasks.generation.task import GenerationTask
 
-        return GenerationTask(run, self)
+        return GenerationTask(run, self.num_steps)

@@ -1,189 +1,286 @@
-"""Make nodules from a description: what radiologists would say of one, in a given piece of lung.
+"""Generate nodules from a description: what radiologists would say of one, in a given piece of lung.
 
 The network learns to move from noise to the image along straight lines (rectified flow), in a ball
-that the nodule's diameter defines. The image around it is given.
+that the nodule's diameter defines. The image around the ball is given.
 """
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import pandas as pd
 import torch
+from torch import Tensor
 
-from quorum.core.bootstrap import ends_of, weights_of
+from quorum.core.bootstrap import Bootstrap, Estimate
 from quorum.core.errors import InputError
-from quorum.datasets.lidc.ratings import RATINGS
-from quorum_generation.networks.painter import NUM_IMAGE_CHANNELS
+from quorum.core.tables import Row
+from quorum.prediction.judge import RatingJudge, load_judge
+from quorum.samples.shards import SampleSet
 from quorum.tasks.rating.measures import correlation
-from quorum.training import task
-from quorum.training.crops import BATCH, cut_batch, middle_crops, training_crop
+from quorum.training.batches import Draw
+from quorum.training.crops import center_crops, crop_batch
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store, Stores
+from quorum.training.task import Calibration, Metrics, Task
+from quorum_generation.networks.painter import NUM_IMAGE_CHANNELS
+from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
+from quorum_generation.tasks.generation.descriptions import (
+    ATTRIBUTES,
+    RATING_ROWS,
+    ball_masks,
+    describe,
+    nodule_masks,
+    scale_descriptions,
+)
 
-SOURCE = "Liu 2023, Flow straight and fast: rectified flow (arXiv 2209.03003)"
-MAKES = ("nodules",)
-KEYS = {"num_steps": 20, "judge": None}
-WORDS = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "calcification")
-ROWS = [RATINGS.index(name) for name in WORDS[1:]]
-# ASSUME: a nodule and what it does to the lung lie in a ball with 1.3 times its diameter plus 6 mm.
-ROOM, RIM_MM = 1.3, 6.0
-# ASSUME: a nodule's voxels are above this, on the scale from -1 to 1: -650 HU (choice).
-OPAQUE = -0.5
-MEASURES = ("subject", "word", "value", "low", "high", "error_mm")
-GENERATED, REAL = "generated", "real"
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+# The values of the tables' column `subject`.
+GENERATED = "generated"
+REAL = "real"
+
+_SUMMARY_COLUMNS = ("subject", "word", "value", "low", "high", "error_mm")
 
 
-class Task(task.Task):
-    """One output: how an image with noise in the ball has to change; `task.judge` rates it."""
+class GenerationBatch(NamedTuple):
+    """Crops around real nodules. All but the descriptions are (batch, 1, z, y, x)."""
 
-    ARRAYS, COLUMNS = ("image", "coverage"), ("ratings", "diameter_mm")
-    JUDGE = "rating"
-    judge = None  # set by score_experiment: from images and outlines to ratings, (n, 9)
+    images: Tensor
+    balls: Tensor
+    descriptions: Tensor
+    is_valid: Tensor
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return all samples; InputError if a voxel isn't 1 mm, because balls count voxels."""
+
+class Repainted(NamedTuple):
+    """A batch of crops with new nodules in place of theirs: (batch, 1, z, y, x), on the CPU."""
+
+    rows: slice
+    """Which samples of the store they are."""
+    real: Tensor
+    generated: Tensor
+    balls: Tensor
+
+
+class GenerationCalibration(Calibration):
+    """The nodules that a generator learned from, to find copies of them later."""
+
+    sample_id: tuple[str, ...]
+    """Their names."""
+    thumbnails: Tensor
+    """From `copies.thumbnails`: float16 (n, z, y, x)."""
+
+
+class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
+    """One output: the velocity with which the noisy image in the ball has to change.
+
+    Attributes:
+        num_steps: Number of Euler steps from noise to the image.
+        judge: Reads the descriptions back from the images. Without it, only the diameter is.
+    """
+
+    arrays = ("image", "coverage")
+    columns = ("ratings", "diameter_mm")
+
+    def __init__(self, run: RunSpec, num_steps: int) -> None:
+        super().__init__(run)
+        self.num_steps = num_steps
+        self.judge: RatingJudge | None = None
+
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return all samples.
+
+        Raises:
+            InputError: If a voxel isn't 1 mm, because the balls count voxels.
+        """
         if samples.spacing_mm != 1:
-            raise InputError(f"voxels of {samples.spacing_mm:g} mm", "1 mm, to paint nodules",
-                             "set make_samples.spacing_mm to 1")  # fmt: skip
-        return super().select(samples, indices, where)
+            raise InputError(
+                f"voxels of {samples.spacing_mm:g} mm",
+                "1 mm, to paint nodules",
+                "set make_samples.spacing_mm to 1",
+            )
+        return indices
 
     def num_inputs(self) -> int:
-        """Return the number of channels: image, ball, time, and the description."""
-        return NUM_IMAGE_CHANNELS + 1 + len(WORDS)
+        """Return the number of channels: image and ball, the time, and the description."""
+        return NUM_IMAGE_CHANNELS + 1 + len(ATTRIBUTES)
 
-    def cut(self, store, draw) -> tuple:
-        """Return the images, the balls, the descriptions, and which voxels count."""
-        crop_vox = training_crop(self.settings)
-        inputs, _, counts = cut_batch(store, draw, crop_vox, self.settings)
-        words = words_of(store.columns)[draw.sample]
-        return inputs, balls(words, crop_vox).to(inputs), words.to(inputs), counts[:, None]
+    def make_batch(self, store: Store, draw: Draw) -> GenerationBatch:
+        """Return the crops of a draw, with their balls and descriptions."""
+        crop_vox = self.settings.train_crop_vox
+        crops = crop_batch(store, draw, crop_vox, self.settings)
+        descriptions = describe(store)[draw.sample]
+        return GenerationBatch(
+            images=crops.inputs,
+            balls=ball_masks(descriptions, crop_vox).to(crops.inputs),
+            descriptions=descriptions.to(crops.inputs),
+            is_valid=crops.is_valid[:, None],
+        )
 
-    def loss(self, run, batch):
-        """Return the mean squared error of the predicted change, inside the balls."""
-        image, ball, words, counts = batch
+    def loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
+        """Return the mean squared error of the predicted velocity, inside the balls."""
+        images = batch.images
         # ASSUME: times near the middle matter most (Esser 2024, arXiv 2403.03206).
-        time = torch.randn(len(image), device=image.device).sigmoid()
-        noise, share = torch.randn_like(image), time.reshape(-1, 1, 1, 1, 1)
-        mixed = noise + share * (image - noise)
-        change = run.predict(self.seen(mixed, image, ball, words, time))
-        inside = ball * counts
-        return ((change - (image - noise)).square() * inside).sum() / inside.sum().clamp(min=1)
+        time = torch.randn(len(images), device=images.device).sigmoid()
+        noise = torch.randn_like(images)
+        velocity = images - noise
+        noisy = noise + time.reshape(-1, 1, 1, 1, 1) * velocity
+        inputs = network_inputs(noisy, images, batch.balls, batch.descriptions, time)
+        errors = (trainer.predict(inputs) - velocity).square()
+        counted = batch.balls * batch.is_valid
+        return (errors * counted).sum() / counted.sum().clamp(min=1)
 
-    def seen(self, painted, image, ball, words, time):
-        """Return the network's inputs: `painted` inside the balls, the image around them."""
-        said = torch.cat([time[:, None], scaled(words)], 1)[..., None, None, None]
-        shown = torch.where(ball > 0, painted, image)
-        return torch.cat([shown, ball, said.expand(-1, -1, *image.shape[2:])], 1)
+    def paint(
+        self,
+        predict: Predict,
+        images: Tensor,
+        descriptions: Tensor,
+        generator: torch.Generator | None = None,
+    ) -> Tensor:
+        """Return images (n, 1, z, y, x) with a nodule as described at the centre of each.
 
-    def paint(self, predict, image, words, generator):
-        """Return the images with a nodule as described in the middle of each."""
-        ball = balls(words, image.shape[2:]).to(image)
-        count = self.settings["task"].get("num_steps", 1)
-        painted = torch.randn(image.shape, generator=generator).to(image)
-        for step in range(count):
-            time = torch.full((len(image),), step / count, device=image.device)
-            seen = self.seen(painted, image, ball, words.to(image), time)
-            painted = painted + predict(seen) / count
-        return torch.where(ball > 0, painted.clamp(-1, 1), image)
+        Args:
+            predict: The network.
+            images: The surroundings, from -1 to 1.
+            descriptions: One for each image.
+            generator: The source of the noise, on the CPU; by default torch's global one.
+        """
+        balls = ball_masks(descriptions, images.shape[2:]).to(images)
+        descriptions = descriptions.to(images)
+        painted = torch.randn(images.shape, generator=generator).to(images)
+        for step in range(self.num_steps):
+            time = torch.full((len(images),), step / self.num_steps, device=images.device)
+            velocity = predict(network_inputs(painted, images, balls, descriptions, time))
+            painted = painted + velocity / self.num_steps
+        return torch.where(balls > 0, painted.clamp(-1, 1), images)
 
-    def validate(self, predict, store) -> dict:
-        """Return the mean squared error of nodules painted again from their descriptions."""
+    def repaint(self, predict: Predict, store: Store, descriptions: Tensor) -> Iterator[Repainted]:
+        """Yield all samples of a store in batches, each with a new nodule as described."""
+        generator = torch.Generator().manual_seed(self.run.seed)
+        first = 0
+        for part, images, _, _ in center_crops(store, self.settings):
+            rows = slice(first, first + len(part))
+            generated = self.paint(predict, images, descriptions[rows], generator)
+            balls = ball_masks(descriptions[rows], images.shape[2:])
+            yield Repainted(rows, images.cpu(), generated.cpu(), balls)
+            first = rows.stop
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean squared error of nodules that are painted from their own descriptions."""
         errors = [
-            ((made - image).square() * ball).sum() / ball.sum()
-            for _, image, ball, made in self.repaint(predict, store, words_of(store.columns))
+            ((batch.generated - batch.real).square() * batch.balls).sum() / batch.balls.sum()
+            for batch in self.repaint(predict, store, describe(store))
         ]
         return {"loss": float(torch.stack(errors).mean())}
 
-    def repaint(self, predict, store, described):
-        """Yield, in batches: rows, images, balls, and the images with new nodules as described."""
-        generator = torch.Generator().manual_seed(self.plan.get("seed", 0))
-        for number, (_, image, *_) in enumerate(middle_crops(store, self.settings)):
-            rows = slice(number * BATCH, (number + 1) * BATCH)
-            made = self.paint(predict, image, described[rows], generator)
-            yield rows, image.cpu(), balls(described[rows], image.shape[2:]), made.cpu()
+    def calibration_type(self) -> type[GenerationCalibration]:
+        """Return the class of what `calibrate` returns."""
+        return GenerationCalibration
 
-    def calibrate(self, predict, stores: tuple) -> tuple:
-        """Return the middle of each training nodule's image, to find copies of them later."""
-        crops = middle_crops(stores[0], self.settings)
-        seen = torch.cat([middle_of(image.cpu()) for _, image, *_ in crops])
-        return {"known": {"sample_id": stores[0].sample_id, "pixels": seen.half()}}, {}
+    def calibrate(self, predict: Predict, stores: Stores) -> GenerationCalibration:
+        """Keep a thumbnail of each training nodule."""
+        batches = center_crops(stores.train, self.settings)
+        known = torch.cat([thumbnails(batch.inputs.cpu()) for batch in batches])
+        return GenerationCalibration(sample_id=stores.train.sample_id, thumbnails=known.half())
 
-    def score(self, predict, store, model: dict) -> pd.DataFrame:
-        """Return one row per nodule as it is, and one as painted in its place.
+    def load_judges(self, samples: SampleSet, judges: Sequence[Path], rater: Path | None) -> None:
+        """Load the rating model that held out the same fold, if the experiment names a judge."""
+        if judges:
+            equal_settings = ("crop_vox", "hu_window")
+            model = load_judge(judges, self.run, task="rating", equal_settings=equal_settings)
+            self.judge = RatingJudge(model)
 
-        That has the same diameter and what was said of another nodule. Else, the words that go
-        with size and surroundings would be read back even if they were ignored.
+    def score(
+        self, predict: Predict, store: Store, calibration: GenerationCalibration
+    ) -> pd.DataFrame:
+        """Return one row for each nodule as it is, and one for a nodule painted in its place.
+
+        That one has the same diameter, and the ratings of another nodule. With its own, the ratings
+        that go with size and surroundings would be read back even if they were ignored.
         """
-        rows, known, words = [], model["known"], words_of(store.columns)
-        generator, asked = torch.Generator().manual_seed(model["seed"]), words.clone()
-        asked[:, 1:] = words[torch.randperm(len(words), generator=generator), 1:]
-        for part, image, ball, made in self.repaint(predict, store, asked):
-            names = store.sample_id[part]
-            for subject, shown, said in ((REAL, image, words), (GENERATED, made, asked)):
-                outline = (shown > OPAQUE) & (ball > 0)
-                found = np.full((len(image), len(WORDS)), np.nan)
-                found[:, 0] = 2 * (3 * outline.sum((1, 2, 3, 4)) / 4 / np.pi) ** (1 / 3)
-                if self.judge:
-                    found[:, 1:] = self.judge(shown, outline[:, 0])[:, ROWS]
-                likeness, nearest = most_alike(middle_of(shown), known["pixels"].float())
-                slices = shown[:, :, shown.shape[2] // 2].mean(1)
-                rows.append(pd.DataFrame({
-                    "sample_id": names, "subject": subject, "likeness": likeness.numpy(),
-                    "nearest_id": [known["sample_id"][k] for k in nearest.tolist()],
-                    "said": said[part].double().numpy().round(4).tolist(),
-                    "found": found.round(4).tolist(),
-                    "num_rows": slices.shape[1], "num_columns": slices.shape[2],
-                    "pixels": ((slices.flatten(1) + 1) / 2).double().numpy().round(3).tolist(),
-                }))  # fmt: skip
-        return pd.concat(rows, ignore_index=True)
+        real = describe(store)
+        order = torch.randperm(len(real), generator=torch.Generator().manual_seed(self.run.seed))
+        asked = real.clone()
+        asked[:, 1:] = real[order, 1:]
 
-    def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
-        """Return all nodules, and how well each word of their descriptions is read back."""
+        tables = []
+        for batch in self.repaint(predict, store, asked):
+            versions = ((REAL, batch.real, real), (GENERATED, batch.generated, asked))
+            for subject, images, descriptions in versions:
+                table = self._describe_images(images, batch.balls, calibration)
+                table["sample_id"] = store.sample_id[batch.rows]
+                table["subject"] = subject
+                table["said"] = descriptions[batch.rows].double().numpy().round(4).tolist()
+                tables.append(table)
+        return pd.concat(tables, ignore_index=True)
+
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
+        """Return all nodules, and how well each attribute of their descriptions is read back."""
         rows = []
-        for subject, part in scores.groupby("subject", sort=False):
-            weights = weights_of(part["patient_id"], resamples=resamples, seed=seed)
-            said, found = (np.stack(part[name]) for name in ("said", "found"))
-            for k, word in enumerate(WORDS):
-                row = {"subject": subject, "word": word}
-                if k == 0:  # it correlates in any case, because the ball to paint depends on it
-                    rows.append({**row, "error_mm": np.abs(found[:, k] - said[:, k]).mean()})
-                elif np.isfinite(found[:, k]).all():
-                    rows.append({**row, **ends_of(correlation(found[:, k], said[:, k], weights))})
-        shared = scores[["experiment", "data_kind"]].iloc[0]
-        counts = {"num_nodules": scores["sample_id"].nunique()}
-        return {
-            "generated_nodules": scores,
-            "generated_summary": pd.DataFrame(rows, columns=MEASURES).assign(**shared, **counts),
-        }
+        for subject, nodules in scores.groupby("subject", sort=False):
+            for row in _compare_descriptions(nodules, Bootstrap(resamples, seed)):
+                rows.append({"subject": subject, **row})
+        summary = pd.DataFrame(rows, columns=_SUMMARY_COLUMNS).assign(
+            experiment=scores["experiment"].iloc[0],
+            data_kind=scores["data_kind"].iloc[0],
+            num_nodules=scores["sample_id"].nunique(),
+        )
+        return {"generated_nodules": scores, "generated_summary": summary}
+
+    def _describe_images(
+        self, images: Tensor, balls: Tensor, calibration: GenerationCalibration
+    ) -> pd.DataFrame:
+        """Return the description read from each image, its nearest known one, its middle slice."""
+        masks = nodule_masks(images, balls)
+        volumes_mm3 = masks.sum((1, 2, 3, 4))
+        read_back = np.full((len(images), len(ATTRIBUTES)), np.nan)
+        read_back[:, 0] = 2 * (3 * volumes_mm3 / 4 / np.pi) ** (1 / 3)
+        if self.judge is not None:
+            read_back[:, 1:] = self.judge(images, masks)[:, RATING_ROWS]
+
+        nearest = nearest_neighbours(thumbnails(images), calibration.thumbnails.float())
+        slices = images[:, :, images.shape[2] // 2].mean(1)
+        return pd.DataFrame(
+            {
+                "likeness": nearest.correlation.numpy(),
+                "nearest_id": [calibration.sample_id[row] for row in nearest.position.tolist()],
+                "found": read_back.round(4).tolist(),
+                "num_rows": slices.shape[1],
+                "num_columns": slices.shape[2],
+                "pixels": ((slices.flatten(1) + 1) / 2).double().numpy().round(3).tolist(),
+            }
+        )
 
 
-def words_of(columns: dict) -> torch.Tensor:
-    """Return the descriptions: float32 (n, words), with the readers' mean ratings."""
-    ratings = columns["ratings"][:, ROWS].float().nanmean(2)
-    return torch.cat([columns["diameter_mm"].float()[:, None], ratings], 1)
+def network_inputs(
+    painted: Tensor, images: Tensor, balls: Tensor, descriptions: Tensor, time: Tensor
+) -> Tensor:
+    """Return a generator's inputs: (n, channels, z, y, x).
+
+    The first channel is `painted` inside the balls and the image around them, and the second is the
+    balls. The time (n,) and each attribute of the description fill one more channel each.
+    """
+    conditions = torch.cat([time[:, None], scale_descriptions(descriptions)], 1)
+    condition_maps = conditions[..., None, None, None].expand(-1, -1, *images.shape[2:])
+    return torch.cat([torch.where(balls > 0, painted, images), balls, condition_maps], 1)
 
 
-def scaled(words):
-    """Return descriptions as numbers of about -1 to 1; the diameter as its logarithm."""
-    return torch.cat([(words[:, :1] / 10).log(), (words[:, 1:] - 3) / 2], 1)
+def _compare_descriptions(nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return the error of the diameter, and the correlation of each rating that was read back."""
+    asked = np.stack(nodules["said"])
+    read_back = np.stack(nodules["found"])
+    # The diameter correlates in any case, because the ball depends on it.
+    error_mm = np.abs(read_back[:, 0] - asked[:, 0]).mean()
+    rows: list[Row] = [{"word": ATTRIBUTES[0], "error_mm": error_mm}]
 
-
-def balls(words, shape) -> torch.Tensor:
-    """Return which voxels of the crops may change: float32 (n, 1, z, y, x)."""
-    # At least one voxel of the image stays on each side.
-    radius = ((ROOM * words[:, 0] + RIM_MM) / 2).clamp(max=min(shape) / 2 - 1)
-    axes = [torch.arange(side, device=words.device) - (side - 1) / 2 for side in shape]
-    square = sum(axis.square() for axis in torch.meshgrid(*axes, indexing="ij"))
-    return (square <= radius.reshape(-1, 1, 1, 1, 1).square()).float()
-
-
-def middle_of(image) -> torch.Tensor:
-    """Return the middle half of each image in coarse pixels, (n, z, y, x), without its mean."""
-    z, y, x = (slice(side // 4, -(side // 4)) for side in image.shape[2:])
-    found = torch.nn.functional.avg_pool3d(image[:, 0, z, y, x], 2)
-    return found - found.mean((1, 2, 3), keepdim=True)
-
-
-def most_alike(pixels, known) -> tuple:
-    """Return each image's highest correlation with a known one or its mirror images, and which."""
-    unit, found = torch.nn.functional.normalize(known.flatten(1)), []
-    for number in range(8):
-        mirrored = pixels.flip([axis + 1 for axis in range(3) if number >> axis & 1])
-        found.append(torch.nn.functional.normalize(mirrored.flatten(1)) @ unit.T)
-    return torch.stack(found).amax(0).max(1)
+    weights = bootstrap.weights(nodules["patient_id"])
+    for column, name in enumerate(ATTRIBUTES[1:], start=1):
+        if np.isfinite(read_back[:, column]).all():
+            correlations = correlation(read_back[:, column], asked[:, column], weights)
+            rows.append({"word": name, **Estimate.from_resamples(correlations).as_row()})
+    return rows

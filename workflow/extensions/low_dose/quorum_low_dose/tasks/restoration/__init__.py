@@ -9,6 +9,11 @@ if TYPE_CHECKING:
     from quorum.training.run_spec import RunSpec
     from quorum.training.task import AnyTask
 
+# The versions of a scan: the values of the column `version` in the table `dose_summary`.
+FULL = "full dose"
+LOW = "low dose"
+RESTORED = "restored"
+
 
 @TASKS.register
 class RestorationConfig(TaskConfig):

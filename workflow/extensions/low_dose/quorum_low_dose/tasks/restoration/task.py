@@ -1,167 +1,162 @@
-"""Take a scan at low dose to full dose, and judge it by what it does to the reading.
+"""Learn to take a scan from low dose to full dose, and judge it by what that does to the reading.
 
 A detector that was trained at full dose reads each held-out scan three times: at full dose, at low
-dose and restored.
+dose, and restored.
 """
+
+import functools
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import pandas as pd
 import torch
-from scipy import ndimage
+from torch import Tensor
 
-from quorum.core.bootstrap import ends_of, weights_of
-from quorum.tasks.detection.froc import COORDINATES, hits, match_marks
-from quorum.tasks.detection.measures import RATE, as_luna16, reader_indices, outcomes, threshold_at
-from quorum.training import task
-from quorum.training.augmentation import normalise
-from quorum.training.batches import MARKS
-from quorum.training.crops import cut_batch, training_crop
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.prediction.judge import load_judge
+from quorum.prediction.predict import ready_network
+from quorum.samples.shards import SampleSet
+from quorum.tasks.detection.task import DETECTION_COLUMNS
+from quorum.tasks.segmentation.whole_images import foreground_voxels
+from quorum.training.augmentation import normalize
+from quorum.training.batches import BatchKey, Draw, Stream
+from quorum.training.crops import crop_batch
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import MemoryStore, Store
+from quorum.training.task import Calibration, Metrics, Task
+from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
+from quorum_low_dose.tasks.restoration.measures import summarize_doses
+from quorum_low_dose.tasks.restoration.nodules import SuspicionRater, cut_nodules
 
-SOURCE = "Chen 2017, Low-dose CT with a residual encoder-decoder network (arXiv 1702.00288)"
-# `rater` is the model.pt of another study's rating network, for the nodules' suspicion.
-KEYS = {"judge": None, "rater": None}
-FULL, LOW, RESTORED = VERSIONS = ("full dose", "low dose", "restored")
-# ASSUME: a nodule's voxels are above -500 HU, half-way between lung and soft tissue (choice).
-SOLID_HU = -500
-FIELD_MM = 48  # around a nodule; the largest has 32 mm
-NUM_VALIDATED = 4  # scans
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
+
+_NUM_VALIDATION_SCANS = 4
+# What a scanner's 12 bits hold.
+_MIN_HU = -1024
+_MAX_HU = 3071
 
 
-class Task(task.Task):
-    """One output: what to add to the image at low dose; the detector `task.judge` reads it."""
+class RestorationBatch(NamedTuple):
+    """Crops at both doses, from -1 to 1. All are float32 (batch, 1, z, y, x)."""
 
-    ARRAYS = ("image", "low_dose", "readers", "coverage")
-    COLUMNS = ("nodules", "marked_by", "texture", "places", "origin_lps_mm", "direction")
-    JUDGE = "detection"
-    # Set by score_experiment: from a store to the rows of detection's `score`, and from nodules and
-    # their outlines to suspicion.
-    judge = rater = None
+    low_dose: Tensor
+    full_dose: Tensor
+    counted: Tensor
+    """1 where a voxel counts, else 0."""
 
-    def draw(self, store, *, seed: int, number: int, ranks: tuple):
-        """Return a batch's draw, with crops centred anywhere in the lungs."""
-        drawn = super().draw(store, seed=seed, number=number, ranks=ranks)
-        generator = np.random.default_rng([seed, number, ranks[0], MARKS])
-        crop = np.array(training_crop(self.settings))
-        for row, sample in enumerate(drawn.sample.tolist()):
-            places = store.columns["places"][sample].numpy()
-            middle = generator.choice(places[np.isfinite(places[:, 0]), :3])
-            start = np.clip(middle.astype(int) - crop // 2, 0, store.shape_vox - crop)
-            drawn.start[row] = torch.from_numpy(start)
-        return drawn
 
-    def cut(self, store, draw) -> tuple:
-        """Return the crops at low and at full dose, and which voxels count."""
-        inputs, masks, counts = cut_batch(store, draw, training_crop(self.settings), self.settings)
-        low = normalise(masks["low_dose"].float()[:, None], self.settings["hu_window"])
-        return low, inputs, counts[:, None].float()
+class RestorationTask(Task[RestorationBatch, Calibration]):
+    """One output: what to add to the image at low dose.
 
-    def loss(self, run, batch):
+    Attributes:
+        detect: Returns the rows of `DetectionTask.score` for a store. `load_judges` sets it.
+        rater: Rates the suspicion of the nodules, if the experiment names a model for that.
+    """
+
+    arrays = ("image", "low_dose", "readers", "coverage")
+    columns = DETECTION_COLUMNS
+
+    def __init__(self, run: RunSpec) -> None:
+        super().__init__(run)
+        self.detect: Callable[[Store], pd.DataFrame] | None = None
+        self.rater: SuspicionRater | None = None
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw whose crops are centred anywhere in the lungs."""
+        draw = super().sample_batch(store, key)
+        generator = key.rng(Stream.PLACES)
+        crop = np.array(self.settings.train_crop_vox)
+        for row, sample in enumerate(draw.sample.tolist()):
+            center = generator.choice(foreground_voxels(store, sample))
+            start = np.clip(center - crop // 2, 0, store.shape_vox - crop)
+            draw.start[row] = torch.from_numpy(start)
+        return draw
+
+    def make_batch(self, store: Store, draw: Draw) -> RestorationBatch:
+        """Return the crops of a draw at both doses."""
+        crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+        low_dose = normalize(crops.masks["low_dose"].float()[:, None], self.settings.hu_window)
+        return RestorationBatch(low_dose, crops.inputs, crops.is_valid[:, None].float())
+
+    def loss(self, trainer: "Trainer", batch: RestorationBatch) -> Tensor:
         """Return the mean absolute error, which keeps edges sharper than the squared one."""
-        low, full, counts = batch
-        return ((low + run.predict(low) - full).abs() * counts).sum() / counts.sum().clamp(min=1)
+        restored = batch.low_dose + trainer.predict(batch.low_dose)
+        errors = (restored - batch.full_dose).abs()
+        return (errors * batch.counted).sum() / batch.counted.sum().clamp(min=1)
 
-    def restore(self, predict, hu) -> np.ndarray:
-        """Return a whole scan (z, y, x) restored: int16 [HU]."""
-        low, high = self.settings["hu_window"]
-        seen = normalise(hu.float()[None, None], (low, high))
-        change = predict(seen)[0, 0] * (high - low) / 2
-        return (hu + change).round().clamp(-1024, 3071).to(hu.dtype)
+    def restore(self, predict: Predict, image_hu: Tensor) -> Tensor:
+        """Return a whole scan at low dose, int16 (z, y, x), restored."""
+        low_hu, high_hu = self.settings.hu_window
+        inputs = normalize(image_hu.float()[None, None], self.settings.hu_window)
+        change_hu = predict(inputs)[0, 0] * (high_hu - low_hu) / 2
+        return (image_hu + change_hu).round().clamp(_MIN_HU, _MAX_HU).to(image_hu.dtype)
 
-    def validate(self, predict, store) -> dict:
-        """Return the mean absolute error in the lungs of some scans [HU]."""
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the mean absolute error in the lungs of a few scans [HU]."""
         errors = []
-        for k in range(min(len(store), NUM_VALIDATED)):
-            one = store.part(k, k + 1)
-            gap = self.restore(predict, one.arrays["low_dose"][0]) - one.arrays["image"][0, 0]
-            errors.append(gap[one.arrays["readers"][0, 0] > 0].float().abs().mean())
+        for index in range(min(len(store), _NUM_VALIDATION_SCANS)):
+            scan = store.part(index, index + 1)
+            errors.append(_error_hu(self.restore(predict, scan.arrays["low_dose"][0]), scan))
         return {"loss": float(torch.stack(errors).mean())}
 
-    def score(self, predict, store, model: dict) -> pd.DataFrame:
-        """Return the detector's marks on each version of each scan, and the nodules."""
-        rows = []
-        for k in range(len(store)):
-            one = store.part(k, k + 1)
-            full, low = one.arrays["image"][0, 0], one.arrays["low_dose"][0]
-            images = (full, low, self.restore(predict, low))
-            inside = one.arrays["readers"][0, 0] > 0
-            for version, image in zip(VERSIONS, images, strict=True):
-                one.arrays["image"] = image[None, None]
-                found = self.judge(one)
-                error_hu = float((image - full)[inside].float().abs().mean())
-                boxes, is_nodule = one.columns["nodules"][0].numpy(), found["subject"] == "nodule"
-                hu, outline = cut_nodules(image.cpu().numpy(), boxes, model["spacing_mm"])
-                found.loc[is_nodule, "volume_mm3"] = outline.sum((1, 2, 3)).astype(float)
-                found["suspicion"] = np.nan
-                if self.rater and is_nodule.any():
-                    found.loc[is_nodule, "suspicion"] = self.rater(hu, outline)
-                rows.append(found.assign(version=version, error_hu=error_hu))
-        return pd.concat(rows, ignore_index=True)
+    def load_judges(self, samples: SampleSet, judges: Sequence[Path], rater: Path | None) -> None:
+        """Load the detector that held out the same fold, and the rating model, if any.
 
-    def summarize(self, scores: pd.DataFrame, *, resamples: int, seed: int) -> dict:
+        Raises:
+            InputError: If there is no such detector.
+        """
+        model = load_judge(judges, self.run, task="detection", equal_settings=("hu_window",))
+        detection = model.create_task()
+        detection.select(samples, list(range(len(samples))), "the samples")
+        predict, _ = ready_network(model)
+        self.detect = functools.partial(detection.score, predict, calibration=model.calibration)
+        if rater is not None:
+            self.rater = SuspicionRater(rater, samples.data_kind)
+
+    def score(self, predict: Predict, store: Store, calibration: Calibration) -> pd.DataFrame:
+        """Return the detector's candidates in each version of each scan, and the known nodules."""
+        tables = []
+        for index in range(len(store)):
+            scan = store.part(index, index + 1)
+            versions = {
+                FULL: scan.arrays["image"][0, 0],
+                LOW: scan.arrays["low_dose"][0],
+                RESTORED: self.restore(predict, scan.arrays["low_dose"][0]),
+            }
+            for version, image_hu in versions.items():
+                tables.append(self._read_version(scan, image_hu).assign(version=version))
+        return pd.concat(tables, ignore_index=True)
+
+    def summarize(
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
         """Return what was found, erased and invented, at one false positive per scan."""
-        shared = scores[["experiment", "data_kind"]].iloc[0]
-        parts = {name: scores[scores["version"] == name] for name in VERSIONS}
-        tables = {name: as_luna16(part, "network") for name, part in parts.items()}
-        limits = {name: threshold_at(match_marks(*one), RATE) for name, one in tables.items()}
-        seen, found, rows = called(tables[FULL][0], limits[FULL]), {}, []
-        # Seeds, and on the test set folds, read the same scans: counts are means over these runs.
-        counts = {"num_scans": scores["sample_id"].nunique()}
-        counts["num_nodules"] = reader_indices(tables[FULL][1]).nunique()
-        num_runs = len(tables[FULL][-1]) / counts["num_scans"]
-        volume, suspicion = tables[FULL][1][["volume_mm3", "suspicion"]].to_numpy(float).T
-        weights = weights_of(tables[FULL][1]["patient_id"], resamples=resamples, seed=seed)
-        for name, (marks, nodules, doubtful, scans) in tables.items():
-            threshold = limits[name]
-            is_hit, found[name] = outcomes(marks, nodules, threshold)
-            wrong = called(marks[~is_hit & ~outcomes(marks, doubtful, 0.0)[0]], threshold)
-            share = weights @ found[name] / weights.sum(1)
-            change = nodules["volume_mm3"].to_numpy()[volume > 0] / volume[volume > 0] - 1
-            apart = np.abs(nodules["suspicion"].to_numpy(float) - suspicion)
-            rows.append({
-                "version": name, "measure": "nodules found", **ends_of(share),
-                **counts,
-                "num_erased": round((found[FULL] & ~found[name]).sum() / num_runs),
-                "num_invented": round(num_new(wrong, seen) / num_runs),
-                "false_positives_per_scan": len(wrong) / len(scans),
-                "volume_error": float(np.median(np.abs(change))),
-                "suspicion": float(nodules["suspicion"].mean()), "suspicion_error": apart.mean(),
-                "error_hu": float(parts[name].groupby("sample_id")["error_hu"].first().mean()),
-            })  # fmt: skip
-        lost, back = (
-            weights @ (found[one].astype(float) - found[LOW]) / weights.sum(1)
-            for one in (FULL, RESTORED)
-        )
-        given = np.divide(back, lost, out=np.full(len(lost), np.nan), where=lost > 0)
-        num_lost = round((int(found[FULL].sum()) - int(found[LOW].sum())) / num_runs)
-        rows.append({"version": RESTORED, "measure": "share given back", **ends_of(given),
-                     "num_nodules": num_lost})  # fmt: skip
-        return {"dose_summary": pd.DataFrame(rows).assign(**shared)}
+        return {"dose_summary": summarize_doses(scores, Bootstrap(resamples, seed))}
+
+    def _read_version(self, scan: Store, image_hu: Tensor) -> pd.DataFrame:
+        """Return the detector's rows for a scan with another image, with the nodules measured."""
+        if self.detect is None:
+            raise InputError("no detector reads the scans", "a detector", "set task.judge")
+        arrays = scan.arrays | {"image": image_hu[None, None]}
+        rows = self.detect(MemoryStore(scan.sample_id, arrays, scan.columns, scan.shape_vox))
+        rows["error_hu"] = float(_error_hu(image_hu, scan))
+
+        boxes = scan.columns["nodules"][0].numpy()
+        cubes = cut_nodules(image_hu.cpu().numpy(), boxes, self.run.spacing_zyx_mm)
+        is_nodule = rows["subject"] == "nodule"
+        rows.loc[is_nodule, "volume_mm3"] = cubes.volumes_mm3
+        rows["suspicion"] = np.nan
+        if self.rater is not None and is_nodule.any():
+            rows.loc[is_nodule, "suspicion"] = self.rater(cubes)
+        return rows
 
 
-def called(marks: pd.DataFrame, threshold: float) -> pd.DataFrame:
-    """Return the marks that count."""
-    return marks[marks["probability"] >= threshold]
-
-
-def num_new(marks: pd.DataFrame, seen: pd.DataFrame) -> int:
-    """Return how many marks have none within 5 mm among those `seen` at full dose."""
-    seen, count = seen.assign(diameter_mm=-1.0), 0
-    for scan, own in marks.groupby("seriesuid"):
-        near = hits(own[COORDINATES].to_numpy(float), seen[seen["seriesuid"] == scan])
-        count += int((~near.any(1)).sum())
-    return count
-
-
-def cut_nodules(image, boxes, spacing_mm) -> tuple:
-    """Return each nodule's surroundings at 1 mm [HU], and which voxels are the nodule."""
-    boxes, steps = boxes[np.isfinite(boxes[:, 0])], np.arange(FIELD_MM) - (FIELD_MM - 1) / 2
-    offset_mm = np.stack(np.meshgrid(steps, steps, steps, indexing="ij"))
-    hu, distance_mm = image.astype(np.float32), np.linalg.norm(offset_mm, axis=0)
-    found = np.zeros((len(boxes), *distance_mm.shape), np.float32)
-    outline = np.zeros(found.shape, bool)
-    for k, box in enumerate(boxes):
-        middle, size_mm = (box[:3] + box[3:] - 1) / 2, (box[3:] - box[:3]) * spacing_mm
-        places = [m + mm / one for m, mm, one in zip(middle, offset_mm, spacing_mm, strict=True)]
-        ndimage.map_coordinates(hu, places, found[k], order=1, mode="nearest")
-        outline[k] = (distance_mm <= 0.65 * size_mm.mean() + 1) & (found[k] > SOLID_HU)
-    return found, outline
+def _error_hu(image_hu: Tensor, scan: Store) -> Tensor:
+    """Return an image's mean absolute difference from the scan at full dose, in the lungs."""
+    lungs = scan.arrays["readers"][0, 0] > 0
+    return (image_hu - scan.arrays["image"][0, 0])[lungs].float().abs().mean()

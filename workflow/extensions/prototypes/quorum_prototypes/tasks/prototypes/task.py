@@ -1,132 +1,206 @@
-"""Classification into two classes by similarity to training samples (XProtoNet).
+"""Learn to classify into two classes by similarity to training samples (XProtoNet).
 
 The network is trained like any classifier, with additional losses for its prototypes. Afterwards,
 each prototype is replaced by the features of the most similar training sample, with no patient
 twice per class, and only the last layer is fitted again. So a prediction is a sum over training
 samples that can be shown.
+
+The first half of the prototypes belongs to the negative class, the second to the positive one.
 """
+
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 import torch
 from scipy import optimize, special
+from torch import Tensor, nn
 
+from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.tasks.classification import task
-from quorum.training.crops import middle_crops
+from quorum.samples.shards import SampleSet
+from quorum.tasks.classification import Label
+from quorum.tasks.classification.calibration import ClassificationCalibration
+from quorum.tasks.classification.task import ClassificationBatch, ClassificationTask
+from quorum.training.crops import center_crops
+from quorum.training.precision import Predict
+from quorum.training.run_spec import RunSpec
+from quorum.training.store import Store, Stores
+from quorum_prototypes.networks.xprotonet import XProtoNetConfig
+from quorum_prototypes.networks.xprotonet.model import XProtoNet
 
-SOURCE = "Kim 2021, XProtoNet (arXiv 2103.10663); Chen 2019, ProtoPNet (arXiv 1806.10574)"
-MAKES = ("answers",)
-KEYS = {"label": "median_without_3"}
+if TYPE_CHECKING:
+    from quorum.training.loop import Trainer
 
 # Weights of the losses besides the cross-entropy. The first two are ProtoPNet's.
-WEIGHTS = {
-    "cluster": 0.8,  # each image is similar to a prototype of its class
-    "separation": 0.08,  # and dissimilar to those of the other class
-    "flipped": 0.5,  # a flipped image has flipped maps
-    "size": 0.05,  # maps are small
-    "alike": 0.1,  # prototypes of a class are dissimilar
-}
+_CLUSTER_WEIGHT = 0.8  # each image is similar to a prototype of its class
+_SEPARATION_WEIGHT = 0.08  # and dissimilar to those of the other class
+_EQUIVARIANCE_WEIGHT = 0.5  # a flipped image has flipped maps
+_SPARSITY_WEIGHT = 0.05  # maps are small
+_DIVERSITY_WEIGHT = 0.1  # the prototypes of a class are dissimilar
+
+_X_AXIS = 4
+# The lowest cosine similarity.
+_MIN_SIMILARITY = -1
 
 
-class Task(task.Task):
-    """Classification by a network with a method `evidence` (networks/xprotonet.py)."""
+class PrototypesCalibration(ClassificationCalibration):
+    """A classifier's calibration, with the origin of its prototypes."""
 
-    def __init__(self, plan: dict):
-        super().__init__(plan)
-        name = self.settings["network"]["name"]
-        if name != "xprotonet":
+    prototypes: tuple[str, ...]
+    """The training sample that each prototype is."""
+
+
+class PrototypesTask(ClassificationTask):
+    """Classification by the network `xprotonet`."""
+
+    def __init__(self, run: RunSpec, label: Label) -> None:
+        super().__init__(run, label)
+        if not isinstance(self.settings.network, XProtoNetConfig):
             raise InputError(
-                f"the network {name} has no prototypes", "xprotonet", "change network.name"
+                f"the network {self.settings.network.name} has no prototypes",
+                "xprotonet",
+                "change network.name",
             )
-        if self.settings["clinical"]:
+        if self.settings.clinical:
             raise InputError(
                 "the task prototypes doesn't support clinical data",
                 "no train_model.clinical",
                 "remove it, or use the task classification",
             )
 
-    def select(self, samples, indices: list, where: str) -> list:
-        """Return the samples with a label, after adding the column `patient_number`."""
-        chosen = super().select(samples, indices, where)
+    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+        """Return the samples that have a label, after adding the column `patient_number`.
+
+        Raises:
+            InputError: If the label doesn't have exactly two classes.
+        """
+        selected = super().select(samples, indices, where)
         if self.num_outputs() > 1:
             raise InputError(
-                f"the label has the classes {', '.join(self.plan['classes'])}",
+                f"the label has the classes {', '.join(self.run.classes)}",
                 "two classes for the task prototypes",
                 "choose another task.label, or use the task classification",
             )
-        numbers = np.unique(samples.patient_id.astype(str), return_inverse=True)[1]
-        samples.columns["patient_number"] = numbers
-        self.COLUMNS = (*self.COLUMNS, "patient_number")
-        return chosen
+        patients = samples.patient_id.astype(str)
+        samples.columns["patient_number"] = np.unique(patients, return_inverse=True)[1]
+        if "patient_number" not in self.columns:
+            self.columns = (*self.columns, "patient_number")
+        return selected
 
-    def loss(self, run, batch):
-        """Return the cross-entropy with the losses on the prototypes."""
-        inputs, target = batch
-        with run.speed.mixed():
-            maps, _, alike = run.network.evidence(inputs)
-            flipped = run.network.evidence(inputs.flip(4))[0]
-        logits, is_own = run.network.last(alike.float()), own_prototypes(target, alike)
-        own, other = (alike.float().masked_fill(~one, -1).amax(1) for one in (is_own, ~is_own))
-        directions = torch.nn.functional.normalize(run.network.prototypes, dim=1)
-        halves = directions.reshape(2, -1, directions.shape[1])
-        pairs = (halves @ halves.mT).triu(1)
-        parts = {
-            "cluster": -own.mean(),
-            "separation": other.mean(),
-            "flipped": (flipped.flip(4) - maps).abs().float().mean(),
-            "size": maps.float().mean(),
-            "alike": pairs.clamp(min=0).mean(),
-        }
-        entropy = self.entropy(logits, target, self.weights(run.stores[0]))
-        return entropy + sum(WEIGHTS[name] * value for name, value in parts.items())
+    def loss(self, trainer: "Trainer", batch: ClassificationBatch) -> Tensor:
+        """Return the cross-entropy plus the losses on the prototypes."""
+        network = cast(XProtoNet, trainer.network)
+        with trainer.speed.autocast():
+            evidence = network.evidence(batch.inputs)
+            flipped_maps = network.evidence(batch.inputs.flip(_X_AXIS)).maps
+        logits = network.last(evidence.similarities.float())
 
-    def finish(self, network, stores: tuple) -> dict:
-        """Replace prototypes by training samples and refit the last layer; return their ids."""
-        store = stores[0]
-        target = store.columns["target"]
-        found, alike = self.evidence(network, store)
-        chosen = nearest_samples(alike, target, store.columns["patient_number"])
-        network.prototypes.copy_(found[chosen, torch.arange(len(chosen))])
-        alike = self.evidence(network, store)[1]
-        network.last.weight.copy_(torch.from_numpy(fit_weights(alike, target)))
-        return {"prototypes": [store.sample_id[k] for k in chosen.tolist()]}
+        is_own = _is_of_same_class(batch.target, len(network.prototypes))
+        nearest_own = _highest_among(evidence.similarities, is_own)
+        nearest_other = _highest_among(evidence.similarities, ~is_own)
+        redundancy = _redundancy(network.prototypes)
+        flip_error = (flipped_maps.flip(_X_AXIS) - evidence.maps).abs().float().mean()
+        prototype_loss = (
+            _CLUSTER_WEIGHT * -nearest_own.mean()
+            + _SEPARATION_WEIGHT * nearest_other.mean()
+            + _EQUIVARIANCE_WEIGHT * flip_error
+            + _SPARSITY_WEIGHT * evidence.maps.float().mean()
+            + _DIVERSITY_WEIGHT * redundancy
+        )
+        class_weights = self.class_weights(trainer.stores.train)
+        return self.weighted_cost(logits, batch.target, class_weights) + prototype_loss
 
-    def evidence(self, network, store) -> tuple:
-        """Return features and similarities of the samples' central crops, on the CPU."""
-        crops = middle_crops(store, self.settings)
-        found = [network.evidence(inputs)[1:] for _, inputs, *_ in crops]
-        return tuple(torch.cat(parts).float().cpu() for parts in zip(*found, strict=True))
+    def calibration_type(self) -> type[PrototypesCalibration]:
+        """Return the class of what `finish` returns."""
+        return PrototypesCalibration
+
+    def finish(self, network: nn.Module, predict: Predict, stores: Stores) -> PrototypesCalibration:
+        """Replace the prototypes by training samples, refit the last layer, and calibrate."""
+        network = cast(XProtoNet, network)
+        train = stores.train
+        target = train.columns["target"]
+        features, similarities = self._gather_evidence(network, train)
+        nearest = nearest_samples(similarities, target, train.columns["patient_number"])
+        network.prototypes.copy_(features[nearest, torch.arange(len(nearest))])
+
+        _, similarities = self._gather_evidence(network, train)
+        network.last.weight.copy_(torch.from_numpy(fit_last_layer(similarities, target)))
+        return PrototypesCalibration(
+            **dict(self.calibrate(predict, stores)),
+            prototypes=[train.sample_id[sample] for sample in nearest.tolist()],
+        )
+
+    def _gather_evidence(self, network: XProtoNet, store: Store) -> tuple[Tensor, Tensor]:
+        """Return the features and the similarities of all samples' central crops, on the CPU."""
+        features = []
+        similarities = []
+        for batch in center_crops(store, self.settings):
+            evidence = network.evidence(batch.inputs)
+            features.append(evidence.features.float().cpu())
+            similarities.append(evidence.similarities.float().cpu())
+        return torch.cat(features), torch.cat(similarities)
 
 
-def fit_weights(alike, target) -> np.ndarray:
-    """Return each prototype's weight for its own class, by balanced logistic regression."""
-    signs = np.repeat([-1.0, 1.0], alike.shape[1] // 2)
-    terms, label = alike.numpy() * signs, target[:, 0].numpy() * 2.0 - 1
-    balance = len(label) / 2 / np.where(label > 0, (label > 0).sum(), (label < 0).sum())
+def nearest_samples(similarities: Tensor, target: Tensor, patients: Tensor) -> Tensor:
+    """Return each prototype's most similar sample of its class: int64 (prototypes,).
 
-    def cost(weights):
-        margin = label * (terms @ weights)
-        slope = terms.T @ (balance * label * special.expit(-margin))
-        entropy = balance @ np.logaddexp(0, -margin)
-        return entropy + weights @ weights / 2, weights - slope
+    The prototypes of a class get different patients, as far as there are enough.
+
+    Args:
+        similarities: (samples, prototypes).
+        target: 0 or 1: (samples, 1).
+        patients: A number for each sample's patient.
+    """
+    num_prototypes = similarities.shape[1]
+    is_own = _is_of_same_class(target, num_prototypes)
+    nearest: list[int] = []
+    for prototypes_of_class in torch.arange(num_prototypes).chunk(2):
+        is_taken = torch.zeros(len(patients), dtype=torch.bool)
+        for prototype in prototypes_of_class:
+            is_allowed = is_own[:, prototype] & ~is_taken
+            if not is_allowed.any():
+                is_allowed = is_own[:, prototype]
+            sample = int(similarities[:, prototype].masked_fill(~is_allowed, -torch.inf).argmax())
+            is_taken |= patients == patients[sample]
+            nearest.append(sample)
+    return torch.tensor(nearest)
+
+
+def fit_last_layer(similarities: Tensor, target: Tensor) -> FloatArray:
+    """Return each prototype's weight, by a balanced logistic regression with an L2 penalty.
+
+    A prototype may only count for its own class. The arguments are those of `nearest_samples`.
+    """
+    signs = np.repeat([-1.0, 1.0], similarities.shape[1] // 2)
+    terms = similarities.numpy() * signs
+    labels = target[:, 0].numpy() * 2.0 - 1
+    class_sizes = np.where(labels > 0, (labels > 0).sum(), (labels < 0).sum())
+    sample_weights = len(labels) / 2 / class_sizes
+
+    def cost_and_gradient(weights: FloatArray) -> tuple[float, FloatArray]:
+        margins = labels * (terms @ weights)
+        cost = sample_weights @ np.logaddexp(0, -margins) + weights @ weights / 2
+        gradient = weights - terms.T @ (sample_weights * labels * special.expit(-margins))
+        return cost, gradient
 
     bounds = [(0, None)] * len(signs)
-    return optimize.minimize(cost, np.ones(len(signs)), jac=True, bounds=bounds).x * signs
+    optimum = optimize.minimize(cost_and_gradient, np.ones(len(signs)), jac=True, bounds=bounds)
+    weights: FloatArray = optimum.x * signs
+    return weights
 
 
-def own_prototypes(target, alike):
-    """Return which prototypes belong to each image's class: bool (batch, prototype)."""
-    is_for = torch.arange(alike.shape[1], device=alike.device) >= alike.shape[1] // 2
-    return is_for[None] == (target > 0)
+def _is_of_same_class(target: Tensor, num_prototypes: int) -> Tensor:
+    """Return which prototypes belong to each sample's class: bool (samples, prototypes)."""
+    is_positive = torch.arange(num_prototypes, device=target.device) >= num_prototypes // 2
+    return is_positive[None] == (target > 0)
 
 
-def nearest_samples(alike, target, patients) -> torch.Tensor:
-    """Return each prototype's most similar training sample, of different patients if possible."""
-    may_be, chosen = own_prototypes(target, alike), []
-    for column in range(alike.shape[1]):
-        half = column // (alike.shape[1] // 2) * (alike.shape[1] // 2)
-        is_used = torch.isin(patients, patients[chosen[half:]])
-        is_free = may_be[:, column] & ~is_used
-        is_free = is_free if is_free.any() else may_be[:, column]
-        chosen.append(int(alike[:, column].masked_fill(~is_free, -2).argmax()))
-    return torch.tensor(chosen)
+def _highest_among(similarities: Tensor, is_included: Tensor) -> Tensor:
+    return similarities.float().masked_fill(~is_included, _MIN_SIMILARITY).amax(1)
+
+
+def _redundancy(prototypes: Tensor) -> Tensor:
+    """Return the mean of the positive cosine similarities between the prototypes of a class."""
+    directions = nn.functional.normalize(prototypes, dim=1)
+    by_class = directions.reshape(2, -1, directions.shape[1])
+    return (by_class @ by_class.mT).triu(1).clamp(min=0).mean()

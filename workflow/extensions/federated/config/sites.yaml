@@ -1,7 +1,7 @@
-# What happens on scanners that a network has never seen, and if sites can't share their images? Outlines
+# What happens on scanners that a network has never seen, and if sites can't share their images? Segmentation
 # learned from one manufacturer's scanners, from all, federated, and with differential privacy. One fold.
-#   make run ARGS="--configfile config/sites.yaml"
-# Between machines: HOWTO.md, "Train with other hospitals".
+#   make run ARGS="--configfile workflow/extensions/federated/config/sites.yaml"
+# Between machines: see the README.md of this extension.
 pathvars:
   results: results/studies/sites
 

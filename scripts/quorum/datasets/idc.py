@@ -1,0 +1,14 @@
+"""LIDC-IDRI's nodules, with images from the Imaging Data Commons."""
+
+from quorum.config.source import DATASETS, SeriesRule
+from quorum.datasets.lidc.source import LidcNodulesConfig
+
+
+@DATASETS.register
+class IdcConfig(LidcNodulesConfig):
+    """LIDC-IDRI's nodules, downloaded from the Imaging Data Commons' public buckets."""
+
+    @property
+    def series_rule(self) -> SeriesRule:
+        """The rule that supplies the DICOM series."""
+        return "download_images"

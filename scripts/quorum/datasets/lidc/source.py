@@ -1,0 +1,105 @@
+"""What the four data sets of LIDC-IDRI's nodules share. Dry runs import this module."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar
+
+from pydantic import JsonValue
+
+from quorum.config.samples import SamplesConfig
+from quorum.config.source import SourceConfig
+from quorum.samples.fields import GRID, TEXT, SampleField
+from quorum.samples.sample import MAX_READERS, ListedSample, Sample
+
+if TYPE_CHECKING:
+    from quorum.samples.context import ReadContext
+
+_BY_READER = (MAX_READERS,)
+CUBE_FIELDS = (
+    SampleField("image", "int16", f"channel {GRID}", "HU", "the scan; uncovered: nearest covered"),
+    SampleField("staple", "float16", GRID, "probability", "STAPLE's probability of being inside"),
+    SampleField("center_lps_mm", "float64", (3,), "mm", "the nodule's centre: x y z in LPS"),
+    SampleField("native_spacing_mm", "float64", (3,), "mm", "voxel spacing of the series: z y x"),
+    SampleField(
+        "volume_native_mm3", "float64", _BY_READER, "mm3", "each reader's volume on the native grid"
+    ),
+    SampleField(
+        "consensus_native_mm3", "float64", (), "mm3", "the majority's volume on the native grid"
+    ),
+    SampleField("diameter_mm", "float64", (), "mm", "mean of the readers' diameters"),
+    SampleField("is_truncated", "bool", (), "", "a reader's mask extends beyond the cube"),
+    SampleField(
+        "reader_status", "uint8", _BY_READER, "", "0 none, 1 marked, 2 not marked, 3 small or other"
+    ),
+    SampleField(
+        "ratings", "float64", (9, MAX_READERS), "", "the nine ratings by reader; nan if missing"
+    ),
+    SampleField("images_uid", TEXT, (), "", "SeriesInstanceUID of the images"),
+    SampleField("series_uid", TEXT, (), "", "SeriesInstanceUID of the annotated series"),
+    SampleField("annotation_ids", TEXT, (), "", "space-separated, in the readers' order"),
+)
+"""The fields of the cube around a nodule."""
+
+
+class LidcNodulesConfig(SourceConfig):
+    """LIDC-IDRI's nodules: a cube around each, with every reader's mask and ratings.
+
+    A subclass only says where the series come from, as its `series_rule`.
+    """
+
+    citation: ClassVar[str] = (
+        "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
+    )
+    is_lidc_nodules: ClassVar[bool] = True
+    listing_tables: ClassVar[Mapping[str, str]] = {
+        "nodules": "select_nodules/nodules.csv",
+        "series": "list_series/series.csv",
+        "contours": "read_annotations/contours.parquet",
+    }
+    cohort_tables: ClassVar[Mapping[str, str]] = {
+        "series": "list_series/series.csv",
+        "nodules": "select_nodules/nodules.csv",
+        "attrition": "select_nodules/attrition.csv",
+        "agreement": "compare_readers/agreement.csv",
+        "scanners": "summarize_series/series.csv",
+        "decisions": "group_annotations/decisions.csv",
+        "funnel": "count_nodules/funnel.csv",
+        "readers": "summarize_agreement/summary.csv",
+        "extremes": "summarize_agreement/extremes.csv",
+        "scales": "compare_ratings/summary.csv",
+        "labels": "label_malignancy/label_counts.csv",
+        "diagnoses": "label_malignancy/diagnoses.csv",
+    }
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return the selected nodules, each with all its contours."""
+        from quorum.datasets.lidc.nodules import list_selected_nodules
+
+        return list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
+
+    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+        """Return the cube around a nodule."""
+        from quorum.datasets.lidc.cubes import make_cube
+        from quorum.datasets.lidc.nodules import Nodule
+
+        return make_cube(listed.recipe_as(Nodule), context.images, context.grid)
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return the fields of a cube."""
+        return CUBE_FIELDS
+
+    def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
+        """Return the rules by which the cubes are resampled, and their readers combined."""
+        from quorum.datasets.lidc.ratings import RATINGS
+        from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
+        from quorum.samples.consensus import STAPLE_RULE, TIE_RULE
+
+        return {
+            "mask_rule": MASK_RULE,
+            "image_kernel": IMAGE_KERNEL,
+            "coverage_rule": COVERAGE_RULE,
+            "staple_rule": STAPLE_RULE,
+            "staple_padding_vox": grid.staple_padding_vox,
+            "tie_rule": TIE_RULE,
+            "rating_names": list(RATINGS),
+        }

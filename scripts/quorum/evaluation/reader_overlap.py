@@ -1,0 +1,71 @@
+"""How much the readers' masks of one nodule overlap, on the grid of its series."""
+
+from dataclasses import dataclass
+from itertools import combinations
+
+import numpy as np
+
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.tables import Row
+from quorum.evaluation.measures import MEASURES, GridMask, MaskPair
+from quorum.images.contours import Contour, annotation_mask, contour_box
+
+OVERLAP_MEASURES = ("dice", "iou", "hd95_mm", "assd_mm")
+"""The measures in the table `agreement`."""
+
+
+@dataclass(frozen=True)
+class DrawnNodule:
+    """A nodule as its readers drew it."""
+
+    sample_id: str
+    readers: list[list[Contour]]
+    """Each reader's contours."""
+    slice_z_mm: FloatArray
+    """The z of all slices of its series, ascending."""
+    spacing_mm: tuple[float, float, float]
+    """The series' spacing along z, y, x."""
+
+    def rasterize(self) -> tuple[BoolArray, FloatArray]:
+        """Return the masks in the box around all contours, (readers, z, y, x), and its slices' z."""
+        all_contours = [contour for contours in self.readers for contour in contours]
+        box = contour_box(all_contours, self.slice_z_mm)
+        masks = [annotation_mask(contours, self.slice_z_mm, box) for contours in self.readers]
+        return np.stack(masks), self.slice_z_mm[slice(*box[0])]
+
+
+def overlap_rows(nodule: DrawnNodule) -> list[Row]:
+    """Return a nodule's rows of the table `agreement`; none if it has a single reader.
+
+    Every pair of readers is compared, and then each reader with the majority of the others.
+    """
+    if len(nodule.readers) < 2:
+        return []
+    masks, slice_z_mm = nodule.rasterize()
+
+    def on_grid(mask: BoolArray) -> GridMask:
+        return GridMask(mask, nodule.spacing_mm, slice_z_mm=slice_z_mm)
+
+    readers = {number: on_grid(mask) for number, mask in enumerate(masks, start=1)}
+    rows = []
+    for first, second in combinations(readers, 2):
+        overlap = _measure_overlap(MaskPair(readers[first], readers[second]))
+        rows.append(overlap | {"kind": "pair", "reader_a": first, "reader_b": second})
+    for number, reader in readers.items():
+        others = on_grid(majority_of_others(masks, number - 1))
+        overlap = _measure_overlap(MaskPair(reader, others))
+        rows.append(overlap | {"kind": "against_others", "reader_a": number, "reader_b": None})
+    return [row | {"sample_id": nodule.sample_id} for row in rows]
+
+
+def majority_of_others(masks: BoolArray, left_out: int) -> BoolArray:
+    """Return where at least half of the masks (readers, z, y, x) agree, without one of them."""
+    # ASSUME: majority of the others means at least half of them: 2 of 3 (Dice 0.808 on LIDC-IDRI).
+    others = np.delete(masks, left_out, axis=0)
+    is_majority: BoolArray = others.sum(axis=0) * 2 >= len(others)
+    return is_majority
+
+
+def _measure_overlap(pair: MaskPair) -> Row:
+    values = {name: MEASURES[name].value(pair) for name in OVERLAP_MEASURES}
+    return {**values, "is_empty_mask": pair.num_empty > 0}

@@ -1,0 +1,85 @@
+"""The step of the rule download_images."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.errors import InputError
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, table_of
+from quorum.samples.listing import read_listing
+from quorum.sources.download import DownloadConfig
+from quorum.sources.shard_download import ShardPaths, download_shard
+from quorum.sources.transfers import RemoteSeries
+
+
+@step
+def download_images(
+    *,
+    assignment: Path,
+    series: Path,
+    shards: Path | None = None,
+    partial: Path,
+    out_folder: Path,
+    out_files: Path,
+    out_manifest: Path,
+    config: DownloadConfig,
+    concurrent_shards: int = 1,
+    disk_budget_gb: float | None = None,
+) -> None:
+    """Download and verify one shard of series.
+
+    A series is complete if the numbers of files and bytes match the index, every file has the right
+    SeriesInstanceUID and the source's MD5, and SOPInstanceUIDs are unique. Missing or wrong files
+    are downloaded again, with growing pauses. One rename publishes the finished shard.
+
+    Source: Imaging Data Commons, https://portal.imaging.datacommons.cancer.gov (public S3 buckets).
+
+    Args:
+        assignment: Table `listed_samples`: the shard's samples.
+        series: Table `series` or `dataset_series`: where each series is, and its size.
+        shards: Table `shard_plan`, to check the disk space for all shards instead of this one.
+        partial: Folder for unfinished downloads. No rule declares it, so a killed job can resume.
+        out_folder: Folder to write, `<series_uid>/<file>.dcm`. Its name is the shard's.
+        out_files: Table `files` to write.
+        out_manifest: Table `manifest` to write, with each file's SHA-256.
+        config: Where to download from.
+        concurrent_shards: Number of shards that have their images on the disk at a time.
+        disk_budget_gb: Most disk space that all shards may take [GB]; by default all free space.
+
+    Raises:
+        InputError: If the disk is too small, or a series can't be completed.
+    """
+    wanted = _wanted_series(assignment, read_table(series, table_of(series)))
+    paths = ShardPaths(partial=partial, folder=out_folder, files=out_files, manifest=out_manifest)
+    all_shards = read_table(shards, "shard_plan") if shards else _only_shard(paths.name, wanted)
+    download_shard(
+        wanted,
+        all_shards,
+        paths,
+        config,
+        concurrent_shards=concurrent_shards,
+        budget_gb=disk_budget_gb,
+    )
+
+
+def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
+    """Return the series of a shard's images and masks, sorted by UID."""
+    wanted_uids: set[str] = set()
+    for sample in read_listing(assignment):
+        wanted_uids.update(sample.series_uids, sample.mask_uids)
+    if unknown := sorted(wanted_uids - set(index["series_uid"])):
+        raise InputError(
+            f"{len(unknown)} series of {assignment} are not in the index, the first {unknown[0]}",
+            "series that list_series found in the public index",
+            "recreate both tables with the same release of the index",
+        )
+    rows = index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid")
+    return [RemoteSeries(**row) for row in rows[list(RemoteSeries._fields)].to_dict("records")]
+
+
+def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:
+    """Return the table `shard_plan` of a download that consists of this shard."""
+    num_bytes = sum(series.num_bytes for series in wanted)
+    row = {"shard": name, "num_series": len(wanted), "num_nodules": 0, "num_bytes": num_bytes}
+    return pd.DataFrame([row])

@@ -1,0 +1,103 @@
+"""The step of the rule plan_shards."""
+
+import math
+from collections.abc import Mapping
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.config.samples import ShardsConfig
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_text
+from quorum.core.logs import LOG, log_counts
+from quorum.core.provenance import step, without_input_digests
+from quorum.core.tables import Row, read_columns, write_table
+from quorum.samples.listing import read_listing, write_listing
+from quorum.samples.sample import ListedSample
+from quorum.sources.disk_space import CUBE_MB
+
+_BYTES_PER_MB = 1_000_000
+
+
+@step
+def plan_shards(
+    *,
+    samples: Path,
+    series: Path | None = None,
+    out_shards: list[Path],
+    out_summary: Path,
+    config: ShardsConfig,
+) -> None:
+    """Assign samples to shards, the units of parallel work, and estimate each one's disk space.
+
+    A patient's shard is the SHA-256 of the patient's ID modulo the number of shards, so if the list
+    changes, only the affected shards do. The log says how much a public source would have to send.
+
+    Args:
+        samples: Table `listed_samples`.
+        series: Table `series` or `dataset_series`, with the sizes of series that are downloaded.
+        out_shards: Tables `listed_samples` to write, `shard00.parquet` and so on; may be empty.
+        out_summary: Table `shard_plan` to write.
+        config: The number of shards.
+
+    Raises:
+        InputError: If `out_shards` doesn't name one file per shard, in order.
+    """
+    _require_shard_files(out_shards, config.num_shards)
+    listed = read_listing(samples)
+    shards: list[list[ListedSample]] = [[] for _ in out_shards]
+    for sample in listed:
+        shards[shard_of(sample.patient_id, config.num_shards)].append(sample)
+    log_counts("samples", came_in=len(listed), went_out=sum(map(len, shards)))
+
+    # A shard whose samples are the same stays the same file, however the rest of the list changes.
+    with without_input_digests():
+        for path, shard in zip(out_shards, shards, strict=True):
+            write_listing(shard, path)
+
+    bytes_by_series = {}
+    if series:
+        bytes_by_series = dict(read_columns(series, "series_uid", "num_bytes").to_numpy())
+    summary = pd.DataFrame(
+        _summarize(number, shard, bytes_by_series) for number, shard in enumerate(shards)
+    )
+    if bytes_by_series:
+        LOG.info(
+            "to download from a public source: %d of %d series, %.1f GB",
+            summary["num_series"].sum(),
+            len(bytes_by_series),
+            summary["num_bytes"].sum() / 1e9,
+        )
+    write_table(summary, out_summary, "shard_plan")
+
+
+def shard_of(patient_id: str, num_shards: int) -> int:
+    """Return a patient's shard, from 0; changing the cohort never moves a patient."""
+    return int(sha256_text(patient_id), 16) % num_shards
+
+
+def shard_name(number: int) -> str:
+    """Return a shard's name, for example `shard03`."""
+    return f"shard{number:02d}"
+
+
+def _require_shard_files(paths: list[Path], num_shards: int) -> None:
+    expected = [shard_name(number) for number in range(num_shards)]
+    if [path.stem for path in paths] != expected:
+        raise InputError(
+            f"--out-shards names {' '.join(path.name for path in paths)}",
+            f"{num_shards} files named {expected[0]} to {expected[-1]}, in that order",
+            "correct --out-shards or --num-shards",
+        )
+
+
+def _summarize(number: int, samples: list[ListedSample], bytes_by_series: Mapping[str, int]) -> Row:
+    series_uids = {series_uid for sample in samples for series_uid in sample.series_uids}
+    num_bytes = sum(bytes_by_series.get(series_uid, 0) for series_uid in series_uids)
+    return {
+        "shard": shard_name(number),
+        "num_series": len(series_uids),
+        "num_nodules": len(samples),
+        "num_bytes": num_bytes,
+        "disk_mb": math.ceil(num_bytes / _BYTES_PER_MB) + math.ceil(len(samples) * CUBE_MB),
+    }

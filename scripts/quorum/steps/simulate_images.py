@@ -1,0 +1,83 @@
+"""The step of the rule simulate_images."""
+
+from collections import defaultdict
+from pathlib import Path
+
+from quorum.config.samples import SimulationConfig
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.datasets.lidc.nodules import Nodule
+from quorum.datasets.phantom.dicom import SliceFile
+from quorum.datasets.phantom.series import RealSeries, simulate_series
+from quorum.samples.listing import read_listing
+
+
+@step
+def simulate_images(
+    *,
+    assignment: Path,
+    series: Path,
+    slices: Path,
+    out_folder: Path,
+    out_files: Path,
+    config: SimulationConfig,
+    width_mm: float | None = None,
+) -> None:
+    """Simulate one shard of phantom DICOM series from the real readers' contours.
+
+    A chest with lungs, ribs and branching vessels is built on the real series' pixels and slices.
+    Each nodule has one true surface, sampled from its readers, an attenuation that follows its
+    ratings, and lies free, on a vessel or on the chest wall. The scanner averages over the slice
+    thickness, blurs in plane and adds correlated noise. Only slices that cubes need are rendered.
+    This tests the pipeline: results on phantoms say nothing about patients or readers.
+
+    Source of contours and geometry: LIDC-IDRI (Armato 2011, doi 10.1118/1.3528204), CC BY 3.0.
+
+    Args:
+        assignment: Table `listed_samples` with the shard's nodules.
+        series: Table `series`.
+        slices: Table `slices`.
+        out_folder: Folder to write, with a folder for each series (its UID is under 2.25). That has
+            the slices, and each nodule's true surface in latent.h5.
+        out_files: Table `files` to write, one row per slice.
+        config: Noise and seed.
+        width_mm: Render only what cubes of this width need; the rest is air.
+
+    Raises:
+        InputError: If a nodule's series isn't in the tables.
+    """
+    listed = read_listing(assignment)
+    series_table = read_table(series, "series")
+    slice_table = read_table(slices, "slices")
+    nodules_by_series = defaultdict(list)
+    for sample in listed:
+        nodule = sample.recipe_as(Nodule)
+        nodules_by_series[nodule.series_uid].append(nodule)
+
+    rows = []
+    with write_whole_folder(out_folder) as folder:
+        for uid in progress(sorted(nodules_by_series), "series simulated"):
+            real = RealSeries.from_tables(uid, series_table, slice_table)
+            files = simulate_series(folder, real, nodules_by_series[uid], config, width_mm)
+            rows += [_file_row(file, uid, out_folder) for file in files]
+    write_table(rows, out_files, "files")
+
+    simulated = {str(row["series_uid"]) for row in rows}
+    num_nodules = sum(len(nodules_by_series[uid]) for uid in simulated)
+    log_counts("series", came_in=len(nodules_by_series), went_out=len(simulated))
+    log_counts("nodules", came_in=len(listed), went_out=num_nodules)
+
+
+def _file_row(file: SliceFile, series_uid: str, folder: Path) -> Row:
+    return {
+        "images_uid": file.images_uid,
+        "series_uid": series_uid,
+        "path": str(folder / file.path),
+        "kind": "dicom",
+        "num_bytes": file.num_bytes,
+        "sop_instance_uid": file.sop_instance_uid,
+        "is_cut_out": False,
+        "data_kind": "phantom",
+    }

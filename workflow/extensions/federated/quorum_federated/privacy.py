@@ -1,0 +1,148 @@
+"""Train with differential privacy: what a model gives away of any single patient is bounded.
+
+A batch has one sample per patient. Each gradient is clipped, and noise is added to their sum. The
+noise and who is in a batch are secret, so two runs differ.
+
+Source: Abadi 2016, Deep learning with differential privacy (arXiv 1607.00133).
+"""
+
+import secrets
+from collections.abc import Iterator
+from typing import Any
+
+import numpy as np
+import torch
+from opacus.accountants.utils import get_noise_multiplier
+from opacus.optimizers import DPOptimizer
+from torch import Tensor
+from torch.nn.modules.batchnorm import _BatchNorm
+from torch.optim import Optimizer
+
+from quorum.core.arrays import IntArray
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.samples.shards import SampleSet
+from quorum.tasks.segmentation.task import SegmentationBatch
+from quorum.training.batches import BatchKey, Step, Stream
+from quorum.training.loop import Trainer
+from quorum.training.processes import ProcessGroup
+from quorum.training.store import Store, Stores
+from quorum.training.task import AnyTask
+from quorum_federated.strategies.private import PrivacyConfig
+
+# With 16 patients on average, one batch in 9 million is empty.
+MIN_BATCH_SIZE = 16
+
+_SECRET_BITS = 60
+
+
+def sample_by_patient(task: AnyTask, samples: SampleSet) -> None:
+    """Make a task use `poisson_sampler`, and add the column `patient` that this needs."""
+    patient_ids = np.asarray(samples.patient_id, str)
+    samples.columns["patient"] = np.unique(patient_ids, return_inverse=True)[1]
+    task.columns = (*task.columns, "patient")
+    task.sampler = poisson_sampler
+
+
+def poisson_sampler(store: Store, batch_size: int, key: BatchKey) -> IntArray:
+    """Return a batch that each patient is in by chance, independently, with one of their samples.
+
+    On average, it has `batch_size` samples. Privacy accounting requires this kind of batch.
+    """
+    patients = store.columns["patient"].numpy()
+    rng = key.rng(Stream.ORDER)
+    order = rng.permutation(len(patients))
+    one_per_patient = order[np.unique(patients[order], return_index=True)[1]]
+    probability = batch_size / len(one_per_patient)
+    # ASSUME: an empty batch is drawn again, which MIN_BATCH_SIZE makes too rare to matter.
+    while True:
+        rows: IntArray = one_per_patient[rng.random(len(one_per_patient)) < probability]
+        if len(rows):
+            return rows
+
+
+class PrivateTrainer(Trainer):
+    """A trainer whose weights give away of each patient at most what `epsilon` allows.
+
+    The probability that it is more is `delta`. Only model.pt is covered: history.csv has the losses
+    on training samples, so keep it. The task must have gone through `sample_by_patient`.
+    """
+
+    def __init__(self, task: AnyTask, stores: Stores, group: ProcessGroup, **options: Any) -> None:
+        privacy = task.settings.strategy
+        if not isinstance(privacy, PrivacyConfig) or privacy.epsilon is None:
+            raise ValueError("the task's strategy has no privacy budget")
+        privacy.check(task.settings)
+        super().__init__(task, stores, group, **options)
+        self._check_samples_stay_apart()
+
+        noise_multiplier = get_noise_multiplier(
+            target_epsilon=privacy.epsilon,
+            target_delta=privacy.delta,
+            sample_rate=self._sample_rate(),
+            steps=self.settings.max_steps,
+            accountant="rdp",
+        )
+        LOG.info("epsilon %g: noise of %.2f times a gradient", privacy.epsilon, noise_multiplier)
+
+        # Whoever knew the seeds could compute the batches and the noise.
+        self.seed = secrets.randbits(_SECRET_BITS)
+        generator = torch.Generator(self.device).manual_seed(secrets.randbits(_SECRET_BITS))
+        self.optimizers = [
+            DPOptimizer(
+                optimizer,
+                noise_multiplier=noise_multiplier,
+                max_grad_norm=privacy.max_norm,
+                expected_batch_size=self.settings.batch_size,
+                generator=generator,
+            )
+            for optimizer in self.optimizers
+        ]
+        self._sample_gradients: list[list[Tensor]] = []
+
+    def batches(self, step: Step) -> Iterator[SegmentationBatch]:
+        """Yield each sample as a batch of its own: losses can mix the samples of a batch."""
+        for batch in super().batches(step):
+            for row in range(len(batch.inputs)):
+                yield SegmentationBatch(*(tensor[row : row + 1] for tensor in batch))
+
+    def backward(self, loss: Tensor) -> float:
+        """Keep the gradient of one sample's loss, and return the loss."""
+        value = super().backward(loss)
+        gradients = []
+        for weight in self.network.parameters():
+            gradients.append(torch.zeros_like(weight) if weight.grad is None else weight.grad)
+            weight.grad = None
+        self._sample_gradients.append(gradients)
+        return value
+
+    def update(self, optimizer: Optimizer) -> None:
+        """Update the weights with the sum of the clipped gradients, and noise."""
+        for index, weight in enumerate(self.network.parameters()):
+            per_sample = [gradients[index] for gradients in self._sample_gradients]
+            # Opacus reads this attribute.
+            weight.grad_sample = torch.stack(per_sample)  # type: ignore[attr-defined]
+        optimizer.step()
+        optimizer.zero_grad()
+        self._sample_gradients = []
+
+    def _check_samples_stay_apart(self) -> None:
+        has_batch_norm = any(isinstance(layer, _BatchNorm) for layer in self.network.modules())
+        if has_batch_norm or self.group.world_size > 1 or self.settings.accumulate_batches > 1:
+            raise InputError(
+                "private training with batch normalisation, accumulated batches or several GPUs",
+                "a network without batch normalisation, accumulate_batches: 1, and one process",
+                "change the experiment (unet3d: network.norm: instance) or the job",
+            )
+
+    def _sample_rate(self) -> float:
+        """Return the probability that a patient is in a batch."""
+        batch_size = self.settings.batch_size
+        num_patients = len(self.stores.train.columns["patient"].unique())
+        if batch_size < min(num_patients, MIN_BATCH_SIZE):
+            raise InputError(
+                f"private training with a batch size of {batch_size}",
+                f"at least {MIN_BATCH_SIZE}, so that no batch is empty",
+                "increase batch_size",
+            )
+        return min(1.0, batch_size / num_patients)

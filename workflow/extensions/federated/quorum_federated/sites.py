@@ -1,0 +1,267 @@
+"""Train at several sites in rounds; here, all of them are on one machine.
+
+In each round, every site trains from the global weights, and does its share of all steps. Their
+mean, weighted by the number of samples, is the next global weights.
+
+The mean of parallel steps goes less far than the same steps one after the other; the learning rate
+makes up for some of this, as with large batches (Goyal 2017, arXiv 1706.02677). With `in_turn`,
+each site goes on from the weights of the one before instead (Chang 2018, 10.1093/jamia/ocy017).
+
+Source: McMahan 2017, Communication-efficient learning of deep networks (arXiv 1602.05629);
+Li 2020, Federated optimization in heterogeneous networks, FedProx (arXiv 1812.06127).
+"""
+
+import functools
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import TypeAlias
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from torch import Tensor
+from torch.optim import Optimizer
+
+from quorum.cohort.split import RunSamples
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError, Preempted
+from quorum.core.logs import LOG, progress
+from quorum.training.checkpoints import Checkpoint, find_checkpoint, save_checkpoint
+from quorum.training.fit import (
+    RunFolders,
+    TrainingData,
+    TrainingResult,
+    finish_training,
+    must_stream,
+    open_stores,
+    run_key,
+    set_determinism,
+)
+from quorum.training.hardware import Hardware
+from quorum.training.loop import Trainer
+from quorum.training.processes import launch
+from quorum.training.records import HistoryRow
+from quorum.training.store import store_digest
+from quorum.training.task import AnyTask
+from quorum_federated.strategies.federated import FederatedConfig
+
+WeightVector: TypeAlias = NDArray[np.float32]
+"""All that sites share, as one vector: a network's weights and their moving average."""
+
+TrainSites: TypeAlias = Callable[[list[str], WeightVector], dict[str, WeightVector]]
+"""Lets the named sites train from the global weights; returns the weights of those that did."""
+
+
+class SiteTrainer(Trainer):
+    """One site's trainer; `strategy.proximal` pulls its weights towards the global ones."""
+
+    def weight_vector(self) -> WeightVector:
+        """Return this site's weights."""
+        tensors = [tensor.flatten().float() for tensor in self._shared_tensors()]
+        return torch.cat(tensors).cpu().numpy()
+
+    @torch.no_grad()
+    def load_global_weights(self, weights: WeightVector) -> None:
+        """Replace this site's weights."""
+        tensors = self._shared_tensors()
+        parts = torch.from_numpy(weights).split([tensor.numel() for tensor in tensors])
+        for tensor, part in zip(tensors, parts, strict=True):
+            tensor.copy_(part.view(tensor.shape))
+        self._global_weights = [weight.clone() for weight in self.network.parameters()]
+
+    def train_round(self, number: int, global_weights: WeightVector) -> WeightVector:
+        """Train from the global weights to the end of a round (from 0); return the new weights.
+
+        Raises:
+            Preempted: After SIGTERM.
+        """
+        self.load_global_weights(global_weights)
+        self.fit(until_step=self._steps_before(number + 1))
+        if self.got_sigterm:
+            raise Preempted
+        return self.weight_vector()
+
+    def round_mean(self, column: str, number: int) -> float:
+        """Return the mean of a column of the history over a round."""
+        rows = self.state.history[self._steps_before(number) : self._steps_before(number + 1)]
+        return sum(row[column] for row in rows) / len(rows)
+
+    def update(self, optimizer: Optimizer) -> None:
+        """Update the weights as any trainer does, with the pull towards the global ones."""
+        if pull := FederatedConfig.of(self.settings).proximal:
+            for weight, target in zip(self.network.parameters(), self._global_weights, strict=True):
+                if weight.grad is not None:
+                    weight.grad.add_(weight.detach() - target, alpha=pull)
+        super().update(optimizer)
+
+    def validate(self) -> None:
+        """Leave this to `finish`: until then, the weights are only this site's."""
+
+    def finish(self, global_weights: WeightVector) -> TrainingResult:
+        """Return the final global weights, validated and calibrated at this site."""
+        self.load_global_weights(global_weights)
+        super().validate()
+        if self.state.best is None:
+            raise Preempted
+        return finish_training(self)
+
+    def _shared_tensors(self) -> list[Tensor]:
+        return [*self.network.state_dict().values(), *self.average.state_dict().values()]
+
+    def _steps_before(self, round_number: int) -> int:
+        return self.settings.max_steps * round_number // FederatedConfig.of(self.settings).rounds
+
+
+def train_sites(
+    task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+) -> TrainingResult:
+    """Train at all sites, as `quorum.training.fit.train` does at one; calibrate at the largest."""
+    set_determinism(task.settings)
+    group = launch()
+    # This process holds the samples of all sites at once.
+    is_streamed = must_stream(task, data, hardware, group.device.type)
+    stores = {
+        site: open_stores(task, site_data, is_streamed=is_streamed, workers=hardware.threads)
+        for site, site_data in _split_by_site(data).items()
+    }
+    all_stores = [store for site_stores in stores.values() for store in site_stores]
+    counts = {site: len(site_stores.train) for site, site_stores in stores.items()}
+
+    folder = None
+    checkpoint = None
+    if folders.checkpoints is not None:
+        key = run_key(task.run, all_stores, hardware)
+        folder, checkpoint = find_checkpoint(folders.checkpoints, key, resume=folders.resume)
+    state = _RoundsState(**checkpoint) if checkpoint else _RoundsState()
+    earlier_s = sum(row["duration_s"] for row in state.history)
+
+    trainers = {
+        site: SiteTrainer(
+            site_task(task, site, counts), stores[site], group, checkpoint=state.sites.get(site)
+        )
+        for site in stores
+    }
+    global_weights = _train_rounds(task.settings, trainers, counts, state, folder)
+    largest_site = max(counts, key=counts.__getitem__)
+    result = trainers[largest_site].finish(global_weights)
+
+    sites = [
+        {"site": site, "num_samples": counts[site], "num_steps": trainer.state.step}
+        for site, trainer in trainers.items()
+    ]
+    statistics = result.statistics.replace(
+        num_steps=task.settings.max_steps,
+        training_s=round(sum(row["duration_s"] for row in state.history), 3),
+        earlier_sessions_s=earlier_s,
+        data_sha256=store_digest(*all_stores),
+        strategy={"sites": sites},
+    )
+    return TrainingResult(replace(result.model, run=task.run), statistics, state.history, folder)
+
+
+def next_weights(
+    train: TrainSites, weights: WeightVector, counts: Mapping[str, int], *, in_turn: bool
+) -> WeightVector:
+    """Return the global weights after one round; `counts` are the sites' numbers of samples."""
+    turns = [[site] for site in counts] if in_turn else [list(counts)]
+    for sites in turns:
+        trained = train(sites, weights)
+        if not trained:
+            continue
+        total = sum(counts[site] for site in trained)
+        mean = np.zeros(len(weights))
+        for site, site_weights in trained.items():
+            mean += site_weights * np.float64(counts[site] / total)
+        weights = mean.astype(np.float32)
+    return weights
+
+
+def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:
+    """Return the task for a site, which does its share of the steps with a higher learning rate."""
+    settings = task.settings
+    strategy = FederatedConfig.of(settings)
+    total = sum(counts.values())
+    steps = {
+        name: max(strategy.rounds, round(settings.max_steps * count / total))
+        for name, count in counts.items()
+    }
+    learning_rate = settings.optimizer.learning_rate
+    if not strategy.in_turn:
+        # The weighted mean of the sites goes this many steps instead of all.
+        mean_steps = sum(steps[name] * count / total for name, count in counts.items())
+        learning_rate *= sum(steps.values()) / mean_steps
+    warmup_steps = round(settings.schedule.warmup_steps * steps[site] / settings.max_steps)
+    return task.with_settings(
+        max_steps=steps[site],
+        optimizer=settings.optimizer.replace(learning_rate=learning_rate),
+        schedule=settings.schedule.replace(warmup_steps=warmup_steps),
+    )
+
+
+@dataclass
+class _RoundsState:
+    """The content of a checkpoint, which is written after each round."""
+
+    num_rounds: int = 0
+    global_weights: Tensor | None = None
+    history: list[HistoryRow] = field(default_factory=list)
+    sites: dict[str, Checkpoint] = field(default_factory=dict)
+
+
+def _split_by_site(data: TrainingData) -> dict[str, TrainingData]:
+    if "site" not in data.samples.columns:
+        raise InputError(
+            "the samples have no sites", "a column that tells them apart", "set split_patients.site"
+        )
+    site_of = data.samples.columns["site"]
+    by_site = {}
+    for site in sorted({str(site_of[index]) for index in data.parts.train}):
+        train = [index for index in data.parts.train if site_of[index] == site]
+        validate = [index for index in data.parts.validate if site_of[index] == site]
+        by_site[site] = TrainingData(data.samples, RunSamples(train, validate or train, score=[]))
+    return by_site
+
+
+def _train_rounds(
+    settings: TrainingConfig,
+    trainers: Mapping[str, SiteTrainer],
+    counts: Mapping[str, int],
+    state: _RoundsState,
+    folder: Path | None,
+) -> WeightVector:
+    """Do the remaining rounds with a checkpoint after each; return the final global weights."""
+
+    def train(number: int, sites: list[str], weights: WeightVector) -> dict[str, WeightVector]:
+        return {site: trainers[site].train_round(number, weights) for site in sites}
+
+    strategy = FederatedConfig.of(settings)
+    total = sum(counts.values())
+    if state.global_weights is None:
+        weights = next(iter(trainers.values())).weight_vector()
+    else:
+        weights = state.global_weights.numpy()
+
+    for number in progress(range(state.num_rounds, strategy.rounds), "rounds"):
+        started_s = time.monotonic()
+        train_round = functools.partial(train, number)
+        weights = next_weights(train_round, weights, counts, in_turn=strategy.in_turn)
+
+        step = settings.max_steps * (number + 1) // strategy.rounds
+        row: HistoryRow = {"step": step, "epoch": step * settings.batch_size // total}
+        for column in ("loss", "learning_rate"):
+            row[column] = sum(
+                trainer.round_mean(column, number) * counts[site] / total
+                for site, trainer in trainers.items()
+            )
+        row["duration_s"] = time.monotonic() - started_s
+        LOG.info("round %d: loss %.4f", number + 1, row["loss"])
+
+        state.num_rounds = number + 1
+        state.global_weights = torch.from_numpy(weights)
+        state.history.append(row)
+        state.sites = {site: trainer.state_dict() for site, trainer in trainers.items()}
+        if folder is not None:
+            save_checkpoint(folder, state.num_rounds, vars(state))
+    return weights

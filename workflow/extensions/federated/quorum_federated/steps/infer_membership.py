@@ -1,0 +1,131 @@
+"""The step of the rule infer_membership."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import torch
+
+from quorum.cohort.split import run_samples, with_values
+from quorum.config.evaluation import BootstrapConfig
+from quorum.config.experiment import Experiment
+from quorum.core.arrays import FloatArray
+from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.samples.shards import SampleSet, open_shards
+from quorum.tasks.segmentation.loss import supervised_loss
+from quorum.training.added_inputs import add_clinical, add_positions
+from quorum.training.batches import plain_draw
+from quorum.training.crops import check_size
+from quorum.training.devices import choose_device
+from quorum.training.model_files import TrainedModel, load_models
+from quorum.training.precision import choose_speed
+from quorum.training.store import load_store
+from quorum.training.task import AnyTask
+from quorum_federated.strategies.private import epsilon_of
+
+
+@step
+def infer_membership(
+    *,
+    experiment: Path,
+    models: list[Path],
+    splits: Path,
+    shards: list[Path],
+    slices: Path | None = None,
+    out_membership: Path,
+    config: BootstrapConfig,
+    threads: int = 1,
+) -> None:
+    """Try to tell from a segmentation network which patients it was trained on.
+
+    Networks know their training samples better than others. The attack sorts all samples by the
+    model's loss on them, and counts how often a training sample comes before one of the held-out
+    fold: 0.5 is chance, 1 gives everyone away. The 95 % intervals are bootstrapped over patients.
+
+    Source: Yeom 2018, Privacy risk in machine learning (arXiv 1709.01604).
+
+    Args:
+        experiment: The file of plan_experiment.
+        models: Its runs.
+        splits: Table `splits`.
+        shards: The samples.
+        slices: Table `slices`; only needed if the position is an input.
+        out_membership: Table `membership` to write, one row per run.
+        config: The bootstrap.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If a model isn't a run of the experiment on this kind of samples.
+    """
+    torch.set_num_threads(threads)
+    planned = Experiment.read(experiment)
+    samples = open_shards(shards)
+    check_size(planned.settings, samples.shape_vox)
+    add_positions(samples, planned.settings, slices)
+    trained = load_models(models, planned, samples.data_kind, task="segmentation")
+    split_table = read_table(splits, "splits")
+    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    with torch.inference_mode():
+        rows = [
+            _attack(model, samples, split_table, bootstrap) for model in progress(trained, "models")
+        ]
+    write_table(rows, out_membership, "membership")
+    log_counts("models", came_in=len(models), went_out=len(rows))
+
+
+def _attack(
+    model: TrainedModel, samples: SampleSet, splits: pd.DataFrame, bootstrap: Bootstrap
+) -> Row:
+    run = model.run
+    task = model.create_task()
+    add_clinical(samples, run.clinical)
+    parts = run_samples(
+        samples,
+        splits,
+        run.settings,
+        fold=run.fold,
+        num_folds=run.num_folds,
+        seed=run.seed,
+        select=task.select,
+    )
+    # From the same sites: otherwise, the attack could tell scanners apart instead of patients.
+    non_members = with_values(samples, parts.score, run.settings.training_samples)
+    indices = parts.train + non_members
+    is_member = np.arange(len(indices)) < len(parts.train)
+
+    losses = _central_losses(model, task, samples, indices)
+    weights = bootstrap.weights([str(samples.patient_id[index]) for index in indices])
+    auc = Estimate.from_resamples(weighted_auc(-losses, is_member, weights))
+    return {
+        "experiment": run.experiment.name,
+        "fold": run.fold,
+        "seed": run.seed,
+        "data_kind": run.data_kind,
+        "epsilon": epsilon_of(run.settings),
+        "num_known": len(parts.train),
+        "num_others": len(non_members),
+        **auc.as_row(),
+    }
+
+
+def _central_losses(
+    model: TrainedModel, task: AnyTask, samples: SampleSet, indices: Sequence[int]
+) -> FloatArray:
+    """Return the model's loss on the training crop in the middle of each sample."""
+    device = choose_device()
+    settings = model.settings
+    predict = choose_speed(settings.speed, device.type).predictor(model.load_network(device))
+    start = (np.array(samples.shape_vox) - settings.train_crop_vox) // 2
+    losses = []
+    for index in indices:
+        store = load_store(
+            samples, [index], arrays=task.arrays, columns=task.columns, device=device
+        )
+        batch = task.make_batch(store, plain_draw([0], start))
+        loss = supervised_loss(settings.losses, predict(batch.inputs), batch.target, batch.counted)
+        losses.append(float(loss))
+    return np.array(losses)

@@ -1,0 +1,122 @@
+"""Train as one site of several machines."""
+
+import time
+from pathlib import Path
+
+import torch
+
+from quorum.config.experiment import Experiment
+from quorum.core.errors import InputError, Preempted
+from quorum.core.provenance import step
+from quorum.core.tables import read_table
+from quorum.samples.shards import open_shards
+from quorum.training.fit import TrainingResult, must_stream, open_stores, set_determinism
+from quorum.training.hardware import Hardware
+from quorum.training.processes import ProcessGroup, launch, preempted_by_sigterm
+from quorum.training.runs import prepare_run, write_run
+from quorum.training.store import Stores
+from quorum.training.task import AnyTask
+from quorum_federated.link import Link, connect
+from quorum_federated.sites import SiteTrainer, site_task
+from quorum_federated.strategies.federated import FederatedConfig
+
+
+@step
+def join_sites(
+    *,
+    experiment: Path,
+    splits: Path,
+    shards: list[Path],
+    slices: Path | None = None,
+    out_model: Path,
+    out_history: Path,
+    out_record: Path,
+    fold: int,
+    num_folds: int,
+    seed: int,
+    server: str,
+    certificate: Path,
+    server_certificate: Path,
+    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+) -> None:
+    """Train as one site of a federated training that serve_sites leads. No image leaves the site.
+
+    Args:
+        experiment: The file of plan_experiment; all sites have the same.
+        splits: Table `splits` of this site.
+        shards: This site's samples.
+        slices: Table `slices`; only needed if the position is an input.
+        out_model: `model.pt` to write: the global weights, calibrated here.
+        out_history: Table `history` to write.
+        out_record: `record.json` to write.
+        fold: The held-out fold, from 0.
+        num_folds: Number of folds in `splits`.
+        seed: Seed of the weights and batches; all sites have the same.
+        server: `host:port` of serve_sites.
+        certificate: This site's certificate (name.pem), with its key beside it (name.key).
+        server_certificate: The server's certificate.
+        hardware: What the job may use.
+
+    Raises:
+        InputError: If the server can't be joined, or ends the training.
+    """
+    started_s = time.monotonic()
+    with preempted_by_sigterm():
+        torch.set_num_threads(hardware.threads)
+        planned = _for_one_site(Experiment.read(experiment))
+        FederatedConfig.of(planned.settings).check(planned.settings)
+        task, data = prepare_run(
+            planned,
+            open_shards(shards),
+            read_table(splits, "splits"),
+            fold=fold,
+            num_folds=num_folds,
+            seed=seed,
+            slices=slices,
+        )
+        set_determinism(task.settings)
+        group = launch()
+        is_streamed = must_stream(task, data, hardware, group.device.type)
+        stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
+
+        link = connect(server, certificate, server_certificate)
+        try:
+            result = _train_as_site(link, task, stores, group)
+        except Preempted:
+            link.end(InputError("it was told to end", "a site that trains on", "start again"))
+            raise
+        except Exception as error:
+            link.end(error)
+            raise
+        write_run(
+            result,
+            data,
+            experiment=planned,
+            duration_s=time.monotonic() - started_s,
+            out_model=out_model,
+            out_record=out_record,
+            out_history=out_history,
+        )
+
+
+def _for_one_site(experiment: Experiment) -> Experiment:
+    """Drop the choice of sites: this machine is one site, whatever its scanners are called."""
+    filters = dict(experiment.settings.training_samples)
+    filters.pop("site", None)
+    return experiment.replace(settings=experiment.settings.replace(training_samples=filters))
+
+
+def _train_as_site(
+    link: Link, task: AnyTask, stores: Stores, group: ProcessGroup
+) -> TrainingResult:
+    greeting = {
+        "num_samples": len(stores.train),
+        "seed": task.run.seed,
+        "settings": task.settings.to_dict(),
+    }
+    link.send(greeting, SiteTrainer(task, stores, group).weight_vector())
+    answer = link.receive().header
+    trainer = SiteTrainer(site_task(task, answer["site"], answer["counts"]), stores, group)
+    for number in range(FederatedConfig.of(task.settings).rounds):
+        link.send({}, trainer.train_round(number, link.receive().weights))
+    return trainer.finish(link.receive().weights)

@@ -1,0 +1,68 @@
+"""The strategy `federated`."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import NonNegativeFloat, PositiveInt
+
+from quorum.config.strategy import STRATEGIES, StrategyConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+
+if TYPE_CHECKING:
+    from quorum.training.fit import RunFolders, TrainingData, TrainingResult
+    from quorum.training.hardware import Hardware
+    from quorum.training.task import AnyTask
+
+
+@STRATEGIES.register
+class FederatedConfig(StrategyConfig):
+    """Train at each site of `split_patients.site` on its own samples, exchanging only weights."""
+
+    rounds: PositiveInt
+    """Number of times that the sites exchange weights.
+
+    Source: McMahan 2017, arXiv 1602.05629.
+    """
+    proximal: NonNegativeFloat = 0.0
+    """Weight of the pull towards the global model, for unlike sites; 0 for none.
+
+    Source: FedProx (Li 2020, arXiv 1812.06127).
+    """
+    in_turn: bool = False
+    """Whether each site continues from the weights of the one before, instead of averaging.
+
+    Source: Chang 2018, doi 10.1093/jamia/ocy017.
+    """
+
+    @classmethod
+    def of(cls, settings: TrainingConfig) -> "FederatedConfig":
+        """Return the strategy of an experiment.
+
+        Raises:
+            InputError: If it isn't this one.
+        """
+        if not isinstance(settings.strategy, cls):
+            raise InputError(
+                "the experiment isn't a federated training",
+                "strategy: {name: federated, rounds: ...}",
+                "change the experiment",
+            )
+        return settings.strategy
+
+    def check(self, settings: TrainingConfig) -> None:
+        """Refuse what would need the samples of all sites, such as their mean age."""
+        if settings.has_validation_fold or settings.clinical:
+            raise InputError(
+                "a federated training has no common validation fold, and knows no clinical data",
+                "has_validation_fold: false, and clinical: []",
+                "change the experiment or the configuration",
+            )
+
+    def train(
+        self, task: "AnyTask", data: "TrainingData", hardware: "Hardware", folders: "RunFolders"
+    ) -> "TrainingResult":
+        """Train at all sites, on this one machine."""
+        from quorum_federated.sites import train_sites
+
+        self.check(task.settings)
+        return train_sites(task, data, hardware, folders)

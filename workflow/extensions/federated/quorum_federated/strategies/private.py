@@ -1,0 +1,79 @@
+"""The strategy `private`."""
+
+from typing import TYPE_CHECKING
+
+from pydantic import Field, PositiveFloat
+
+from quorum.config.strategy import STRATEGIES, StrategyConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.tasks.segmentation import SegmentationConfig
+
+if TYPE_CHECKING:
+    from quorum.training.fit import RunFolders, TrainingData, TrainingResult
+    from quorum.training.hardware import Hardware
+    from quorum.training.task import AnyTask
+
+_PUBLISHED_PREFIXES = ("http://", "https://", "package:")
+
+
+@STRATEGIES.register
+class PrivacyConfig(StrategyConfig):
+    """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
+
+    epsilon: PositiveFloat | None
+    """The privacy budget; lower is more private. Empty for an ordinary run to compare with."""
+    delta: float = Field(default=0.0001, gt=0, lt=1)
+    """Probability that the budget doesn't hold; less than one over the number of samples."""
+    max_norm: PositiveFloat = 1.0
+    """Norm to which each sample's gradient is clipped."""
+
+    def check(self, settings: TrainingConfig) -> None:
+        """Refuse settings with which the model would give away more than the budget allows."""
+        if self.epsilon is None:
+            return
+        weights = settings.start_from.weights
+        if weights and not weights.startswith(_PUBLISHED_PREFIXES):
+            raise InputError(
+                f"{weights} may have seen the same patients, without privacy",
+                "published weights",
+                "change start_from.weights",
+            )
+        # Other tasks keep some training samples, and a threshold would be chosen on them.
+        if not isinstance(settings.task, SegmentationConfig) or not settings.has_validation_fold:
+            raise InputError(
+                "private training would put more than the weights into the model",
+                "the task segmentation, with has_validation_fold: true",
+                "change the experiment",
+            )
+        if settings.task.favours_ground_glass:
+            raise InputError(
+                "favours_ground_glass chooses one nodule of each batch",
+                "batches by chance alone, for differential privacy",
+                "set it to false",
+            )
+        if settings.clinical:
+            raise InputError(
+                "private training would put the mean clinical data into the model",
+                "clinical: []",
+                "change the experiment",
+            )
+
+    def train(
+        self, task: "AnyTask", data: "TrainingData", hardware: "Hardware", folders: "RunFolders"
+    ) -> "TrainingResult | None":
+        """Train with clipped gradients and noise."""
+        from quorum.training.fit import train
+
+        if self.epsilon is None:
+            return train(task, data, hardware, folders)
+
+        from quorum_federated.privacy import PrivateTrainer, sample_by_patient
+
+        sample_by_patient(task, data.samples)
+        return train(task, data, hardware, folders, trainer_type=PrivateTrainer)
+
+
+def epsilon_of(settings: TrainingConfig) -> float | None:
+    """Return an experiment's privacy budget; None if it isn't trained privately."""
+    return settings.strategy.epsilon if isinstance(settings.strategy, PrivacyConfig) else None

@@ -1,0 +1,53 @@
+"""What a generator is asked for: a nodule's description, and the ball in which it may paint.
+
+*Descriptions* are float32 (n, 6), with the columns of `ATTRIBUTES`.
+"""
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor
+
+from quorum.datasets.lidc.ratings import MIDDLE, RATINGS
+from quorum.training.store import Store
+
+ATTRIBUTES = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "calcification")
+RATING_ROWS = [RATINGS.index(name) for name in ATTRIBUTES[1:]]
+"""Where the attributes after the diameter are among the nine ratings."""
+
+# ASSUME: a nodule and what it does to the lung lie in a ball of 1.3 times its diameter plus 6 mm.
+_BALL_SCALE = 1.3
+_BALL_MARGIN_MM = 6.0
+# ASSUME: a nodule's voxels are above this, on the scale from -1 to 1: -650 HU (choice).
+_MIN_NODULE_INTENSITY = -0.5
+# This diameter is scaled to 0.
+_TYPICAL_DIAMETER_MM = 10
+
+
+def describe(store: Store) -> Tensor:
+    """Return the descriptions of a store's nodules, with the readers' mean ratings."""
+    ratings = store.columns["ratings"][:, RATING_ROWS].float().nanmean(2)
+    return torch.cat([store.columns["diameter_mm"].float()[:, None], ratings], 1)
+
+
+def scale_descriptions(descriptions: Tensor) -> Tensor:
+    """Return descriptions as numbers of about -1 to 1, with the logarithm of the diameter."""
+    diameters = (descriptions[:, :1] / _TYPICAL_DIAMETER_MM).log()
+    ratings = (descriptions[:, 1:] - MIDDLE) / 2
+    return torch.cat([diameters, ratings], 1)
+
+
+def ball_masks(descriptions: Tensor, crop_vox: Sequence[int]) -> Tensor:
+    """Return 1 where a crop, at 1 mm, may change: float32 (n, 1, z, y, x)."""
+    radius = (_BALL_SCALE * descriptions[:, 0] + _BALL_MARGIN_MM) / 2
+    # At least one voxel of the image stays on each side.
+    radius = radius.clamp(max=min(crop_vox) / 2 - 1)
+    axes = [torch.arange(side, device=descriptions.device) - (side - 1) / 2 for side in crop_vox]
+    z, y, x = torch.meshgrid(*axes, indexing="ij")
+    squared_distance = z.square() + y.square() + x.square()
+    return (squared_distance <= radius.reshape(-1, 1, 1, 1, 1).square()).float()
+
+
+def nodule_masks(images: Tensor, balls: Tensor) -> Tensor:
+    """Return what is denser than lung inside the balls: bool (n, 1, z, y, x)."""
+    return (images > _MIN_NODULE_INTENSITY) & (balls > 0)

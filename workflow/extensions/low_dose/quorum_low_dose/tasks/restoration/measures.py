@@ -1,0 +1,127 @@
+"""What low dose, and its restoration, do to a detector's findings: the table `dose_summary`."""
+
+from dataclasses import dataclass
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.arrays import BoolArray, IntArray
+from quorum.core.bootstrap import Bootstrap, Estimate
+from quorum.core.tables import Row
+from quorum.tasks.detection.froc import COORDINATES, Luna16Tables, hit_matrix, match_candidates
+from quorum.tasks.detection.measures import (
+    OPERATING_RATE,
+    as_luna16,
+    candidate_outcomes,
+    find_outcomes,
+    number_nodules,
+    threshold_at,
+)
+from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
+
+# Candidates of two versions that are less far apart are the same spot.
+_SAME_SPOT_MM = 5.0
+
+
+@dataclass(frozen=True)
+class _Reading:
+    """What the detector reports in one version of all scans, at one false positive per scan."""
+
+    tables: Luna16Tables
+    reported: pd.DataFrame
+    """The candidates that reach the threshold."""
+    false_positives: pd.DataFrame
+    is_found: BoolArray
+    """For each of `tables.nodules`, which are in the same order in all versions."""
+    error_hu: float
+
+
+def summarize_doses(scores: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
+    """Return what was found, erased and invented in each version, and what restoration gave back.
+
+    Args:
+        scores: The rows of `RestorationTask.score` of all runs.
+        bootstrap: For the intervals.
+    """
+    readings = {
+        version: _read(scores[scores["version"] == version]) for version in (FULL, LOW, RESTORED)
+    }
+    full = readings[FULL]
+    num_scans = scores["sample_id"].nunique()
+    # Seeds, and on the test set folds, read the same scans: counts are means over these runs.
+    num_runs = len(full.tables.series_uids) / num_scans
+    weights = bootstrap.weights(full.tables.nodules["patient_id"])
+
+    rows: list[Row] = []
+    for version, reading in readings.items():
+        sensitivity = weights @ reading.is_found / weights.sum(1)
+        row: Row = {
+            "version": version,
+            "measure": "nodules found",
+            **Estimate.from_resamples(sensitivity).as_row(),
+            "num_scans": num_scans,
+            "num_nodules": number_nodules(full.tables.nodules).nunique(),
+            **_compare_with_full_dose(reading, full, num_runs),
+        }
+        rows.append(row)
+    rows.append(_share_given_back(readings, weights, num_runs))
+    run_columns = scores[["experiment", "data_kind"]].iloc[0].to_dict()
+    return pd.DataFrame(rows).assign(**run_columns)
+
+
+def _read(scores: pd.DataFrame) -> _Reading:
+    tables = as_luna16(scores, "network")
+    threshold = threshold_at(match_candidates(tables), OPERATING_RATE)
+    is_reported = tables.candidates["probability"] >= threshold
+    is_false = candidate_outcomes(tables) == "false_positive"
+    return _Reading(
+        tables=tables,
+        reported=tables.candidates[is_reported],
+        false_positives=tables.candidates[is_reported & is_false],
+        is_found=find_outcomes(tables.candidates, tables.nodules, threshold).is_found,
+        error_hu=float(scores.groupby("sample_id")["error_hu"].first().mean()),
+    )
+
+
+def _compare_with_full_dose(reading: _Reading, full: _Reading, num_runs: float) -> Row:
+    volume_mm3 = reading.tables.nodules["volume_mm3"].to_numpy(float)
+    true_volume_mm3 = full.tables.nodules["volume_mm3"].to_numpy(float)
+    has_volume = true_volume_mm3 > 0
+    volume_errors = np.abs(volume_mm3[has_volume] / true_volume_mm3[has_volume] - 1)
+    suspicion = reading.tables.nodules["suspicion"]
+    true_suspicion = full.tables.nodules["suspicion"].to_numpy(float)
+    return {
+        "num_erased": round((full.is_found & ~reading.is_found).sum() / num_runs),
+        "num_invented": round(_count_new(reading.false_positives, full.reported) / num_runs),
+        "false_positives_per_scan": len(reading.false_positives) / len(reading.tables.series_uids),
+        "volume_error": float(np.median(volume_errors)),
+        "suspicion": float(suspicion.mean()),
+        "suspicion_error": np.abs(suspicion.to_numpy(float) - true_suspicion).mean(),
+        "error_hu": reading.error_hu,
+    }
+
+
+def _share_given_back(readings: dict[str, _Reading], weights: IntArray, num_runs: float) -> Row:
+    """Return how much of the sensitivity that low dose loses is regained by restoration."""
+    found_at_low_dose = readings[LOW].is_found.astype(float)
+    lost = weights @ (readings[FULL].is_found - found_at_low_dose) / weights.sum(1)
+    regained = weights @ (readings[RESTORED].is_found - found_at_low_dose) / weights.sum(1)
+    share = np.divide(regained, lost, out=np.full(len(lost), np.nan), where=lost > 0)
+    num_lost = int(readings[FULL].is_found.sum()) - int(readings[LOW].is_found.sum())
+    return {
+        "version": RESTORED,
+        "measure": "share given back",
+        **Estimate.from_resamples(share).as_row(),
+        "num_nodules": round(num_lost / num_runs),
+    }
+
+
+def _count_new(candidates: pd.DataFrame, earlier: pd.DataFrame) -> int:
+    """Return how many candidates are at a spot without one of the `earlier` ones."""
+    spots = earlier.assign(diameter_mm=2 * _SAME_SPOT_MM)
+    count = 0
+    for scan, scan_candidates in candidates.groupby("seriesuid"):
+        positions_mm = scan_candidates[COORDINATES].to_numpy(float)
+        is_known = hit_matrix(positions_mm, spots[spots["seriesuid"] == scan]).any(1)
+        count += int((~is_known).sum())
+    return count
