@@ -139,6 +139,7 @@ def main(argv=None):
     import torch
 
     from quorum.evaluation.guidelines import add_guidelines, read_guidelines
+    from quorum.export.page import Reading
     from quorum.prediction.caveats import KNOWN_MISSES
     from quorum.prediction.find_nodules import LEAST, find_nodules
     from quorum.prediction.findings import by_importance, outline_regions, rate_findings
@@ -178,10 +179,14 @@ def main(argv=None):
             both = (scan, earlier), (lungs, lungs_of(earlier))
             follow_back(outlined, *both, model=outline_model, **options)
         add_guidelines([finding.row for finding in outlined], guidelines, len(found))
-        about |= {"limits": limits, "is_compared": bool(earlier), "least": detector and least}
-        about["is_searched"] = detector is not None
-        about["num_left_out"] = len(found) - len(findings)
-        write_results(args, scan, findings, folder, lungs=lungs, models=models, about=about)
+        reading = Reading(
+            scan_name=about["series_uid"],
+            limitations=limits,
+            min_probability=least if detector else None,
+            num_omitted=len(found) - len(findings),
+            has_earlier_scan=earlier is not None,
+        )
+        write_results(args, scan, findings, folder, lungs=lungs, models=models, reading=reading)
     dropped = {"smaller": len(found) - len(findings)}
     log_counts("findings", came_in=len(found), dropped=dropped, went_out=len(findings))
     print(f"Findings listed: {len(findings)}. {KNOWN_MISSES}")

@@ -25,6 +25,11 @@ def test_snakefmt():
     assert result.returncode == 0, result.stdout
 
 
+def test_the_javascript_is_formatted_linted_and_typed():
+    result = call(ROOT, sys.executable, "tests/lint_js.py")
+    assert result.returncode == 0, result.stdout[-4000:]
+
+
 def test_ruff():
     result = call(ROOT, sys.executable, "-m", "ruff", "check", "--no-cache", ".")
     assert result.returncode == 0, result.stdout[-4000:]

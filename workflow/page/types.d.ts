@@ -85,7 +85,7 @@ export interface Ratings {
 export type Side = "left" | "right" | "unknown";
 
 /** Columns that can be absent, or null as in rows from Python. */
-type Optional<Columns> = { [Name in keyof Columns]?: Columns[Name] | null };
+type Optional<Fields> = { [Name in keyof Fields]?: Fields[Name] | null };
 
 /** What is known about a finding, by the columns of the table scan_findings. */
 export interface Columns extends Optional<Size & Density & SegmentationColumns>, Ratings {

@@ -1,207 +1,512 @@
 "use strict";
-// The page works without this file; it adds sorting, searching, layers and further cards.
-const all = (query, from = document) => [...from.querySelectorAll(query)];
-const one = (query, from = document) => from.querySelector(query);
+// The report works without this script. It adds sorting, searching, layers and further cards.
 
-// Tables: a click on a heading sorts, missing values stay last; the search hides rows.
-const keyOf = (row, column) => row.cells[column].dataset.key ?? row.cells[column].textContent;
-function sortTable(heading) {
-  const table = heading.closest("table"), body = table.tBodies[0], column = heading.cellIndex;
-  const down = heading.getAttribute("aria-sort") === "ascending";
-  const isNumber = heading.classList.contains("n"), sign = down ? -1 : 1;
-  all("th", table).forEach((other) => other.removeAttribute("aria-sort"));
-  heading.setAttribute("aria-sort", down ? "descending" : "ascending");
-  const rows = [...body.rows].sort((a, b) => {
-    const x = keyOf(a, column), y = keyOf(b, column);
-    if (x === "" || y === "") return (x === "") - (y === "");
-    return sign * (isNumber ? x - y : x.localeCompare(y, undefined, { numeric: true }));
-  });
-  body.append(...rows);
-  table.dispatchEvent(new Event("arranged"));
+// Helpers, also for viewer.js
+
+/**
+ * Return all elements that match a selector and have a type.
+ * @template {Element} Type
+ * @param {string} selector
+ * @param {new () => Type} type
+ * @param {ParentNode} parent
+ * @returns {Type[]}
+ */
+function queryAll(selector, type, parent = document) {
+  const elements = [...parent.querySelectorAll(selector)];
+  return elements.flatMap((element) => (element instanceof type ? [element] : []));
 }
-all("th button").forEach((b) => b.addEventListener("click", () => sortTable(b.closest("th"))));
-// A search contains words and comparisons like diameter>20, where the column's name starts with that.
-const slug = (text) => text.trim().toLowerCase().replace(/[^\p{L}\p{N}_]+/gu, "_");
+
+/**
+ * Return the first such element, which must be there.
+ * @template {Element} Type
+ * @param {string} selector
+ * @param {new () => Type} type
+ * @param {ParentNode} parent
+ * @returns {Type}
+ */
+function query(selector, type, parent = document) {
+  const element = parent.querySelector(selector);
+  if (element instanceof type) return element;
+  throw new Error(`the page has no ${type.name} ${selector}`);
+}
+
+/**
+ * Return the element around an event's target that matches a selector, if any.
+ * @param {Event} event
+ * @param {string} selector
+ */
+function closestToTarget({ target }, selector) {
+  return target instanceof Element ? target.closest(selector) : null;
+}
+
+/**
+ * Run a script of the report. A page that is opened from a disk can load data in no other way.
+ * @param {string} path In the folder of assets.
+ * @returns {Promise<unknown>}
+ */
+function loadScript(path) {
+  return new Promise((resolve, reject) => {
+    const script = document.createElement("script");
+    script.src = `${document.body.dataset.assets}/${path}`;
+    script.onload = resolve;
+    script.onerror = () => reject(new Error(`${path} is not in this report`));
+    document.head.append(script);
+  });
+}
+
+// Tables
+
+/** A table gets this event after it was sorted or searched. */
+const ROWS_CHANGED = "rowschanged";
+
+/** @param {HTMLTableElement} table */
+function headingsOf(table) {
+  return queryAll("thead th", HTMLTableCellElement, table);
+}
+
+/** @param {HTMLTableElement} table */
+function rowsOf(table) {
+  return [...table.tBodies[0].rows];
+}
+
+/** @param {HTMLTableCellElement} heading */
+function isNumeric(heading) {
+  return heading.classList.contains("n");
+}
+
+/**
+ * Return a cell's value before it was formatted; "" if it is missing.
+ * @param {HTMLTableCellElement} cell
+ */
+function rawValue(cell) {
+  return cell.dataset.key ?? cell.textContent;
+}
+
+/**
+ * Sort by a column: ascending, or descending if it is ascending now. Missing values stay last.
+ * @param {HTMLTableElement} table
+ * @param {HTMLTableCellElement} heading
+ */
+function sortTable(table, heading) {
+  const isDescending = heading.getAttribute("aria-sort") === "ascending";
+  for (const other of headingsOf(table)) other.removeAttribute("aria-sort");
+  heading.setAttribute("aria-sort", isDescending ? "descending" : "ascending");
+
+  const rows = rowsOf(table).sort((rowA, rowB) => {
+    const a = rawValue(rowA.cells[heading.cellIndex]);
+    const b = rawValue(rowB.cells[heading.cellIndex]);
+    if (a === "" || b === "") return Number(a === "") - Number(b === "");
+    const order = isNumeric(heading)
+      ? Number(a) - Number(b)
+      : a.localeCompare(b, undefined, { numeric: true });
+    return isDescending ? -order : order;
+  });
+  table.tBodies[0].append(...rows);
+  table.dispatchEvent(new Event(ROWS_CHANGED));
+}
+
+/** A search term such as diameter>20: the start of a column's name, an operator and a value. */
 const COMPARISON = /^([a-z][\w-]*?)(>=|<=|>|<|=)(.+)$/;
-function conditionOf(word, table) {
-  const [, name, sign, wanted] = word.match(COMPARISON) ?? [];
-  const heads = [...table.tHead.rows[0].cells];
-  const starts = (head) => head.dataset.name.startsWith(name) || head.textContent.toLowerCase().startsWith(name);
-  const column = name ? heads.indexOf(heads.find((head) => head.dataset.name === name) ?? heads.find(starts)) : -1;
-  if (column < 0) return (row) => row.textContent.toLowerCase().includes(word);
-  if (!heads[column].classList.contains("n")) {
-    return ({ cells }) => [keyOf({ cells }, column), cells[column].textContent].some((text) => slug(text) === slug(wanted));
-  }
-  const limit = Number(wanted);
+/** @type {Record<string, (value: number, limit: number) => boolean>} */
+const OPERATORS = {
+  ">": (value, limit) => value > limit,
+  "<": (value, limit) => value < limit,
+  ">=": (value, limit) => value >= limit,
+  "<=": (value, limit) => value <= limit,
+  "=": (value, limit) => value === limit,
+};
+
+/** @param {string} text */
+function slugOf(text) {
+  return text
+    .trim()
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}_]+/gu, "_");
+}
+
+/**
+ * Return the heading with a name, or else the first whose name or text begins with it.
+ * @param {HTMLTableElement} table
+ * @param {string} name
+ */
+function findHeading(table, name) {
+  const headings = headingsOf(table);
+  /** @param {HTMLTableCellElement} heading */
+  const beginsWithName = (heading) =>
+    heading.dataset.name?.startsWith(name) || heading.textContent.toLowerCase().startsWith(name);
+  return headings.find((heading) => heading.dataset.name === name) ?? headings.find(beginsWithName);
+}
+
+/**
+ * Return the test of a row for a search term: a comparison, or a word anywhere in the row.
+ * @param {HTMLTableElement} table
+ * @param {string} term In lower case.
+ * @returns {(row: HTMLTableRowElement) => boolean}
+ */
+function rowFilter(table, term) {
+  const comparison = term.match(COMPARISON);
+  const heading = comparison && findHeading(table, comparison[1]);
+  if (!heading) return (row) => row.textContent.toLowerCase().includes(term);
+
+  const [, , operator, wanted] = comparison;
   return (row) => {
-    const key = keyOf(row, column), value = Number(key);
-    if (key === "") return false;
-    return { ">": value > limit, "<": value < limit, ">=": value >= limit, "<=": value <= limit, "=": value === limit }[sign];
+    const cell = row.cells[heading.cellIndex];
+    const value = rawValue(cell);
+    if (!isNumeric(heading)) return [value, cell.textContent].map(slugOf).includes(slugOf(wanted));
+    return value !== "" && OPERATORS[operator](Number(value), Number(wanted));
   };
 }
-function searchTable(input) {
-  const table = document.getElementById(input.dataset.search), rows = [...table.tBodies[0].rows];
-  const conditions = input.value.toLowerCase().split(/\s+/).filter(Boolean).map((word) => conditionOf(word, table));
-  let shown = 0;
-  for (const row of rows) {
-    row.hidden = !conditions.every((holds) => holds(row));
-    shown += !row.hidden;
-  }
-  const words = conditions.length ? `${shown} of ${rows.length}` : "";
-  all(`input[data-search="${table.id}"]`).forEach((other) => { other.value = input.value; });
-  all(`input[data-search="${table.id}"] + output`).forEach((output) => { output.textContent = words; });
-  all(`[data-save="${table.id}"]`).forEach((button) => { button.hidden = !conditions.length; });
-  table.dispatchEvent(new Event("arranged"));
-}
-all("input[data-search]").forEach((input) => input.addEventListener("input", () => searchTable(input)));
 
-// Search results can be saved; the link next to them has all rows.
-function csvOf(table) {
-  const quote = (text) => (/[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
-  const lines = [[...table.tHead.rows[0].cells].map((head) => head.dataset.name)];
-  [...table.tBodies[0].rows].filter((row) => !row.hidden).forEach((row) => {
-    lines.push([...row.cells].map((cell, column) => keyOf(row, column).trim()));
-  });
-  return lines.map((line) => line.map(quote).join(",")).join("\n") + "\n";
+/**
+ * Hide the rows that don't match all terms of a search.
+ * @param {HTMLTableElement} table
+ * @param {string} search
+ */
+function searchTable(table, search) {
+  const terms = search.toLowerCase().split(/\s+/).filter(Boolean);
+  const filters = terms.map((term) => rowFilter(table, term));
+  const rows = rowsOf(table);
+  for (const row of rows) row.hidden = !filters.every((matches) => matches(row));
+
+  // A table can have several search fields.
+  const isSearching = terms.length > 0;
+  const numShown = rows.filter((row) => !row.hidden).length;
+  const fields = `input[data-search="${table.id}"]`;
+  for (const field of queryAll(fields, HTMLInputElement)) field.value = search;
+  for (const count of queryAll(`${fields} + output`, HTMLElement)) {
+    count.textContent = isSearching ? `${numShown} of ${rows.length}` : "";
+  }
+  for (const button of queryAll(`[data-save="${table.id}"]`, HTMLElement)) {
+    button.hidden = !isSearching;
+  }
+  table.dispatchEvent(new Event(ROWS_CHANGED));
 }
-all("[data-save]").forEach((button) => button.addEventListener("click", () => {
+
+/** @param {string} text */
+function quoteForCsv(text) {
+  return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+/**
+ * Download the rows that a search left, as CSV.
+ * @param {HTMLTableElement} table
+ */
+function saveShownRows(table) {
+  const names = headingsOf(table).map((heading) => heading.dataset.name ?? "");
+  const shownRows = rowsOf(table).filter((row) => !row.hidden);
+  const records = shownRows.map((row) => [...row.cells].map((cell) => rawValue(cell).trim()));
+  const lines = [names, ...records].map((cells) => `${cells.map(quoteForCsv).join(",")}\n`);
+
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([csvOf(document.getElementById(button.dataset.save))], { type: "text/csv" }));
-  link.download = `${button.dataset.save.replace("table-", "")}-selected.csv`;
+  link.href = URL.createObjectURL(new Blob(lines, { type: "text/csv" }));
+  link.download = `${table.id.replace("table-", "")}-selected.csv`;
   link.click();
   URL.revokeObjectURL(link.href);
-}));
-
-// Outlines: each box of the legend shows or hides one layer in every picture.
-const layers = document.createElement("style");
-document.head.append(layers);
-function showLayers() {
-  const off = all(".legend input").filter((box) => !box.checked).map((box) => box.dataset.layer);
-  layers.textContent = off.map((name) => `.sample .${name}{display:none}`).join("");
 }
-document.addEventListener("change", (event) => {
-  const layer = event.target.dataset.layer;
-  if (!layer) return;
-  all(`input[data-layer=${layer}]`).forEach((box) => { box.checked = event.target.checked; });
-  showLayers();
-});
-showLayers();
 
-// A picture's links, such as the fields of a confusion matrix, are one stop of the keyboard; arrows lead on.
-all(".chart[role=group]").forEach((chart) => {
-  const fields = all("a", chart), places = fields.map((field) => field.querySelector("rect").getBBox());
-  fields.forEach((field, k) => field.setAttribute("tabindex", k ? -1 : 0));
-  chart.addEventListener("keydown", (event) => {
-    const turn = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] }[event.key];
-    const here = places[fields.indexOf(document.activeElement)];
-    if (!turn || !here) return;
+/** @param {HTMLTableElement} table */
+function setUpTable(table) {
+  for (const heading of headingsOf(table)) {
+    heading.querySelector("button")?.addEventListener("click", () => sortTable(table, heading));
+  }
+  for (const field of queryAll(`input[data-search="${table.id}"]`, HTMLInputElement)) {
+    field.addEventListener("input", () => searchTable(table, field.value));
+  }
+  for (const button of queryAll(`[data-save="${table.id}"]`, HTMLElement)) {
+    button.addEventListener("click", () => saveShownRows(table));
+  }
+}
+
+// Layers
+
+/** Let each checkbox of a legend show or hide one kind of contour in every picture. */
+function setUpLayers() {
+  const style = document.createElement("style");
+  document.head.append(style);
+
+  function hideUncheckedLayers() {
+    const unchecked = queryAll(".legend input:not(:checked)", HTMLInputElement);
+    const rules = unchecked.map(
+      (checkbox) => `.sample .${checkbox.dataset.layer} { display: none }`,
+    );
+    style.textContent = rules.join("\n");
+  }
+
+  document.addEventListener("change", ({ target }) => {
+    if (!(target instanceof HTMLInputElement && target.dataset.layer)) return;
+    // The page and its dialog have a legend each.
+    const sameLayer = `input[data-layer="${target.dataset.layer}"]`;
+    for (const checkbox of queryAll(sameLayer, HTMLInputElement)) checkbox.checked = target.checked;
+    hideUncheckedLayers();
+  });
+  hideUncheckedLayers();
+}
+
+// Charts
+
+/** @type {Record<string, {x: number, y: number} | undefined>} */
+const ARROW_DIRECTIONS = {
+  ArrowLeft: { x: -1, y: 0 },
+  ArrowRight: { x: 1, y: 0 },
+  ArrowUp: { x: 0, y: -1 },
+  ArrowDown: { x: 0, y: 1 },
+};
+/** An arrow key prefers a link straight ahead: a step aside counts this many times. */
+const SIDEWAYS_PENALTY = 3;
+
+/**
+ * Make a chart's links, such as the cells of a confusion matrix, one tab stop. Arrow keys lead on.
+ * @param {Element} chart
+ */
+function setUpArrowKeys(chart) {
+  const links = queryAll("a", SVGAElement, chart);
+  /** @param {SVGAElement} link */
+  const positionOf = (link) => query("rect", SVGRectElement, link).getBBox();
+
+  /**
+   * @param {SVGAElement} from
+   * @param {{x: number, y: number}} direction
+   */
+  function nearestLink(from, direction) {
+    const start = positionOf(from);
+    let nearest = from;
+    let lowestCost = Infinity;
+    for (const link of links) {
+      const position = positionOf(link);
+      const dx = position.x - start.x;
+      const dy = position.y - start.y;
+      const ahead = dx * direction.x + dy * direction.y;
+      const aside = Math.abs(dx * direction.y + dy * direction.x);
+      const cost = ahead + SIDEWAYS_PENALTY * aside;
+      if (ahead > 1 && cost < lowestCost) {
+        nearest = link;
+        lowestCost = cost;
+      }
+    }
+    return nearest;
+  }
+
+  for (const [i, link] of links.entries()) {
+    link.tabIndex = i === 0 ? 0 : -1;
+    link.addEventListener("keydown", (event) => {
+      const direction = ARROW_DIRECTIONS[event.key];
+      if (!direction) return;
+      event.preventDefault();
+      nearestLink(link, direction).focus();
+    });
+  }
+}
+
+// Cards: each sample's picture and numbers, in a small script that is loaded when it is wanted.
+
+const CARDS_PER_PAGE = 12;
+/** @type {Map<string, string>} */
+const cardHtml = new Map();
+window.quorumCard = (sampleId, html) => cardHtml.set(sampleId, html);
+
+/**
+ * Return the HTML of some samples' cards.
+ * @param {string[]} sampleIds
+ */
+async function loadCards(sampleIds) {
+  const missing = sampleIds.filter((sampleId) => !cardHtml.has(sampleId));
+  await Promise.all(missing.map((sampleId) => loadScript(`samples/${sampleId}.js`)));
+  return sampleIds.map((sampleId) => cardHtml.get(sampleId)).join("");
+}
+
+/**
+ * Show cards outside the gallery. They lose their ids, which belong to the gallery's.
+ * @param {HTMLElement} container
+ * @param {string[]} sampleIds
+ */
+async function showCardCopies(container, sampleIds) {
+  container.innerHTML = await loadCards(sampleIds);
+  for (const card of queryAll("[id^=sample-]", Element, container)) card.removeAttribute("id");
+}
+
+/**
+ * Return the samples in a table's visible rows, in their order.
+ * @param {HTMLTableElement} table
+ */
+function shownSampleIds(table) {
+  const links = queryAll("tbody tr:not([hidden]) [data-nodule]", HTMLElement, table);
+  return links.map((link) => link.dataset.nodule ?? "");
+}
+
+/**
+ * Let the gallery follow the table of samples: in its order, and filtered by its search.
+ * @param {HTMLElement} cards It holds the first page of cards already.
+ * @param {HTMLTableElement} table
+ */
+function setUpGallery(cards, table) {
+  const moreButton = query("#gallery-more", HTMLElement);
+  const orderSelect = query("#gallery-order", HTMLSelectElement);
+  let numShown = cards.children.length;
+  // Counts the table's changes, so that cards that arrive after one are dropped.
+  let tableVersion = 0;
+
+  function showCount() {
+    const total = shownSampleIds(table).length;
+    moreButton.hidden = numShown >= total;
+    query("#gallery-count", HTMLElement).textContent = `${numShown} of ${total} shown`;
+  }
+
+  async function showNextPage() {
+    const requestedVersion = tableVersion;
+    const sampleIds = shownSampleIds(table).slice(numShown, numShown + CARDS_PER_PAGE);
+    const html = await loadCards(sampleIds);
+    if (requestedVersion !== tableVersion) return;
+    cards.insertAdjacentHTML("beforeend", html);
+    numShown += sampleIds.length;
+    showCount();
+  }
+
+  const chosenHeading = () => headingsOf(table)[Number(orderSelect.value)];
+  orderSelect.addEventListener("change", () => {
+    chosenHeading().removeAttribute("aria-sort");
+    sortTable(table, chosenHeading());
+  });
+  query("#gallery-turn", HTMLElement).addEventListener("click", () =>
+    sortTable(table, chosenHeading()),
+  );
+  moreButton.addEventListener("click", showNextPage);
+  table.addEventListener(ROWS_CHANGED, () => {
+    const sortedBy = headingsOf(table).find((heading) => heading.hasAttribute("aria-sort"));
+    if (sortedBy) orderSelect.value = String(sortedBy.cellIndex);
+    numShown = 0;
+    tableVersion++;
+    cards.replaceChildren();
+    showNextPage();
+  });
+  showCount();
+}
+
+/** Shows one sample's card. Arrows lead to its neighbours in the table that it was opened from. */
+class SampleDialog {
+  #dialog;
+  #stepButtons;
+  /** @type {string[]} */
+  #sampleIds = [];
+  #position = 0;
+
+  /** @param {HTMLDialogElement} dialog */
+  constructor(dialog) {
+    this.#dialog = dialog;
+    this.#stepButtons = queryAll("[data-turn]", HTMLButtonElement, dialog);
+    for (const button of this.#stepButtons) {
+      button.addEventListener("click", () => this.#step(Number(button.dataset.turn)));
+    }
+    query("[data-close]", HTMLElement, dialog).addEventListener("click", () => dialog.close());
+    dialog.addEventListener("keydown", (event) => {
+      if (event.target instanceof HTMLInputElement) return;
+      if (event.key === "ArrowLeft") this.#step(-1);
+      if (event.key === "ArrowRight") this.#step(1);
+    });
+    document.addEventListener("click", (event) => this.#openClickedSample(event));
+  }
+
+  /**
+   * @param {string} sampleId
+   * @param {string[]} sampleIds Those that the arrows lead to.
+   */
+  async open(sampleId, sampleIds) {
+    this.#sampleIds = sampleIds;
+    this.#position = Math.max(0, sampleIds.indexOf(sampleId));
+    await showCardCopies(query("#dialog-card", HTMLElement), [sampleId]);
+    for (const button of this.#stepButtons) {
+      button.disabled = !this.#neighbour(Number(button.dataset.turn));
+    }
+    if (!this.#dialog.open) this.#dialog.showModal();
+  }
+
+  /** @param {MouseEvent} event */
+  #openClickedSample(event) {
+    const link = closestToTarget(event, "[data-nodule]");
+    const sampleId = link?.getAttribute("data-nodule");
+    const wantsNewTab = event.ctrlKey || event.metaKey;
+    if (!link || !sampleId || wantsNewTab) return;
     event.preventDefault();
-    const ahead = places.map(({ x, y }, k) => {
-      const [dx, dy] = [x - here.x, y - here.y], way = dx * turn[0] + dy * turn[1];
-      return { field: fields[k], far: way > 1 ? way + 3 * Math.abs(dx * turn[1] + dy * turn[0]) : Infinity };
-    }).sort((a, b) => a.far - b.far)[0];
-    if (ahead.far < Infinity) ahead.field.focus();
-  });
-});
-
-// Cards: each nodule's card is a small script, loaded on demand.
-const cards = new Map(), arrived = new Map();
-window.quorumCard = (id, html) => arrived.get(id)(html);
-function loadCard(id) {
-  if (!cards.has(id)) {
-    cards.set(id, new Promise((resolve, reject) => {
-      arrived.set(id, resolve);
-      const script = document.createElement("script");
-      script.src = `${document.body.dataset.assets}/samples/${id}.js`;
-      script.onerror = () => reject(new Error(`the card of ${id} is missing`));
-      document.head.append(script);
-    }));
+    const table = link.closest("table");
+    this.open(sampleId, table ? shownSampleIds(table) : [sampleId]);
   }
-  return cards.get(id);
-}
-// Tables of failures begin with some of their samples' cards.
-all("[data-cards]").forEach(async (strip) => {
-  const html = await Promise.all(strip.dataset.cards.split(" ").map(loadCard));
-  strip.innerHTML = html.join("").replaceAll(/ id="sample-[^"]*"/g, "");
-});
-// The gallery shows the rows of the nodules' table, in its order and filtered by its search.
-const box = one("#gallery-cards"), gallery = { shown: 0, size: 12, turn: 0 };
-const tableOf = () => one("#table-samples");
-const idsOf = (table) => all("tbody tr:not([hidden]) [data-nodule]", table).map((link) => link.dataset.nodule);
-function countCards(ids) {
-  one("#gallery-more").hidden = gallery.shown >= ids.length;
-  one("#gallery-count").textContent = `${gallery.shown} of ${ids.length} shown`;
-}
-async function showMore() {
-  const ids = idsOf(tableOf()), next = ids.slice(gallery.shown, gallery.shown + gallery.size), turn = gallery.turn;
-  const html = await Promise.all(next.map(loadCard));
-  if (turn !== gallery.turn) return;
-  box.insertAdjacentHTML("beforeend", html.join(""));
-  gallery.shown += next.length;
-  countCards(ids);
-}
-if (box) {
-  gallery.shown = box.children.length;
-  countCards(idsOf(tableOf()));
-  const headOf = () => tableOf().tHead.rows[0].cells[one("#gallery-order").value];
-  one("#gallery-order").addEventListener("change", () => { headOf().removeAttribute("aria-sort"); sortTable(headOf()); });
-  one("#gallery-turn").addEventListener("click", () => sortTable(headOf()));
-  one("#gallery-more").addEventListener("click", showMore);
-  tableOf().addEventListener("arranged", () => {
-    const sorted = one("th[aria-sort]", tableOf());
-    if (sorted) one("#gallery-order").value = sorted.cellIndex;
-    gallery.shown = 0;
-    gallery.turn += 1;
-    box.replaceChildren();
-    showMore();
-  });
-}
 
-// A dialog with one nodule; the arrow keys go to the next one in the list it was opened from.
-const dialog = one("dialog");
-let list = [], place = 0;
-async function openNodule(id, ids) {
-  [list, place] = [ids, Math.max(ids.indexOf(id), 0)];
-  one("#dialog-card").innerHTML = await loadCard(id);
-  one("#dialog-card .card").removeAttribute("id");
-  all("[data-turn]").forEach((button) => { button.disabled = !list[place + Number(button.dataset.turn)]; });
-  if (!dialog.open) dialog.showModal();
-}
-const turnBy = (step) => list[place + step] && openNodule(list[place + step], list);
-document.addEventListener("click", (event) => {
-  const link = event.target.closest("[data-nodule]");
-  if (!link || !dialog || event.ctrlKey || event.metaKey) return;
-  event.preventDefault();
-  const table = link.closest("table");
-  openNodule(link.dataset.nodule, table ? idsOf(table) : [link.dataset.nodule]);
-});
-one("[data-close]")?.addEventListener("click", () => dialog.close());
-all("[data-turn]").forEach((button) => button.addEventListener("click", () => turnBy(Number(button.dataset.turn))));
-dialog?.addEventListener("keydown", (event) => {
-  if (event.target.matches("input")) return;
-  if (event.key === "ArrowLeft") turnBy(-1);
-  if (event.key === "ArrowRight") turnBy(1);
-});
-// A sample's address is samples.html#sample-<id>, that of a search #find=<words>. Collapsed parts open if a link leads there.
-function follow() {
-  const id = decodeURIComponent(location.hash.slice(1)), name = id.replace(/^sample-/, "");
-  if (box && name !== id && idsOf(tableOf()).includes(name)) openNodule(name, idsOf(tableOf()));
-  const search = one("#gallery-search");
-  if (search && id.startsWith("find=")) {
-    search.value = id.slice(5);
-    searchTable(search);
+  /**
+   * @param {number} step
+   * @returns {string | undefined}
+   */
+  #neighbour(step) {
+    return this.#sampleIds[this.#position + step];
   }
-  const part = document.getElementById(id)?.closest("details.part");
-  if (part) { part.open = true; document.getElementById(id).scrollIntoView(); }
-}
-addEventListener("hashchange", follow);
-follow();
-addEventListener("beforeprint", () => all("details.part, details.more-answers").forEach((part) => { part.open = true; }));
 
-// Light or dark: the system's setting, unless the user changes it.
-one("#theme")?.addEventListener("click", () => {
-  const root = document.documentElement.style;
-  const dark = matchMedia("(prefers-color-scheme: dark)").matches;
-  root.colorScheme = (root.colorScheme || (dark ? "dark" : "light")) === "dark" ? "light" : "dark";
-  try { localStorage.setItem("quorum-theme", root.colorScheme); } catch { /* a browser may refuse */ }
-});
+  /** @param {number} step */
+  #step(step) {
+    const sampleId = this.#neighbour(step);
+    if (sampleId) this.open(sampleId, this.#sampleIds);
+  }
+}
+
+// The page
+
+/**
+ * Go where the address says: #sample-<id>, #find=<search>, or an element in a collapsed part.
+ * @param {HTMLTableElement | null} galleryTable
+ * @param {SampleDialog | null} sampleDialog
+ */
+function followAddress(galleryTable, sampleDialog) {
+  const fragment = decodeURIComponent(location.hash.slice(1));
+  if (galleryTable && fragment.startsWith("sample-")) {
+    const sampleId = fragment.slice("sample-".length);
+    const sampleIds = shownSampleIds(galleryTable);
+    if (sampleIds.includes(sampleId)) sampleDialog?.open(sampleId, sampleIds);
+  }
+  if (galleryTable && fragment.startsWith("find=")) {
+    searchTable(galleryTable, fragment.slice("find=".length));
+  }
+  const target = document.getElementById(fragment);
+  const part = target?.closest("details.part");
+  if (part instanceof HTMLDetailsElement) {
+    part.open = true;
+    target?.scrollIntoView();
+  }
+}
+
+function expandForPrinting() {
+  for (const part of queryAll("details.part, details.more-answers", HTMLDetailsElement)) {
+    part.open = true;
+  }
+}
+
+/** Switch between light and dark, for all pages. Until then, the system's setting counts. */
+function toggleTheme() {
+  const { style } = document.documentElement;
+  const systemScheme = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
+  const currentScheme = style.colorScheme || systemScheme;
+  style.colorScheme = currentScheme === "dark" ? "light" : "dark";
+  try {
+    localStorage.setItem("quorum-theme", style.colorScheme);
+  } catch {
+    // A browser may refuse this; the choice then lasts for this page only.
+  }
+}
+
+function setUpReport() {
+  for (const table of queryAll("table", HTMLTableElement)) setUpTable(table);
+  setUpLayers();
+  for (const chart of queryAll(".chart[role=group]", Element)) setUpArrowKeys(chart);
+  for (const strip of queryAll("[data-cards]", HTMLElement)) {
+    showCardCopies(strip, strip.dataset.cards?.split(" ") ?? []);
+  }
+
+  const galleryCards = document.getElementById("gallery-cards");
+  const galleryTable = galleryCards && query("#table-samples", HTMLTableElement);
+  if (galleryTable) setUpGallery(galleryCards, galleryTable);
+  const dialog = document.querySelector("dialog");
+  const sampleDialog = dialog && new SampleDialog(dialog);
+
+  window.addEventListener("hashchange", () => followAddress(galleryTable, sampleDialog));
+  followAddress(galleryTable, sampleDialog);
+  window.addEventListener("beforeprint", expandForPrinting);
+  document.getElementById("theme")?.addEventListener("click", toggleTheme);
+}
+
+setUpReport();

@@ -1,329 +1,763 @@
 "use strict";
-// One cube in three planes and in 3D. A click on [data-cube] loads NiiVue and the cube's data file.
-(() => {
-// It uses `one` and `all` of report.js.
-const assets = document.body.dataset.assets, PHANTOM = "PHANTOM DATA";
-const MARGIN_MM = 12, MOST_FINE_VOXELS = 1.6e6;
-const WINDOWS = {
+// One sample's cube in three planes and in 3D. A click on [data-cube] loads NiiVue and the cube.
+// Arrays are flat, in the order z, y, x. The helpers `closestToTarget` and `loadScript` are
+// in report.js.
+
+/** Unless the whole cube is wanted, this much is shown around the readers' masks. */
+const MARGIN_MM = 12;
+/** Contours are thin lines only on a finer grid. The highest factor that fits the limit is used. */
+const UPSAMPLING_FACTORS = [4, 3, 2];
+const MAX_UPSAMPLED_VOXELS = 1.6e6;
+/** @type {Record<string, number[]>} The first is the default. */
+const DISPLAY_WINDOWS_HU = {
   "lung, as in the pictures (−1000 to 400 HU)": [-1000, 400],
   "lung (−1350 to 150 HU)": [-1350, 150],
   "mediastinum (−160 to 240 HU)": [-160, 240],
   "bone (−450 to 1050 HU)": [-450, 1050],
 };
-const MAP_COLOURS = { probability: "warm", uncertainty: "viridis", map: "inferno" };
-const cubes = new Map();
-window.quorumCube = (id, cube) => cubes.set(id, cube);
+const HEAT_MAP_OPACITY = 0.6;
+/** Lower values of a heat map are transparent. */
+const HEAT_MAP_MIN = 0.05;
+const AXIS_NAMES = ["slice", "row", "column"];
+const NIIVUE_GRID_LAYOUT = 2;
+// Depth, azimuth and elevation. At a depth of 2, the plane lies outside the volume.
+const CLIP_PLANE_ON = [0, 270, 0];
+const CLIP_PLANE_OFF = [2, 270, 0];
 
-function loadScript(path) {
-  return new Promise((resolve, reject) => {
-    const script = document.createElement("script");
-    script.src = `${assets}/viewer/${path}`;
-    script.onload = resolve;
-    script.onerror = () => reject(new Error(`${path} is not in this report`));
-    document.head.append(script);
+/** @typedef {Uint8Array | Int16Array | Float32Array} Voxels */
+
+/**
+ * @typedef {object} Grid
+ * @property {Zyx} shape
+ * @property {Zyx} spacingMm
+ * @property {number[]} originLpsMm The centre of the first voxel.
+ * @property {number[]} direction As in `Cube`.
+ */
+
+/**
+ * The box of a cube that is drawn, from the cube's voxel `start` on.
+ * @typedef {Grid & {start: Zyx, upsampling: number}} Region
+ */
+
+/**
+ * @typedef {object} Contour
+ * @property {string} label
+ * @property {string} className The CSS class with its colour.
+ * @property {Int32Array} surface The offsets of a mask's outermost voxels on the upsampled grid.
+ * @property {boolean} isShown
+ */
+
+/** @typedef {{label: string, colormap: string, values: Float32Array}} HeatMap */
+
+/**
+ * All that can be drawn of a cube. The image and the heat maps are on the region's grid.
+ * @typedef {{region: Region, image: Voxels, contours: Contour[], heatMaps: HeatMap[]}} Scene
+ */
+
+// Arrays
+
+/** @param {Zyx} shape */
+function numVoxels([depth, height, width]) {
+  return depth * height * width;
+}
+
+/**
+ * @param {number} offset
+ * @param {Zyx} shape
+ * @returns {Zyx}
+ */
+function unravelIndex(offset, [, height, width]) {
+  const row = Math.floor(offset / width);
+  return [Math.floor(row / height), row % height, offset % width];
+}
+
+/**
+ * @param {Zyx} index
+ * @param {Zyx} shape
+ */
+function ravelIndex([z, y, x], [, height, width]) {
+  return (z * height + y) * width + x;
+}
+
+/**
+ * @param {number} value
+ * @param {number} low
+ * @param {number} high
+ */
+function clamp(value, low, high) {
+  return Math.max(low, Math.min(high, value));
+}
+
+/**
+ * @param {Voxels} voxels
+ * @param {number} length
+ * @returns {Voxels}
+ */
+function zerosLike(voxels, length) {
+  const ArrayType = /** @type {new (length: number) => Voxels} */ (voxels.constructor);
+  return new ArrayType(length);
+}
+
+/**
+ * Return the first voxel of the box around some voxels, and the voxel after its last; null for none.
+ * @param {Iterable<number>} offsets
+ * @param {Zyx} shape
+ */
+function boundingBox(offsets, shape) {
+  const start = [...shape];
+  const stop = [0, 0, 0];
+  for (const offset of offsets) {
+    for (const [axis, position] of unravelIndex(offset, shape).entries()) {
+      start[axis] = Math.min(start[axis], position);
+      stop[axis] = Math.max(stop[axis], position + 1);
+    }
+  }
+  return stop[0] > 0 ? { start, stop } : null;
+}
+
+/**
+ * @param {Voxels} voxels Of the whole cube.
+ * @param {Zyx} cubeShape
+ * @param {Region} region
+ */
+function cropToRegion(voxels, cubeShape, { start, shape }) {
+  const [depth, height, width] = shape;
+  const cropped = zerosLike(voxels, numVoxels(shape));
+  for (let z = 0; z < depth; z++) {
+    for (let y = 0; y < height; y++) {
+      const rowStart = ravelIndex([start[0] + z, start[1] + y, start[2]], cubeShape);
+      cropped.set(voxels.subarray(rowStart, rowStart + width), ravelIndex([z, y, 0], shape));
+    }
+  }
+  return cropped;
+}
+
+/**
+ * Interpolate linearly along the middle axis of an array.
+ * @param {Voxels} voxels
+ * @param {number[]} shape The product of the sides before the axis, its length, and that after it.
+ * @param {number} factor
+ */
+function upsampleAxis(voxels, [numBlocks, length, stride], factor) {
+  const upsampled = zerosLike(voxels, voxels.length * factor);
+  for (let block = 0; block < numBlocks; block++) {
+    for (let i = 0; i < length * factor; i++) {
+      const position = clamp((i + 0.5) / factor - 0.5, 0, length - 1);
+      const lower = Math.floor(position);
+      const upper = Math.min(lower + 1, length - 1);
+      const weight = position - lower;
+      const lowerStart = (block * length + lower) * stride;
+      const upperStart = (block * length + upper) * stride;
+      const target = (block * length * factor + i) * stride;
+      for (let j = 0; j < stride; j++) {
+        upsampled[target + j] =
+          (1 - weight) * voxels[lowerStart + j] + weight * voxels[upperStart + j];
+      }
+    }
+  }
+  return upsampled;
+}
+
+/**
+ * Return a region's voxels on its finer grid.
+ * @param {Voxels} voxels
+ * @param {Region} region
+ */
+function upsample(voxels, { shape: [depth, height, width], upsampling: factor }) {
+  const alongX = upsampleAxis(voxels, [depth * height, width, 1], factor);
+  const alongY = upsampleAxis(alongX, [depth, height, factor * width], factor);
+  return upsampleAxis(alongY, [1, depth, factor * height * factor * width], factor);
+}
+
+/**
+ * Return the offsets of a mask's outermost voxels on the region's finer grid.
+ * @param {Voxels} mask On the region's grid.
+ * @param {Region} region
+ */
+function surfaceOf(mask, region) {
+  const fractions = upsample(Float32Array.from(mask), region);
+  const { shape } = upsampledGrid(region);
+  const strides = [shape[1] * shape[2], shape[2], 1];
+  /** @param {number} offset */
+  const isOutside = (offset) => fractions[offset] < 0.5;
+
+  const surface = [];
+  for (let offset = 0; offset < fractions.length; offset++) {
+    if (isOutside(offset)) continue;
+    const touchesOutside = unravelIndex(offset, shape).some((position, axis) => {
+      const isOpenBefore = position > 0 && isOutside(offset - strides[axis]);
+      const isOpenAfter = position < shape[axis] - 1 && isOutside(offset + strides[axis]);
+      return isOpenBefore || isOpenAfter;
+    });
+    if (touchesOutside) surface.push(offset);
+  }
+  return Int32Array.from(surface);
+}
+
+// Geometry
+
+/**
+ * @param {Grid} grid
+ * @param {Zyx} index It may be fractional.
+ */
+function indexToLps({ originLpsMm, direction, spacingMm }, index) {
+  const [zMm, yMm, xMm] = index.map((position, axis) => position * spacingMm[axis]);
+  return originLpsMm.map((originMm, row) => {
+    const [perX, perY, perZ] = direction.slice(3 * row, 3 * row + 3);
+    return originMm + perX * xMm + perY * yMm + perZ * zMm;
   });
 }
-async function loadCube(id) {
-  if (!cubes.has(id)) await loadScript(`${id}.js`);
-  return cubes.get(id);
+
+/**
+ * Return the voxel of a grid that is nearest to a point.
+ * @param {Grid} grid
+ * @param {number[]} lpsMm
+ * @returns {Zyx}
+ */
+function nearestVoxel({ originLpsMm, direction, spacingMm, shape }, lpsMm) {
+  const [left, back, up] = lpsMm.map((mm, row) => mm - originLpsMm[row]);
+  return shape.map((side, axis) => {
+    const column = 2 - axis;
+    const alongMm =
+      direction[column] * left + direction[3 + column] * back + direction[6 + column] * up;
+    return clamp(Math.round(alongMm / spacingMm[axis]), 0, side - 1);
+  });
 }
 
-// A layer's voxels: base64, deflated, bytes shuffled as HDF5 does.
-async function unpack(layer) {
-  const packed = Uint8Array.from(atob(layer.data), (c) => c.charCodeAt(0));
-  const stream = new Blob([packed]).stream().pipeThrough(new DecompressionStream("deflate"));
+/**
+ * Convert between DICOM's LPS and the RAS of NIfTI and NiiVue, either way.
+ * @param {number[]} vector
+ */
+function swapLpsRas([x, y, z]) {
+  return [-x, -y, z];
+}
+
+/**
+ * @param {Region} region
+ * @returns {Grid}
+ */
+function upsampledGrid(region) {
+  const factor = region.upsampling;
+  // The finer grid's first voxel lies nearer to the corner.
+  const firstCenter = (1 / factor - 1) / 2;
+  return {
+    shape: region.shape.map((side) => side * factor),
+    spacingMm: region.spacingMm.map((mm) => mm / factor),
+    originLpsMm: indexToLps(region, [firstCenter, firstCenter, firstCenter]),
+    direction: region.direction,
+  };
+}
+
+/**
+ * Return the box around the readers' masks, or the whole cube.
+ * @param {Cube} cube
+ * @param {Voxels} readerBits
+ * @param {boolean} showsWholeCube
+ * @returns {Region}
+ */
+function chooseRegion(cube, readerBits, showsWholeCube) {
+  /** @type {Grid} */
+  const grid = {
+    shape: cube.shape,
+    spacingMm: cube.spacing_mm,
+    originLpsMm: cube.origin_lps_mm,
+    direction: cube.direction,
+  };
+  const maskedOffsets = [];
+  for (let offset = 0; offset < readerBits.length; offset++) {
+    if (readerBits[offset]) maskedOffsets.push(offset);
+  }
+  const wholeCube = { start: [0, 0, 0], stop: cube.shape };
+  const box = showsWholeCube ? wholeCube : (boundingBox(maskedOffsets, cube.shape) ?? wholeCube);
+
+  const marginVox = grid.spacingMm.map((mm) => Math.round(MARGIN_MM / mm));
+  const start = box.start.map((position, axis) => Math.max(0, position - marginVox[axis]));
+  const stop = box.stop.map((position, axis) =>
+    Math.min(cube.shape[axis], position + marginVox[axis]),
+  );
+  const shape = stop.map((position, axis) => position - start[axis]);
+  const fitting = UPSAMPLING_FACTORS.find(
+    (factor) => numVoxels(shape) * factor ** 3 <= MAX_UPSAMPLED_VOXELS,
+  );
+  const upsampling = fitting ?? Math.min(...UPSAMPLING_FACTORS);
+  return { ...grid, shape, start, upsampling, originLpsMm: indexToLps(grid, start) };
+}
+
+// NIfTI, which is how NiiVue takes volumes
+
+const NIFTI_HEADER_BYTES = 348;
+const NIFTI_DATA_OFFSET = 352;
+/** The byte offsets of the header's fields, by their names in nifti1.h. */
+const NIFTI_FIELD = {
+  sizeof_hdr: 0,
+  dim: 40,
+  datatype: 70,
+  bitpix: 72,
+  pixdim: 76,
+  vox_offset: 108,
+  scl_slope: 112,
+  sform_code: 254,
+  srow_x: 280,
+  magic: 344,
+};
+const NIFTI_TYPE = { uint8: 2, int16: 4, float32: 16, rgba: 2304 };
+
+/**
+ * @param {Voxels} voxels One value per voxel, or four bytes of RGBA.
+ * @param {Grid} grid
+ */
+function niftiTypeOf(voxels, grid) {
+  if (voxels instanceof Float32Array) return NIFTI_TYPE.float32;
+  if (voxels instanceof Int16Array) return NIFTI_TYPE.int16;
+  return voxels.length === numVoxels(grid.shape) ? NIFTI_TYPE.uint8 : NIFTI_TYPE.rgba;
+}
+
+/**
+ * @param {Voxels} voxels One value per voxel, or four bytes of RGBA.
+ * @param {Grid} grid
+ */
+function toNifti(voxels, grid) {
+  const file = new Uint8Array(NIFTI_DATA_OFFSET + voxels.byteLength);
+  const header = new DataView(file.buffer);
+  /** @type {(offset: number, values: number[]) => void} */
+  const setShorts = (offset, values) => {
+    for (const [i, value] of values.entries()) header.setInt16(offset + 2 * i, value, true);
+  };
+  /** @type {(offset: number, values: number[]) => void} */
+  const setFloats = (offset, values) => {
+    for (const [i, value] of values.entries()) header.setFloat32(offset + 4 * i, value, true);
+  };
+
+  const spacingXyzMm = grid.spacingMm.toReversed();
+  const steps = spacingXyzMm.map((mm, column) =>
+    [0, 1, 2].map((row) => mm * grid.direction[3 * row + column]),
+  );
+  const affineColumns = [...steps, grid.originLpsMm].map(swapLpsRas);
+  const sform = [0, 1, 2].flatMap((row) => affineColumns.map((column) => column[row]));
+
+  header.setInt32(NIFTI_FIELD.sizeof_hdr, NIFTI_HEADER_BYTES, true);
+  setShorts(NIFTI_FIELD.dim, [3, ...grid.shape.toReversed(), 1, 1, 1, 1]);
+  setShorts(NIFTI_FIELD.datatype, [niftiTypeOf(voxels, grid)]);
+  setShorts(NIFTI_FIELD.bitpix, [(8 * voxels.byteLength) / numVoxels(grid.shape)]);
+  setFloats(NIFTI_FIELD.pixdim, [1, ...spacingXyzMm]);
+  setFloats(NIFTI_FIELD.vox_offset, [NIFTI_DATA_OFFSET]);
+  setFloats(NIFTI_FIELD.scl_slope, [1]);
+  setShorts(NIFTI_FIELD.sform_code, [1]);
+  setFloats(NIFTI_FIELD.srow_x, sform);
+  file.set(new TextEncoder().encode("n+1"), NIFTI_FIELD.magic);
+  file.set(new Uint8Array(voxels.buffer, voxels.byteOffset, voxels.byteLength), NIFTI_DATA_OFFSET);
+  return file.buffer;
+}
+
+// From a cube's script to a scene
+
+/** @type {Record<string, Cube>} */
+const loadedCubes = {};
+window.quorumCube = (sampleId, cube) => {
+  loadedCubes[sampleId] = cube;
+};
+
+/** @param {string} sampleId */
+async function loadCube(sampleId) {
+  if (!Object.hasOwn(loadedCubes, sampleId)) await loadScript(`viewer/${sampleId}.js`);
+  return loadedCubes[sampleId];
+}
+
+async function loadNiivue() {
+  if (!window.niivue) await loadScript("viewer/niivue.umd.js");
+  if (!window.niivue) throw new Error("NiiVue didn't start");
+  return window.niivue;
+}
+
+/**
+ * @param {CubeLayer} layer
+ * @returns {Promise<CubeLayer & {voxels: Voxels}>}
+ */
+async function decodeLayer(layer) {
+  const deflated = Uint8Array.from(atob(layer.data), (character) => character.charCodeAt(0));
+  const stream = new Blob([deflated]).stream().pipeThrough(new DecompressionStream("deflate"));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
-  if (layer.dtype === "uint8") return bytes;
-  const count = bytes.length / 2, voxels = new Int16Array(count);
-  for (let i = 0; i < count; i++) voxels[i] = bytes[i] | (bytes[count + i] << 8);
-  return voxels;
+  if (layer.dtype === "uint8") return { ...layer, voxels: bytes };
+
+  // All low bytes come first, then all high bytes.
+  const voxels = new Int16Array(bytes.length / 2);
+  for (let i = 0; i < voxels.length; i++) voxels[i] = bytes[i] | (bytes[voxels.length + i] << 8);
+  return { ...layer, voxels };
 }
 
-// A NIfTI file in memory. Voxels are (z, y, x), so x runs fastest, as in NIfTI; LPS becomes RAS.
-function nifti(voxels, cube, factor = 1) {
-  const types = { Int16Array: [4, 16], Uint8Array: [2, 8], Float32Array: [16, 32] };
-  const isColour = voxels.length === 4 * cube.shape.reduce((a, b) => a * b) * factor ** 3;
-  const [type, bits] = isColour ? [2304, 32] : types[voxels.constructor.name];
-  const file = new ArrayBuffer(352 + voxels.byteLength), head = new DataView(file);
-  const own = [...cube.spacing_mm].reverse(), spacing = own.map((mm) => mm / factor);
-  const sizes = [...cube.shape].reverse();  // along x, y, z, as spacings are here
-  head.setInt32(0, 348, true);
-  [3, ...sizes.map((size) => size * factor), 1, 1, 1, 1].forEach((v, k) => head.setInt16(40 + 2 * k, v, true));
-  head.setInt16(70, type, true);
-  head.setInt16(72, bits, true);
-  [1, ...spacing].forEach((v, k) => head.setFloat32(76 + 4 * k, v, true));
-  head.setFloat32(108, 352, true);
-  head.setFloat32(112, 1, true);
-  head.setInt16(254, 1, true);
-  // The finer grid's first voxel is further out.
-  const shift = spacing.map((mm, k) => (mm - own[k]) / 2);
-  for (let row = 0; row < 3; row++) {
-    const sign = row < 2 ? -1 : 1, unit = cube.direction.slice(3 * row, 3 * row + 3);
-    const origin = unit.reduce((sum, u, k) => sum + u * shift[k], cube.origin_lps_mm[row]);
-    [...unit.map((u, k) => u * spacing[k]), origin].forEach((v, k) => head.setFloat32(280 + 16 * row + 4 * k, sign * v, true));
-  }
-  [0x6e, 0x2b, 0x31, 0].forEach((v, k) => head.setUint8(344 + k, v));
-  new Uint8Array(file, 352).set(new Uint8Array(voxels.buffer, voxels.byteOffset, voxels.byteLength));
-  return file;
+/** @param {number} probability */
+function entropyBits(probability) {
+  if (probability <= 0 || probability >= 1) return 0;
+  return -probability * Math.log2(probability) - (1 - probability) * Math.log2(1 - probability);
 }
 
-// Linear interpolation to a finer grid along one axis: [before, length, after].
-function finer(values, before, length, after, factor) {
-  const out = new values.constructor(values.length * factor);
-  for (let b = 0; b < before; b++) for (let k = 0; k < length * factor; k++) {
-    const place = Math.min(Math.max((k + 0.5) / factor - 0.5, 0), length - 1), low = Math.floor(place);
-    const share = place - low, from = (b * length + low) * after;
-    const next = low < length - 1 ? from + after : from, to = (b * length * factor + k) * after;
-    for (let a = 0; a < after; a++) out[to + a] = (1 - share) * values[from + a] + share * values[next + a];
+/**
+ * @param {Cube} cube
+ * @param {boolean} showsWholeCube
+ * @returns {Promise<Scene>}
+ */
+async function buildScene(cube, showsWholeCube) {
+  const layers = await Promise.all(cube.layers.map(decodeLayer));
+  /** @param {CubeLayer["kind"]} kind */
+  const layersOf = (kind) => layers.filter((layer) => layer.kind === kind);
+  const readerBits = layersOf("readers")[0].voxels;
+  const region = chooseRegion(cube, readerBits, showsWholeCube);
+  /** @param {Voxels} voxels */
+  const crop = (voxels) => cropToRegion(voxels, cube.shape, region);
+
+  /** @type {Contour[]} */
+  const contours = [];
+  /** @type {(label: string, className: string, mask: Voxels, isShown: boolean) => void} */
+  const addContour = (label, className, mask, isShown) => {
+    contours.push({ label, className, surface: surfaceOf(crop(mask), region), isShown });
+  };
+  for (let reader = 1; reader <= cube.num_readers; reader++) {
+    const mask = readerBits.map((bits) => (bits >> (reader - 1)) & 1);
+    addContour(`reader ${reader}`, `reader${reader}`, mask, true);
   }
-  return out;
-}
-function finerVolume(values, { shape: [z, y, x], factor }) {
-  let out = finer(values, z * y, x, 1, factor);
-  out = finer(out, z, y, factor * x, factor);
-  return finer(out, 1, z, factor * factor * x * y, factor);
-}
-// Indices of a mask's outermost voxels on the finer grid.
-function shell(mask, part) {
-  const fine = finerVolume(Float32Array.from(mask), part), [z, y, x] = part.shape.map((n) => n * part.factor);
-  const steps = [[1, x, (i) => i % x], [x, y, (i) => Math.floor(i / x) % y], [x * y, z, (i) => Math.floor(i / (x * y))]];
-  const found = [];
-  for (let i = 0; i < fine.length; i++) {
-    if (fine[i] < 0.5) continue;
-    const isRim = steps.some(([step, size, place]) =>
-      (place(i) > 0 && fine[i - step] < 0.5) || (place(i) < size - 1 && fine[i + step] < 0.5));
-    if (isRim) found.push(i);
+  addContour("consensus", "consensus", layersOf("consensus")[0].voxels, true);
+  for (const { label, voxels } of layersOf("latent")) addContour(label, "latent", voxels, false);
+  for (const { label, voxels, tone = "", is_shown = true } of layersOf("model")) {
+    addContour(label, tone, voxels, is_shown);
   }
-  return Int32Array.from(found);
+
+  /** @type {HeatMap[]} */
+  const heatMaps = [];
+  /** @param {Voxels} voxels */
+  const toFractions = (voxels) => Float32Array.from(crop(voxels), (level) => level / cube.levels);
+  for (const { label, voxels } of layersOf("probability")) {
+    const probability = toFractions(voxels);
+    heatMaps.push({ label, colormap: "warm", values: probability });
+    heatMaps.push({
+      label: label.replace("probability", "uncertainty (entropy, bits)"),
+      colormap: "viridis",
+      values: probability.map(entropyBits),
+    });
+  }
+  for (const { label, voxels } of layersOf("map")) {
+    heatMaps.push({ label, colormap: "inferno", values: toFractions(voxels) });
+  }
+  return { region, image: crop(layersOf("image")[0].voxels), contours, heatMaps };
 }
 
-// The part of the cube to draw: around all outlines, or everything.
-function choosePart(cube, outlined, isWhole) {
-  const [, y, x] = cube.shape;
-  const along = [(i) => Math.floor(i / (x * y)), (i) => Math.floor(i / x) % y, (i) => i % x];
-  const low = [...cube.shape], high = [0, 0, 0];
-  outlined.forEach((inside, i) => {
-    if (inside) along.forEach((place, k) => { low[k] = Math.min(low[k], place(i)); high[k] = Math.max(high[k], place(i) + 1); });
-  });
-  const margin = cube.spacing_mm.map((mm) => Math.round(MARGIN_MM / mm)), isEmpty = high[0] === 0;
-  const start = low.map((v, k) => (isWhole || isEmpty ? 0 : Math.max(v - margin[k], 0)));
-  const stop = high.map((v, k) => (isWhole || isEmpty ? cube.shape[k] : Math.min(v + margin[k], cube.shape[k])));
-  const shape = stop.map((v, k) => v - start[k]), count = shape.reduce((a, b) => a * b);
-  const factor = [4, 3, 2].find((f) => count * f ** 3 <= MOST_FINE_VOXELS) ?? 2;
-  const origin_lps_mm = cube.origin_lps_mm.map((v, row) => [2, 1, 0].reduce(
-    (sum, axis) => sum + cube.direction[3 * row + 2 - axis] * start[axis] * cube.spacing_mm[axis], v));
-  return { ...cube, shape, start, factor, origin_lps_mm };
-}
-function cut(voxels, cube, { shape: [z, y, x], start: [z0, y0, x0] }) {
-  const out = new voxels.constructor(z * y * x), [, rows, columns] = cube.shape;
-  for (let k = 0; k < z; k++) for (let j = 0; j < y; j++) {
-    const from = ((z0 + k) * rows + y0 + j) * columns + x0;
-    out.set(voxels.subarray(from, from + x), (k * y + j) * x);
-  }
-  return out;
-}
-
-function toneOf(className) {
-  const probe = document.createElement("i");
-  probe.className = className;
+/**
+ * Return red, green and blue of the colour that the style sheet gives a class as `--tone: #rrggbb`.
+ * @param {string} className
+ */
+function colourOf(className) {
+  const probe = createElement("i", { className });
   document.body.append(probe);
-  const tone = getComputedStyle(probe).getPropertyValue("--tone").trim();
+  const hex = getComputedStyle(probe).getPropertyValue("--tone").trim();
   probe.remove();
-  return tone;
-}
-const channels = (tone) => [1, 3, 5].map((k) => parseInt(tone.slice(k, k + 2), 16));
-
-// Everything that can be drawn of a cube: image, outlines (class, label, rim), maps (values).
-async function prepare(cube, isWhole) {
-  const found = {};
-  for (const layer of cube.layers) (found[layer.kind] ??= []).push({ ...layer, voxels: await unpack(layer) });
-  const part = choosePart(cube, found.readers[0].voxels, isWhole), outlines = [], maps = [];
-  const add = (className, label, mask, isOn = true) =>
-    outlines.push({ className, label, rim: shell(cut(mask, cube, part), part), tone: toneOf(className), isOn });
-  for (let k = 0; k < cube.num_readers; k++)
-    add(`reader${k + 1}`, `reader ${k + 1}`, found.readers[0].voxels.map((byte) => (byte >> k) & 1));
-  add("consensus", "consensus", found.consensus[0].voxels);
-  for (const layer of found.latent ?? []) add("latent", layer.label, layer.voxels, false);
-  for (const layer of found.model ?? []) add(layer.tone, layer.label, layer.voxels, layer.is_shown);
-  const share = (layer) => Float32Array.from(cut(layer.voxels, cube, part), (v) => v / cube.levels);
-  const bits = (p) => (p > 0 && p < 1 ? -p * Math.log2(p) - (1 - p) * Math.log2(1 - p) : 0);
-  for (const layer of found.probability ?? []) {
-    maps.push({ kind: "probability", label: layer.label, values: share(layer) });
-    const label = layer.label.replace("probability", "uncertainty (entropy, bits)");
-    maps.push({ kind: "uncertainty", label, values: share(layer).map(bits) });
-  }
-  for (const layer of found.map ?? []) maps.push({ kind: "map", label: layer.label, values: share(layer) });
-  return { part, outlines, maps, image: cut(found.image[0].voxels, cube, part) };
+  return [1, 3, 5].map((start) => Number.parseInt(hex.slice(start, start + 2), 16));
 }
 
-// The selected outlines as one coloured volume; the last ones are on top.
-function paint(outlines, part) {
-  const rgba = new Uint8Array(4 * part.factor ** 3 * part.shape.reduce((a, b) => a * b));
-  for (const outline of outlines.filter((one) => one.isOn)) {
-    const [red, green, blue] = channels(outline.tone);
-    for (const i of outline.rim) rgba.set([red, green, blue, 255], 4 * i);
+/**
+ * Return the shown contours as one RGBA volume on the upsampled grid; later ones are on top.
+ * @param {Scene} scene
+ */
+function paintContours({ contours, region }) {
+  const rgba = new Uint8Array(4 * numVoxels(upsampledGrid(region).shape));
+  for (const { className, surface, isShown } of contours) {
+    if (!isShown) continue;
+    const colour = [...colourOf(className), 255];
+    for (const offset of surface) rgba.set(colour, 4 * offset);
   }
   return rgba;
 }
 
-function element(tag, properties = {}, ...children) {
-  const made = Object.assign(document.createElement(tag), properties);
-  made.append(...children);
-  return made;
-}
-function checkbox(label, isOn, className, onchange) {
-  const box = element("input", { type: "checkbox", checked: isOn });
-  box.addEventListener("change", () => onchange(box.checked));
-  return element("label", { className }, box, ...(className ? [element("i")] : []), label);
-}
-function choice(label, names, onchange) {
-  const list = element("select", {}, ...names.map((name) => element("option", { value: name }, name)));
-  list.addEventListener("change", () => onchange(list.value));
-  return element("label", {}, label, list);
-}
-function group(title, ...children) {
-  return element("fieldset", {}, element("legend", {}, title), ...children);
+/**
+ * Return the region's voxel in the middle of the consensus, or else in its own middle.
+ * @param {Scene} scene
+ * @returns {Zyx}
+ */
+function consensusCenter({ contours, region }) {
+  const surface = contours.find(({ className }) => className === "consensus")?.surface ?? [];
+  const { shape } = upsampledGrid(region);
+  const { start, stop } = boundingBox(surface, shape) ?? { start: [0, 0, 0], stop: shape };
+  return start.map((first, axis) => Math.floor((first + stop[axis]) / 2 / region.upsampling));
 }
 
-async function draw(id, stage, aside, isWhole) {
-  const again = (isOn) => display(id, isOn);
-  const [cube] = await Promise.all([loadCube(id), window.niivue ?? loadScript("niivue.umd.js")]);
-  const { part, image, outlines, maps } = await prepare(cube, isWhole);
-  const canvas = element("canvas", { tabIndex: 0 });
-  canvas.setAttribute("aria-label", `Nodule ${id} in three planes and in 3D; the sliders move the planes`);
-  stage.replaceChildren(canvas, element("output"));
-  const { Niivue, NVImage, SHOW_RENDER } = window.niivue;
-  const nv = new Niivue({
-    backColor: [0, 0, 0, 1], crosshairColor: [1, 1, 1, 0.5], crosshairWidth: 0.4, crosshairGap: 6, dragAndDropEnabled: false, isColorbar: false,
-    multiplanarShowRender: SHOW_RENDER.ALWAYS, isRadiologicalConvention: true, logLevel: "error", show3Dcrosshair: true,
-  });
-  await nv.attachToCanvas(canvas);
-  if (!nv.gl) throw new Error("this browser doesn't support WebGL 2");
-  nv.setMultiplanarLayout(2);
-  // Loaded together, because NiiVue redraws everything for each new volume.
-  const volume = async (voxels, name, choices, factor = 1) =>
-    nv.volumes.push(await NVImage.loadFromUrl({ url: nifti(voxels, part, factor), name: `${name}.nii`, ...choices }));
-  await volume(finerVolume(image, part), "image", { colormap: "gray", cal_min: -1000, cal_max: 400 }, part.factor);
-  for (const [k, map] of maps.entries())
-    map.place = await volume(map.values, `map${k}`, { colormap: MAP_COLOURS[map.kind], opacity: 0, cal_min: 0.05, cal_max: 1 }) - 1;
-  const rims = await volume(paint(outlines, part), "outlines", { opacity: 1 }, part.factor) - 1;
-  nv.addVolume(nv.volumes.pop());
-  const repaint = () => { nv.volumes[rims].img = paint(outlines, part); nv.updateGLVolume(); };
-  aside.replaceChildren(...controls(nv, { part, outlines, maps, repaint, isWhole, again }, aside));
-  nv.onLocationChange = (place) => tell(place.mm, stage, aside, { part, image });
-  centre(outlines, part, aside);
+// Controls
+
+/**
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Partial<HTMLElementTagNameMap[Tag]>} properties
+ * @param {(Node | string)[]} children
+ * @returns {HTMLElementTagNameMap[Tag]}
+ */
+function createElement(tag, properties = {}, ...children) {
+  const element = Object.assign(document.createElement(tag), properties);
+  element.append(...children);
+  return element;
 }
 
-// Where the planes cross: voxels of the cube (z, y, x) to NiiVue's mm (right, front, head) and back.
-function toRas({ origin_lps_mm: origin, direction: d, spacing_mm: mm }, [z, y, x]) {
-  return [0, 1, 2].map((row) => {
-    const lps = origin[row] + d[3 * row] * x * mm[2] + d[3 * row + 1] * y * mm[1] + d[3 * row + 2] * z * mm[0];
-    return row < 2 ? -lps : lps;
-  });
-}
-function toIndex({ origin_lps_mm: origin, direction: d, spacing_mm: mm, shape }, ras) {
-  const off = [0, 1, 2].map((row) => (row < 2 ? -ras[row] : ras[row]) - origin[row]);
-  return [2, 1, 0].map((column, axis) => {
-    const place = Math.round((d[column] * off[0] + d[3 + column] * off[1] + d[6 + column] * off[2]) / mm[axis]);
-    return Math.min(Math.max(place, 0), shape[axis] - 1);
-  });
-}
-const sliders = (aside) => all("input[data-axis]", aside);
-function tell(ras, stage, aside, { part, image }) {
-  const own = toIndex(part, ras), hu = image[(own[0] * part.shape[1] + own[1]) * part.shape[2] + own[2]];
-  const [z, y, x] = own.map((v, k) => v + part.start[k]);
-  sliders(aside).forEach((slider, k) => {
-    slider.value = [z, y, x][k] + 1;
-    slider.nextElementSibling.textContent = slider.value;
-  });
-  one("output", stage).textContent = `slice ${z + 1}, row ${y + 1}, column ${x + 1}: ${hu} HU`;
-}
-function moveTo(nv, part, aside) {
-  const place = sliders(aside).map((slider, k) => slider.value - 1 - part.start[k]);
-  nv.scene.crosshairPos = nv.mm2frac(toRas(part, place));
-  nv.createOnLocationChange();
-  nv.drawScene();
+/**
+ * @param {{label: string, isChecked?: boolean, className?: string}} options With a class, the label
+ *   shows that class' colour.
+ * @param {(isChecked: boolean) => void} onChange
+ */
+function createCheckbox({ label, isChecked = false, className = "" }, onChange) {
+  const input = createElement("input", { type: "checkbox", checked: isChecked });
+  input.addEventListener("change", () => onChange(input.checked));
+  const swatch = className ? [createElement("i")] : [];
+  return createElement("label", { className }, input, ...swatch, label);
 }
 
-// Planes through the middle of the consensus.
-function centre(outlines, part, aside) {
-  const { rim } = outlines.find((outline) => outline.className === "consensus");
-  const [, y, x] = part.shape.map((n) => n * part.factor);
-  const along = [(i) => Math.floor(i / (x * y)), (i) => Math.floor(i / x) % y, (i) => i % x];
-  sliders(aside).forEach((slider, k) => {
-    const places = Array.from(rim, along[k]).sort((a, b) => a - b);
-    const middle = rim.length ? (places[0] + places.at(-1) + 1) / 2 / part.factor : part.shape[k] / 2;
-    slider.value = part.start[k] + Math.floor(middle) + 1;
-  });
-  sliders(aside)[0].dispatchEvent(new Event("input"));
+/**
+ * @template Value
+ * @param {string} label
+ * @param {Record<string, Value>} choices By their text.
+ * @param {(value: Value) => void} onChange
+ */
+function createSelect(label, choices, onChange) {
+  const options = Object.keys(choices).map((text) => new Option(text));
+  const select = createElement("select", {}, ...options);
+  select.addEventListener("change", () => onChange(choices[select.value]));
+  return createElement("label", {}, label, select);
 }
 
-function controls(nv, { part, outlines, maps, repaint, isWhole, again }, aside) {
-  const planes = { "three planes and 3D": nv.sliceTypeMultiplanar, "3D": nv.sliceTypeRender,
-    axial: nv.sliceTypeAxial, coronal: nv.sliceTypeCoronal, sagittal: nv.sliceTypeSagittal };
-  const parts = [group("view",
-    choice("show", Object.keys(planes), (name) => nv.setSliceType(planes[name])),
-    checkbox("whole cube", isWhole, "", (isOn) => again(isOn)),
-    choice("window", Object.keys(WINDOWS), (name) => {
-      [nv.volumes[0].cal_min, nv.volumes[0].cal_max] = WINDOWS[name];
-      nv.updateGLVolume();
+/**
+ * @param {string} title
+ * @param {HTMLElement[]} controls
+ */
+function createFieldset(title, controls) {
+  return createElement("fieldset", {}, createElement("legend", {}, title), ...controls);
+}
+
+/**
+ * Draw a scene on a canvas. NiiVue's volumes are the image, then the heat maps, then the contours.
+ * @param {NiivueLibrary} library
+ * @param {HTMLCanvasElement} canvas
+ * @param {Scene} scene
+ */
+async function startNiivue(library, canvas, scene) {
+  const niivue = new library.Niivue({
+    backColor: [0, 0, 0, 1],
+    crosshairColor: [1, 1, 1, 0.5],
+    crosshairWidth: 0.4,
+    crosshairGap: 6,
+    show3Dcrosshair: true,
+    dragAndDropEnabled: false,
+    isColorbar: false,
+    isRadiologicalConvention: true,
+    multiplanarShowRender: library.SHOW_RENDER.ALWAYS,
+    logLevel: "error",
+  });
+  await niivue.attachToCanvas(canvas);
+  if (!niivue.gl) throw new Error("this browser doesn't support WebGL 2");
+  niivue.setMultiplanarLayout(NIIVUE_GRID_LAYOUT);
+
+  /** @type {(name: string, voxels: Voxels, grid: Grid, options: object) => Promise<NiivueVolume>} */
+  const loadVolume = (name, voxels, grid, options) =>
+    library.NVImage.loadFromUrl({ url: toNifti(voxels, grid), name: `${name}.nii`, ...options });
+
+  // `addVolume` redraws everything, so only the last volume is added that way.
+  const { region, image, heatMaps } = scene;
+  const fineGrid = upsampledGrid(region);
+  const [black, white] = Object.values(DISPLAY_WINDOWS_HU)[0];
+  const imageOptions = { colormap: "gray", cal_min: black, cal_max: white };
+  niivue.volumes.push(await loadVolume("image", upsample(image, region), fineGrid, imageOptions));
+  for (const [i, { values, colormap }] of heatMaps.entries()) {
+    const options = { colormap, opacity: 0, cal_min: HEAT_MAP_MIN, cal_max: 1 };
+    niivue.volumes.push(await loadVolume(`map${i}`, values, region, options));
+  }
+  niivue.addVolume(await loadVolume("contours", paintContours(scene), fineGrid, { opacity: 1 }));
+  return niivue;
+}
+
+/**
+ * @param {Niivue} niivue
+ * @param {HTMLElement} wholeCubeCheckbox
+ */
+function createViewControls(niivue, wholeCubeCheckbox) {
+  const sliceTypes = {
+    "three planes and 3D": niivue.sliceTypeMultiplanar,
+    "3D": niivue.sliceTypeRender,
+    axial: niivue.sliceTypeAxial,
+    coronal: niivue.sliceTypeCoronal,
+    sagittal: niivue.sliceTypeSagittal,
+  };
+  return createFieldset("view", [
+    createSelect("show", sliceTypes, (sliceType) => niivue.setSliceType(sliceType)),
+    wholeCubeCheckbox,
+    createSelect("window", DISPLAY_WINDOWS_HU, ([black, white]) => {
+      const [image] = niivue.volumes;
+      image.cal_min = black;
+      image.cal_max = white;
+      niivue.updateGLVolume();
     }),
-    checkbox("cut the 3D view open", false, "", (isOn) => nv.setClipPlane([isOn ? 0 : 2, 270, 0])))];
-  parts.push(group("planes", ...["slice", "row", "column"].map((name, axis) => {
-    const slider = element("input", { type: "range", min: part.start[axis] + 1, max: part.start[axis] + part.shape[axis], step: 1 });
-    slider.dataset.axis = axis;
-    slider.addEventListener("input", () => moveTo(nv, part, aside));
-    return element("label", {}, name, slider, element("output"));
-  })));
-  parts.push(group("outlines", ...outlines.map((outline) =>
-    checkbox(outline.label, outline.isOn, outline.className, (isOn) => { outline.isOn = isOn; repaint(); }))));
-  if (maps.length) parts.push(group("maps", ...maps.map((map) =>
-    checkbox(map.label, false, "", (isOn) => nv.setOpacity(map.place, isOn ? 0.6 : 0)))));
-  return parts;
+    createCheckbox({ label: "cut the 3D view open" }, (isChecked) => {
+      niivue.setClipPlane(isChecked ? CLIP_PLANE_ON : CLIP_PLANE_OFF);
+    }),
+  ]);
 }
 
-function release(stage) {
-  one("canvas", stage)?.getContext("webgl2")?.getExtension("WEBGL_lose_context")?.loseContext();
-  stage.replaceChildren();
-}
-// The dialog shows one cube at a time; closing it frees the graphics memory.
-let dialog;
-function makeDialog() {
-  const button = element("button", { type: "button" }, "Close");
-  const title = element("span", { className: "note" }), stage = element("div", { className: "stage" });
-  const aside = element("aside"), phantom = element("b", { className: "phantom-tag" });
-  dialog = element("dialog", { className: "viewer" },
-    element("div", { className: "close" }, title, phantom, button),
-    element("div", { className: "bench" }, stage, aside));
-  button.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("close", () => {
-    release(stage);
+/**
+ * Return sliders that move the planes and follow them, and move the planes to the consensus.
+ * @param {Niivue} niivue
+ * @param {Scene} scene
+ * @param {HTMLElement} caption It gets the position and the value where the planes meet.
+ */
+function createPlaneControls(niivue, scene, caption) {
+  const { region, image } = scene;
+  // Users see the cube's voxels, counted from 1.
+  const firstNumbers = region.start.map((position) => position + 1);
+  const sliders = firstNumbers.map((first, axis) => {
+    const last = first + region.shape[axis] - 1;
+    return createElement("input", { type: "range", min: String(first), max: String(last) });
   });
-  document.body.append(dialog);
+  const readouts = sliders.map(() => createElement("output"));
+
+  /** @param {Zyx} voxel Of the region. */
+  function moveTo(voxel) {
+    niivue.scene.crosshairPos = niivue.mm2frac(swapLpsRas(indexToLps(region, voxel)));
+    niivue.createOnLocationChange();
+    niivue.drawScene();
+  }
+
+  niivue.onLocationChange = ({ mm }) => {
+    const voxel = nearestVoxel(region, swapLpsRas(mm));
+    const numbers = voxel.map((position, axis) => firstNumbers[axis] + position);
+    for (const [axis, number] of numbers.entries()) {
+      sliders[axis].valueAsNumber = number;
+      readouts[axis].textContent = String(number);
+    }
+    const place = AXIS_NAMES.map((name, axis) => `${name} ${numbers[axis]}`).join(", ");
+    caption.textContent = `${place}: ${image[ravelIndex(voxel, region.shape)]} HU`;
+  };
+  const chosenVoxel = () =>
+    sliders.map((slider, axis) => slider.valueAsNumber - firstNumbers[axis]);
+  for (const slider of sliders) slider.addEventListener("input", () => moveTo(chosenVoxel()));
+  moveTo(consensusCenter(scene));
+
+  const labels = AXIS_NAMES.map((name, axis) =>
+    createElement("label", {}, name, sliders[axis], readouts[axis]),
+  );
+  return createFieldset("planes", labels);
 }
-async function display(id, isWhole) {
-  const [title, phantom, stage, aside] = [".note", ".phantom-tag", ".stage", "aside"].map((query) => one(query, dialog));
-  delete dialog.dataset.shown;
-  release(stage);
-  stage.replaceChildren(element("output", {}, "loading"));
-  aside.replaceChildren();
-  try {
-    await draw(id, stage, aside, isWhole);
-    phantom.textContent = cubes.get(id).data_kind === "phantom" ? PHANTOM : "";
-    title.textContent = `${id}. Drag or scroll to move; right drag for brightness; Esc closes.`;
-    dialog.dataset.shown = id;
-  } catch (error) {
-    stage.replaceChildren(element("output", {}, `The cube can't be shown: ${error.message}.`));
+
+/**
+ * @param {Niivue} niivue
+ * @param {Scene} scene
+ */
+function createContourControls(niivue, scene) {
+  const contourVolume = niivue.volumes[niivue.volumes.length - 1];
+  const checkboxes = scene.contours.map((contour) => {
+    const { label, className, isShown } = contour;
+    return createCheckbox({ label, className, isChecked: isShown }, (isChecked) => {
+      contour.isShown = isChecked;
+      contourVolume.img = paintContours(scene);
+      niivue.updateGLVolume();
+    });
+  });
+  return createFieldset("outlines", checkboxes);
+}
+
+/**
+ * @param {Niivue} niivue
+ * @param {HeatMap[]} heatMaps
+ */
+function createHeatMapControls(niivue, heatMaps) {
+  const checkboxes = heatMaps.map(({ label }, i) =>
+    createCheckbox({ label }, (isChecked) => {
+      const volumeIndex = 1 + i;
+      niivue.setOpacity(volumeIndex, isChecked ? HEAT_MAP_OPACITY : 0);
+    }),
+  );
+  return createFieldset("maps", checkboxes);
+}
+
+/** Shows one cube at a time. */
+class CubeDialog {
+  #title = createElement("span", { className: "note" });
+  #phantomTag = createElement("b", { className: "phantom-tag" });
+  #stage = createElement("div", { className: "stage" });
+  #controls = createElement("aside");
+  #dialog = createElement("dialog", { className: "viewer" });
+
+  constructor() {
+    const closeButton = createElement("button", { type: "button" }, "Close");
+    closeButton.addEventListener("click", () => this.#dialog.close());
+    this.#dialog.addEventListener("close", () => this.#clear());
+    this.#dialog.append(
+      createElement("div", { className: "close" }, this.#title, this.#phantomTag, closeButton),
+      createElement("div", { className: "bench" }, this.#stage, this.#controls),
+    );
+    document.body.append(this.#dialog);
+  }
+
+  /** @param {string} sampleId */
+  open(sampleId) {
+    this.#dialog.setAttribute("aria-label", `the cube of nodule ${sampleId}`);
+    this.#dialog.showModal();
+    this.#show(sampleId, false);
+  }
+
+  /** Remove the cube, and free its graphics memory. */
+  #clear() {
+    const context = this.#stage.querySelector("canvas")?.getContext("webgl2");
+    context?.getExtension("WEBGL_lose_context")?.loseContext();
+    this.#stage.replaceChildren();
+    this.#controls.replaceChildren();
+    delete this.#dialog.dataset.shown;
+  }
+
+  /**
+   * @param {string} sampleId
+   * @param {boolean} showsWholeCube
+   */
+  async #show(sampleId, showsWholeCube) {
+    this.#clear();
+    this.#stage.append(createElement("output", {}, "loading"));
+    try {
+      await this.#draw(sampleId, showsWholeCube);
+      this.#dialog.dataset.shown = sampleId;
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#stage.replaceChildren(
+        createElement("output", {}, `The cube can't be shown: ${reason}.`),
+      );
+    }
+  }
+
+  /**
+   * @param {string} sampleId
+   * @param {boolean} showsWholeCube
+   */
+  async #draw(sampleId, showsWholeCube) {
+    const [cube, library] = await Promise.all([loadCube(sampleId), loadNiivue()]);
+    const scene = await buildScene(cube, showsWholeCube);
+    const canvas = createElement("canvas", { tabIndex: 0 });
+    const description = `Nodule ${sampleId} in three planes and in 3D; the sliders move the planes`;
+    canvas.setAttribute("aria-label", description);
+    const caption = createElement("output");
+    this.#stage.replaceChildren(canvas, caption);
+    const niivue = await startNiivue(library, canvas, scene);
+
+    const wholeCubeCheckbox = createCheckbox(
+      { label: "whole cube", isChecked: showsWholeCube },
+      (isChecked) => this.#show(sampleId, isChecked),
+    );
+    this.#controls.replaceChildren(
+      createViewControls(niivue, wholeCubeCheckbox),
+      createPlaneControls(niivue, scene, caption),
+      createContourControls(niivue, scene),
+    );
+    if (scene.heatMaps.length > 0) {
+      this.#controls.append(createHeatMapControls(niivue, scene.heatMaps));
+    }
+    this.#phantomTag.textContent = cube.data_kind === "phantom" ? "PHANTOM DATA" : "";
+    this.#title.textContent = `${sampleId}. Drag or scroll to move; right drag for brightness; Esc closes.`;
   }
 }
-function open(id) {
-  if (!dialog) makeDialog();
-  dialog.setAttribute("aria-label", `the cube of nodule ${id}`);
-  dialog.showModal();
-  return display(id, false);
-}
+
+/** @type {CubeDialog | undefined} */
+let cubeDialog;
 document.addEventListener("click", (event) => {
-  const button = event.target.closest("[data-cube]");
-  if (button) open(button.dataset.cube);
+  const sampleId = closestToTarget(event, "[data-cube]")?.getAttribute("data-cube");
+  if (!sampleId) return;
+  cubeDialog ??= new CubeDialog();
+  cubeDialog.open(sampleId);
 });
-})();

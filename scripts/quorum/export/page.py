@@ -12,8 +12,9 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
+import jinja2
 import numpy as np
 import pydicom
 from markupsafe import Markup
@@ -21,7 +22,7 @@ from markupsafe import Markup
 from quorum import __version__
 from quorum.core.command import LOG
 from quorum.core.errors import InputError
-from quorum.datasets.lidc.ratings import SCALES
+from quorum.datasets.lidc.ratings import RATINGS
 from quorum.evaluation.guidelines import read_guidelines
 from quorum.export.page_bundle import bundle_script
 from quorum.export.page_constants import shared_constants
@@ -30,14 +31,19 @@ from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import write_volume
 from quorum.images.scans import OUTSIDE_HU, Scan
 from quorum.images.whole_series import even_geometry, even_slices
+from quorum.prediction import growth
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.findings import Finding
 from quorum.prediction.lungs import Lungs, header_of
 from quorum.report import LOOK, PAGE
-from quorum.report.svg import open_templates
+from quorum.report.svg import number, open_templates
 from quorum.samples.from_files import FULL_SCALE
 from quorum.samples.series_masks import to_series
 
+_Row: TypeAlias = Mapping[str, Any]
+"""A row of the table scan_findings."""
+
+_SIDE_LABELS = {"left": "Left lung", "right": "Right lung", "unknown": "Unknown side"}
 _STYLE_SHEETS = (LOOK / "report.css", LOOK / "charts.css", PAGE / "page.css")
 _WORKERS = ("analysis_worker", "network_worker", "dicom_worker")
 _LUNG_MARGIN_MM = 20.0
@@ -52,6 +58,21 @@ _REFERENCE_KEYWORDS = [
     "ImagePositionPatient",
 ]
 """What ties a saved DICOM SEG to its study. A report holds no name or id of the patient."""
+
+
+@dataclass(frozen=True)
+class Reading:
+    """How a scan was read: what a report says beside the findings."""
+
+    scan_name: str
+    """The series' UID or the file's name; what the user saves is named after it."""
+    limitations: Sequence[str]
+    """What limits the reading, a sentence each."""
+    min_probability: float | None
+    """Candidates below this aren't listed; None if no detector searched the lungs."""
+    num_omitted: int
+    """The number of findings that were left out of the list."""
+    has_earlier_scan: bool
 
 
 @dataclass(frozen=True)
@@ -86,7 +107,7 @@ def write_report(
     scan: Scan,
     lungs: Lungs,
     models: Mapping[str, Model],
-    about: Mapping[str, Any],
+    reading: Reading,
 ) -> None:
     """Write the page with a scan and its findings inside, and the findings in words.
 
@@ -98,7 +119,7 @@ def write_report(
         scan: The scan that they were found in.
         lungs: Its lungs; the report holds only the voxels around them.
         models: Those that made the findings, by their role.
-        about: What the text of workflow/page/report.html says beside the findings.
+        reading: What the report says beside the findings.
     """
     models_for_clicks = {role: model for role, model in models.items() if role != "detection"}
     try:
@@ -110,8 +131,8 @@ def write_report(
     grid = even_geometry(scan).canonical()
     # `SavedSession` in workflow/page/session.js
     session = {
-        "name": re.sub(r"\.nii(\.gz)?$", "", about["series_uid"]),
-        "limits": about["limits"],
+        "name": re.sub(r"\.nii(\.gz)?$", "", reading.scan_name),
+        "limits": list(reading.limitations),
         "findings": [_saved_finding(finding, grid) for finding in findings],
         "headers": _reference_headers(scan),
     }
@@ -121,24 +142,47 @@ def write_report(
     }
 
     rows = [finding.row for finding in findings]
-    segmented_rows = [row for row in rows if row["is_outlined"]]
+    nodules = [row for row in rows if row["is_outlined"]]
     context = {
-        **about,
         **_page_context(models, exported, scan_files),
+        "title": "1 finding listed" if len(rows) == 1 else f"{len(rows) or 'No'} findings listed",
+        "reading": reading,
         "findings": rows,
-        "worst": max(segmented_rows, key=_severity, default=None),
-        "rated": [row for row in segmented_rows if row["texture"]],
-        "scales": SCALES,
+        "nodules": nodules,
+        "most_severe": max(nodules, key=_severity, default=None),
+        "rated_nodules": [row for row in nodules if row["texture"]],
+        "rating_names": RATINGS,
+        "side_labels": _SIDE_LABELS,
+        "growth_error": growth.ERROR,
         "guidelines": read_guidelines(),
         "num_slices": len(scan.voxels),
-        "spacing_mm": grid.spacing_mm[0],
+        "slice_spacing_mm": grid.spacing_mm[0],
     }
     _render("report.html", context, path)
 
 
 def _render(template_name: str, context: Mapping[str, object], path: Path) -> None:
-    template = open_templates(PAGE, is_html=True).get_template(template_name)
-    template.stream(context).dump(str(path), "utf-8")
+    _templates().get_template(template_name).stream(context).dump(str(path), "utf-8")
+
+
+def _templates() -> jinja2.Environment:
+    templates = open_templates(PAGE, is_html=True)
+    templates.filters["percent"] = lambda fraction: f"{number(100 * fraction, 0)} %"
+    templates.filters["rating"] = _format_rating
+    templates.filters["similar_nodules"] = _format_similar_nodules
+    templates.tests["significant_growth"] = lambda change: abs(change) > growth.ERROR
+    return templates
+
+
+def _format_rating(row: _Row, name: str) -> str:
+    mean = row[f"rating_{name}"]
+    spread = row[f"rating_{name}_spread"]
+    return f"{number(mean, 1)} ± {number(spread, 1)}"
+
+
+def _format_similar_nodules(row: _Row) -> str:
+    pairs = zip(row["similar_nodules"], row["similar_suspicion"], strict=True)
+    return ", ".join(f"{name} ({ratings.replace(',', ', ')})" for name, ratings in pairs)
 
 
 def _page_context(
@@ -193,7 +237,7 @@ def _display_windows(whole_image_model: Model | None) -> list[_DisplayWindow]:
     return [_DisplayWindow("all values", 0, highest), training_window]
 
 
-def _severity(row: Mapping[str, Any]) -> tuple[str, float]:
+def _severity(row: _Row) -> tuple[str, float]:
     """Return the key that sorts findings by their highest possible category, then by diameter."""
     possible_categories = row["lung_rads"].split(" or ")
     return possible_categories[-1], row["diameter_mm"]
