@@ -7,7 +7,6 @@ import numpy as np
 import pydicom
 from pydicom.dataset import Dataset, FileDataset, FileMetaDataset
 from pydicom.encaps import encapsulate
-from pydicom.sequence import Sequence
 from pydicom.uid import (
     CTImageStorage,
     EnhancedCTImageStorage,
@@ -15,12 +14,15 @@ from pydicom.uid import (
     ExplicitVRLittleEndian,
     JPEGLosslessSV1,
     JPEGLSLossless,
+    RTStructureSetStorage,
 )
 
 # An invented annotated series; tests that need a real one name it themselves.
 SERIES_UID = "1.2.826.0.1.3680043.8.498.1"
 AXIAL = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0)
-ROWS, COLUMNS = 40, 36  # JPEG 2000's usual six resolutions need 32
+# JPEG 2000's usual six resolutions need 32
+ROWS = 40
+COLUMNS = 36
 
 
 def stored_values(index: int = 0, *, low: int = -900) -> np.ndarray:
@@ -31,16 +33,11 @@ def stored_values(index: int = 0, *, low: int = -900) -> np.ndarray:
 def ct_dataset(index: int, z_mm: float, pixels=None, **changes) -> FileDataset:
     """Return one CT slice, without writing it.
 
-    Parameters
-    ----------
-    index : int
-        Determines its SOPInstanceUID, InstanceNumber and, without `pixels`, its stored values.
-    z_mm : float
-        z of ImagePositionPatient.
-    pixels : int16 (y, x), optional
-        Stored values.
-    changes
-        Elements by keyword, set last; None removes one.
+    Args:
+        index: Determines its SOPInstanceUID, InstanceNumber and, without `pixels`, its values.
+        z_mm: The z of ImagePositionPatient.
+        pixels: Its stored values, int16 (y, x).
+        **changes: Elements by keyword, set last; None removes one.
     """
     pixels = stored_values(index) if pixels is None else pixels
     meta = FileMetaDataset()
@@ -48,24 +45,27 @@ def ct_dataset(index: int, z_mm: float, pixels=None, **changes) -> FileDataset:
     meta.MediaStorageSOPInstanceUID = f"{changes.get('SeriesInstanceUID', SERIES_UID)}.{index + 1}"
     meta.TransferSyntaxUID = ExplicitVRLittleEndian
     data = FileDataset("", {}, file_meta=meta, preamble=b"\0" * 128)
-    data.SOPClassUID, data.SOPInstanceUID = CTImageStorage, meta.MediaStorageSOPInstanceUID
-    data.SeriesInstanceUID, data.Modality, data.PatientID = SERIES_UID, "CT", "P1"
+    data.SOPClassUID = CTImageStorage
+    data.SOPInstanceUID = meta.MediaStorageSOPInstanceUID
+    data.SeriesInstanceUID = SERIES_UID
+    data.Modality = "CT"
+    data.PatientID = "P1"
     data.InstanceNumber = index + 1
     data.ImagePositionPatient = [-20.0, -30.0, float(z_mm)]
-    data.ImageOrientationPatient, data.PixelSpacing = list(AXIAL), [0.7, 0.7]
+    data.ImageOrientationPatient = list(AXIAL)
+    data.PixelSpacing = [0.7, 0.7]
     data.SliceThickness = 5.0  # never the spacing, so that code that uses it fails its test
     data.Rows, data.Columns = pixels.shape
-    data.SamplesPerPixel, data.PhotometricInterpretation = 1, "MONOCHROME2"
+    data.SamplesPerPixel = 1
+    data.PhotometricInterpretation = "MONOCHROME2"
     data.BitsAllocated = data.BitsStored = 16
-    data.HighBit, data.PixelRepresentation = 15, 1
-    data.RescaleSlope, data.RescaleIntercept = 1, -24
+    data.HighBit = 15
+    data.PixelRepresentation = 1
+    data.RescaleSlope = 1
+    data.RescaleIntercept = -24
     data.PixelData = pixels.tobytes()
     data["PixelData"].VR = "OW"
-    for keyword, value in changes.items():
-        if value is None:
-            delattr(data, keyword)
-        else:
-            setattr(data, keyword, value)
+    _apply_changes(data, changes)
     return data
 
 
@@ -84,11 +84,7 @@ def write_series(folder, z_values, pixels=None, **changes) -> list:
 def edit(path, **changes):
     """Change elements of a file; None removes one."""
     data = pydicom.dcmread(path)
-    for keyword, value in changes.items():
-        if value is None:
-            delattr(data, keyword)
-        else:
-            setattr(data, keyword, value)
+    _apply_changes(data, changes)
     data.save_as(path)
 
 
@@ -124,8 +120,9 @@ def jpeg_lossless(pixels: np.ndarray) -> bytes:
     bits = []
     for y in range(rows):
         for x in range(columns):
-            left = int(pixels[y, x - 1]) if x else int(pixels[y - 1, 0]) if y else 1 << 15
-            difference = (int(pixels[y, x]) - left + 32768) % 65536 - 32768
+            difference = (
+                int(pixels[y, x]) - _jpeg_prediction(pixels, y, x) + 32768
+            ) % 65536 - 32768
             category = abs(difference).bit_length()
             bits.append(f"{category:05b}")
             if 0 < category < 16:
@@ -138,43 +135,43 @@ def jpeg_lossless(pixels: np.ndarray) -> bytes:
     table = b"\x00" + bytes([0, 0, 0, 0, 17] + [0] * 11) + bytes(range(17))
     return (
         b"\xff\xd8"
-        + segment(0xC3, frame)
-        + segment(0xC4, table)
-        + segment(0xDA, b"\x01\x01\x00\x01\x00\x00")
+        + _jpeg_segment(0xC3, frame)
+        + _jpeg_segment(0xC4, table)
+        + _jpeg_segment(0xDA, b"\x01\x01\x00\x01\x00\x00")
         + scan
         + b"\xff\xd9"
     )
 
 
-def segment(marker: int, content: bytes) -> bytes:
-    """Return one JPEG segment: marker, length, content."""
-    return bytes([0xFF, marker]) + (len(content) + 2).to_bytes(2, "big") + content
-
-
 def write_enhanced(path, z_values) -> Path:
     """Write an enhanced multi-frame CT file (PS3.3 A.38), one frame per z with its own rescale."""
-    data = ct_dataset(0, 0.0)
-    for keyword in ("ImagePositionPatient", "ImageOrientationPatient", "PixelSpacing",
-                    "SliceThickness", "RescaleSlope", "RescaleIntercept"):  # fmt: skip
-        delattr(data, keyword)
-    data.SOPClassUID = data.file_meta.MediaStorageSOPClassUID = EnhancedCTImageStorage
-    data.NumberOfFrames = len(z_values)
-    measures, orientation = Dataset(), Dataset()
-    measures.PixelSpacing, measures.SliceThickness = [0.7, 0.7], 5.0
-    orientation.ImageOrientationPatient = list(AXIAL)
-    shared = Dataset()
-    shared.PixelMeasuresSequence = Sequence([measures])
-    shared.PlaneOrientationSequence = Sequence([orientation])
-    data.SharedFunctionalGroupsSequence = Sequence([shared])
-    frames = []
-    for index, z_mm in enumerate(z_values):
-        position, rescale, frame = Dataset(), Dataset(), Dataset()
-        position.ImagePositionPatient = [-20.0, -30.0, float(z_mm)]
-        rescale.RescaleSlope, rescale.RescaleIntercept = 1, -24 - index
-        frame.PlanePositionSequence = Sequence([position])
-        frame.PixelValueTransformationSequence = Sequence([rescale])
-        frames.append(frame)
-    data.PerFrameFunctionalGroupsSequence = Sequence(frames)
+    data = ct_dataset(
+        0,
+        0.0,
+        SOPClassUID=EnhancedCTImageStorage,
+        NumberOfFrames=len(z_values),
+        # These move into the functional groups.
+        ImagePositionPatient=None,
+        ImageOrientationPatient=None,
+        PixelSpacing=None,
+        SliceThickness=None,
+        RescaleSlope=None,
+        RescaleIntercept=None,
+    )
+    data.file_meta.MediaStorageSOPClassUID = EnhancedCTImageStorage
+    data.SharedFunctionalGroupsSequence = [
+        _item(
+            PixelMeasuresSequence=[_item(PixelSpacing=[0.7, 0.7], SliceThickness=5.0)],
+            PlaneOrientationSequence=[_item(ImageOrientationPatient=list(AXIAL))],
+        )
+    ]
+    data.PerFrameFunctionalGroupsSequence = [
+        _item(
+            PlanePositionSequence=[_item(ImagePositionPatient=[-20.0, -30.0, float(z_mm)])],
+            PixelValueTransformationSequence=[_item(RescaleSlope=1, RescaleIntercept=-24 - index)],
+        )
+        for index, z_mm in enumerate(z_values)
+    ]
     data.PixelData = b"".join(stored_values(index).tobytes() for index in range(len(z_values)))
     data["PixelData"].VR = "OW"
     path = Path(path)
@@ -201,17 +198,45 @@ def write_volume(
 
 def make_rtstruct(series_uid: str, corners: list, z_mm: float, roi_name="lesion") -> Dataset:
     """Return an RTSTRUCT with one contour through points x, y of a slice."""
-    about, series, contour = Dataset(), Dataset(), Dataset()
-    series.SeriesInstanceUID = series_uid
-    study, frame, name, roi = Dataset(), Dataset(), Dataset(), Dataset()
-    study.RTReferencedSeriesSequence, frame.RTReferencedStudySequence = [series], [study]
-    name.ROINumber, name.ROIName = 1, roi_name
-    contour.ContourData = [value for x, y in corners for value in (x, y, z_mm)]
-    roi.ReferencedROINumber, roi.ContourSequence = 1, [contour]
-    about.Modality, about.SeriesInstanceUID, about.SOPInstanceUID = "RTSTRUCT", "1.2.7", "1.2.8"
-    about.SOPClassUID = "1.2.840.10008.5.1.4.1.1.481.3"
-    about.ReferencedFrameOfReferenceSequence = [frame]
-    about.file_meta = FileMetaDataset()
-    about.file_meta.TransferSyntaxUID = ExplicitVRLittleEndian
-    about.StructureSetROISequence, about.ROIContourSequence = [name], [roi]
-    return about
+    study = _item(RTReferencedSeriesSequence=[_item(SeriesInstanceUID=series_uid)])
+    contour = _item(ContourData=[value for x, y in corners for value in (x, y, z_mm)])
+    rtstruct = _item(
+        Modality="RTSTRUCT",
+        SeriesInstanceUID="1.2.7",
+        SOPInstanceUID="1.2.8",
+        SOPClassUID=RTStructureSetStorage,
+        ReferencedFrameOfReferenceSequence=[_item(RTReferencedStudySequence=[study])],
+        StructureSetROISequence=[_item(ROINumber=1, ROIName=roi_name)],
+        ROIContourSequence=[_item(ReferencedROINumber=1, ContourSequence=[contour])],
+    )
+    rtstruct.file_meta = FileMetaDataset()
+    rtstruct.file_meta.TransferSyntaxUID = ExplicitVRLittleEndian
+    return rtstruct
+
+
+def _item(**elements) -> Dataset:
+    data = Dataset()
+    _apply_changes(data, elements)
+    return data
+
+
+def _apply_changes(data: Dataset, changes: dict) -> None:
+    for keyword, value in changes.items():
+        if value is None:
+            delattr(data, keyword)
+        else:
+            setattr(data, keyword, value)
+
+
+def _jpeg_prediction(pixels: np.ndarray, y: int, x: int) -> int:
+    """Return the pixel to the left; in the first column the one above; first of all, mid-grey."""
+    if x:
+        return int(pixels[y, x - 1])
+    if y:
+        return int(pixels[y - 1, 0])
+    return 1 << 15
+
+
+def _jpeg_segment(marker: int, content: bytes) -> bytes:
+    """Return one JPEG segment: marker, length, content."""
+    return bytes([0xFF, marker]) + (len(content) + 2).to_bytes(2, "big") + content

@@ -1,104 +1,107 @@
 """Tiny series on a local server under the index's keys, and the tables that list them."""
 
 import hashlib
+import sys
+from dataclasses import dataclass, field
 from pathlib import Path
 
-from image_tables import fill_rows, nodule_row
+from image_tables import arguments, fill_rows, listed_nodule
+from needs import ROOT
 from s3_server import PUBLIC_BUCKET, put_series
-from sample_steps import write_plan
 
-from quorum.core.tables import read_table, write_table
+from quorum.core.files import sha256_file
+from quorum.core.tables import Row, read_table, write_table
+from quorum.samples.listing import write_listing
+from quorum.sources.download import DownloadConfig
+from quorum.steps.download_images import download_images
 
 SHARD = "shard00"
 
 
-class Stand:
-    """Series on a server, and their rows of the table `series`.
+@dataclass
+class RemoteShard:
+    """A shard's series on a server, ready to be downloaded.
 
-    Parameters
-    ----------
-    folder : Path
-        For the tables and results.
-    endpoint : str
-        URL of the S3 server; empty if the objects are stored elsewhere.
+    Attributes:
+        folder: For the tables and results.
+        endpoint: The URL of the server; None while the series are stored elsewhere than on S3.
+        rows: The series' rows of the table `series`.
     """
 
-    def __init__(self, folder: Path, endpoint: str = ""):
-        self.folder, self.endpoint, self.rows = Path(folder), endpoint, []
+    folder: Path
+    endpoint: str | None = None
+    rows: list[Row] = field(default_factory=list)
 
-    def add(self, uid: str, source: Path, **changes) -> dict:
-        """Store a folder's files as one series and add its row."""
-        key = hashlib.md5(uid.encode(), usedforsecurity=False).hexdigest()
+    @property
+    def results(self) -> Path:
+        """The folder of all outputs."""
+        return self.folder / "results"
+
+    def add(self, series_uid: str, source: Path) -> None:
+        """Store a folder's files as one series, and add its row."""
+        key = hashlib.md5(series_uid.encode(), usedforsecurity=False).hexdigest()
         files = sorted(source.glob("*.dcm"))
-        row = {
-            "series_uid": uid,
-            "patient_id": f"P{len(self.rows)}",
-            "num_instances": len(files),
-            "num_slices": len(files),
-            "num_bytes": sum(path.stat().st_size for path in files),
-            "license": "CC BY 3.0",
-            "bucket": PUBLIC_BUCKET,
-            "crdc_series_uuid": key,
-            "url": f"s3://{PUBLIC_BUCKET}/{key}/*",
-            **changes,
-        }
-        self.rows.append(row)
+        self.rows.append(
+            {
+                "series_uid": series_uid,
+                "patient_id": f"P{len(self.rows)}",
+                "num_instances": len(files),
+                "num_slices": len(files),
+                "num_bytes": sum(path.stat().st_size for path in files),
+                "license": "CC BY 3.0",
+                "bucket": PUBLIC_BUCKET,
+                "crdc_series_uuid": key,
+                "url": f"s3://{PUBLIC_BUCKET}/{key}/*",
+            }
+        )
         if self.endpoint:
             put_series(self.endpoint, source, key)
-        return row
 
+    def write_inputs(self) -> dict[str, Path]:
+        """Write the tables; return the paths that download_images takes, by parameter."""
+        nodules = [
+            listed_nodule(f"n{index}", 0.0, 2.0, row["series_uid"])
+            for index, row in enumerate(self.rows)
+        ]
+        write_listing(nodules, self.folder / "assignment.parquet")
+        write_table(fill_rows("series", self.rows), self.folder / "series.csv", "series")
+        return {
+            "assignment": self.folder / "assignment.parquet",
+            "series": self.folder / "series.csv",
+            "partial": self.results / ".partial",
+            "out_folder": self.results / SHARD,
+            "out_files": self.results / f"{SHARD}.csv",
+            "out_manifest": self.results / f"{SHARD}.manifest.csv",
+        }
 
-def write_inputs(stand: Stand, **changes) -> list:
-    """Write the plan and the series table; return download_images' flags.
+    def download(self, paths: dict[str, Path] | None = None, **settings: object) -> None:
+        """Run download_images, with other paths, and settings of `DownloadConfig`."""
+        config = DownloadConfig(**{"source": "idc", "endpoint": self.endpoint} | settings)
+        download_images(**self.write_inputs() | (paths or {}), config=config)
 
-    `changes` are additional flags by name, such as `stall_s=2`; None removes one.
-    """
-    folder = stand.folder
-    folder.mkdir(parents=True, exist_ok=True)
-    plan = [nodule_row(f"n{k}", 0.0, 2.0, row["series_uid"]) for k, row in enumerate(stand.rows)]
-    write_plan(folder / "plan.parquet", fill_rows("nodules", plan))
-    write_table(fill_rows("series", stand.rows), folder / "series.csv", "series", {})
-    flags = {
-        "plan": folder / "plan.parquet",
-        "series": folder / "series.csv",
-        "source": "idc",
-        "endpoint": stand.endpoint,
-        "partial": folder / "results" / ".partial",
-        "out_folder": folder / "results" / SHARD,
-        "out_files": folder / "results" / f"{SHARD}.csv",
-        "out_manifest": folder / "results" / f"{SHARD}.manifest.csv",
-        **changes,
-    }
-    given = {f"--{name.replace('_', '-')}": value for name, value in flags.items()}
-    return [str(part) for pair in given.items() if pair[1] is not None for part in pair]
+    def command(self, **settings: object) -> list[str]:
+        """Return the command line that does the same as `download`."""
+        values = self.write_inputs() | {"source": "idc", "endpoint": self.endpoint} | settings
+        flags = {f"--{name.replace('_', '-')}": value for name, value in values.items()}
+        return [sys.executable, str(ROOT / "scripts" / "download_images.py"), *arguments(flags)]
 
+    def digests(self) -> dict[tuple[str, str], str]:
+        """Return each downloaded file's SHA-256 by series and name; the manifest must agree."""
+        on_disk = {
+            (path.parent.name, path.name): sha256_file(path)
+            for path in (self.results / SHARD).rglob("*.dcm")
+        }
+        manifest = read_table(self.results / f"{SHARD}.manifest.csv", "manifest")
+        assert {(row.series_uid, row.name): row.sha256 for row in manifest.itertuples()} == on_disk
+        return on_disk
 
-def content(stand: Stand) -> dict:
-    """Return a run's result: each file's SHA-256 by series and name, from the disk.
-
-    Raises
-    ------
-    AssertionError
-        When the manifest doesn't match the disk.
-    """
-    folder = stand.folder / "results"
-    found = {
-        (path.parent.name, path.name): hashlib.sha256(path.read_bytes()).hexdigest()
-        for path in sorted((folder / SHARD).rglob("*.dcm"))
-    }
-    manifest = read_table(folder / f"{SHARD}.manifest.csv", "manifest")
-    listed = {(row.series_uid, row.name): row.sha256 for row in manifest.itertuples(index=False)}
-    assert listed == found
-    return found
-
-
-def strays(stand: Stand) -> list:
-    """Return everything below the results folder that is neither output nor manifest."""
-    left = [
-        str(path.relative_to(stand.folder / "results"))
-        for path in sorted((stand.folder / "results").rglob("*"))
-        if path.is_file() and path.suffix != ".dcm"
-    ]
-    known = {f"{SHARD}.csv", f"{SHARD}.manifest.csv"}
-    known |= {f"{name}-metadata.json" for name in known}
-    return [name for name in left if name not in known]
+    def stray_files(self) -> list[str]:
+        """Return everything below the results that is neither an image nor one of the tables."""
+        tables = {f"{SHARD}.csv", f"{SHARD}.manifest.csv"}
+        tables |= {f"{name}-metadata.json" for name in tables}
+        names = {
+            str(path.relative_to(self.results))
+            for path in self.results.rglob("*")
+            if path.is_file() and path.suffix != ".dcm"
+        }
+        return sorted(names - tables)

@@ -1,46 +1,49 @@
 """The tables that find_images and check_images read, for a series made by dicom_factory."""
 
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 from dicom_factory import SERIES_UID
 
-from quorum.core.table_schemas import load_schema
-from quorum.core.tables import read_table, write_table
+from quorum.config.samples import ImageChecksConfig
+from quorum.core.table_schemas import column_names, load_schema
+from quorum.core.tables import Row, read_table, write_table
+from quorum.samples.listing import write_listing
+from quorum.samples.sample import ListedSample, Place
 
 PIXEL_SPACING_MM = 0.7
 
+_HARMLESS_VALUES = {"string": "x", "integer": 1, "number": 1.0, "boolean": False}
 
-def fill_rows(table: str, rows: list) -> pd.DataFrame:
+
+class SeriesTables(NamedTuple):
+    """The paths of the tables `series` and `slices`."""
+
+    series: Path
+    slices: Path
+
+
+def fill_rows(table: str, rows: Iterable[Mapping[str, object]]) -> pd.DataFrame:
     """Return rows as a DataFrame of a table, with harmless values in missing columns."""
-    nothing = {"string": "x", "integer": 1, "number": 1.0, "boolean": False}
-    filled = []
-    for row in rows:
-        full = {}
-        for column in load_schema(table).columns:
-            default = None if column.nullable else nothing.get(column.dtype, [])
-            full[column.name] = row.get(column.name, default)
-        filled.append(full)
-    return pd.DataFrame(filled, columns=[c.name for c in load_schema(table).columns])
+    defaults = {
+        column.name: None if column.nullable else _HARMLESS_VALUES.get(column.dtype, [])
+        for column in load_schema(table).columns
+    }
+    return pd.DataFrame([defaults | dict(row) for row in rows], columns=column_names(table))
 
 
-def write_tables(folder: Path, z_by_series: dict) -> dict:
-    """Write series.csv and slices.parquet; return their flags.
-
-    Parameters
-    ----------
-    folder : Path
-    z_by_series : dict
-        SeriesInstanceUID -> z of every slice of the annotated series, mm.
-    """
-    folder.mkdir(parents=True, exist_ok=True)
-    series, slices = [], []
-    for uid, z_values in z_by_series.items():
+def write_tables(folder: Path, z_by_series: Mapping[str, Sequence[float]]) -> SeriesTables:
+    """Write the tables of annotated series, given the z of each one's slices [mm] by its UID."""
+    series = []
+    slices = []
+    for series_uid, z_values in z_by_series.items():
         z_values = sorted(set(z_values))
         series.append(
             {
-                "series_uid": uid,
+                "series_uid": series_uid,
                 "patient_id": "P1",
                 "pixel_spacing_mm": PIXEL_SPACING_MM,
                 "num_slices": len(z_values),
@@ -49,76 +52,84 @@ def write_tables(folder: Path, z_by_series: dict) -> dict:
             }
         )
         slices += [
-            {"series_uid": uid, "slice_index": index, "z_mm": z_mm}
+            {"series_uid": series_uid, "slice_index": index, "z_mm": z_mm}
             for index, z_mm in enumerate(z_values)
         ]
-    write_table(fill_rows("series", series), folder / "series.csv", "series")
-    write_table(fill_rows("slices", slices), folder / "slices.parquet", "slices")
-    return {"--series": folder / "series.csv", "--slices": folder / "slices.parquet"}
+    tables = SeriesTables(folder / "series.csv", folder / "slices.parquet")
+    write_table(fill_rows("series", series), tables.series, "series")
+    write_table(fill_rows("slices", slices), tables.slices, "slices")
+    return tables
 
 
-def nodule_row(sample_id: str, low_z_mm: float, high_z_mm: float, uid: str = SERIES_UID) -> dict:
-    """Return a nodule of the plan: rows and columns 3 to 6 of the series, between two z."""
-    return {
-        "sample_id": sample_id,
-        "series_uid": uid,
-        "patient_id": "P1",
-        "annotation_ids": ["1", "2", "3", "4"],
-        "num_annotations": 4,
-        "center_row_px": 4.5,
-        "center_column_px": 4.5,
-        "center_z_mm": (low_z_mm + high_z_mm) / 2,
-        "min_row": 3,
-        "max_row": 6,
-        "min_column": 3,
-        "max_column": 6,
-        "min_z_mm": low_z_mm,
-        "max_z_mm": high_z_mm,
-    }
+def listed_nodule(
+    sample_id: str, low_z_mm: float, high_z_mm: float, series_uid: str = SERIES_UID
+) -> ListedSample:
+    """Return a nodule in rows and columns 3 to 6 of a series, between two z."""
+    place = Place(
+        center_z_mm=(low_z_mm + high_z_mm) / 2,
+        min_z_mm=low_z_mm,
+        max_z_mm=high_z_mm,
+        min_row=3,
+        max_row=6,
+        min_column=3,
+        max_column=6,
+    )
+    return ListedSample(sample_id, "P1", series_uids=(series_uid,), place=place)
 
 
-def run_check(folder: Path, root: Path, z_by_series: dict, nodules: list, files=None):
-    """Run find_images and check_images on a folder; return findings and slices.
+def run_check(
+    folder: Path,
+    root: Path | None,
+    z_by_series: Mapping[str, Sequence[float]],
+    nodules: Iterable[ListedSample],
+    files: list[Row] | None = None,
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Run find_images and check_images on a folder.
 
-    Parameters
-    ----------
-    folder : Path
-        For the tables.
-    root : Path
-        The images.
-    z_by_series : dict
-        As for write_tables.
-    nodules : list of dict
-        From nodule_row.
-    files : list of dict, optional
-        Rows of the table `files`; by default, find_images makes them.
+    Args:
+        folder: For the tables.
+        root: The images.
+        z_by_series: As for `write_tables`.
+        nodules: From `listed_nodule`.
+        files: Rows of the table `files`; by default, find_images makes them.
+
+    Returns:
+        The tables `findings`, indexed by series, and `series_slices`.
     """
-    import check_images
-    import find_images
-    from sample_steps import write_plan
+    # Importing them takes seconds, and most users of this module only fill rows.
+    from quorum.steps.check_images import check_images
+    from quorum.steps.find_images import find_images
 
-    flags = write_tables(folder, z_by_series)
-    plan = write_plan(folder / "plan.parquet", fill_rows("nodules", nodules))
+    tables = write_tables(folder, z_by_series)
+    write_listing(nodules, folder / "assignment.parquet")
     if files is None:
-        find_images.main(
-            arguments(
-                {"--series": flags["--series"], "--root": root, "--threads": 1},
-                {"--out-files": folder / "files.csv", "--out-unused": folder / "unused.csv"},
-            )
+        find_images(
+            root=root,
+            series=tables.series,
+            out_files=folder / "files.csv",
+            out_unused=folder / "unused.csv",
+            threads=1,
         )
     else:
         write_table(fill_rows("files", files), folder / "files.csv", "files")
-    check_images.main(
-        arguments(
-            {"--plan": plan, "--files": folder / "files.csv", "--root": root},
-            flags,
-            {"--out-findings": folder / "f.csv", "--out-slices": folder / "s.parquet"},
-        )
+    check_images(
+        assignment=folder / "assignment.parquet",
+        files=folder / "files.csv",
+        series=tables.series,
+        slices=tables.slices,
+        root=root,
+        out_findings=folder / "findings.csv",
+        out_slices=folder / "series_slices.parquet",
+        config=ImageChecksConfig(),
     )
-    findings = read_table(folder / "f.csv", "findings").set_index("series_uid")
-    return findings, read_table(folder / "s.parquet", "series_slices")
+    findings = read_table(folder / "findings.csv", "findings").set_index("series_uid")
+    return findings, read_table(folder / "series_slices.parquet", "series_slices")
 
 
-def arguments(*flags: dict) -> list:
-    """Return dicts of flags as a command line."""
-    return [str(part) for group in flags for pair in group.items() for part in pair]
+def arguments(*flags: Mapping[str, object]) -> list[str]:
+    """Return mappings from flags to their values as a command line."""
+    argv = []
+    for group in flags:
+        for flag, value in group.items():
+            argv += [flag, str(value)]
+    return argv

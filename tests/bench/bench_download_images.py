@@ -26,38 +26,39 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
 from dicom_factory import write_series  # noqa: E402
-from download_inputs import Stand, write_inputs  # noqa: E402
+from download_inputs import RemoteShard  # noqa: E402
 from s3_server import s3_server  # noqa: E402
 
 PIXELS = 512
-BEHIND = "QUORUM_BENCH_LINE_MBIT"
+LIMITED_VARIABLE = "QUORUM_BENCH_LINE_MBIT"
 
 
-def run(words) -> tuple[float, float]:
+def run(command) -> tuple[float, float]:
     """Run a command; return its wall time [s] and the peak memory of it and its children [MB]."""
-    start, peak = time.perf_counter(), 0
-    process = psutil.Popen([str(word) for word in words], stdout=subprocess.DEVNULL)
+    start = time.perf_counter()
+    peak = 0
+    process = psutil.Popen(command, stdout=subprocess.DEVNULL)
     while process.poll() is None:
         try:
             tree = [process, *process.children(recursive=True)]
-            peak = max(peak, sum(one.memory_info().rss for one in tree))
+            peak = max(peak, sum(member.memory_info().rss for member in tree))
         except psutil.Error:
             pass
         time.sleep(0.05)
     if process.returncode:
-        raise SystemExit(f"{words[0]} failed")
+        raise SystemExit(f"{command[0]} failed")
     return time.perf_counter() - start, peak / 1e6
 
 
-def behind_line(mbit: int):
+def restart_with_bandwidth(mbit: int):
     """Restart this script with a limited bandwidth on the loopback interface."""
     line = f"tc qdisc add dev lo root tbf rate {mbit}mbit burst 512kb latency 50ms"
-    words = ["unshare", "--net", "sh", "-c", f'ip link set lo up && {line} && exec "$@"', "sh"]
-    os.environ[BEHIND] = str(mbit)
-    os.execvp(words[0], [*words, sys.executable, *sys.argv])
+    command = ["unshare", "--net", "sh", "-c", f'ip link set lo up && {line} && exec "$@"', "sh"]
+    os.environ[LIMITED_VARIABLE] = str(mbit)
+    os.execvp(command[0], [*command, sys.executable, *sys.argv])
 
 
-def keep_apart():
+def separate_cores():
     """Give the server one core, and this process and its children the others."""
     cores = psutil.Process().cpu_affinity()
     if len(cores) > 1:
@@ -67,18 +68,19 @@ def keep_apart():
         psutil.Process().cpu_affinity(cores[1:])
 
 
-def store_series(folder: Path, args, endpoint: str) -> Stand:
+def store_series(folder: Path, args, endpoint: str) -> RemoteShard:
     """Store series of complete CT slices of noise on the server."""
     random = np.random.default_rng(0)
-    stand = Stand(folder / "inputs", endpoint)
+    shard = RemoteShard(folder / "inputs", endpoint)
     for number in range(args.series):
-        uid, source = f"1.2.826.0.1.3680043.8.498.7.{number + 1}", folder / "source"
+        uid = f"1.2.826.0.1.3680043.8.498.7.{number + 1}"
+        source = folder / "source"
         pixels = random.integers(0, 4000, (args.files, PIXELS, PIXELS)).astype(np.int16)
         z_mm = np.arange(args.files) * 1.25
         write_series(source, z_mm, pixels, SeriesInstanceUID=uid, PatientID=f"P{number}")
-        stand.add(uid, source)
+        shard.add(uid, source)
         shutil.rmtree(source)
-    return stand
+    return shard
 
 
 def main():
@@ -90,20 +92,20 @@ def main():
     parser.add_argument("--port", type=int, default=5733)
     parser.add_argument("--line-mbit", type=int, help="rate of the line, Mbit/s")
     args = parser.parse_args()
-    if args.line_mbit and BEHIND not in os.environ:
-        behind_line(args.line_mbit)
+    if args.line_mbit and LIMITED_VARIABLE not in os.environ:
+        restart_with_bandwidth(args.line_mbit)
     with tempfile.TemporaryDirectory() as name, s3_server(args.port) as endpoint:
         folder = Path(name)
-        stand = store_series(folder, args, endpoint)
-        flags = write_inputs(stand)
-        words, times = [sys.executable, ROOT / "scripts" / "download_images.py", *flags], []
-        keep_apart()
+        shard = store_series(folder, args, endpoint)
+        command = shard.command()
+        times = []
+        separate_cores()
         for _ in range(args.repeats + 1):
-            shutil.rmtree(stand.folder / "results", ignore_errors=True)
-            times.append(run(words))
+            shutil.rmtree(shard.results, ignore_errors=True)
+            times.append(run(command))
             print(f"{times[-1][0]:.2f} s, {times[-1][1]:.0f} MB", flush=True)
-        seconds = statistics.median(one for one, _ in times[1:])
-        size_mb = sum(row["num_bytes"] for row in stand.rows) / 1e6
+        seconds = statistics.median(wall_s for wall_s, _ in times[1:])
+        size_mb = sum(row["num_bytes"] for row in shard.rows) / 1e6
         line = f"a line of {args.line_mbit} Mbit/s" if args.line_mbit else "loopback"
         print(f"{size_mb:.0f} MB over {line}: {seconds:.2f} s, {size_mb / seconds:.0f} MB/s")
 

@@ -12,7 +12,7 @@ import threading
 import time
 
 LISTING = "list-type="
-BLOCK = 1 << 16
+BLOCK_BYTES = 1 << 16
 
 
 class Request:
@@ -25,36 +25,45 @@ class Request:
 
 
 class Proxy(socketserver.ThreadingTCPServer):
-    """The proxy; `fault(connection, request, answer)` is used while `left` is above zero.
+    """The proxy; `fault(connection, request, response)` spoils some responses.
 
-    Parameters
-    ----------
-    upstream : (str, int)
-        The real server.
+    Attributes:
+        upstream: The host and port of the real server.
+        num_hits: How many responses the fault has spoiled.
+        log: The paths that were requested since then.
     """
 
-    allow_reuse_address, daemon_threads = True, True
+    allow_reuse_address = True
+    daemon_threads = True
 
     def __init__(self, upstream: tuple, port: int = 0):
         super().__init__(("127.0.0.1", port), Handler)
-        self.upstream, self.fault, self.left, self.on_listing = upstream, None, 0, False
-        self.hits, self.log, self.lock = 0, [], threading.Lock()
+        self.upstream = upstream
+        self.fault = None
+        self.num_left = 0
+        self.on_listing = False
+        self.num_hits = 0
+        self.log = []
+        self.lock = threading.Lock()
 
     def handle_error(self, request, client_address):
         """Ignore connections closed by a client or a fault."""
 
     def spoil(self, fault, *, times: int, listing: bool = False):
         """Apply a fault to the next responses to object requests, or to listings."""
-        self.fault, self.left, self.on_listing, self.hits = fault, times, listing, 0
+        self.fault = fault
+        self.num_left = times
+        self.on_listing = listing
+        self.num_hits = 0
         self.log = []
 
-    def takes(self, request: Request):
+    def next_fault(self, request: Request):
         """Return the fault for this request, or None, and count down."""
         with self.lock:
             self.log.append(request.path)
-            if self.left > 0 and request.is_listing == self.on_listing:
-                self.left -= 1
-                self.hits += 1
+            if self.num_left > 0 and request.is_listing == self.on_listing:
+                self.num_left -= 1
+                self.num_hits += 1
                 return self.fault
         return None
 
@@ -67,56 +76,53 @@ class Handler(socketserver.BaseRequestHandler):
         if not head:
             return
         request = Request(head)
-        fault = self.server.takes(request)
+        fault = self.server.next_fault(request)
         with contextlib.suppress(OSError):
-            if fault is None or not getattr(fault, "is_early", False):
-                answer = ask(self.server.upstream, head)
-            else:
-                answer = b""
+            response = forward(self.server.upstream, head)
             if fault is None:
-                self.request.sendall(answer)
+                self.request.sendall(response)
             else:
-                fault(self.request, request, answer)
+                fault(self.request, request, response)
 
 
 def read_head(connection) -> bytes:
     """Return a request up to its empty line."""
     data = b""
     while b"\r\n\r\n" not in data:
-        block = connection.recv(BLOCK)
+        block = connection.recv(BLOCK_BYTES)
         if not block:
             return b""
         data += block
     return data
 
 
-def ask(upstream: tuple, head: bytes) -> bytes:
+def forward(upstream: tuple, head: bytes) -> bytes:
     """Return the server's complete response to a request without a body."""
     lines = [line for line in head.split(b"\r\n") if not line.lower().startswith(b"connection:")]
     lines.insert(1, b"Connection: close")
     with socket.create_connection(upstream, timeout=30) as stream:
         stream.sendall(b"\r\n".join(lines))
         data = b""
-        while block := stream.recv(BLOCK):
+        while block := stream.recv(BLOCK_BYTES):
             data += block
     return data
 
 
-def split(answer: bytes) -> tuple:
+def split(response: bytes) -> tuple:
     """Return head (with its empty line) and body of a response."""
-    head, _, body = answer.partition(b"\r\n\r\n")
+    head, _, body = response.partition(b"\r\n\r\n")
     return head + b"\r\n\r\n", body
 
 
-def page(status: str, body: bytes, kind: str = "application/xml") -> bytes:
+def page(status: str, body: bytes, content_type: str = "application/xml") -> bytes:
     """Return a response of our own."""
-    head = f"HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {len(body)}\r\n"
+    head = f"HTTP/1.1 {status}\r\nContent-Type: {content_type}\r\nContent-Length: {len(body)}\r\n"
     return f"{head}Connection: close\r\n\r\n".encode() + body
 
 
-def with_body(answer: bytes, body: bytes) -> bytes:
+def with_body(response: bytes, body: bytes) -> bytes:
     """Return a response with another body and its length."""
-    head, _ = split(answer)
+    head, _ = split(response)
     lines = [
         line
         for line in head.rstrip().split(b"\r\n")
@@ -128,7 +134,7 @@ def with_body(answer: bytes, body: bytes) -> bytes:
 def status(code: str, name: str):
     """Respond with an S3 error of that status."""
 
-    def fault(connection, request, answer):
+    def fault(connection, request, response):
         body = f"<Error><Code>{name}</Code><Message>spoilt</Message></Error>".encode()
         connection.sendall(page(code, body))
 
@@ -138,8 +144,8 @@ def status(code: str, name: str):
 def reset(share: float):
     """Send part of the response, then reset the connection."""
 
-    def fault(connection, request, answer):
-        connection.sendall(answer[: int(len(answer) * share)])
+    def fault(connection, request, response):
+        connection.sendall(response[: int(len(response) * share)])
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         connection.close()
 
@@ -149,8 +155,8 @@ def reset(share: float):
 def close(share: float):
     """Send part of the response, then close the connection normally."""
 
-    def fault(connection, request, answer):
-        connection.sendall(answer[: int(len(answer) * share)])
+    def fault(connection, request, response):
+        connection.sendall(response[: int(len(response) * share)])
 
     return fault
 
@@ -158,8 +164,8 @@ def close(share: float):
 def stall(share: float, seconds: float = 60.0):
     """Send part of the response, then nothing."""
 
-    def fault(connection, request, answer):
-        connection.sendall(answer[: int(len(answer) * share)])
+    def fault(connection, request, response):
+        connection.sendall(response[: int(len(response) * share)])
         connection.settimeout(seconds)
         with contextlib.suppress(OSError):
             connection.recv(1)
@@ -167,14 +173,14 @@ def stall(share: float, seconds: float = 60.0):
     return fault
 
 
-def throttle(bytes_a_second: int):
+def throttle(bytes_per_s: int):
     """Send the response slowly."""
 
-    def fault(connection, request, answer):
-        step = max(1, bytes_a_second // 20)
-        for start in range(0, len(answer), step):
-            connection.sendall(answer[start : start + step])
-            time.sleep(step / bytes_a_second)
+    def fault(connection, request, response):
+        step = max(1, bytes_per_s // 20)
+        for start in range(0, len(response), step):
+            connection.sendall(response[start : start + step])
+            time.sleep(step / bytes_per_s)
 
     return fault
 
@@ -182,9 +188,9 @@ def throttle(bytes_a_second: int):
 def slow_head(seconds: float):
     """Wait before the response's first byte."""
 
-    def fault(connection, request, answer):
+    def fault(connection, request, response):
         time.sleep(seconds)
-        connection.sendall(answer)
+        connection.sendall(response)
 
     return fault
 
@@ -192,8 +198,8 @@ def slow_head(seconds: float):
 def change(alter):
     """Send the response with its body changed by a function, and the correct length."""
 
-    def fault(connection, request, answer):
-        connection.sendall(with_body(answer, alter(split(answer)[1])))
+    def fault(connection, request, response):
+        connection.sendall(with_body(response, alter(split(response)[1])))
 
     return fault
 
@@ -201,11 +207,11 @@ def change(alter):
 def wrong_length(extra: int):
     """State a wrong length for the body."""
 
-    def fault(connection, request, answer):
-        head, body = split(answer)
-        told = b"Content-Length: %d" % (len(body) + extra)
+    def fault(connection, request, response):
+        head, body = split(response)
+        stated = b"Content-Length: %d" % (len(body) + extra)
         lines = [
-            told if line.lower().startswith(b"content-length:") else line
+            stated if line.lower().startswith(b"content-length:") else line
             for line in head.rstrip().split(b"\r\n")
         ]
         connection.sendall(b"\r\n".join(lines) + b"\r\n\r\n" + body)
@@ -213,12 +219,12 @@ def wrong_length(extra: int):
     return fault
 
 
-def garbage(connection, request, answer):
+def garbage(connection, request, response):
     """Respond with something other than HTTP."""
     connection.sendall(b"\x00\x01\x02 this is no HTTP\r\n\r\n" * 20)
 
 
-def html(connection, request, answer):
+def html(connection, request, response):
     """Respond with a web page, like a captive portal."""
     connection.sendall(page("200 OK", b"<html><body>Please log in</body></html>", "text/html"))
 

@@ -14,7 +14,7 @@ from urllib.parse import parse_qs, urlparse
 class Archive(ThreadingHTTPServer):
     """Series by UID, each a dict of file names and bytes; `fault` changes a response's zip.
 
-    `fault(archive, uid)` returns bytes to send, or an HTTP status as a number; `stall_s` is how
+    `fault(body, uid)` returns bytes to send, or an HTTP status as a number; `stall_s` is how
     long the server pauses in the middle of a response.
     """
 
@@ -22,14 +22,20 @@ class Archive(ThreadingHTTPServer):
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
-        self.series, self.fault, self.left, self.stall_s, self.log = {}, None, 0, 0.0, []
+        self.series = {}
+        self.fault = None
+        self.num_left = 0
+        self.stall_s = 0.0
+        self.log = []
 
     @property
     def endpoint(self) -> str:
         return f"http://127.0.0.1:{self.server_address[1]}/nbia-api/services/v4"
 
     def spoil(self, fault, times: int = 1, stall_s: float = 0.0):
-        self.fault, self.left, self.stall_s = fault, times, stall_s
+        self.fault = fault
+        self.num_left = times
+        self.stall_s = stall_s
 
     def handle_error(self, request, client_address):
         """Ignore connections closed by a client."""
@@ -45,32 +51,33 @@ class Handler(BaseHTTPRequestHandler):
         files = self.server.series.get(uid)
         if address.path.endswith("/getSeries"):
             known = [] if files is None else [{"SeriesInstanceUID": uid, "ImageCount": len(files)}]
-            return self.answer(json.dumps(known).encode(), "application/json")
+            return self.respond(json.dumps(known).encode(), "application/json")
         if not address.path.endswith("/getImageWithMD5Hash") or files is None:
             return self.send_error(404)
         body = make_zip(files)
-        if self.server.fault is not None and self.server.left > 0:
-            self.server.left -= 1
+        if self.server.fault is not None and self.server.num_left > 0:
+            self.server.num_left -= 1
             body = self.server.fault(body, uid)
             if isinstance(body, int):
                 return self.send_error(body)
-        return self.answer(body, "application/zip")
+        return self.respond(body, "application/zip")
 
-    def answer(self, body: bytes, kind: str):
+    def respond(self, body: bytes, content_type: str):
         """Send a complete response, or half of it and then nothing for a while."""
-        kind = "text/html" if body.startswith(b"<html") else kind
+        content_type = "text/html" if body.startswith(b"<html") else content_type
         self.send_response(200)
-        self.send_header("Content-Type", kind)
+        self.send_header("Content-Type", content_type)
         self.end_headers()
-        if self.server.stall_s and kind == "application/zip":
+        if self.server.stall_s and content_type == "application/zip":
             self.wfile.write(body[: len(body) // 2])
             self.wfile.flush()
-            wait_s, self.server.stall_s = self.server.stall_s, 0.0
+            wait_s = self.server.stall_s
+            self.server.stall_s = 0.0
             time.sleep(wait_s)
             return
         self.wfile.write(body)
 
-    def log_message(self, *words):
+    def log_message(self, *args):
         """Log nothing."""
 
 

@@ -19,7 +19,8 @@ from dicom_factory import (
     write_series,
     write_volume,
 )
-from image_tables import arguments, nodule_row, run_check, write_tables
+from image_tables import arguments, listed_nodule, run_check, write_tables
+from needs import ROOT
 from pydicom import uid
 from pydicom.sequence import Sequence
 
@@ -31,10 +32,10 @@ GOOD = f"{SERIES_UID}.5"
 MEMORY_BYTES = 2 << 30  # of address space, with libraries; the sizes claimed below are far larger
 
 
-def command(root, script, *flags):
+def run_script(script, flags):
     """Run a script as a user would, with limited memory; return the finished process."""
     return subprocess.run(
-        [sys.executable, root / "scripts" / f"{script}.py", *arguments(*flags)],
+        [sys.executable, ROOT / "scripts" / f"{script}.py", *arguments(flags)],
         capture_output=True,
         text=True,
         timeout=120,
@@ -42,7 +43,18 @@ def command(root, script, *flags):
     )
 
 
-def sentence(process) -> str:
+def run_find_images(tmp_path, more_flags=None):
+    """Index `tmp_path/images` into `tmp_path/o`, with two annotated series."""
+    flags = {
+        "--series": write_tables(tmp_path / "t", {SERIES_UID: EVEN, GOOD: EVEN}).series,
+        "--root": tmp_path / "images",
+        "--out-files": tmp_path / "o/files.csv",
+        "--out-unused": tmp_path / "o/unused.csv",
+    }
+    return run_script("find_images", flags | (more_flags or {}))
+
+
+def error_line(process) -> str:
     """Return the single line on stderr that a failed script ends with."""
     assert process.returncode == 1, process.stderr
     assert "Traceback" not in process.stderr
@@ -55,7 +67,7 @@ def sentence(process) -> str:
 
 @pytest.mark.parametrize("content", ["nothing", "text", "volumes without a list", "phantom"])
 @pytest.mark.slow
-def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, root, content):
+def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, content):
     images = tmp_path / "images"
     images.mkdir()
     if content == "text":
@@ -64,26 +76,17 @@ def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, ro
         write_series(images, EVEN, QualityControlImage="YES")
     elif content == "volumes without a list":
         write_volume(images / "scan.nii.gz", np.zeros((3, 4, 5), np.int16))
-    flags = write_tables(tmp_path / "t", {SERIES_UID: EVEN})
-    out = {"--out-files": tmp_path / "o/files.csv", "--out-unused": tmp_path / "o/unused.csv"}
-    process = command(root, "find_images", {"--series": flags["--series"], "--root": images}, out)
-    assert "contains no image of an annotated series" in sentence(process)
+    process = run_find_images(tmp_path)
+    assert "contains no image of an annotated series" in error_line(process)
     assert not (tmp_path / "o").exists()
 
 
-def test_a_list_that_names_a_missing_file_ends_the_run_in_one_sentence(tmp_path, root):
+def test_a_list_that_names_a_missing_file_ends_the_run_in_one_sentence(tmp_path):
     images = tmp_path / "images"
     images.mkdir()
     (images / "v.csv").write_text(f"file,series_uid\ngone.nii.gz,{SERIES_UID}\n")
-    flags = write_tables(tmp_path / "t", {SERIES_UID: EVEN})
-    out = {"--out-files": tmp_path / "o/files.csv", "--out-unused": tmp_path / "o/unused.csv"}
-    process = command(
-        root,
-        "find_images",
-        {"--series": flags["--series"], "--root": images, "--volumes": "v.csv"},
-        out,
-    )
-    assert "line 2 of" in sentence(process)
+    process = run_find_images(tmp_path, {"--volumes": "v.csv"})
+    assert "line 2 of" in error_line(process)
     assert "'gone.nii.gz'" in process.stderr
     assert not (tmp_path / "o").exists()
 
@@ -135,7 +138,8 @@ def vanish(paths):
 def resize(paths):
     """Change the size of one slice."""
     data = pydicom.dcmread(paths[3])
-    data.Rows, data.PixelData = ROWS - 1, stored_values()[:-1].tobytes()
+    data.Rows = ROWS - 1
+    data.PixelData = stored_values()[:-1].tobytes()
     data.save_as(paths[3])
 
 
@@ -188,7 +192,7 @@ def test_a_bad_file_excludes_its_series_and_no_other(tmp_path, name):
         for path in sorted((tmp_path / "images" / folder).iterdir())
     ]
     fault(bad)
-    nodules = [nodule_row("a", 4.0, 8.0), nodule_row("b", 4.0, 8.0, GOOD)]
+    nodules = [listed_nodule("a", 4.0, 8.0), listed_nodule("b", 4.0, 8.0, GOOD)]
     findings, slices = run_check(
         tmp_path / "t",
         tmp_path / "images",
@@ -201,20 +205,24 @@ def test_a_bad_file_excludes_its_series_and_no_other(tmp_path, name):
     assert set(slices.series_uid) == {GOOD}
 
 
-def test_a_shard_whose_series_are_all_bad_still_has_both_tables(tmp_path, root):
+def test_a_shard_whose_series_are_all_bad_still_has_both_tables(tmp_path):
     paths = write_series(tmp_path / "images", EVEN)
     for path in paths:
         edit(path, RescaleSlope=None)
-    run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [nodule_row("n", 4.0, 8.0)])
-    folder = tmp_path / "t"
-    process = command(
-        root,
-        "check_images",
-        {"--plan": folder / "plan.parquet", "--files": folder / "files.csv"},
-        {"--series": folder / "series.csv", "--slices": folder / "slices.parquet"},
-        {"--root": tmp_path / "images", "--out-findings": folder / "again.csv"},
-        {"--out-slices": folder / "again.parquet"},
+    run_check(
+        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [listed_nodule("n", 4.0, 8.0)]
     )
+    folder = tmp_path / "t"
+    flags = {
+        "--assignment": folder / "assignment.parquet",
+        "--files": folder / "files.csv",
+        "--series": folder / "series.csv",
+        "--slices": folder / "slices.parquet",
+        "--root": tmp_path / "images",
+        "--out-findings": folder / "again.csv",
+        "--out-slices": folder / "again.parquet",
+    }
+    process = run_script("check_images", flags)
     assert process.returncode == 0
     assert "all series of this shard were excluded" in process.stderr
     assert (folder / "again.csv").is_file()
@@ -224,7 +232,7 @@ def test_a_shard_whose_series_are_all_bad_still_has_both_tables(tmp_path, root):
 # Claims that must be refused before memory is allocated.
 
 
-def refused(path) -> str:
+def refusal_reason(path) -> str:
     """Return the reason why a file's header is refused."""
     with pytest.raises(BadFile) as caught:
         read_headers(path, path.name)
@@ -234,28 +242,28 @@ def refused(path) -> str:
 def test_a_header_that_claims_65535_x_65535_x_10000_is_refused(tmp_path):
     path = write_series(tmp_path, [0.0])[0]
     edit(path, Rows=65535, Columns=65535, NumberOfFrames=10000)
-    assert refused(path) == "size beyond bounds"
+    assert refusal_reason(path) == "size beyond bounds"
 
 
 def test_compressed_pixels_that_claim_too_much_are_refused(tmp_path):
     path = write_series(tmp_path, [0.0])[0]
     recode(path, uid.RLELossless)
     edit(path, Rows=65535, Columns=65535)
-    assert refused(path) == "size beyond bounds"
+    assert refusal_reason(path) == "size beyond bounds"
 
 
 def test_pixels_longer_than_the_file_are_refused(tmp_path):
     path = write_series(tmp_path, [0.0])[0]
     content = bytearray(path.read_bytes())
-    place = content.rindex(b"\xe0\x7f\x10\x00OW\0\0") + 8
-    content[place : place + 4] = (0xFFFFFF00).to_bytes(4, "little")
+    offset = content.rindex(b"\xe0\x7f\x10\x00OW\0\0") + 8
+    content[offset : offset + 4] = (0xFFFFFF00).to_bytes(4, "little")
     path.write_bytes(content)
-    assert refused(path) == "truncated"
+    assert refusal_reason(path) == "truncated"
 
 
 @pytest.mark.parametrize("preamble", [132, 0])
 def test_a_deflated_file_that_grows_without_end_is_refused(tmp_path, monkeypatch, preamble):
-    monkeypatch.setattr("quorum.images.limits.MAX_INFLATED_BYTES", 128 << 20)
+    monkeypatch.setattr("quorum.images.limits._MAX_INFLATED_BYTES", 128 << 20)
     path = write_series(tmp_path, [0.0])[0]
     recode(path, uid.DeflatedExplicitVRLittleEndian)
     meta = path.read_bytes()[:preamble] + meta_bytes(path)
@@ -269,7 +277,7 @@ def test_a_deflated_file_that_grows_without_end_is_refused(tmp_path, monkeypatch
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     with pytest.raises(BadFile, match="size beyond bounds"):
         read_identity(path)
-    assert refused(path) == "size beyond bounds"
+    assert refusal_reason(path) == "size beyond bounds"
     assert resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before < 100_000  # kB
 
 
@@ -288,36 +296,34 @@ def test_a_deflated_file_cut_short_is_refused(tmp_path):
     path = write_series(tmp_path, [0.0])[0]
     recode(path, uid.DeflatedExplicitVRLittleEndian)
     path.write_bytes(path.read_bytes()[:-40])
-    assert refused(path) == "truncated"
+    assert refusal_reason(path) == "truncated"
 
 
 def test_an_enhanced_file_with_fewer_frames_than_positions_is_refused(tmp_path):
     path = write_enhanced(tmp_path / "all.dcm", EVEN)
     edit(path, NumberOfFrames=5)
-    assert refused(path) == "unreadable"
+    assert refusal_reason(path) == "unreadable"
     data = pydicom.dcmread(write_enhanced(path, EVEN))
     data.PerFrameFunctionalGroupsSequence = Sequence(data.PerFrameFunctionalGroupsSequence[:-1])
     data.save_as(path)
-    assert refused(path) == "unreadable"
+    assert refusal_reason(path) == "unreadable"
 
 
 def test_an_enhanced_file_without_groups_is_excluded(tmp_path):
     path = write_enhanced(tmp_path / "images" / "all.dcm", EVEN)
     edit(path, PerFrameFunctionalGroupsSequence=None)
     findings, _ = run_check(
-        tmp_path / "t", path.parent, {SERIES_UID: EVEN}, [nodule_row("n", 4.0, 8.0)]
+        tmp_path / "t", path.parent, {SERIES_UID: EVEN}, [listed_nodule("n", 4.0, 8.0)]
     )
     assert findings.decision.iloc[0] == "excluded"
 
 
-def test_a_volume_of_a_size_beyond_bounds_takes_no_memory(tmp_path, root):
+def test_a_volume_of_a_size_beyond_bounds_takes_no_memory(tmp_path):
     images = tmp_path / "images"
     write_series(images / "d", EVEN, SeriesInstanceUID=GOOD)
     path = write_volume(images / f"{SERIES_UID}.mhd", np.zeros((3, ROWS, COLUMNS), np.int16))
     text = path.read_text().replace(f"DimSize = {COLUMNS} {ROWS} 3", "DimSize = 65535 65535 10000")
     path.write_text(text)
-    flags = write_tables(tmp_path / "t", {SERIES_UID: EVEN, GOOD: EVEN})
-    out = {"--out-files": tmp_path / "o/files.csv", "--out-unused": tmp_path / "o/unused.csv"}
-    process = command(root, "find_images", {"--series": flags["--series"], "--root": images}, out)
+    process = run_find_images(tmp_path)
     assert process.returncode == 0, process.stderr
     assert "size beyond bounds" in (tmp_path / "o/unused.csv").read_text()

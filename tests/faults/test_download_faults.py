@@ -6,20 +6,19 @@ one-line error, and the next run, on a working network, completes them.
 
 import re
 import subprocess
-import sys
 from pathlib import Path
 
 import faulty_proxy as faults
 import pytest
 from dicom_factory import write_series
-from download_inputs import Stand, content, strays, write_inputs
+from download_inputs import RemoteShard
 from needs import quick_only
 from s3_server import client, s3_server
-from workflow_copy import ROOT
 
-NUM_SERIES, NUM_FILES = 2, 4
+NUM_SERIES = 2
+NUM_FILES = 4
 STALL_S = 2.0  # if the fault is a stall
-PATIENT_S = 20.0  # otherwise: a busy machine may need seconds to respond
+LONG_STALL_S = 20.0  # otherwise: a busy machine may need seconds to respond
 Z_MM = [2.0 * index for index in range(NUM_FILES)]
 UIDS = [f"1.2.826.0.1.3680043.8.498.6.{number + 1}" for number in range(NUM_SERIES)]
 
@@ -29,11 +28,11 @@ def network(tmp_path_factory):
     """Two series on a server behind a proxy, and the result of a run without faults."""
     folder = tmp_path_factory.mktemp("network")
     with s3_server(5761) as endpoint, faults.proxy(endpoint) as (proxy, address):
-        stand = Stand(folder / "sound", endpoint)
+        shard = RemoteShard(folder / "sound", endpoint)
         for uid in UIDS:
-            stand.add(uid, write_files(folder / uid, uid))
-        assert run(stand).returncode == 0
-        yield proxy, address, stand, content(stand)
+            shard.add(uid, write_files(folder / uid, uid))
+        assert run(shard).returncode == 0
+        yield proxy, address, shard, shard.digests()
 
 
 def write_files(folder: Path, uid: str) -> Path:
@@ -41,18 +40,14 @@ def write_files(folder: Path, uid: str) -> Path:
     return folder
 
 
-def run(stand: Stand, **changes) -> subprocess.CompletedProcess:
-    changes = {"stall_s": PATIENT_S, "attempts": 3, **changes}
-    words = [sys.executable, ROOT / "scripts" / "download_images.py"]
-    words += write_inputs(stand, **changes)
-    return subprocess.run([str(word) for word in words], capture_output=True, text=True)
+def run(shard: RemoteShard, attempts=3, stall_s=LONG_STALL_S) -> subprocess.CompletedProcess:
+    command = shard.command(attempts=attempts, stall_s=stall_s)
+    return subprocess.run(command, capture_output=True, text=True)
 
 
-def beside(stand: Stand, folder: Path, endpoint: str) -> Stand:
+def through_endpoint(shard: RemoteShard, folder: Path, endpoint: str) -> RemoteShard:
     """Return the same series with a separate folder, accessed through another endpoint."""
-    other = Stand(folder, endpoint)
-    other.rows = [dict(row) for row in stand.rows]
-    return other
+    return RemoteShard(folder, endpoint, [dict(row) for row in shard.rows])
 
 
 def flip(body: bytes) -> bytes:
@@ -69,9 +64,9 @@ def double_object(body: bytes) -> bytes:
 
 
 def more_objects(body: bytes) -> bytes:
-    found = re.search(rb"<Contents>.*?</Contents>", body, flags=re.S).group(0)
-    other = re.sub(rb"(<Key>[^<]*/)[^<]*(</Key>)", rb"\1stray.dcm\2", found)
-    return body.replace(found, found + other, 1)
+    first = re.search(rb"<Contents>.*?</Contents>", body, flags=re.S).group(0)
+    other = re.sub(rb"(<Key>[^<]*/)[^<]*(</Key>)", rb"\1stray.dcm\2", first)
+    return body.replace(first, first + other, 1)
 
 
 def other_size(body: bytes) -> bytes:
@@ -112,8 +107,8 @@ TEMPORARY = {
     "listing names one object twice": (faults.change(double_object), 2, True),
     "listing tells another size": (faults.change(other_size), 2, True),
 }
-FOR_EVER = 10_000
-# Name -> (fault, whether it affects listings, words of the error).
+ALWAYS = 10_000
+# Name -> (fault, whether it affects listings, part of the error).
 PERMANENT = {
     "403": (faults.status("403 Forbidden", "AccessDenied"), False, "AccessDenied"),
     "404": (faults.status("404 Not Found", "NoSuchKey"), False, "NoSuchKey"),
@@ -133,23 +128,23 @@ PERMANENT = {
 )
 def test_a_temporary_fault_ends_with_the_same_content(network, tmp_path, name):
     proxy, address, sound, expected = network
-    stand = beside(sound, tmp_path, address)
+    shard = through_endpoint(sound, tmp_path, address)
     fault, times, listing = TEMPORARY[name]
     proxy.spoil(fault, times=times, listing=listing)
-    result = run(stand, attempts=8, stall_s=STALL_S if "stall" in name else PATIENT_S)
-    num_hits = proxy.hits
+    result = run(shard, attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
+    num_hits = proxy.num_hits
     assert num_hits, "the fault was never met"
     proxy.spoil(None, times=0)
     assert result.returncode == 0, result.stderr
-    assert content(stand) == expected
-    assert strays(stand) == []
-    print(f"fault table: {name} | {num_hits} answers | {seen(result)} | equal")
+    assert shard.digests() == expected
+    assert shard.stray_files() == []
+    print(f"fault table: {name} | {num_hits} answers | {logged_reasons(result)} | equal")
 
 
-def seen(result) -> str:
+def logged_reasons(result) -> str:
     """Return the reasons that a run logged, for the table of faults (pytest -rP)."""
-    found = re.findall(r"\((.*)\); trying again in|^(error: .*)", result.stderr, flags=re.M)
-    reasons = dict.fromkeys("".join(pair)[:160] for pair in found)
+    matches = re.findall(r"\((.*)\); trying again in|^(error: .*)", result.stderr, flags=re.M)
+    reasons = dict.fromkeys("".join(pair)[:160] for pair in matches)
     return "; ".join(reasons) or "nothing"
 
 
@@ -157,61 +152,61 @@ def seen(result) -> str:
 @pytest.mark.slow
 def test_a_permanent_fault_ends_in_one_sentence_and_mends(network, tmp_path, name):
     proxy, address, sound, expected = network
-    stand = beside(sound, tmp_path, address)
-    fault, listing, words = PERMANENT[name]
-    proxy.spoil(fault, times=FOR_EVER, listing=listing)
-    result = run(stand, attempts=1)
+    shard = through_endpoint(sound, tmp_path, address)
+    fault, listing, message = PERMANENT[name]
+    proxy.spoil(fault, times=ALWAYS, listing=listing)
+    result = run(shard, attempts=1)
     proxy.spoil(None, times=0)
-    check_sentence(result, words)
-    told = seen(result)
+    assert_one_line_error(result, message)
+    reasons = logged_reasons(result)
     assert not (tmp_path / "results" / "shard00").exists()
-    result = run(stand)
+    result = run(shard)
     assert result.returncode == 0, result.stderr
-    assert content(stand) == expected
-    assert strays(stand) == []
-    print(f"fault table: always {name} | {told} | the next run equal")
+    assert shard.digests() == expected
+    assert shard.stray_files() == []
+    print(f"fault table: always {name} | {reasons} | the next run equal")
 
 
-def check_sentence(result, words: str):
+def assert_one_line_error(result, message: str):
     assert result.returncode == 1, result.stderr
     errors = [line for line in result.stderr.splitlines() if line.startswith("error: ")]
     assert len(errors) == 1, result.stderr
-    for part in (words, "expected", "to fix it"):
+    for part in (message, "expected", "to fix it"):
         assert part in errors[0], errors[0]
     assert "Traceback" not in result.stderr
 
 
 def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
     proxy, address, sound, expected = network
-    stand = beside(sound, tmp_path, address)
+    shard = through_endpoint(sound, tmp_path, address)
     proxy.spoil(None, times=0)
     half = tmp_path / "results" / ".partial" / "shard00" / UIDS[0]
     half.mkdir(parents=True)
-    files = sorted((sound.folder / "results" / "shard00" / UIDS[0]).glob("*.dcm"))
+    files = sorted((sound.results / "shard00" / UIDS[0]).glob("*.dcm"))
     for path in files[:3]:
         (half / path.name).write_bytes(path.read_bytes())
     (half / files[1].name).write_bytes(flip(files[1].read_bytes()))
     (half / f"{files[3].name}1234").write_bytes(b"half")
     (half / "stray.dcm").write_bytes(b"stray")
-    result = run(stand)
+    result = run(shard)
     assert result.returncode == 0, result.stderr
-    assert content(stand) == expected
-    assert strays(stand) == []
+    assert shard.digests() == expected
+    assert shard.stray_files() == []
     assert not list((tmp_path / "results" / "shard00").rglob("stray.dcm"))
-    key = stand.rows[0]["crdc_series_uuid"]
+    key = shard.rows[0]["crdc_series_uuid"]
     objects = [path.rsplit("/", 1)[1] for path in proxy.log if f"/{key}/1-" in path]
     assert set(objects) == {files[1].name, files[3].name}
 
 
 def test_a_server_that_is_not_there_ends_in_one_sentence(network, tmp_path):
-    stand = beside(network[2], tmp_path, "http://127.0.0.1:9")
-    check_sentence(run(stand, attempts=1), "Connection refused")
+    shard = through_endpoint(network[2], tmp_path, "http://127.0.0.1:9")
+    assert_one_line_error(run(shard, attempts=1), "Connection refused")
 
 
 @pytest.mark.slow
 def test_a_host_that_nobody_knows_ends_in_one_sentence(network, tmp_path):
-    stand = beside(network[2], tmp_path, "http://no-such-host.invalid")
-    check_sentence(run(stand, attempts=1), "no-such-host.invalid")
+    shard = through_endpoint(network[2], tmp_path, "http://no-such-host.invalid")
+    assert_one_line_error(run(shard, attempts=1), "no-such-host.invalid")
 
 
 @pytest.mark.slow
@@ -220,18 +215,17 @@ def test_a_server_that_restarts_is_waited_for(network, tmp_path):
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"
     with faults.proxy(endpoint) as (first, address):
         port = first.server_address[1]
-        first.spoil(faults.throttle(20_000), times=FOR_EVER)
-    stand = beside(sound, tmp_path, address)
-    words = [sys.executable, ROOT / "scripts" / "download_images.py"]
-    words += write_inputs(stand, stall_s=PATIENT_S, attempts=12)
-    process = subprocess.Popen([str(word) for word in words], stderr=subprocess.PIPE, text=True)
+        first.spoil(faults.throttle(20_000), times=ALWAYS)
+    shard = through_endpoint(sound, tmp_path, address)
+    command = shard.command(stall_s=LONG_STALL_S, attempts=12)
+    process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
     for line in process.stderr:
         if "again in" in line:
             break
     with faults.proxy(endpoint, port):
         process.communicate(timeout=240)
     assert process.returncode == 0
-    assert content(stand) == expected
+    assert shard.digests() == expected
 
 
 @pytest.mark.slow
@@ -240,27 +234,27 @@ def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
     row = sound.rows[0]
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"
     files = {
-        number: sorted((sound.folder / "results" / "shard00" / uid).glob("*.dcm"))[0]
+        number: sorted((sound.results / "shard00" / uid).glob("*.dcm"))[0]
         for number, uid in enumerate(UIDS)
     }
-    stand = beside(sound, tmp_path, endpoint)
+    shard = through_endpoint(sound, tmp_path, endpoint)
     key = f"{row['crdc_series_uuid']}/{files[0].name}"
     put = {"Bucket": row["bucket"], "Key": key, "ACL": "public-read"}
     client(endpoint).put_object(**put, Body=files[1].read_bytes())
-    check_sentence(run(stand, attempts=1), "belongs to another series")
+    assert_one_line_error(run(shard, attempts=1), "belongs to another series")
     client(endpoint).put_object(**put, Body=files[0].read_bytes())
-    assert run(stand).returncode == 0
-    assert content(stand) == expected
+    assert run(shard).returncode == 0
+    assert shard.digests() == expected
 
 
 @pytest.mark.slow
 def test_two_files_of_one_instance_are_told(network, tmp_path):
     proxy = network[0]
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"
-    stand = Stand(tmp_path, endpoint)
+    shard = RemoteShard(tmp_path, endpoint)
     uid = f"{UIDS[0]}9"
     folder = write_files(tmp_path / "doubled", uid)
     paths = sorted(folder.glob("*.dcm"))
     paths[1].write_bytes(paths[0].read_bytes())
-    stand.add(uid, folder)
-    check_sentence(run(stand, attempts=1), "are the same instance")
+    shard.add(uid, folder)
+    assert_one_line_error(run(shard, attempts=1), "are the same instance")

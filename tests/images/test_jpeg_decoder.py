@@ -1,0 +1,66 @@
+"""Every JPEG transfer syntax is decoded, and a damaged frame is refused."""
+
+from functools import partial
+
+import imagecodecs
+import numpy as np
+import pytest
+from dicom_factory import ct_dataset, jpeg_lossless
+from pydicom import uid
+from pydicom.encaps import encapsulate
+from pydicom.pixels import get_decoder, pixel_array
+
+from quorum.images.dicom_pixels import missing_decoder
+
+RAMP = np.add.outer(np.arange(40), np.arange(24)).astype(np.uint16)
+
+
+def _decode(frame: bytes, syntax: uid.UID, pixels: np.ndarray, bits: int) -> np.ndarray:
+    """Decode a frame under a header that describes `pixels`."""
+    dataset = ct_dataset(0, 0.0, pixels.astype(np.int16))
+    dataset.file_meta.TransferSyntaxUID = syntax
+    dataset.BitsAllocated = 8 * pixels.itemsize
+    dataset.BitsStored = bits
+    dataset.HighBit = bits - 1
+    dataset.PixelRepresentation = int(pixels.dtype.kind == "i")
+    dataset.PixelData = encapsulate([bytes(frame)])
+    return pixel_array(dataset)
+
+
+_jpeg = partial(imagecodecs.jpeg8_encode, level=100)
+
+
+@pytest.mark.parametrize(
+    ("syntax", "encode", "pixels", "bits", "tolerance"),
+    [
+        (uid.JPEGBaseline8Bit, _jpeg, RAMP.astype(np.uint8), 8, 1),
+        (uid.JPEGExtended12Bit, partial(_jpeg, bitspersample=12), RAMP * 60, 12, 1),
+        (uid.JPEGLossless, partial(_jpeg, lossless=True, predictor=6), RAMP * 60, 12, 0),
+        (uid.JPEGLosslessSV1, jpeg_lossless, RAMP * 1000, 16, 0),
+        (uid.JPEGLSLossless, imagecodecs.jpegls_encode, RAMP * 1000, 16, 0),
+        (uid.JPEGLSNearLossless, partial(imagecodecs.jpegls_encode, level=2), RAMP * 1000, 16, 2),
+    ],
+)
+def test_pixels_come_back(syntax, encode, pixels, bits, tolerance):
+    assert missing_decoder(syntax) is None
+    assert get_decoder(syntax).available_plugins == ("imagecodecs",)
+    decoded = _decode(encode(pixels), syntax, pixels, bits)
+    assert decoded.dtype == pixels.dtype
+    assert np.abs(decoded.astype(int) - pixels).max() <= tolerance
+
+
+@pytest.mark.parametrize("bits", [12, 16])
+def test_negative_values_keep_their_sign(bits):
+    pixels = RAMP.astype(np.int16) * 30 - 1024
+    frame = jpeg_lossless(pixels.view(np.uint16) & (2**bits - 1))
+    assert np.array_equal(_decode(frame, uid.JPEGLosslessSV1, pixels, bits), pixels)
+
+
+def test_a_frame_that_is_cut_short_is_refused():
+    with pytest.raises(RuntimeError, match="cut short"):
+        _decode(jpeg_lossless(RAMP)[:400], uid.JPEGLosslessSV1, RAMP, 16)
+
+
+def test_a_frame_of_another_shape_is_refused():
+    with pytest.raises(RuntimeError, match="the header says"):
+        _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, 16)

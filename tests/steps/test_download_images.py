@@ -1,0 +1,348 @@
+"""Downloading one shard from a local server: complete or not at all, one-line errors."""
+
+import errno
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+import pandas as pd
+import pytest
+from annotation_factory import real_tables
+from dicom_factory import edit, write_series
+from download_inputs import SHARD, RemoteShard
+from needs import ROOT
+from s3_server import client, s3_server
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.sources.manifest import check_listing, doubled_instance, inspect_file
+from quorum.sources.s3 import bucket_url
+from quorum.sources.shard_download import Progress, ShardPaths, only_job
+from quorum.sources.transfers import HttpClient, StoredFile, TransferError
+
+# Headers are damaged on purpose: a warning for each would hide the actual failure.
+pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")
+
+UID = "1.2.826.0.1.3680043.8.498.5"
+Z_MM = [0.0, 2.5, 5.0]
+
+
+@pytest.fixture(scope="module")
+def endpoint():
+    with s3_server(5771) as address:
+        yield address
+
+
+@pytest.fixture
+def shard(endpoint, tmp_path, monkeypatch):
+    """Two series on the server, only for this test."""
+    monkeypatch.setattr("quorum.sources.download._FIRST_PAUSE_S", 0.01)
+    shard = RemoteShard(tmp_path / "work", endpoint)
+    for number in range(2):
+        uid = f"{UID}.{time.monotonic_ns()}.{number + 1}"
+        write_series(tmp_path / "source" / uid, Z_MM, SeriesInstanceUID=uid)
+        shard.add(uid, tmp_path / "source" / uid)
+    return shard
+
+
+def run(shard, paths=None, attempts=1):
+    shard.download(paths, attempts=attempts, stall_s=5)
+
+
+def test_a_shard_comes_whole_with_manifest_and_index(shard):
+    run(shard)
+    assert len(shard.digests()) == 6
+    assert shard.stray_files() == []
+    assert not (shard.results / ".partial").exists()
+    manifest = read_table(shard.results / f"{SHARD}.manifest.csv", "manifest")
+    assert sorted(manifest["z_mm"])[::2] == Z_MM
+    assert manifest["sop_instance_uid"].is_unique
+    files = read_table(shard.results / f"{SHARD}.csv", "files")
+    assert set(files["data_kind"]) == {"scan"}
+    assert (files["images_uid"] == files["series_uid"]).all()
+    assert files["num_bytes"].sum() == sum(row["num_bytes"] for row in shard.rows)
+    assert all((ROOT / path).is_file() for path in files["path"])
+
+
+def test_an_empty_shard_is_an_empty_folder(endpoint, tmp_path):
+    shard = RemoteShard(tmp_path, endpoint)
+    run(shard)
+    assert shard.digests() == {}
+    assert (tmp_path / "results" / SHARD).is_dir()
+
+
+def test_a_second_run_fetches_nothing(shard, monkeypatch):
+    run(shard)
+    before = shard.digests()
+    os.replace(shard.results / SHARD, shard.folder / "kept")
+    partial = shard.results / ".partial" / SHARD
+    partial.parent.mkdir()
+    os.replace(shard.folder / "kept", partial)
+    monkeypatch.setattr(HttpClient, "fetch", None)
+    run(shard)
+    assert shard.digests() == before
+
+
+def test_a_verified_file_that_was_damaged_since_is_fetched_again(shard, monkeypatch):
+    run(shard)
+    before = shard.digests()
+    partial = shard.results / ".partial" / SHARD
+    partial.parent.mkdir()
+    os.replace(shard.results / SHARD, partial)
+    path = sorted(partial.rglob("*.dcm"))[2]
+    data = path.read_bytes()
+    path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
+    fetched = []
+    fetch = HttpClient.fetch
+
+    def recording_fetch(self, url, target, **options):
+        fetched.append((target.parent.name, target.name))
+        fetch(self, url, target, **options)
+
+    monkeypatch.setattr(HttpClient, "fetch", recording_fetch)
+    run(shard)
+    assert shard.digests() == before
+    assert fetched == [(path.parent.name, path.name)]
+
+
+def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypatch):
+    class Dead:
+        def is_running(self):
+            return False
+
+    monkeypatch.setattr("quorum.sources.shard_download._parent_snakemake", Dead)
+    with pytest.raises(InputError, match="the run that started this job has died"):
+        run(shard)
+    assert not (shard.results / SHARD).exists()
+    assert not (shard.results / f"{SHARD}.csv").exists()
+    monkeypatch.setattr("quorum.sources.shard_download._parent_snakemake", lambda: None)
+    monkeypatch.setattr(HttpClient, "fetch", None)
+    run(shard)
+    assert len(shard.digests()) == 6
+
+
+@pytest.mark.slow
+def test_its_child_dies_with_a_killed_job_and_the_next_one_goes_on(shard):
+    command = shard.command()
+    for wait_s in (0.9, 1.3, 1.7):
+        process = subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True)
+        time.sleep(wait_s)
+        process.send_signal(signal.SIGKILL)
+        process.wait()
+        time.sleep(0.2)
+        survivors = subprocess.run(
+            ["pgrep", "-f", str(shard.folder)], capture_output=True, text=True
+        )
+        assert survivors.stdout == ""
+    run(shard)
+    assert len(shard.digests()) == 6
+    assert shard.stray_files() == []
+
+
+def test_a_table_that_a_killed_job_half_wrote_is_removed(shard):
+    leftover = shard.results / f".{SHARD}.manifest.csv.1234.tmp.csv"
+    leftover.parent.mkdir(parents=True)
+    leftover.write_text("series_uid,")
+    run(shard)
+    assert shard.stray_files() == []
+
+
+def test_a_series_that_the_index_lacks(shard):
+    lines = shard.write_inputs()["series"].read_text().splitlines(keepends=True)
+    shorter = shard.folder / "shorter.csv"
+    shorter.write_text("".join(lines[:-1]))
+    shutil.copy(shard.folder / "series.csv-metadata.json", f"{shorter}-metadata.json")
+    with pytest.raises(InputError, match=r"1 series of .* are not in the index"):
+        run(shard, {"series": shorter})
+
+
+@pytest.mark.parametrize("uid", ["../../etc", "1..2", "1.02", "", "1" * 65, "1.2/3"])
+def test_an_invalid_uid_never_becomes_a_path(endpoint, tmp_path, uid):
+    write_series(tmp_path / "source", Z_MM)
+    shard = RemoteShard(tmp_path / "work", endpoint)
+    shard.add(uid or "x", tmp_path / "source")
+    with pytest.raises(InputError, match="contains the UID"):
+        run(shard)
+    made = {path.name for path in (tmp_path / "work").rglob("*")}
+    assert "etc" not in made
+    assert not list((tmp_path / "work").rglob("*.dcm"))
+
+
+@pytest.mark.parametrize("location", ["../..", "a b", "x'; rm -rf y", ""])
+def test_an_invalid_location_is_refused(shard, location):
+    row = shard.rows[0]
+    row["crdc_series_uuid"] = location or "-"
+    with pytest.raises(InputError, match="as the location of the series"):
+        run(shard)
+
+
+def test_an_unknown_bucket(shard):
+    for row in shard.rows:
+        row["bucket"] = "no-such-bucket"
+    with pytest.raises(InputError, match="NoSuchBucket"):
+        run(shard)
+
+
+def test_files_or_bytes_that_the_index_does_not_tell(shard):
+    shard.rows[0]["num_bytes"] += 1
+    with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
+        run(shard)
+    shard.rows[0]["num_bytes"] -= 1
+    shard.rows[0]["num_instances"] += 1
+    with pytest.raises(InputError, match="lists 3 files, but the index 4"):
+        run(shard)
+
+
+@pytest.mark.parametrize(
+    ("damage", "message"),
+    [
+        (lambda data: b"", "0 bytes"),
+        (lambda data: b"<html>no</html>", "not a readable DICOM"),
+        (lambda data: data[:300], "not a readable DICOM"),
+    ],
+    ids=["empty", "page", "cut in the header"],
+)
+def test_an_object_that_is_no_dicom(shard, endpoint, tmp_path, damage, message):
+    row = shard.rows[0]
+    path = sorted((tmp_path / "source" / row["series_uid"]).glob("*.dcm"))[0]
+    data = damage(path.read_bytes())
+    row["num_bytes"] += len(data) - path.stat().st_size
+    key = f"{row['crdc_series_uuid']}/{path.name}"
+    client(endpoint).put_object(Bucket=row["bucket"], Key=key, Body=data, ACL="public-read")
+    with pytest.raises(InputError, match=message):
+        run(shard)
+    unfinished = shard.results / ".partial" / SHARD
+    num_files = {
+        row["series_uid"]: len(list((unfinished / row["series_uid"]).iterdir()))
+        for row in shard.rows
+    }
+    assert sorted(num_files.values()) == [2, 3]
+
+
+def test_a_header_that_claims_a_giant_takes_no_memory(tmp_path):
+    path = write_series(tmp_path, [0.0], SeriesInstanceUID=UID)[0]
+    edit(path, Rows=65535, Columns=65535, NumberOfFrames=10000)
+    record = inspect_file(path, StoredFile(path.name, path.stat().st_size, ""), UID)
+    assert record.z_mm == 0.0
+    data = bytearray(path.read_bytes())
+    offset = data.index(b"\x20\x00\x32\x00")  # ImagePositionPatient, in little endian
+    data[offset + 6 : offset + 8] = (65534).to_bytes(2, "little")
+    path.write_bytes(bytes(data))
+    with pytest.raises(TransferError, match=r"not a readable DICOM|another series"):
+        inspect_file(path, StoredFile(path.name, len(data), ""), UID)
+
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+
+
+def paths_on(disk):
+    return {"partial": disk / ".partial", "out_folder": disk / SHARD}
+
+
+@pytest.fixture
+def small_disk(tmp_path):
+    """A file system of 1 MB."""
+    folder = tmp_path / "disk"
+    folder.mkdir()
+    command = ["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", str(folder)]
+    if subprocess.run(command, check=False, capture_output=True).returncode:
+        pytest.skip("this machine allows no mount")
+    yield folder
+    subprocess.run(["umount", "-l", str(folder)], check=True)
+
+
+@needs_root
+def test_a_disk_that_fills_ends_in_one_sentence(shard, small_disk, monkeypatch):
+    monkeypatch.setattr("quorum.sources.shard_download.check_disk", lambda *args, **kwargs: None)
+    (small_disk / "filler").write_bytes(bytes((1 << 20) - 12_000))
+    with pytest.raises(InputError, match="the disk filled up"):
+        run(shard, paths_on(small_disk), attempts=9)
+    (small_disk / "filler").unlink()
+    run(shard, paths_on(small_disk), attempts=9)
+    assert len(list((small_disk / SHARD).rglob("*.dcm"))) == 6
+
+
+@needs_root
+def test_too_little_free_space_is_told_before_the_first_byte(shard, small_disk):
+    (small_disk / "filler").write_bytes(bytes((1 << 20) - 20_000))
+    with pytest.raises(InputError, match="GB are free"):
+        run(shard, paths_on(small_disk))
+    assert not list(small_disk.rglob("*.dcm"))
+
+
+@needs_root
+def test_a_folder_without_write_permission(shard, small_disk):
+    subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
+    with pytest.raises(InputError, match="can't be read or written"):
+        run(shard, paths_on(small_disk))
+
+
+def test_permission_by_its_number(shard, monkeypatch):
+    def refuse(*args, **kwargs):
+        raise PermissionError(errno.EACCES, "Permission denied")
+
+    monkeypatch.setattr("quorum.sources.shard_download.Download.run", refuse)
+    with pytest.raises(InputError, match="can't be read or written"):
+        run(shard)
+
+
+@pytest.mark.slow
+def test_two_jobs_on_one_shard_take_turns(tmp_path):
+    program = (
+        "import sys, time; sys.path.insert(0, 'scripts'); from pathlib import Path;"
+        " from quorum.sources.shard_download import only_job\n"
+        f"with only_job(Path({str(tmp_path / 'x.lock')!r})): print('in', flush=True); time.sleep(1)"
+    )
+    with subprocess.Popen(
+        [sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.PIPE
+    ) as other:
+        assert other.stdout.readline() == b"in\n"
+        start = time.monotonic()
+        with only_job(tmp_path / "x.lock"):
+            assert other.wait(5) == 0
+            assert time.monotonic() > start
+    assert not (tmp_path / "x.lock").exists()
+
+
+def test_listings_are_held_against_the_index():
+    stored = [StoredFile("s3://b/k/1.dcm", 5, ""), StoredFile("s3://b/k/2.dcm", 6, "")]
+    check_listing(stored, num_instances=2, num_bytes=11)
+    for num_instances, num_bytes in ((1, 11), (2, 12), (3, 11)):
+        with pytest.raises(TransferError):
+            check_listing(stored, num_instances=num_instances, num_bytes=num_bytes)
+    with pytest.raises(TransferError, match="same name"):
+        check_listing([stored[0]] * 2, num_instances=2, num_bytes=10)
+
+
+def test_the_real_index_gives_locations():
+    series = read_table(real_tables()["series"], "series")
+    urls = {bucket_url(None, row) for row in series.itertuples(index=False)}
+    assert "https://idc-open-data.s3.amazonaws.com" in urls
+    assert series["crdc_series_uuid"].is_unique
+
+
+def test_progress_tells_bytes_speed_and_time_left_of_the_shard_and_in_all(tmp_path):
+    """Of three shards, one is complete, one is in progress, and this one has a series of two."""
+    shards = pd.DataFrame({"shard": ["shard00", "shard01", "shard02"], "num_bytes": 30_000_000})
+    paths = ShardPaths(
+        tmp_path / "p", tmp_path / SHARD, tmp_path / f"{SHARD}.csv", tmp_path / "m.csv"
+    )
+    (tmp_path / "shard01.csv").write_text("")
+    progress = Progress(30_000_000, shards, paths)
+    for folder in ("shard00/1.2", "shard02/1.9"):
+        (tmp_path / "p" / folder).mkdir(parents=True)
+        (tmp_path / "p" / folder / "0.dcm").write_bytes(bytes(10_000_000))
+    progress._started -= 60
+    assert progress.line() == (
+        "shard00: 0.01 of 0.03 GB, 0.2 MB/s, about 2 min left; "
+        "total 0.05 of 0.09 GB, 0.3 MB/s, about 2 min left"
+    )
+
+
+def test_no_two_records_are_one_instance():
+    table = pd.DataFrame({"name": ["a", "b"], "sop_instance_uid": ["1.2", "1.2"]})
+    assert "are the same instance" in doubled_instance(list(table.itertuples(index=False)))
+    assert doubled_instance(list(table.head(1).itertuples(index=False))) is None

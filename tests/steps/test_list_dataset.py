@@ -1,0 +1,83 @@
+"""The catalogue's collections match the pinned index, and adding one needs no code."""
+
+import pandas as pd
+import pytest
+from needs import ROOT, quick_only
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.sources.catalog import IdcCollection, catalog_entry, read_catalog
+from quorum.sources.idc_index import collection_series, index_path
+from quorum.steps.list_dataset import list_dataset
+
+CATALOG = ROOT / "config" / "datasets.yaml"
+DOWNLOADABLE = {
+    name: entry for name, entry in read_catalog(CATALOG).items() if isinstance(entry, IdcCollection)
+}
+
+
+def run(tmp_path, name, *, datasets=CATALOG, index=None):
+    list_dataset(datasets=datasets, dataset=name, index=index, out_series=tmp_path / "series.csv")
+    return read_table(tmp_path / "series.csv", "dataset_series")
+
+
+def test_every_entry_names_the_release_that_the_environment_pins():
+    pins = (ROOT / "envs" / "constraints.txt").read_text().splitlines()
+    pinned = [pin.replace("==", " ") for pin in pins if pin.startswith("idc-index-data==")]
+    releases = {entry.release for entry in DOWNLOADABLE.values()}
+    assert [*releases] == pinned
+
+
+@pytest.mark.parametrize("name", quick_only(DOWNLOADABLE, "rider_lung_ct"))
+def test_an_entry_is_as_the_pinned_index_has_it(tmp_path, name):
+    entry = DOWNLOADABLE[name]
+    series = run(tmp_path, name)
+    assert len(series) == entry.num_series
+    assert series["num_bytes"].sum() / 1e9 == pytest.approx(entry.size_gb, abs=0.06)
+    assert set(series["license"]) == {entry.licence}
+    assert series["doi"].str.lower().mode().tolist() == [entry.doi]
+    assert series["series_uid"].is_unique
+
+
+def test_another_collection_is_one_entry(tmp_path):
+    text = CATALOG.read_text()
+    start = text.index("upenn_gbm:")
+    new = (
+        text[start : text.index("nsclc_interobserver:")]
+        .replace("upenn_gbm", "rider_pet")
+        .replace("modality: [MR, SEG]", "modality: CT")
+        .replace("  described: CaPTk|AIMI", "#")
+    )
+    new = new.replace("collection: rider_pet", "collection: rider_lung_ct")
+    (tmp_path / "datasets.yaml").write_text(text + new)
+    assert len(run(tmp_path, "rider_pet", datasets=tmp_path / "datasets.yaml")) == 561
+
+
+def test_unknown_names_get_the_closest_one():
+    with pytest.raises(InputError, match="'rider_lung_ct', the closest valid name"):
+        catalog_entry(CATALOG, "rider_lung")
+    with pytest.raises(InputError, match=r"the collection 'lidc_idry'.*'lidc_idri'"):
+        collection_series(index_path(), "lidc_idry", "CT")
+
+
+def test_a_catalogue_with_an_unknown_key_is_refused(tmp_path):
+    path = tmp_path / "datasets.yaml"
+    path.write_text(CATALOG.read_text().replace("  licence:", "  license:", 1))
+    with pytest.raises(InputError, match="unknown key 'license'"):
+        read_catalog(path)
+
+
+def test_an_index_that_lacks_a_column(tmp_path):
+    path = tmp_path / "index.parquet"
+    pd.DataFrame({"collection_id": ["x"]}).to_parquet(path)
+    with pytest.raises(InputError, match="lacks the columns Manufacturer, Modality"):
+        run(tmp_path, "lidc_idri", index=path)
+    path.write_bytes(b"<html>")
+    with pytest.raises(InputError, match="can't be read"):
+        run(tmp_path, "lidc_idri", index=path)
+
+
+def test_a_collection_that_must_be_requested_says_where(tmp_path):
+    name = next(name for name in read_catalog(CATALOG) if name not in DOWNLOADABLE)
+    with pytest.raises(InputError, match="get it at http"):
+        run(tmp_path, name)

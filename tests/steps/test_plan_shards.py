@@ -1,0 +1,111 @@
+"""Shards: each patient has a fixed one, whatever the cohort."""
+
+import filecmp
+
+import pytest
+from annotation_factory import make_tables, real_tables
+from hypothesis import given
+from hypothesis import strategies as st
+
+from quorum.config.samples import ShardsConfig
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.samples.listing import read_listing, write_listing
+from quorum.samples.sample import ListedSample
+from quorum.sources.disk_space import CUBE_MB
+from quorum.steps.plan_shards import plan_shards, shard_name, shard_of
+
+
+def run(tables, folder, num_shards=4, names=None, nodules=None):
+    """Return each shard's samples, and the table `shard_plan`."""
+    names = names or [shard_name(number) for number in range(num_shards)]
+    paths = [folder / f"{name}.parquet" for name in names]
+    if nodules is None:
+        nodules = read_table(tables["nodules"], "nodules")
+    samples = [
+        ListedSample(row.sample_id, row.patient_id, series_uids=(row.series_uid,))
+        for row in nodules.itertuples()
+    ]
+    write_listing(samples, folder / "listed.parquet")
+    plan_shards(
+        samples=folder / "listed.parquet",
+        series=tables["series"],
+        out_shards=paths,
+        out_summary=folder / "shards.csv",
+        config=ShardsConfig(num_shards=num_shards),
+    )
+    return [read_listing(path) for path in paths], read_table(folder / "shards.csv", "shard_plan")
+
+
+def test_every_sample_is_in_one_shard_and_a_patient_in_one(tmp_path):
+    shards, summary = run(real_tables(), tmp_path, 8)
+    nodules = read_table(real_tables()["nodules"], "nodules")
+    joined = [sample.sample_id for shard in shards for sample in shard]
+    assert sorted(joined) == sorted(nodules["sample_id"])
+    patients = [{sample.patient_id for sample in shard} for shard in shards]
+    assert sum(map(len, patients)) == nodules["patient_id"].nunique()
+    assert list(summary["num_nodules"]) == [len(shard) for shard in shards]
+    assert summary["num_series"].min() > 0.6 * summary["num_series"].mean()
+
+
+def test_bytes_and_disk(tmp_path):
+    shards, summary = run(make_tables(tmp_path), tmp_path)
+    for shard, row in zip(shards, summary.itertuples(), strict=True):
+        assert row.num_bytes == 21_000_000 * len({sample.series_uids for sample in shard})
+        assert row.disk_mb == row.num_bytes / 1e6 + len(shard) * CUBE_MB
+
+
+def test_the_log_tells_how_much_is_to_be_fetched(tmp_path, caplog):
+    caplog.set_level("INFO", "quorum")
+    tables = real_tables()
+    nodules = read_table(tables["nodules"], "nodules")
+    run(tables, tmp_path, 32, nodules=nodules[nodules["num_annotations"] == 4])
+    assert "to download from a public source: 559 of 1018 series, 71.1 GB" in caplog.text
+
+
+def test_empty_shards_are_valid(tmp_path):
+    shards, summary = run(make_tables(tmp_path, sizes=((4,),)), tmp_path, 6)
+    assert sorted(map(len, shards)) == [0, 0, 0, 0, 0, 1]
+    assert summary["num_bytes"].eq(0).sum() == 5
+
+
+def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
+    tables = make_tables(tmp_path, sizes=((4,), (4,), (4,), (4,), (4,), (4,)))
+    nodules = read_table(tables["nodules"], "nodules")
+    before, _ = run(tables, tmp_path / "all")
+    after, _ = run(tables, tmp_path / "fewer", nodules=nodules.iloc[1:])
+    changed_shard = shard_of(nodules["patient_id"].iloc[0], 4)
+    for number in range(4):
+        is_untouched = number != changed_shard
+        assert (before[number] == after[number]) == is_untouched
+        name = f"{shard_name(number)}.parquet"
+        is_same_file = filecmp.cmp(
+            tmp_path / "all" / name, tmp_path / "fewer" / name, shallow=False
+        )
+        assert is_same_file == is_untouched
+
+
+@given(st.text(min_size=1), st.integers(1, 99))
+def test_a_shard_is_in_range(patient_id, num_shards):
+    assert 0 <= shard_of(patient_id, num_shards) < num_shards
+
+
+def test_a_shard_depends_on_the_patient_alone(tmp_path):
+    tables = make_tables(tmp_path)
+    nodules = read_table(tables["nodules"], "nodules")
+    for cohort in (nodules, nodules.iloc[:1]):
+        shards, _ = run(tables, tmp_path, 7, nodules=cohort)
+        for number, shard in enumerate(shards):
+            assert all(shard_of(sample.patient_id, 7) == number for sample in shard)
+
+
+def test_a_known_shard():
+    uid = "1.3.6.1.4.1.14519.5.2.1.6279.6001.179049373636438705059720603192"
+    # The last 8 hex digits of its SHA-256; a modulus of 64 only uses these.
+    assert shard_of(uid, 64) == 0xBEACDD8C % 64
+
+
+@pytest.mark.parametrize("names", [["shard00"], ["shard01", "shard00"], ["a", "b"]])
+def test_files_that_are_not_one_a_shard_are_refused(tmp_path, names):
+    with pytest.raises(InputError, match="shard00 to shard01"):
+        run(make_tables(tmp_path), tmp_path, 2, names)
