@@ -1,161 +1,235 @@
-"""Images for nnU-Net: the samples, or nodules' fields of view at the original resolution.
+"""Images for nnU-Net: the samples, or nodules' fields of view at their original resolution.
 
 Both are images with their geometry, parallel to the sample's. On the series' own grid, only
 unevenly spaced slices are resampled, and nnU-Net chooses spacing and anisotropy itself.
 """
 
-from dataclasses import dataclass, replace
+import dataclasses
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 
-from quorum.baselines.nnunet_data import FLAT_MM
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import read_table, read_tables
-from quorum.images.geometry import Axis, Geometry
-from quorum.images.contours import contours_by_annotation, pieces_of
+from quorum.images.contours import Contour, contours_by_annotation, pieces_of
+from quorum.images.geometry import Axis, Geometry, Range
 from quorum.images.resampling import apply_weights, axis_weights
-from quorum.images.scans import choose_scan, read_cube, scans_of
+from quorum.images.scans import Scan, choose_scan, read_cube, scans_of
 from quorum.samples.consensus import consensus_mask, staple_probability
-from quorum.samples.reader_masks import rasterize_readers, crop_with_margin, paste, resample_readers
-from quorum.samples.series_masks import grid_of
+from quorum.samples.reader_masks import crop_with_margin, paste, rasterize_readers, resample_readers
+from quorum.samples.shards import SampleSet
+
+# In nnU-Net, 2D images are volumes of one slice, with this spacing.
+_FLAT_MM = 999.0
+_ROUNDING_VOX = 1e-6
 
 
 @dataclass(frozen=True, eq=False)
-class Picture:
-    """An image with its geometry."""
+class PlacedImage:
+    """An image with its geometry, whose axes point towards +z, +y, +x."""
 
-    image: np.ndarray  # (channel, z, y, x); uncovered voxels repeat the nearest covered one
-    geometry: Geometry  # with all axes towards +z, +y, +x
+    image: Array
+    """(channel, z, y, x). Uncovered voxels repeat the nearest covered one."""
+    geometry: Geometry
 
-    def cut(self, grid: Geometry) -> "Picture":
+    def crop(self, grid: Geometry) -> "PlacedImage":
         """Return the voxels whose centres lie inside the extent of a parallel grid."""
         box = []
-        shift = self.geometry.along_axes_mm(grid.origin_lps_mm)
-        for own, wanted, by in zip(self.geometry.axes, grid.axes, shift, strict=True):
-            start, stop = own.reach(wanted.lower_mm[0] + by, wanted.upper_mm[-1] + by)
-            if start == stop:  # the slice spacing exceeds the grid's height
-                start = int(own.nearest(wanted.centers_mm.mean() + by))
+        shifts_mm = self.geometry.along_axes_mm(grid.origin_lps_mm)
+        for axis, wanted, shift_mm in zip(self.geometry.axes, grid.axes, shifts_mm, strict=True):
+            start, stop = axis.index_range(
+                wanted.lower_mm[0] + shift_mm, wanted.upper_mm[-1] + shift_mm
+            )
+            if start == stop:
+                # The slice spacing exceeds the grid's height.
+                start = int(axis.nearest(wanted.centers_mm.mean() + shift_mm))
                 stop = start + 1
             box.append((start, stop))
-        window = tuple(slice(*ends) for ends in box)
-        return Picture(self.image[:, *window], self.geometry.part(box))
+        return PlacedImage(self.image[:, *_window(box)], self.geometry.part(box))
 
 
-def to_grid(probability, geometry: Geometry, grid: Geometry) -> np.ndarray:
-    """Return a probability on a parallel grid, resampled with the same kernel as images: float64.
+@dataclass(frozen=True, eq=False)
+class Example:
+    """An image to train on."""
 
-    `geometry` is that of the probability. The outermost values are repeated beyond their centres.
-    """
-    pairs = zip(geometry.axes, geometry.positions_of(grid), grid.axes, strict=True)
-    return apply_weights(probability, [axis_weights(a, p, t.spacing_mm) for a, p, t in pairs])
+    placed: PlacedImage
+    masks: BoolArray
+    """The consensus: (structure, z, y, x)."""
+    coverage: Array
+    """Where the image has data: (z, y, x), 0 or 1."""
 
 
 class SampleInputs:
-    """The samples as they are stored, without their surroundings."""
+    """The samples as they are stored, without what pads them to a common size."""
 
-    def __init__(self, samples, consensus):
-        self.samples, self.consensus = samples, consensus
-        self.structures = samples.structures
+    def __init__(self, samples: SampleSet, consensus: Consensus) -> None:
+        self.samples = samples
+        self.consensus = consensus
 
-    def window(self, k: int) -> tuple:
-        """Return the slices (z, y, x) that contain sample k: all, or those of a smaller image."""
-        size = self.samples.size_vox[k]
-        before = (np.array(self.samples.shape_vox) - size) // 2
-        return tuple(slice(int(a), int(a + n)) for a, n in zip(before, size, strict=True))
-
-    def picture(self, k: int) -> Picture:
-        """Return the image of sample k; a photograph is one slice, with nnU-Net's spacing."""
-        window, grid = self.window(k), grid_of(self.samples, k)
-        geometry = grid.part([(side.start, side.stop) for side in window])
+    def image(self, index: int) -> PlacedImage:
+        """Return a sample's image. A photograph is one slice, with nnU-Net's spacing for that."""
+        box = self.box(index)
+        geometry = self.samples.geometry(index).part(box)
         if geometry.shape[0] == 1:
-            geometry = replace(geometry, axes=(Axis.regular(1, FLAT_MM), *geometry.axes[1:]))
-        return Picture(self.samples.image(k)[:, *window], geometry)
+            _, rows, columns = geometry.axes
+            geometry = dataclasses.replace(
+                geometry, axes=(Axis.regular(1, _FLAT_MM), rows, columns)
+            )
+        return PlacedImage(self.samples.image(index)[:, *_window(box)], geometry)
 
-    def masks(self, k: int) -> np.ndarray:
-        """Return the consensus of sample k, one mask per structure: bool (structure, z, y, x)."""
-        return self.samples.consensus(k, self.consensus)[:, *self.window(k)]
+    def example(self, index: int) -> Example:
+        """Return a sample's image with its masks."""
+        coverage = self.samples.coverage(index)[_window(self.box(index))]
+        return Example(self.image(index), self._masks(index), coverage)
 
-    def example(self, k: int) -> tuple:
-        """Return the picture of sample k, its masks, and its coverage (uint8)."""
-        return self.picture(k), self.masks(k), self.samples.coverage(k)[self.window(k)]
+    def structure_combinations(self, index: int) -> set[int]:
+        """Return the `combination_map` values that occur in a sample."""
+        return set(np.unique(combination_map(self._masks(index))).tolist())
+
+    def box(self, index: int) -> list[Range]:
+        """Return where a sample lies in its arrays, which are as large as the largest sample."""
+        size = self.samples.size_vox[index]
+        start = (np.array(self.samples.shape_vox) - size) // 2
+        return list(zip(start.tolist(), (start + size).tolist(), strict=True))
+
+    def _masks(self, index: int) -> BoolArray:
+        return self.samples.consensus(index, self.consensus)[:, *_window(self.box(index))]
 
 
 class NativeInputs(SampleInputs):
     """The nodules' fields of view on the grids of their series.
 
-    `slices` are the tables series_slices, one per shard, and their paths are relative to `root`.
+    Args:
+        cubes: The nodules.
+        consensus: How the readers' masks are combined.
+        nodules: The table `nodules` that the cubes were made from.
+        slices: The tables `series_slices`, one per shard.
+        contours: The table `contours`.
+        root: The folder that the slices' paths are relative to.
+
+    Raises:
+        InputError: If the table `nodules` lacks one of the cubes.
     """
 
-    def __init__(self, cubes, consensus, *, nodules, slices, contours, root: str = ""):
-        given = {"--nodules": nodules, "--slices": slices, "--contours": contours}
-        if lacking := [flag for flag, paths in given.items() if not paths]:
-            raise InputError(
-                f"native inputs were requested without {' and '.join(lacking)}",
-                "the tables of images and outlines",
-                "pass them, or use --inputs cubes",
-            )
+    def __init__(
+        self,
+        cubes: SampleSet,
+        consensus: Consensus,
+        *,
+        nodules: Path,
+        slices: Sequence[Path],
+        contours: Path,
+        root: Path,
+    ) -> None:
         super().__init__(cubes, consensus)
-        self.root = root
-        table = read_table(nodules, "nodules")
-        self.nodules = {row["sample_id"]: row for row in table.to_dict("records")}
-        if lacking := sorted(set(map(str, cubes.sample_id)) - set(self.nodules)):
+        self._root = root
+        nodule_rows = read_table(nodules, "nodules").to_dict("records")
+        self._nodules = {row["sample_id"]: row for row in nodule_rows}
+        if absent := sorted(set(cubes.index_of) - set(self._nodules)):
             raise InputError(
-                f"{nodules} lacks the nodule {lacking[0]} ({len(lacking)} in all) of the shards",
+                f"{nodules} lacks the nodule {absent[0]} ({len(absent)} in all) of the shards",
                 "the nodules that the cubes were made from",
                 "use shards and nodules of the same run",
             )
-        rows = read_tables(slices, "series_slices")
-        rows = rows[rows["series_uid"].isin(set(map(str, cubes.series_uid)))]
-        self.rows = dict(iter(rows.groupby("series_uid")))
-        wanted = {name for ids in cubes.annotation_ids for name in str(ids).split(" ")}
-        self.outlines = contours_by_annotation(read_table(contours, "contours"), wanted)
+        slice_rows = read_tables(slices, "series_slices")
+        slice_rows = slice_rows[slice_rows["series_uid"].isin(cubes.columns["series_uid"])]
+        self._slices_by_series = dict(list(slice_rows.groupby("series_uid")))
+        annotation_ids = {
+            piece
+            for sample_id in cubes.index_of
+            for annotation_id in self._nodules[sample_id]["annotation_ids"]
+            for piece in pieces_of(annotation_id)
+        }
+        self._contours = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
 
-    def picture(self, k: int) -> Picture:
-        """Return the image of nodule k on its series' own grid."""
-        return self.look(k)[0]
+    def image(self, index: int) -> PlacedImage:
+        """Return a nodule's image on its series' own grid."""
+        scan = self._scan(index)
+        grid = _native_grid(scan.geometry, self.samples.geometry(index))
+        image_hu, _ = read_cube(scan, grid)
+        return PlacedImage(image_hu[None], grid)
 
-    def look(self, k: int) -> tuple:
-        """Return the picture of nodule k, its coverage (uint8), and the scan used for its cube."""
-        uid = str(self.samples.series_uid[k])
+    def example(self, index: int) -> Example:
+        """Return a nodule's image with the consensus of the contours as they were drawn on it."""
+        scan = self._scan(index)
+        grid = _native_grid(scan.geometry, self.samples.geometry(index))
+        image_hu, coverage = read_cube(scan, grid)
+        mask = self._consensus_on(grid, scan, index)
+        return Example(PlacedImage(image_hu[None], grid), mask[None], coverage)
+
+    def structure_combinations(self, index: int) -> set[int]:
+        """Return those of a nodule, the only structure, without drawing it."""
+        return {1}
+
+    def _scan(self, index: int) -> Scan:
+        """Return the scan that a nodule's cube was made from."""
+        sample_id = str(self.samples.sample_id[index])
+        series_uid = str(self.samples.columns["series_uid"][index])
         try:
-            if uid not in self.rows:
+            if series_uid not in self._slices_by_series:
                 raise Dropped("no images", "check_images lists no file of its series")
-            nodule = self.nodules[str(self.samples.sample_id[k])]
-            scan = choose_scan(scans_of(self.rows[uid], self.root), nodule)
+            scans = scans_of(self._slices_by_series[series_uid], self._root)
+            return choose_scan(scans, self._nodules[sample_id])
         except Dropped as dropped:
             raise InputError(
-                f"the nodule {self.samples.sample_id[k]} has no native images ({dropped.detail})",
+                f"the nodule {sample_id} has no native images ({dropped.detail})",
                 "the images used for its cube",
                 "run make_samples and check_images again, or use train_nnunet.inputs: [cubes]",
             ) from dropped
-        lattice = native_lattice(scan.raster.geometry, grid_of(self.samples, k))
-        hu, coverage = read_cube(scan, lattice)
-        return Picture(hu[None], lattice), coverage, scan
 
-    def masks(self, k: int) -> np.ndarray:
-        """Return whether there is a nodule; its outlines are only drawn by `example`."""
-        return np.ones((1, 1, 1, 1), bool)
+    def _consensus_on(self, grid: Geometry, scan: Scan, index: int) -> BoolArray:
+        annotation_ids = self._nodules[str(self.samples.sample_id[index])]["annotation_ids"]
+        contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
+        drawn = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
+        padding_vox = int(self.samples.attributes["staple_padding_vox"])
+        readers, start = crop_with_margin(*resample_readers(drawn, grid), padding_vox)
 
-    def example(self, k: int) -> tuple:
-        """Return the picture of nodule k, its consensus (bool) and its coverage (uint8).
-
-        The readers' outlines are rasterised on their original grid.
-        """
-        picture, coverage, scan = self.look(k)
-        lattice, count = picture.geometry, int(self.samples.num_readers[k])
-        names = self.nodules[str(self.samples.sample_id[k])]["annotation_ids"]
-        own = [[o for piece in pieces_of(name) for o in self.outlines[piece]] for name in names]
-        drawn = rasterize_readers(own, scan.raster, margin_mm=max(lattice.spacing_mm))
-        padding = int(self.samples.attributes["staple_padding_vox"])
-        block, start = crop_with_margin(*resample_readers(drawn, lattice), padding)
-        readers, staple = paste(block, start, lattice.shape), None
+        num_readers = int(self.samples.num_readers[index])
+        staple = None
         if self.consensus == "staple":
-            staple = paste(staple_probability(block, count), start, lattice.shape)
-        mask = consensus_mask(readers, count, staple, self.consensus)
-        return picture, mask[None], coverage
+            staple = paste(staple_probability(readers, num_readers), start, grid.shape)
+        return consensus_mask(
+            paste(readers, start, grid.shape), num_readers, staple, self.consensus
+        )
+
+    def _contours_of(self, annotation_id: str) -> list[Contour]:
+        return [contour for piece in pieces_of(annotation_id) for contour in self._contours[piece]]
 
 
-def native_lattice(series: Geometry, cube: Geometry) -> Geometry:
+def combination_map(masks: BoolArray) -> Array:
+    """Return each voxel's combination of structures, with one bit for each.
+
+    Args:
+        masks: (structure, z, y, x).
+
+    Returns:
+        int64 (z, y, x).
+    """
+    combinations = np.zeros(masks.shape[1:], np.int64)
+    for bit, mask in enumerate(masks):
+        combinations |= mask.astype(np.int64) << bit
+    return combinations
+
+
+def resample_probability(probability: FloatArray, geometry: Geometry, grid: Geometry) -> FloatArray:
+    """Return a probability (z, y, x) on a parallel grid, resampled with the kernel for images.
+
+    The outermost values are repeated beyond their centres.
+    """
+    axes = zip(geometry.axes, geometry.positions_of(grid), grid.spacing_mm, strict=True)
+    weights = [axis_weights(axis, positions_mm, step_mm) for axis, positions_mm, step_mm in axes]
+    return apply_weights(probability, weights)
+
+
+def _window(box: Sequence[Range]) -> tuple[slice, ...]:
+    return tuple(slice(start, stop) for start, stop in box)
+
+
+def _native_grid(series: Geometry, cube: Geometry) -> Geometry:
     """Return the series' own grid over the extent of a cube: equal steps, canonical axes.
 
     It passes through the voxel nearest to the cube's centre, and extends beyond the series if the
@@ -163,13 +237,16 @@ def native_lattice(series: Geometry, cube: Geometry) -> Geometry:
     to the series, and canonical.
     """
     canonical = series.canonical()
-    shift = canonical.along_axes_mm(cube.origin_lps_mm)
-    firsts, axes = [], []
-    for own, wanted, by in zip(canonical.axes, cube.axes, shift, strict=True):
-        low, high = wanted.lower_mm[0] + by, wanted.upper_mm[-1] + by
-        anchor = float(own.centers_mm[own.nearest((low + high) / 2)])
-        start = int(np.ceil((low - anchor) / own.spacing_mm - 1e-6))
-        stop = int(np.floor((high - anchor) / own.spacing_mm + 1e-6)) + 1
-        firsts.append(anchor + start * own.spacing_mm)
-        axes.append(Axis.regular(stop - start, own.spacing_mm))
-    return Geometry(tuple(axes), canonical.to_lps_mm(firsts), canonical.direction)
+    shifts_mm = canonical.along_axes_mm(cube.origin_lps_mm)
+    first_voxel_mm = []
+    shape = []
+    for axis, wanted, shift_mm in zip(canonical.axes, cube.axes, shifts_mm, strict=True):
+        low_mm = wanted.lower_mm[0] + shift_mm
+        high_mm = wanted.upper_mm[-1] + shift_mm
+        anchor_mm = float(axis.centers_mm[axis.nearest((low_mm + high_mm) / 2)])
+        start = int(np.ceil((low_mm - anchor_mm) / axis.spacing_mm - _ROUNDING_VOX))
+        stop = int(np.floor((high_mm - anchor_mm) / axis.spacing_mm + _ROUNDING_VOX)) + 1
+        first_voxel_mm.append(anchor_mm + start * axis.spacing_mm)
+        shape.append(stop - start)
+    origin_lps_mm = canonical.to_lps_mm(first_voxel_mm)
+    return Geometry.regular(shape, canonical.spacing_mm, origin_lps_mm, canonical.direction)

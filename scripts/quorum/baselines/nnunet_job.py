@@ -1,17 +1,20 @@
-"""The part of train_nnunet that runs in nnU-Net's own environment; never imported.
+"""The part of train_nnunet that runs in nnU-Net's own environment, where Quorum isn't installed.
 
     python nnunet_job.py job.json
 
-It plans, preprocesses, trains and predicts with nnU-Net's own functions; the environment variables
+It plans, preprocesses, trains and predicts with nnU-Net's own functions. The environment variables
 nnUNet_raw, nnUNet_preprocessed and nnUNet_results name its folders. nnU-Net's command line imports
 all its trainers, one of which needs torchvision, whose wheel doesn't work with torch's CPU build.
-Therefore, the trainer is created here.
+That is why the trainer is created here.
 """
+
+from __future__ import annotations
 
 import json
 import os
 import sys
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import torch
@@ -23,64 +26,94 @@ from nnunetv2.experiment_planning.plan_and_preprocess_api import (
 from nnunetv2.inference.predict_from_raw_data import nnUNetPredictor
 from nnunetv2.training.nnUNetTrainer.nnUNetTrainer import nnUNetTrainer
 
-HALF = 0.5
-# What nnU-Net's checkpoints contain besides tensors and plain values: numbers in its log.
-NUMBERS = [np._core.multiarray.scalar, np.dtype]
-NUMBERS += [type(np.dtype(name)) for name in ("float16", "float32", "float64", "int64")]
+if TYPE_CHECKING:
+    from quorum.baselines.nnunet_runner import Job, Plan
+    from quorum.core.arrays import FloatArray
+
+_THRESHOLD = 0.5
+# As in nnU-Net's own schedule, which has 250 and 50.
+_TRAINING_BATCHES_PER_VALIDATION_BATCH = 5
+# What nnU-Net's checkpoints contain besides tensors and plain values: the numbers in its log.
+_NUMPY_GLOBALS: list[Any] = [
+    np._core.multiarray.scalar,  # type: ignore[attr-defined]
+    np.dtype,
+    np.dtypes.Float16DType,
+    np.dtypes.Float32DType,
+    np.dtypes.Float64DType,
+    np.dtypes.Int64DType,
+]
 
 
-class Trainer(nnUNetTrainer):
+class Trainer(nnUNetTrainer):  # type: ignore[misc]
     """nnU-Net's trainer without its validation on whole images, because we score it ourselves."""
 
-    def perform_actual_validation(self, save_probabilities: bool = False):
+    def perform_actual_validation(self, save_probabilities: bool = False) -> None:
         """Do nothing."""
 
-    def save_checkpoint(self, filename: str):
+    def save_checkpoint(self, filename: str) -> None:
         """Write a checkpoint atomically, so that a killed job leaves the previous one intact."""
-        super().save_checkpoint(f"{filename}.partial")
-        with open(f"{filename}.partial", "rb+") as file:
+        partial = Path(f"{filename}.partial")
+        super().save_checkpoint(str(partial))
+        with partial.open("rb+") as file:
             os.fsync(file.fileno())
-        os.replace(f"{filename}.partial", filename)
+        partial.replace(filename)
 
 
-def plan(job: dict) -> tuple:
-    """Fingerprint, plan and preprocess the data set, unless already done.
+def run(job: Job) -> None:
+    """Plan, train and predict, and write down what was planned."""
+    _prepare(job)
+    torch.set_num_threads(job["threads"])
+    trainer = _train(job)
+    _predict(trainer, job)
+    configuration = trainer.configuration_manager
+    plan: Plan = {
+        "num_parameters": sum(weights.numel() for weights in trainer.network.parameters()),
+        "spacing_mm": [float(length) for length in configuration.spacing],
+        "patch_vox": [int(length) for length in configuration.patch_size],
+        "batch_size": int(configuration.batch_size),
+    }
+    Path(job["probabilities"], "plan.json").write_text(json.dumps(plan), encoding="utf-8")
 
-    Return the plans, and the configuration to train: 3d_fullres, or 2d for 2D images.
+
+def refuse_code(checkpoint: Path) -> None:
+    """Load a checkpoint as pure data, which fails if it contains code.
+
+    nnU-Net itself loads it without this check.
     """
+    with torch.serialization.safe_globals(_NUMPY_GLOBALS):
+        torch.load(checkpoint, map_location="cpu", weights_only=True)
+
+
+def _read_json(*path: str | Path) -> Any:
+    return json.loads(Path(*path).read_text(encoding="utf-8"))
+
+
+def _configuration_name(job: Job) -> str:
+    configurations = _read_json(job["preprocessed"], "nnUNetPlans.json")["configurations"]
+    return "3d_fullres" if "3d_fullres" in configurations else "2d"
+
+
+def _prepare(job: Job) -> None:
+    """Fingerprint, plan and preprocess the data set, unless an earlier job has."""
     folder = Path(job["preprocessed"])
-    done, number = folder / "done", [job["dataset"]]
-    if not done.exists():
-        extract_fingerprints(number, num_processes=1, check_dataset_integrity=True)
-        plan_experiments(number, gpu_memory_target_in_gb=job.get("memory_gb"))
-    plans = json.loads((folder / "nnUNetPlans.json").read_text())
-    configuration = "3d_fullres" if "3d_fullres" in plans["configurations"] else "2d"
-    if not done.exists():
-        preprocess(number, configurations=[configuration], num_processes=[1])
-        (folder / "splits_final.json").write_text(json.dumps([job["split"]]))
-        done.touch()
-    return plans, configuration
+    if (folder / "done").exists():
+        return
+    datasets = [job["dataset"]]
+    extract_fingerprints(datasets, num_processes=1, check_dataset_integrity=True)
+    plan_experiments(datasets, gpu_memory_target_in_gb=job["memory_gb"])
+    preprocess(datasets, configurations=[_configuration_name(job)], num_processes=[1])
+    (folder / "splits_final.json").write_text(json.dumps([job["split"]]), encoding="utf-8")
+    (folder / "done").touch()
 
 
-def train(job: dict, plans: dict, configuration: str) -> Trainer:
+def _train(job: Job) -> Trainer:
     """Return a trainer after all its epochs, resumed from a checkpoint if there is one."""
-    dataset = json.loads(Path(job["preprocessed"], "dataset.json").read_text())
-    device = torch.device(job["device"])
+    results = Path(job["results"])
+    final = next(results.rglob("checkpoint_final.pth"), None)
     # nnU-Net removes the latest checkpoint once it has written the final one.
-    final, latest = (
-        next(Path(job["results"]).rglob(f"checkpoint_{name}.pth"), None)
-        for name in ("final", "latest")
-    )
-    checkpoint = final or latest
-    plans["continue_training"] = checkpoint is not None
-    if job["epochs"]:
-        plans["configurations"][configuration]["batch_size"] = job["batch_size"]
-    trainer = Trainer(plans, configuration, 0, dataset, device)
-    if job["epochs"]:
-        trainer.num_epochs = job["epochs"]
-        trainer.num_iterations_per_epoch = job["iterations_per_epoch"]
-        trainer.num_val_iterations_per_epoch = max(job["iterations_per_epoch"] // 5, 1)
-    trainer.save_every = 1
+    checkpoint = final or next(results.rglob("checkpoint_latest.pth"), None)
+
+    trainer = _create_trainer(job, is_resumed=checkpoint is not None)
     # The planner uses this as a number of threads, the trainer as a number of processes.
     os.environ["nnUNet_n_proc_DA"] = "0"  # noqa: SIM112, nnU-Net's own spelling
     trainer.initialize()
@@ -92,20 +125,30 @@ def train(job: dict, plans: dict, configuration: str) -> Trainer:
     return trainer
 
 
-def refuse_code(checkpoint: Path):
-    """Load a checkpoint as pure data, which fails if it contains code.
+def _create_trainer(job: Job, is_resumed: bool) -> Trainer:
+    configuration = _configuration_name(job)
+    dataset = _read_json(job["preprocessed"], "dataset.json")
+    plans = _read_json(job["preprocessed"], "nnUNetPlans.json")
+    plans["continue_training"] = is_resumed
+    has_small_budget = job["epochs"] > 0
+    if has_small_budget:
+        plans["configurations"][configuration]["batch_size"] = job["batch_size"]
 
-    nnU-Net itself loads it without this check.
-    """
-    with torch.serialization.safe_globals(NUMBERS):
-        torch.load(checkpoint, map_location="cpu", weights_only=True)
+    trainer = Trainer(plans, configuration, 0, dataset, torch.device(job["device"]))
+    trainer.save_every = 1
+    if has_small_budget:
+        num_validation = job["iterations_per_epoch"] // _TRAINING_BATCHES_PER_VALIDATION_BATCH
+        trainer.num_epochs = job["epochs"]
+        trainer.num_iterations_per_epoch = job["iterations_per_epoch"]
+        trainer.num_val_iterations_per_epoch = max(num_validation, 1)
+    return trainer
 
 
-def predict(trainer: Trainer, job: dict):
-    """Write the probability of each structure in every picture: float16 (structure, z, y, x)."""
+def _predict(trainer: Trainer, job: Job) -> None:
+    """Write the probability of each structure in every image: float16 (structure, z, y, x)."""
     trainer.set_deep_supervision_enabled(False)
     predictor = nnUNetPredictor(
-        use_mirroring=job["mirrors"],
+        use_mirroring=job["flips"],
         perform_everything_on_device=trainer.device.type == "cuda",
         device=trainer.device,
         allow_tqdm=False,
@@ -119,42 +162,25 @@ def predict(trainer: Trainer, job: dict):
         type(trainer).__name__,
         trainer.inference_allowed_mirroring_axes,
     )
-    has_regions, count = trainer.label_manager.has_regions, len(job["spacings_mm"])
     for number, spacing_mm in enumerate(job["spacings_mm"]):
-        image = np.load(Path(job["pictures"], f"{number}.npy")).astype(np.float32)
-        properties = {"spacing": spacing_mm}
-        share = predictor.predict_single_npy_array(image, properties, None, None, True)[1]
-        share = share if has_regions else exclusive(share)
-        np.save(Path(job["answers"], f"{number}.npy"), share.astype(np.float16))
-        print(f"pictures: {number + 1} of {count} predicted", flush=True)
+        image = np.load(Path(job["images"], f"{number}.npy")).astype(np.float32)
+        _, probabilities = predictor.predict_single_npy_array(
+            image, {"spacing": spacing_mm}, save_or_return_probabilities=True
+        )
+        if not trainer.label_manager.has_regions:
+            probabilities = _without_background(probabilities)
+        np.save(Path(job["probabilities"], f"{number}.npy"), probabilities.astype(np.float16))
+        print(f"images: {number + 1} of {len(job['spacings_mm'])} predicted", flush=True)
 
 
-def exclusive(share):
-    """Return the structures' probabilities without the background's.
+def _without_background(softmax: FloatArray) -> FloatArray:
+    """Return the structures' probabilities, such that a threshold gives nnU-Net's own mask.
 
-    nnU-Net chooses the most probable structure, which may have a probability below one half: then
-    it is raised to that.
+    nnU-Net chooses the most probable class. If its probability is below the threshold, it is raised.
     """
-    is_chosen = share.argmax(0) == np.arange(len(share))[:, None, None, None]
-    return np.where(is_chosen, np.maximum(share, HALF), share)[1:]
-
-
-def main(path):
-    """Run the job described by a JSON file."""
-    job = json.loads(Path(path).read_text())
-    planned = plan(job)
-    torch.set_num_threads(job["threads"])
-    trainer = train(job, *planned)
-    predict(trainer, job)
-    chosen = trainer.configuration_manager
-    notes = {
-        "num_parameters": sum(p.numel() for p in trainer.network.parameters()),
-        "spacing_mm": [float(length) for length in chosen.spacing],
-        "patch_vox": [int(length) for length in chosen.patch_size],
-        "batch_size": int(chosen.batch_size),
-    }
-    Path(job["answers"], "notes.json").write_text(json.dumps(notes))
+    is_chosen = softmax.argmax(0) == np.arange(len(softmax))[:, None, None, None]
+    return np.where(is_chosen, np.maximum(softmax, _THRESHOLD), softmax)[1:]
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    run(_read_json(sys.argv[1]))

@@ -275,7 +275,9 @@ def fit_axes(cases: Sequence[TrainingCase]) -> FloatArray:
     return coefficients
 
 
-def ellipsoid_dice(case: TrainingCase, coefficients: FloatArray, thresholds_hu: Array) -> FloatArray:
+def ellipsoid_dice(
+    case: TrainingCase, coefficients: FloatArray, thresholds_hu: Array
+) -> FloatArray:
     """Return the Dice of every ellipsoid: (`FACTORS`, thresholds), the thresholds ascending.
 
     One histogram over distance and HU is enough for all of them.

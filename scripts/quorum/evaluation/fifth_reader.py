@@ -175,7 +175,9 @@ def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[Endpoint
                 model=nodules["model"].mean(),
                 reader=nodules["reader"].mean(),
                 advantage=advantage,
-                advantage_by_seed=runs[runs["seed"] != ENSEMBLE].groupby("seed")["advantage"].mean(),
+                advantage_by_seed=runs[runs["seed"] != ENSEMBLE]
+                .groupby("seed")["advantage"]
+                .mean(),
                 margin=margin,
                 p_non_inferior=p_value,
                 num_truncated=num_truncated,

@@ -101,7 +101,9 @@ def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consens
     return _Lesions(labels, is_required)
 
 
-def _count_overlaps(findings: Sequence[SeriesMask], labels: IntArray, num_lesions: int) -> FloatArray:
+def _count_overlaps(
+    findings: Sequence[SeriesMask], labels: IntArray, num_lesions: int
+) -> FloatArray:
     """Return the number of voxels that each finding shares with each lesion."""
     overlaps = np.zeros((len(findings), num_lesions))
     for row, finding in enumerate(findings):

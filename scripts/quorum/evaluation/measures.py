@@ -50,7 +50,9 @@ class GridMask:
     ) -> None:
         self.spacing_mm = np.array(spacing_mm, float)
         if mask.ndim != 3 or len(self.spacing_mm) != 3 or self.spacing_mm.min() <= 0:
-            raise ValueError(f"a mask of {mask.shape} with voxels of {self.spacing_mm} mm (z, y, x)")
+            raise ValueError(
+                f"a mask of {mask.shape} with voxels of {self.spacing_mm} mm (z, y, x)"
+            )
         self.mask: BoolArray = np.asarray(mask, bool) if coverage is None else mask & coverage
         self.coverage = coverage
         self.slice_z_mm = slice_z_mm

@@ -124,7 +124,9 @@ def compare_pairs(
     )
 
 
-def rank_rows(values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap) -> list[Row]:
+def rank_rows(
+    values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap
+) -> list[Row]:
     """Rank the experiments by one measure, and say how stable that is under resampling.
 
     Returns:

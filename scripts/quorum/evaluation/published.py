@@ -164,7 +164,9 @@ class OurRuns:
         }
 
     def _energy_distance_protocol(self, experiment: str) -> dict[str, str]:
-        num_samples = _join_distinct(_rows_of(self.distributions, experiment)["num_samples"], " or ")
+        num_samples = _join_distinct(
+            _rows_of(self.distributions, experiment)["num_samples"], " or "
+        )
         return {
             "consensus": "none: distance to each reader",
             "input": "3D cubes around the nodule's centre, given; 1 mm grid, covered region",
@@ -210,7 +212,9 @@ def describe_differences(theirs: Protocol, our_protocol: Protocol, ours: OurResu
     """Return two protocols side by side. Without a run of ours, only what the paper omits."""
     if ours.experiment is None:
         omitted = [aspect for aspect, text in theirs.items() if text == UNKNOWN]
-        return f"the paper's {', '.join(omitted)} unknown" if omitted else "no run of ours to compare"
+        return (
+            f"the paper's {', '.join(omitted)} unknown" if omitted else "no run of ours to compare"
+        )
     sentences = [f"network: the paper's own; ours {ours.experiment}"]
     for aspect, text in our_protocol.items():
         sentences.append(f"{aspect}: {theirs.get(aspect, UNKNOWN)}; ours {text}")

@@ -152,7 +152,9 @@ def _stratum_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
         statistic = functools.partial(reliability.krippendorff_alpha, level=level)
         terms = reliability.coincidences(counts[has_pair])
         alpha = _estimate(terms, patients[has_pair], statistic, bootstrap)
-        yield _row(f"alpha_{rating}", alpha, _INVERTED_NOTE if rating in _INVERTED_RATINGS else None)
+        yield _row(
+            f"alpha_{rating}", alpha, _INVERTED_NOTE if rating in _INVERTED_RATINGS else None
+        )
 
     for size in _SIZES:
         terms = reliability.icc_terms(nodules[f"{size}_values"].tolist())
@@ -177,7 +179,7 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
     if has_sessions:
         num_readers = [len(readers) for readers in statuses]
         yield _row("existence_outlined", agreement_on(num_drawing, num_readers), _EXISTENCE_NOTE)
-        any_mark = (ReaderStatus.MARKED, ReaderStatus.POINT)
+        any_mark = (ReaderStatus.MARKED, ReaderStatus.OTHER_MARK)
         num_marking = [sum(status in any_mark for status in readers) for readers in statuses]
         note = f"any mark counts, also a single point; {_EXISTENCE_NOTE}"
         yield _row("existence_any_mark", agreement_on(num_marking, num_readers), note)

@@ -150,7 +150,9 @@ def _subset_rows(
     rows: list[Row] = []
     for subset in subsets:
         for key, all_samples in by_sample.items():
-            samples = all_samples[all_samples["is_truncated"].astype(bool) == (subset == _TRUNCATED)]
+            samples = all_samples[
+                all_samples["is_truncated"].astype(bool) == (subset == _TRUNCATED)
+            ]
             if samples.empty:
                 continue
             side, measure = split_measure(key.measure)

@@ -98,12 +98,18 @@ def describe_parts(nodules: pd.DataFrame) -> list[Row]:
         rows.append({"part": part, "characteristic": "size", "level": _OVERALL, **_count(members)})
         for characteristic in CHARACTERISTICS:
             describe = _describe_number if characteristic.edges else _describe_text
-            names = {"part": part, "characteristic": characteristic.name, "unit": characteristic.unit}
+            names = {
+                "part": part,
+                "characteristic": characteristic.name,
+                "unit": characteristic.unit,
+            }
             rows += [level | names for level in describe(members, characteristic)]
     return rows
 
 
-def performance_rows(scores: pd.DataFrame, nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+def performance_rows(
+    scores: pd.DataFrame, nodules: pd.DataFrame, bootstrap: Bootstrap
+) -> list[Row]:
     """Return the rows of `performance`: each experiment's Dice by part and by characteristic.
 
     Args:

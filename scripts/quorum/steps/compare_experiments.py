@@ -1,0 +1,125 @@
+"""The step of the rule compare_experiments."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import Row, write_table
+from quorum.evaluation.analysis_plan import AnalysisPlan
+from quorum.evaluation.comparison import NO_CLAIM, read_runs, require_same_cohort, sample_values
+from quorum.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
+from quorum.evaluation.summary import (
+    bland_altman_rows,
+    offset_rows,
+    pool_calibration,
+    spread_rows,
+    summary_rows,
+)
+
+
+@step
+def compare_experiments(
+    *,
+    scores: list[Path],
+    distributions: list[Path],
+    calibrations: list[Path],
+    analysis_plan: Path,
+    out_summary: Path,
+    out_offsets: Path,
+    out_pairs: Path,
+    out_spread: Path,
+    out_ranks: Path,
+    out_bland_altman: Path,
+    out_calibration: Path,
+    config: BootstrapConfig,
+) -> None:
+    """Compare all experiments with the readers and with each other.
+
+    Values are averaged per sample over left-out readers (or pairs of readers), then over its
+    structures, seeds, and samples; folds hold different samples and are pooled. Model and reader
+    are compared with the same reference on the same nodules, so every difference is paired. The
+    95 % confidence intervals are from a percentile bootstrap over patients, with the same seed for
+    every row. Truncated nodules are reported separately. Tests flip the sign of each patient's
+    differences. Phantoms and cut-out volumes get numbers, but no conclusions.
+
+    Source: Efron and Tibshirani 1993, An Introduction to the Bootstrap, chapter 13; Holm 1979.
+
+    Args:
+        scores: Tables `scores` of cross-validation, one per run.
+        distributions: The same runs' tables `distributions`.
+        calibrations: The same runs' tables `calibration`.
+        analysis_plan: Has the significance level, and the correction for multiple tests.
+        out_summary: Table `summary` to write: every measure's mean.
+        out_offsets: Table `offsets` to write: Dice by the click's distance from the centre.
+        out_pairs: Table `pairs` to write: tests between experiments.
+        out_spread: Table `spread` to write: how the means vary over folds and seeds.
+        out_ranks: Table `ranks` to write.
+        out_bland_altman: Table `bland_altman` to write: the agreement of volumes.
+        out_calibration: Table `calibration` to write, pooled over runs.
+        config: The bootstrap.
+
+    Raises:
+        InputError: If the runs were scored on different samples, or on the test set.
+    """
+    plan = AnalysisPlan.read(analysis_plan)
+    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    all_scores = read_runs(scores, "scores")
+    all_distributions = read_runs(distributions, "distributions")
+    all_bins = read_runs(calibrations, "calibration")
+    _refuse_test_set(all_scores)
+    require_same_cohort(all_scores, all_distributions)
+    data_kind = all_scores["data_kind"].iloc[0]
+
+    values = {}
+    summary: list[Row] = []
+    offsets: list[Row] = []
+    spread: list[Row] = []
+    volumes: list[Row] = []
+    calibration: list[Row] = []
+    for experiment, its_scores in all_scores.groupby("experiment", sort=False):
+        its_distributions = all_distributions[all_distributions["experiment"] == experiment]
+        its_bins = all_bins[all_bins["experiment"] == experiment]
+        values[experiment] = sample_values(its_scores, its_distributions)
+        names = {"experiment": experiment, "data_kind": data_kind}
+        means = summary_rows(its_scores, its_distributions, values[experiment], bootstrap)
+        summary += _with_columns(means, names)
+        offsets += _with_columns(offset_rows(its_scores, bootstrap), names)
+        spread += _with_columns(spread_rows(values[experiment]), names)
+        volumes += _with_columns(bland_altman_rows(its_scores, bootstrap), names)
+        calibration += _with_columns(pool_calibration(its_bins), names)
+
+    pairs = compare_pairs(values, data_kind=data_kind, plan=plan, bootstrap=bootstrap)
+    ranks = [row for key in COMPARED for row in rank_rows(values, key, bootstrap)]
+    ranks = _with_columns(ranks, {"data_kind": data_kind, "is_claim": data_kind not in NO_CLAIM})
+    write_table(summary, out_summary, "summary")
+    write_table(offsets, out_offsets, "offsets")
+    write_table(pairs, out_pairs, "pairs")
+    write_table(spread, out_spread, "spread")
+    write_table(ranks, out_ranks, "ranks")
+    write_table(volumes, out_bland_altman, "bland_altman")
+    write_table(calibration, out_calibration, "calibration")
+
+    for row in summary:
+        if (row["measure"], row["reference"], row["subset"]) == ("dice", "consensus", "whole"):
+            LOG.info("%(experiment)s: Dice %(value).3f (%(low).3f to %(high).3f)", row)
+    num_both_empty = all_scores["dice"].isna().sum()
+    LOG.info("%d scores, %d with both masks empty", len(all_scores), num_both_empty)
+
+
+def _refuse_test_set(scores: pd.DataFrame) -> None:
+    if (scores["part"] == TEST_PART).any():
+        raise InputError(
+            "--scores contains scores of the test set",
+            "scores of cross-validation only; compare_with_readers handles the test set",
+            "correct --scores",
+        )
+
+
+def _with_columns(rows: list[Row], columns: Row) -> list[Row]:
+    return [row | columns for row in rows]

@@ -1,0 +1,100 @@
+"""The step of the rule compare_readers."""
+
+import multiprocessing
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row, read_table, write_table
+from quorum.datasets.lidc.marks import z_by_series
+from quorum.evaluation.reader_overlap import OVERLAP_MEASURES, DrawnNodule, overlap_rows
+from quorum.images.contours import contours_by_annotation
+
+_NODULES_PER_MESSAGE = 8
+_DECIMALS = 6
+
+
+@step
+def compare_readers(
+    *,
+    nodules: Path,
+    series: Path,
+    slices: Path,
+    contours: Path,
+    out_agreement: Path,
+    threads: int = 1,
+) -> None:
+    """Measure how well the readers of each nodule agree, on the native grid.
+
+    Each reader's contours are rasterised on the series' own pixels and slices. Every pair of
+    readers is compared, and each reader with the majority of the nodule's other readers (at least
+    half of them: 2 of 3, 1 of 2). Distances use the slices' true z. If one mask is empty, Dice is 0
+    and there is no distance; if both are empty, there is no value. The log counts both cases.
+
+    Source: the measures are defined as in MONAI (quorum.evaluation.measures).
+
+    Args:
+        nodules: Table `nodules`.
+        series: Table `series`.
+        slices: Table `slices`.
+        contours: Table `contours`.
+        out_agreement: Table `agreement` to write.
+        threads: Number of processes. The table doesn't depend on it.
+    """
+    drawn = _drawn_nodules(
+        read_table(nodules, "nodules"),
+        read_table(series, "series"),
+        read_table(slices, "slices"),
+        read_table(contours, "contours"),
+    )
+    agreement = pd.DataFrame(_compare_all(drawn, threads), columns=column_names("agreement"))
+    agreement = agreement.round(dict.fromkeys(OVERLAP_MEASURES, _DECIMALS))
+    log_counts(
+        "nodules compared",
+        came_in=len(drawn),
+        dropped={"only one reader": sum(len(nodule.readers) < 2 for nodule in drawn)},
+        went_out=agreement["sample_id"].nunique(),
+    )
+    for kind, rows in agreement.groupby("kind"):
+        _log_means(kind, rows)
+    write_table(agreement, out_agreement, "agreement")
+
+
+def _drawn_nodules(
+    nodules: pd.DataFrame, series: pd.DataFrame, slices: pd.DataFrame, contours: pd.DataFrame
+) -> list[DrawnNodule]:
+    contours_of = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
+    slice_z_mm = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
+    spacing_mm = {
+        row.series_uid: (row.slice_spacing_mm, row.pixel_spacing_mm, row.pixel_spacing_mm)
+        for row in series.itertuples()
+    }
+    return [
+        DrawnNodule(
+            sample_id=nodule.sample_id,
+            readers=[contours_of[annotation_id] for annotation_id in nodule.annotation_ids],
+            slice_z_mm=slice_z_mm[nodule.series_uid],
+            spacing_mm=spacing_mm[nodule.series_uid],
+        )
+        for nodule in nodules.itertuples()
+    ]
+
+
+def _compare_all(nodules: list[DrawnNodule], num_processes: int) -> list[Row]:
+    if num_processes == 1:
+        return [row for nodule in progress(nodules, "nodules") for row in overlap_rows(nodule)]
+    with multiprocessing.Pool(num_processes) as pool:
+        results = pool.imap(overlap_rows, nodules, chunksize=_NODULES_PER_MESSAGE)
+        return [row for rows in progress(results, "nodules", len(nodules)) for row in rows]
+
+
+def _log_means(kind: str, agreement: pd.DataFrame) -> None:
+    means = ", ".join(f"{name} {agreement[name].mean():.3f}" for name in OVERLAP_MEASURES)
+    LOG.info("%s: means of %d: %s", kind, len(agreement), means)
+    num_both_empty = agreement["dice"].isna().sum()
+    num_one_empty = agreement["is_empty_mask"].sum() - num_both_empty
+    message = "%s: %d with one empty mask (Dice 0, no distance), %d with both"
+    LOG.info(message, kind, num_one_empty, num_both_empty)

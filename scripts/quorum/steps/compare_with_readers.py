@@ -1,0 +1,159 @@
+"""The step of the rule compare_with_readers."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan, read_test_set_accesses
+from quorum.evaluation.comparison import CROSS_VALIDATION, read_runs, require_same_cohort
+from quorum.evaluation.fifth_reader import Trial, measure_endpoints
+from quorum.evaluation.subgroups import group_rows, sample_groups, sample_results
+
+
+@step
+def compare_with_readers(
+    *,
+    scores: list[Path],
+    test_scores: list[Path] | None = None,
+    samples: Path,
+    splits: Path | None = None,
+    frozen_plan: Path,
+    access_log: Path,
+    out_fifth_reader: Path,
+    out_by_group: Path,
+    out_results: Path,
+    out_looks: Path,
+) -> None:
+    """Compare models with readers: the worst results, subgroups, and the fifth-reader test.
+
+    The test asks whether the model is as good as a reader, by a frozen analysis plan. For each
+    nodule and left-out reader, model and reader are compared with the majority of the other three,
+    by Dice and by the error of their volumes. The third endpoint is the model's Dice with single
+    readers minus the Dice between pairs of readers. Means are over readers, seeds, then nodules,
+    with 95 % bootstrap intervals over patients. The model is non-inferior if all lower limits lie
+    above minus the margin. Truncated nodules are left out.
+
+    Only the first access to the test set, by the network that the plan names, gets a verdict.
+    Phantoms, cut-out volumes, cross-validation, and too few seeds, patients or readers get none.
+
+    Subgroups are the plan's, if the samples have its columns; otherwise thirds of each number, and
+    the values of each text.
+
+    Source: config/analysis_plan.yaml; non-inferiority: Piaggio 2012, doi 10.1001/jama.2012.87802.
+
+    Args:
+        scores: Tables `scores` of cross-validation, one per run.
+        test_scores: Tables `scores` of each ensemble on the test set, if it was opened.
+        samples: Table `samples`, whose columns define the subgroups.
+        splits: Table `splits`. If it has sites, they replace those of the samples.
+        frozen_plan: The file of freeze_plan.
+        access_log: The folder that logs each access to the test set.
+        out_fifth_reader: Table `fifth_reader` to write.
+        out_by_group: Table `by_group` to write.
+        out_results: Table `sample_results` to write.
+        out_looks: Table `looks` to write: the access log.
+
+    Raises:
+        InputError: If scores are of another part of the split, or of another cohort.
+    """
+    frozen = read_frozen_plan(frozen_plan)
+    accesses = read_test_set_accesses(access_log)
+    cohort = _read_cohort(samples, splits)
+    groups = sample_groups(cohort, frozen.plan.groups)
+    folds = _read_part(scores, CROSS_VALIDATION, cohort)
+    parts = {CROSS_VALIDATION: folds}
+    if test_scores:
+        parts[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
+
+    tests: list[Row] = []
+    by_group: list[Row] = []
+    results = []
+    for part, part_scores in parts.items():
+        for experiment, its_scores in part_scores.groupby("experiment", sort=False):
+            data_kind = its_scores["data_kind"].iloc[0]
+            names = {"experiment": experiment, "part": part, "data_kind": data_kind}
+            its_accesses = accesses[accesses["experiment"] == experiment]
+            runs = _runs_of(experiment, folds)
+            tests += [
+                row | names for row in _test_rows(its_scores, part, runs, its_accesses, frozen)
+            ]
+            by_group += [
+                row | names for row in group_rows(its_scores, groups, frozen.plan.bootstrap)
+            ]
+            results.append(sample_results(its_scores).assign(**names))
+
+    write_table(tests, out_fifth_reader, "fifth_reader")
+    write_table(by_group, out_by_group, "by_group")
+    write_table(pd.concat(results), out_results, "sample_results")
+    write_table(accesses, out_looks, "looks")
+    for row in tests:
+        LOG.info(
+            "%(experiment)s, %(part)s, %(endpoint)s: "
+            "difference %(difference).3f (%(low).3f to %(high).3f): %(outcome)s",
+            row | {"outcome": row["no_verdict_reason"] or row["verdict"]},
+        )
+
+
+def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:
+    cohort = read_table(samples, "samples")
+    if splits is not None:
+        sites = read_table(splits, "splits").set_index("patient_id")["site"]
+        if sites.notna().any():
+            cohort["site"] = cohort["patient_id"].map(sites)
+    return cohort
+
+
+def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFrame:
+    """Read scores, and check that they belong to their part of the split and to the cohort."""
+    scores = read_runs(paths, "scores")
+    is_of_test_set = scores["part"] == TEST_PART
+    if (is_of_test_set != (part == TEST_PART)).any():
+        raise InputError(
+            f"scores of {', '.join(scores['part'].unique())} were given for {part}",
+            "cross-validation scores in --scores, test set scores in --test-scores",
+            "correct the two flags",
+        )
+    if foreign := sorted(set(scores["sample_id"]) - set(cohort["sample_id"])):
+        raise InputError(
+            f"the scores contain {len(foreign)} samples outside the cohort, such as {foreign[0]}",
+            "scores of this cohort",
+            "run score_predictions again",
+        )
+    require_same_cohort(scores)
+    return scores
+
+
+def _runs_of(experiment: str, folds: pd.DataFrame) -> pd.DataFrame:
+    """Return the fold and seed of each of an experiment's runs, the members of its ensemble."""
+    runs = folds.loc[folds["experiment"] == experiment, ["fold", "seed"]].drop_duplicates()
+    if runs.empty:
+        raise InputError(
+            f"the experiment {experiment} has scores for the test set, but none for folds",
+            "scores of all the ensemble's runs, to count its seeds",
+            "add its runs to --scores",
+        )
+    return runs
+
+
+def _test_rows(
+    scores: pd.DataFrame, part: str, runs: pd.DataFrame, accesses: pd.DataFrame, frozen: FrozenPlan
+) -> list[Row]:
+    trial = Trial(
+        data_kind=scores["data_kind"].iloc[0],
+        part=part,
+        num_seeds=runs["seed"].nunique(),
+        accesses=accesses,
+        frozen=frozen,
+    )
+    results = measure_endpoints(scores, frozen.plan)
+    shared = trial.judge(results) | {
+        "num_runs": len(runs),
+        "num_seeds": trial.num_seeds,
+        "num_resamples": frozen.plan.resamples,
+    }
+    return [result.as_row() | shared for result in results]

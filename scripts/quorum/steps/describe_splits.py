@@ -1,0 +1,80 @@
+"""The step of the rule describe_splits."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, read_tables, write_table
+from quorum.evaluation.table_one import characterize_nodules, describe_parts, performance_rows
+from quorum.images.dicom_headers import read_demographics
+
+
+@step
+def describe_splits(
+    *,
+    nodules: Path,
+    splits: Path,
+    findings: list[Path],
+    headers: list[Path],
+    scores: list[Path],
+    out_table1: Path,
+    out_performance: Path,
+    config: BootstrapConfig,
+) -> None:
+    """Write Table 1 for each part of the split, and the model's Dice per subgroup.
+
+    Numbers are given as median with quartiles and range. Sex and age count patients, scanner and
+    spacing count series, the rest counts nodules. Values missing from the headers form the level
+    `not known`. Dice compares the model with the consensus at the smallest click offset, averaged
+    over seeds, then nodules, with 95 % bootstrap intervals over patients. The table is descriptive:
+    levels aren't tested against each other.
+
+    Source: Table 1 as required by CLAIM 2024 (doi 10.1148/ryai.240300) and TRIPOD+AI (doi
+    10.1136/bmj-2023-078378).
+
+    Args:
+        nodules: Table `nodules`.
+        splits: Table `splits`.
+        findings: Tables `findings` of check_images.
+        headers: Tables `headers` of check_images.
+        scores: Tables `scores`, one per run.
+        out_table1: Table `table_one` to write.
+        out_performance: Table `performance` to write.
+        config: The bootstrap.
+
+    Raises:
+        InputError: If the tables are of different cohorts or kinds of data.
+    """
+    checked_series = read_tables(findings, "findings")
+    all_scores = read_tables(scores, "scores")
+    kind = {"data_kind": _common_kind(checked_series, all_scores)}
+    demographics = read_demographics(headers)
+    LOG.info(
+        "headers for %d of %d series", len(demographics), checked_series["series_uid"].nunique()
+    )
+    cohort = characterize_nodules(
+        read_table(nodules, "nodules"), read_table(splits, "splits"), checked_series, demographics
+    )
+    bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
+    performance = performance_rows(all_scores, cohort, bootstrap)
+    write_table([row | kind for row in describe_parts(cohort)], out_table1, "table_one")
+    write_table([row | kind for row in performance], out_performance, "performance")
+
+
+def _common_kind(findings: pd.DataFrame, scores: pd.DataFrame) -> str:
+    if scores.empty:
+        fix = "train and score an experiment first"
+        raise InputError("the scores are empty", "a scored run", fix)
+    kinds: set[str] = set(findings["data_kind"].dropna()) | set(scores["data_kind"])
+    if len(kinds) > 1:
+        raise InputError(
+            f"series and scores contain {' and '.join(sorted(kinds))} data",
+            "one kind",
+            "keep the results of each source in a separate folder",
+        )
+    return kinds.pop()

@@ -1,0 +1,48 @@
+"""The step of the rule freeze_plan."""
+
+import datetime
+from pathlib import Path
+
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import current_provenance, step
+from quorum.evaluation.analysis_plan import AnalysisPlan, FrozenPlan, read_test_set_accesses
+
+
+@step
+def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> None:
+    """Store the analysis plan and its digest before anything is predicted on the test set.
+
+    The digest covers the plan's content, not its comments. Once the test set has been used, only
+    the plan in force at that time can be stored again.
+
+    Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
+    10.1001/jama.2012.87802).
+
+    Args:
+        analysis_plan: A file like config/analysis_plan.yaml.
+        access_log: The folder that logs each access to the test set. It need not exist yet.
+        out_plan: JSON file to write: the plan, its digest, and the time.
+
+    Raises:
+        InputError: If the plan is invalid, or the test set was used under another one.
+    """
+    plan = AnalysisPlan.read(analysis_plan)
+    accesses = read_test_set_accesses(access_log)
+    under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
+    if len(under_other_plans):
+        first = under_other_plans.iloc[0]
+        raise InputError(
+            f"the test set was used {len(under_other_plans)} times under another analysis plan "
+            f"(first {first['time_utc']}, {first['plan_sha256'][:12]})",
+            "the plan that was stored before the first use",
+            "restore config/analysis_plan.yaml, or start a new results folder and report this",
+        )
+    frozen = FrozenPlan(
+        plan=plan,
+        plan_sha256=plan.sha256,
+        frozen_utc=datetime.datetime.now(datetime.UTC).isoformat(timespec="seconds"),
+        made_by=current_provenance(),
+    )
+    frozen.save(out_plan)
+    LOG.info("the plan %s is frozen", plan.sha256[:12])

@@ -1,0 +1,50 @@
+"""The step of the rule measure_radiomics."""
+
+from pathlib import Path
+
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.run_files import require_packages
+from quorum.core.tables import Row, write_table
+from quorum.evaluation.radiomics import MIN_VOXELS, measure_features
+from quorum.samples.shards import open_shards
+
+
+@step
+def measure_radiomics(*, shard: Path, out_features: Path) -> None:
+    """Measure radiomic features of a shard's nodules, once per reader's mask.
+
+    Intensity and texture are measured by MIRP, as IBSI defines them, on the 1 mm grid, with bins of
+    25 HU from -1000 HU; shape by SimpleITK. Masks of fewer than 27 voxels are left out.
+
+    Source: Zwanenburg 2020, IBSI (doi 10.1148/radiol.2020191145); MIRP (doi 10.21105/joss.06413).
+
+    Args:
+        shard: HDF5 file of make_samples, with nodules.
+        out_features: Table `radiomics` to write.
+
+    Raises:
+        InputError: If MIRP isn't installed.
+    """
+    require_packages("mirp", env="radiomics")
+    samples = open_shards(shard)
+    rows: list[Row] = []
+    num_too_small = 0
+    for index in progress(range(len(samples)), "nodules"):
+        image_hu = samples.image(index)[0]
+        readers = samples.readers(index)[0]
+        for reader in range(int(samples.num_readers[index])):
+            mask = readers >> reader & 1
+            if mask.sum() < MIN_VOXELS:
+                num_too_small += 1
+                continue
+            names = {"sample_id": str(samples.sample_id[index]), "reader": reader + 1}
+            features = measure_features(image_hu, mask, samples.spacing_mm)
+            rows += [{**names, "feature": name, "value": value} for name, value in features.items()]
+    write_table(rows, out_features, "radiomics")
+    log_counts(
+        "masks",
+        came_in=int(samples.num_readers.sum()),
+        dropped={f"fewer than {MIN_VOXELS} voxels": num_too_small},
+        went_out=len({(row["sample_id"], row["reader"]) for row in rows}),
+    )

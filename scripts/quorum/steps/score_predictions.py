@@ -1,0 +1,211 @@
+"""The step of the rule score_predictions."""
+
+import dataclasses
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART, run_parts
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.evaluation.analysis_plan import log_test_set_access, read_frozen_plan
+from quorum.evaluation.comparison import central_clicks, model_against
+from quorum.evaluation.distributions import NUM_BINS, bin_rows, compare_staple, score_distribution
+from quorum.evaluation.scores import reference_masks, score_structure
+from quorum.prediction.prediction_files import Predictions
+from quorum.samples.consensus import reader_indices
+from quorum.samples.shards import SampleSet, open_shards
+
+# One to train on, one to validate on, and one to be scored on.
+_MIN_FOLDS_OF_A_RUN = 3
+
+
+@step
+def score_predictions(
+    *,
+    predictions: Path,
+    shards: list[Path],
+    splits: Path,
+    agreement: Path | None = None,
+    frozen_plan: Path | None = None,
+    access_log: Path | None = None,
+    out_scores: Path,
+    out_distributions: Path,
+    out_calibration: Path,
+    consensus: Consensus,
+) -> None:
+    """Score one run: model and readers on each sample's own grid, within the covered region.
+
+    The model's mask is where its probability reaches the threshold chosen on the validation fold.
+    It is compared with the consensus, each reader, the majority of the readers with each one left
+    out, and a phantom's true surface; for clicks farther from a nodule's centre, only with the
+    consensus. Readers are compared with the majority of the others, the consensus, and each other.
+
+    Source: surface distances are defined as in MONAI (quorum.evaluation.measures).
+
+    Args:
+        predictions: HDF5 file of predict_samples or train_nnunet.
+        shards: HDF5 files of make_samples.
+        splits: Table `splits`.
+        agreement: Table `agreement`, for the surface Dice at the distance between readers.
+        frozen_plan: The file of freeze_plan. Predictions of the test set need it.
+        access_log: The folder that logs each access to the test set. They need it too.
+        out_scores: Table `scores` to write.
+        out_distributions: Table `distributions` to write.
+        out_calibration: Table `calibration` to write.
+        consensus: How the readers' masks are combined.
+
+    Raises:
+        InputError: If the predictions are of other samples, another part of the split, or the test
+            set under another plan.
+    """
+    samples = open_shards(shards)
+    parts = read_table(splits, "splits")
+    run = Predictions(predictions)
+    if run.part == TEST_PART:
+        frozen = read_frozen_plan(frozen_plan)
+        frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
+        log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
+    indices = run.indices_in(samples)
+    _require_part(run.part, set(samples.patient_id[indices]), parts)
+
+    readers_distance_mm = None
+    if agreement is not None:
+        patients = _training_patients(run, parts)
+        readers_distance_mm = _readers_distance_mm(
+            read_table(agreement, "agreement"), samples, patients
+        )
+
+    scorer = _Scorer(run, samples, consensus, readers_distance_mm)
+    scores: list[Row] = []
+    distributions: list[Row] = []
+    bins = np.zeros((NUM_BINS, 3))
+    for index in progress(indices, "samples"):
+        for result in scorer.score_sample(index):
+            scores += result.scores
+            distributions.append(result.distribution)
+            if not result.distribution["is_truncated"]:
+                bins += result.bins
+
+    names = run.run
+    table = pd.DataFrame(scores).assign(**names, readers_distance_mm=readers_distance_mm)
+    write_table(table, out_scores, "scores")
+    write_table([row | names for row in distributions], out_distributions, "distributions")
+    write_table([row | names for row in bin_rows(bins)], out_calibration, "calibration")
+    log_counts("samples", came_in=len(indices), went_out=table["sample_id"].nunique())
+    num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
+    LOG.info("masks with the penalty as distance: %d", num_penalized)
+
+
+class _StructureResult(NamedTuple):
+    scores: list[Row]
+    distribution: Row
+    bins: FloatArray
+
+
+@dataclass(frozen=True)
+class _Scorer:
+    run: Predictions
+    samples: SampleSet
+    consensus: Consensus
+    readers_distance_mm: float | None
+
+    def score_sample(self, index: int) -> Iterator[_StructureResult]:
+        """Yield the results of each of a sample's structures."""
+        run = self.run
+        samples = self.samples
+        sample_id = str(samples.sample_id[index])
+        masks = run.masks(sample_id)
+        probabilities = run.probability(sample_id) if "probability" in run.arrays else None
+        sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
+        coverage = samples.coverage(index) > 0
+        staple = self._optional_array("staple", index)
+        latent = self._optional_array("latent", index)
+        drawn_by = reader_indices(samples.reader_bits[index])
+
+        for structure, readers in zip(samples.structures, samples.readers(index), strict=True):
+            clicks = np.flatnonzero(run.structure == structure)
+            central = clicks[np.argmin(run.offsets_mm[clicks])]
+            references = reference_masks(
+                readers,
+                len(drawn_by),
+                reader_indices=drawn_by,
+                staple=staple,
+                latent=latent,
+                consensus=self.consensus,
+            )
+            scores = score_structure(
+                {float(run.offsets_mm[click]): masks[click] for click in clicks},
+                references,
+                coverage=coverage,
+                spacing_mm=samples.spacing_zyx_mm,
+                size_vox=samples.size_vox[index],
+                readers_distance_mm=self.readers_distance_mm,
+            )
+            distribution, bins = score_distribution(
+                None if probabilities is None else probabilities[central],
+                masks[[central]] if sampled_masks is None else sampled_masks,
+                readers=readers,
+                reader_indices=drawn_by,
+                coverage=coverage,
+                spacing_mm=samples.spacing_zyx_mm,
+            )
+            against_staple = compare_staple(
+                masks[central], readers, num_readers=len(drawn_by), staple=staple, coverage=coverage
+            )
+            distribution |= dataclasses.asdict(against_staple)
+            distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
+            names = self._describe(index) | {"structure": structure}
+            yield _StructureResult([row | names for row in scores], distribution | names, bins)
+
+    def _optional_array(self, name: str, index: int) -> Array | None:
+        return self.samples.array(name, index) if name in self.samples.arrays else None
+
+    def _describe(self, index: int) -> Row:
+        columns = self.samples.columns
+        # Only nodules have a diameter, and a whole image is never truncated.
+        return {
+            "sample_id": str(self.samples.sample_id[index]),
+            "patient_id": str(self.samples.patient_id[index]),
+            "is_truncated": "is_truncated" in columns and columns["is_truncated"][index],
+            "diameter_mm": columns["diameter_mm"][index] if "diameter_mm" in columns else None,
+        }
+
+
+def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:
+    members = set(splits.loc[splits["part"] == part, "patient_id"])
+    if foreign := sorted(patients - members):
+        raise InputError(
+            f"the predictions are for {part} but contain the patient {foreign[0]} "
+            f"({len(foreign)} in all) from another part of the split",
+            "predictions for one part of this split",
+            "recreate them with predict_samples",
+        )
+
+
+def _training_patients(run: Predictions, splits: pd.DataFrame) -> set[str]:
+    """Return the patients that a run was trained on; for an ensemble, those of all folds."""
+    folds = [part for part in splits["part"].unique() if part.startswith("fold")]
+    if run.part in folds and len(folds) >= _MIN_FOLDS_OF_A_RUN:
+        folds = run_parts(int(run.fold), len(folds)).train
+    return set(splits.loc[splits["part"].isin(folds), "patient_id"])
+
+
+def _readers_distance_mm(
+    agreement: pd.DataFrame, samples: SampleSet, patients: set[str]
+) -> float | None:
+    """Return the median ASSD between two readers of these patients' nodules, if there are any."""
+    # ASSUME: over the run's training patients, on the native grid, so that the tolerance doesn't
+    # depend on the evaluation's grid or on scored nodules (choice).
+    patient_of = dict(zip(samples.sample_id, samples.patient_id, strict=True))
+    is_of_patients = agreement["sample_id"].map(patient_of).isin(patients)
+    median_mm = agreement.loc[is_of_patients & (agreement["kind"] == "pair"), "assd_mm"].median()
+    return None if np.isnan(median_mm) else float(median_mm)

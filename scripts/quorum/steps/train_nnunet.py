@@ -1,0 +1,308 @@
+"""The step of the rule train_nnunet."""
+
+import json
+import shutil
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.baselines.nnunet_data import write_dataset
+from quorum.baselines.nnunet_inputs import (
+    NativeInputs,
+    PlacedImage,
+    SampleInputs,
+    resample_probability,
+)
+from quorum.baselines.nnunet_runner import (
+    JobResult,
+    Training,
+    check_environment,
+    choose_nnunet_device,
+    raw_folder,
+    run_job,
+)
+from quorum.cohort.split import RunParts, RunSamples, fold_name, run_parts, samples_of
+from quorum.config.evaluation import PredictionConfig
+from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig, NnUNetSchedule
+from quorum.config.types import Consensus
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.core.command_line import json_flag
+from quorum.core.errors import InputError, check_name
+from quorum.core.files import write_text, write_whole
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import current_provenance, step
+from quorum.core.tables import read_table
+from quorum.images.geometry import Geometry
+from quorum.prediction.prediction_files import PredictionsWriter
+from quorum.samples.clicks import click_points, crop_starts
+from quorum.samples.shards import SampleSet, open_shards
+from quorum.training.checkpoints import make_folder
+from quorum.training.monitoring import hardware_usage
+
+_THRESHOLD = 0.5
+# nnU-Net's sampling isn't seeded, so each fold has one run.
+_SEED = 0
+# ASSUME: with a reduced budget, patches of whole images are planned for 1 GB of GPU memory instead
+# of nnU-Net's 8 GB, so that a CPU can train on them (choice).
+_SMALL_MEMORY_GB = 1.0
+
+_NNUNET_FLAG = json_flag(lambda block: NnUNetConfig.parse(block, "--nnunet"))
+_PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--prediction"))
+
+
+@step
+def train_nnunet(
+    *,
+    splits: Path,
+    shards: list[Path],
+    nodules: Path | None = None,
+    slices: list[Path] | None = None,
+    contours: Path | None = None,
+    root: Path | None = None,
+    python: Path,
+    folder: Path,
+    out_predictions: Path,
+    out_record: Path,
+    experiment: str,
+    fold: int,
+    num_folds: int,
+    consensus: Consensus,
+    crop_vox: tuple[int, int, int] | None = None,
+    nnunet: Annotated[NnUNetConfig, _NNUNET_FLAG],
+    prediction: Annotated[PredictionConfig, _PREDICTION_FLAG],
+    threads: int = 1,
+) -> None:
+    """Train nnU-Net on the same samples and folds, and predict the held-out fold.
+
+    Run k is scored on fold k, validates on fold k + 1 and trains on the others, as in train_model.
+    The inputs are our samples with the consensus as label or, for the `native` variants, the
+    nodules' fields of view on their series' own grid (unevenly spaced slices are interpolated
+    linearly to equal steps) with the consensus of the contours drawn there. Regions without data
+    have nnU-Net's ignore label. The `small` variants have a reduced budget; the others nnU-Net's
+    own schedule, 1000 epochs of 250 batches of its planned size. Its sampling is not seeded.
+
+    nnU-Net plans its own network (3d_fullres), spacing and anisotropy. It predicts the crop around
+    each click, without post-processing; from native inputs, the probability is resampled linearly
+    to the 1 mm crop. The mask is where the probability is at least one half.
+
+    Source: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z (nnunetv2).
+
+    Args:
+        splits: Table `splits`.
+        shards: HDF5 files of make_samples.
+        nodules: Table `nodules`, for native inputs.
+        slices: Tables `series_slices`, for native inputs.
+        contours: Table `contours`, for native inputs.
+        root: The folder that the slices' paths are relative to; by default the working directory.
+        python: The Python of nnU-Net's own environment (make env-nnunet).
+        folder: Where nnU-Net keeps its files. An interrupted job resumes from them, and a
+            successful one deletes them.
+        out_predictions: HDF5 file to write, like that of predict_samples.
+        out_record: JSON file to write: budget, plan, parameters, time, versions.
+        experiment: The variant: nnunet, nnunet_small, nnunet_native or nnunet_native_small.
+        fold: The held-out fold, from 0.
+        num_folds: The number of folds.
+        consensus: How the readers' masks are combined.
+        crop_vox: Size of the crop around a click, along z, y, x. Whole images need none.
+        nnunet: The block `train_nnunet`, with the reduced budget.
+        prediction: The block `predict_samples`: clicks and flips.
+        threads: The number of threads.
+
+    Raises:
+        InputError: If nnU-Net isn't installed or fails, or native images are missing.
+    """
+    started_s = time.monotonic()
+    check_name(experiment, list(NNUNET_VARIANTS), "variant of nnU-Net", "correct --experiment")
+    input_kind, schedule = NNUNET_VARIANTS[experiment]
+    check_environment(python)
+    device = choose_nnunet_device(python)
+
+    samples = open_shards(shards)
+    inputs = SampleInputs(samples, consensus)
+    if input_kind == "native":
+        inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())
+    chosen = _choose_samples(samples, read_table(splits, "splits"), run_parts(fold, num_folds))
+    targets = _Targets(inputs, chosen.score, prediction, crop_vox)
+    training = _training(samples, chosen, schedule, nnunet)
+
+    digests = current_provenance()["input_sha256"]
+    key = {**training, "consensus": consensus, "inputs": input_kind, "made_by": digests}
+    job_folder = make_folder(folder, key)
+    write_dataset(raw_folder(job_folder), inputs, chosen.train + chosen.validate)
+    result = run_job(
+        python,
+        job_folder,
+        training,
+        targets.images(),
+        flips=prediction.flips,
+        threads=threads,
+        device=device,
+    )
+    targets.write(result, out_predictions, experiment, fold)
+
+    record = {
+        **result.plan,
+        "experiment": experiment,
+        "fold": fold,
+        "seed": _SEED,
+        "inputs": input_kind,
+        "data_kind": samples.data_kind,
+        "is_small_budget": schedule == "small",
+        "epochs": training["epochs"],
+        "iterations_per_epoch": training["iterations_per_epoch"],
+        "flips": prediction.flips,
+        "device": device,
+        "duration_s": round(time.monotonic() - started_s, 1),
+        "hardware": hardware_usage(uses_gpu=device == "cuda").to_dict(),
+        "made_by": current_provenance(),
+    }
+    write_text(out_record, json.dumps(record, indent=1, sort_keys=True) + "\n")
+    shutil.rmtree(job_folder)
+    log_counts("samples", came_in=len(chosen.score), went_out=len(chosen.score))
+
+
+class _Crop(NamedTuple):
+    """A part of a sample that nnU-Net predicts."""
+
+    click: FloatArray
+    """In voxels (z, y, x); nan for a whole image."""
+    box: IntArray
+    """z0 y0 x0 z1 y1 x1, half-open."""
+
+    def geometry_in(self, sample: Geometry) -> Geometry:
+        return sample.part(list(zip(self.box[:3], self.box[3:], strict=True)))
+
+
+@dataclass(frozen=True)
+class _Targets:
+    """The samples to predict, and the crops in them."""
+
+    inputs: SampleInputs
+    indices: list[int]
+    prediction: PredictionConfig
+    crop_vox: tuple[int, int, int] | None
+
+    def images(self) -> Iterator[PlacedImage]:
+        """Yield the image in every crop, sample by sample."""
+        samples = self.inputs.samples
+        for index in progress(self.indices, "samples to predict"):
+            image = self.inputs.image(index)
+            if samples.is_whole:
+                yield image
+            else:
+                for crop in self._crops(index):
+                    yield image.crop(crop.geometry_in(samples.geometry(index)))
+
+    def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
+        """Write what nnU-Net predicted for `images` on the samples' grids."""
+        samples = self.inputs.samples
+        attributes = {
+            "experiment": experiment,
+            "fold": fold,
+            "seed": _SEED,
+            "part": fold_name(fold),
+            "data_kind": samples.data_kind,
+            "threshold": _THRESHOLD,
+            "method": "nnunet",
+            "made_by": current_provenance(),
+        }
+        predicted = result.probabilities()
+        with (
+            write_whole(path) as temporary,
+            PredictionsWriter(
+                temporary,
+                attributes,
+                sample_id=samples.sample_id[self.indices].tolist(),
+                cube_vox=samples.shape_vox,
+                structures=samples.structures,
+                offsets_mm=(0.0,) if samples.is_whole else self.prediction.click_offsets_mm,
+            ) as writer,
+        ):
+            for row, index in enumerate(progress(self.indices, "samples")):
+                for column, (crop, values) in enumerate(self._on_grid(index, predicted)):
+                    probability = np.clip(values, 0, 1, dtype=np.float32)
+                    writer.put(row, column, click=crop.click, box=crop.box, probability=probability)
+
+    def _on_grid(
+        self, index: int, predicted: Iterator[tuple[FloatArray, Geometry]]
+    ) -> Iterator[tuple[_Crop, FloatArray]]:
+        """Take a sample's probabilities from `predicted`: one per structure, or one per click."""
+        samples = self.inputs.samples
+        for crop in self._crops(index):
+            probabilities, geometry = next(predicted)
+            if samples.is_whole:
+                yield from ((crop, probability) for probability in probabilities)
+            else:
+                grid = crop.geometry_in(samples.geometry(index))
+                yield crop, resample_probability(probabilities[0], geometry, grid)
+
+    def _crops(self, index: int) -> list[_Crop]:
+        samples = self.inputs.samples
+        if samples.is_whole:
+            return [_Crop(np.full(3, np.nan), np.transpose(self.inputs.box(index)).ravel())]
+        if self.crop_vox is None:
+            raise InputError(
+                "the samples are cubes, but there is no crop", "its size", "pass --crop-vox"
+            )
+        offsets_mm = self.prediction.click_offsets_mm
+        clicks = click_points(samples, index, offsets_mm=offsets_mm, seed=self.prediction.seed)
+        starts = crop_starts(clicks, self.crop_vox, samples.shape_vox)
+        boxes = np.concatenate([starts, starts + self.crop_vox], axis=1)
+        return [_Crop(click, box) for click, box in zip(clicks, boxes, strict=True)]
+
+
+def _native_inputs(
+    cubes: SampleSet,
+    consensus: Consensus,
+    nodules: Path | None,
+    slices: list[Path] | None,
+    contours: Path | None,
+    root: Path,
+) -> NativeInputs:
+    if nodules and slices and contours:
+        return NativeInputs(
+            cubes, consensus, nodules=nodules, slices=slices, contours=contours, root=root
+        )
+    tables = {"--nodules": nodules, "--slices": slices, "--contours": contours}
+    absent = [flag for flag, paths in tables.items() if not paths]
+    raise InputError(
+        f"native inputs were requested without {' and '.join(absent)}",
+        "the tables of images and contours",
+        "pass them, or choose a variant that trains on cubes",
+    )
+
+
+def _choose_samples(samples: SampleSet, splits: pd.DataFrame, parts: RunParts) -> RunSamples:
+    def segmented_samples(role: str, names: list[str]) -> list[int]:
+        indices = [
+            index for index in samples_of(samples, splits, names) if samples.num_readers[index]
+        ]
+        LOG.info("%s: %d samples (%s)", role, len(indices), ", ".join(names))
+        return indices
+
+    return RunSamples(
+        train=segmented_samples("train", parts.train),
+        validate=segmented_samples("validate", parts.validate),
+        score=segmented_samples("score", parts.score),
+    )
+
+
+def _training(
+    samples: SampleSet, chosen: RunSamples, schedule: NnUNetSchedule, budget: NnUNetConfig
+) -> Training:
+    is_small = schedule == "small"
+    return Training(
+        split={
+            "train": samples.sample_id[chosen.train].tolist(),
+            "val": samples.sample_id[chosen.validate].tolist(),
+        },
+        epochs=budget.epochs if is_small else 0,
+        iterations_per_epoch=budget.iterations_per_epoch,
+        batch_size=budget.batch_size,
+        memory_gb=_SMALL_MEMORY_GB if is_small and samples.is_whole else None,
+    )
