@@ -1,36 +1,53 @@
 """Small valid tables of annotations, and the real ones, made once for all tests.
 
-    tables = make_tables(tmp_path)                      # three series, six nodules
-    paths = write_tables(tmp_path, nodules=[[ball(...), ball(...)], ...])
-    real_tables()                                       # folder with LIDC-IDRI's own tables
+    paths = make_tables(tmp_path)                       # three series, seven nodules
+    paths = write_tables(tmp_path, {"1": (SERIES, cube_contours(20, 100, 150, 4))})
+    paths = real_tables()                               # LIDC-IDRI's own tables
 
-A reader's outline of a ball runs along the first pixels outside it, as in LIDC-IDRI.
+Annotations are given as {annotation_id: (series_uid, contours)}, and a contour as (z_mm, rows,
+columns). It runs along the first pixels outside the nodule, as in LIDC-IDRI.
 """
 
-import sys
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
 from made_once import made_before, made_once
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "scripts"))
-
+from quorum.config.cohort import AnnotationsConfig, GroupingConfig
+from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
+from quorum.datasets.lidc.annotations import describe_annotations
 from quorum.datasets.lidc.ratings import RATINGS
+from quorum.steps.group_annotations import group_annotations
+from quorum.steps.list_series import list_series
+from quorum.steps.read_annotations import read_annotations
 
 SERIES = "1.2.3"
-NUM_SLICES, SPACING_MM, PIXEL_MM, LOWEST_Z_MM = 40, 2.0, 0.5, -100.0
+NUM_SLICES = 40
+SPACING_MM = 2.0
+PIXEL_MM = 0.5
+LOWEST_Z_MM = -100.0
+# For each series, the number of readers of each nodule.
+DEFAULT_SIZES = ((4, 4), (4, 3), (4, 1, 5))
+
+# As in a run's results.
+REAL_TABLES = {
+    "series": "list_series/series.csv",
+    "slices": "list_series/slices.parquet",
+    "annotations": "read_annotations/annotations.csv",
+    "contours": "read_annotations/contours.parquet",
+    "nodules": "group_annotations/nodules.csv",
+}
 
 
 def make_series(uids=(SERIES,), patients=None) -> pd.DataFrame:
-    """Return a series table: 40 slices of 2 mm, pixels of 0.5 mm, one patient per series."""
-    patients = patients or [f"PATIENT-{k:04d}" for k in range(len(uids))]
+    """Return a table `series`: 40 slices of 2 mm, pixels of 0.5 mm, one patient per series."""
     return pd.DataFrame(
         {
             "series_uid": list(uids),
             "study_uid": [f"{uid}.0" for uid in uids],
-            "patient_id": patients,
+            "patient_id": patients or [f"PATIENT-{k:04d}" for k in range(len(uids))],
             "pylidc_scan_id": range(1, len(uids) + 1),
             "slice_thickness_mm": SPACING_MM,
             "slice_spacing_mm": SPACING_MM,
@@ -48,17 +65,13 @@ def make_series(uids=(SERIES,), patients=None) -> pd.DataFrame:
 
 
 def make_slices(uids=(SERIES,)) -> pd.DataFrame:
-    """Return the slices table for `make_series`."""
-    index = np.arange(NUM_SLICES)
-    return pd.concat(
-        [
-            pd.DataFrame(
-                {"series_uid": uid, "slice_index": index, "z_mm": LOWEST_Z_MM + SPACING_MM * index}
-            )
-            for uid in uids
-        ],
-        ignore_index=True,
-    )
+    """Return the table `slices` for `make_series`."""
+    rows = [
+        {"series_uid": uid, "slice_index": index, "z_mm": LOWEST_Z_MM + SPACING_MM * index}
+        for uid in uids
+        for index in range(NUM_SLICES)
+    ]
+    return pd.DataFrame(rows)
 
 
 def ring(row: int, column: int, half: int) -> tuple:
@@ -69,8 +82,8 @@ def ring(row: int, column: int, half: int) -> tuple:
     return row + rows, column + columns
 
 
-def cube_outlines(slice_index: int, row: int, column: int, half: int, num_slices: int = 3) -> list:
-    """Return (z_mm, rows, columns) of a block of `num_slices` slices around `slice_index`."""
+def cube_contours(slice_index: int, row: int, column: int, half: int, num_slices: int = 3) -> list:
+    """Return the contours of a block of `num_slices` slices around `slice_index`."""
     first = slice_index - num_slices // 2
     return [
         (LOWEST_Z_MM + SPACING_MM * index, *ring(row, column, half))
@@ -79,112 +92,77 @@ def cube_outlines(slice_index: int, row: int, column: int, half: int, num_slices
 
 
 def make_contours(annotations: dict) -> pd.DataFrame:
-    """Return a contours table of {annotation_id: (series_uid, outlines)}."""
-    rows = []
-    for name, (uid, outlines) in annotations.items():
-        for index, (z_mm, outline_rows, outline_columns) in enumerate(outlines):
-            rows.append((name, uid, index, z_mm, True, list(outline_rows), list(outline_columns)))
-    names = [
-        "annotation_id",
-        "series_uid",
-        "contour_index",
-        "z_mm",
-        "is_inclusion",
-        "rows",
-        "columns",
-    ]
-    return pd.DataFrame(rows, columns=names)
+    """Return the table `contours` of some annotations."""
+    table = []
+    for annotation_id, (uid, contours) in annotations.items():
+        for index, (z_mm, rows, columns) in enumerate(contours):
+            table.append((annotation_id, uid, index, z_mm, True, list(rows), list(columns)))
+    return pd.DataFrame(table, columns=column_names("contours"))
 
 
 def make_marks(annotations: dict, series: pd.DataFrame) -> pd.DataFrame:
-    """Return ids and ratings (all 3) of the annotations for `make_contours`."""
+    """Return the ids and the ratings (all 3) of some annotations."""
     patient_of = dict(zip(series["series_uid"], series["patient_id"], strict=True))
     marks = pd.DataFrame({"annotation_id": list(annotations)})
     marks["series_uid"] = [uid for uid, _ in annotations.values()]
     marks["patient_id"] = marks["series_uid"].map(patient_of)
-    marks["session"] = pd.Series([pd.NA] * len(marks), dtype="Int64")
+    marks["session"] = pd.Series(pd.NA, index=marks.index, dtype="Int64")
     marks["mark_id"] = marks["annotation_id"]
-    for name in RATINGS:
-        marks[name] = 3
-    return marks
+    return marks.assign(**dict.fromkeys(RATINGS, 3))
 
 
-def make_annotations(sizes=((4, 4), (4, 3), (4, 1, 5))) -> dict:
-    """Return annotations: one series per tuple, whose numbers are the readers of each nodule."""
-    annotations, number = {}, 1
-    for place, nodules in enumerate(sizes):
-        for index, num_readers in enumerate(nodules):
+def make_annotations(sizes=DEFAULT_SIZES) -> dict:
+    """Return annotations of blocks, in the series 1.2.0, 1.2.1 and so on."""
+    annotations = {}
+    for series, readers_per_nodule in enumerate(sizes):
+        for nodule, num_readers in enumerate(readers_per_nodule):
             for reader in range(num_readers):
-                half = 4 + (reader + index) % 3
-                outlines = cube_outlines(20, 100 + 60 * index, 150 + reader % 2, half)
-                annotations[str(number)] = (f"1.2.{place}", outlines)
-                number += 1
+                half = 4 + (reader + nodule) % 3
+                contours = cube_contours(20, 100 + 60 * nodule, 150 + reader % 2, half)
+                annotations[str(len(annotations) + 1)] = (f"1.2.{series}", contours)
     return annotations
 
 
-def write_tables(folder, annotations: dict, patients=None) -> dict:
+def write_tables(folder, annotations: dict, patients=None) -> dict[str, Path]:
     """Write series, slices, annotations and contours; return their paths by name."""
-    from quorum.datasets.lidc.annotations import describe_annotations
-
     uids = sorted({uid for uid, _ in annotations.values()})
-    series, contours = make_series(uids, patients), make_contours(annotations)
-    frames = {
+    series = make_series(uids, patients)
+    contours = make_contours(annotations)
+    tables = {
         "series": series,
         "slices": make_slices(uids),
         "contours": contours,
         "annotations": describe_annotations(make_marks(annotations, series), contours, series),
     }
-    suffixes = {"series": "csv", "slices": "parquet", "contours": "parquet", "annotations": "csv"}
-    paths = {name: Path(folder, f"{name}.{suffixes[name]}") for name in frames}
-    for name, frame in frames.items():
-        write_table(frame, paths[name], name, {})
+    paths = {name: Path(folder, Path(REAL_TABLES[name]).name) for name in tables}
+    for name, table in tables.items():
+        write_table(table, paths[name], name)
     return paths
 
 
-def make_tables(folder, sizes=((4, 4), (4, 3), (4, 1, 5)), patients=None) -> dict:
-    """Write all tables up to nodules.csv of group_annotations; return their paths by name."""
-    import group_annotations
-
+def make_tables(folder, sizes=DEFAULT_SIZES, patients=None) -> dict[str, Path]:
+    """Write all tables up to the `nodules` of group_annotations; return their paths by name."""
     paths = write_tables(folder, make_annotations(sizes), patients)
-    paths["nodules"] = Path(folder, "nodules.csv")
-    flags = [word for name, path in paths.items() for word in flag(name, path)]
-    group_annotations.main(flags)
-    return paths
+    nodules = Path(folder, "nodules.csv")
+    group_annotations(**paths, out_nodules=nodules, config=GroupingConfig())
+    return paths | {"nodules": nodules}
 
 
-def flag(name: str, path) -> list:
-    """Return the flag and value of a table; nodules.csv is that of group_annotations."""
-    return [f"--{'out-' if name == 'nodules' else ''}{name}", str(path)]
-
-
-# As a run's results.
-REAL_TABLES = {
-    "series": "list_series/series.csv",
-    "slices": "list_series/slices.parquet",
-    "annotations": "read_annotations/annotations.csv",
-    "contours": "read_annotations/contours.parquet",
-    "nodules": "group_annotations/nodules.csv",
-}
-
-
-def real_tables() -> dict:
+def real_tables() -> dict[str, Path]:
     """Return the paths of LIDC-IDRI's tables: the tiny run's, or made once as the rules do."""
     run = made_before("tiny_run")
-    folder = run / "results" if run else made_once("real_tables", make_real_tables)
+    folder = run / "results" if run else made_once("real_tables", _make_real_tables)
     return {name: folder / file for name, file in REAL_TABLES.items()}
 
 
-def make_real_tables(folder: Path):
-    """Write LIDC-IDRI's tables as the rules do."""
-    import group_annotations
-    import list_series
-    import read_annotations
-
+def _make_real_tables(folder: Path):
     paths = {name: folder / file for name, file in REAL_TABLES.items()}
-    for path in paths.values():
-        path.parent.mkdir(exist_ok=True)
-    outputs = {name: [f"--out-{name}", str(path)] for name, path in paths.items()}
-    list_series.main([*outputs["series"], *outputs["slices"]])
-    source = ["--series", str(paths["series"]), "--source", "pylidc"]
-    read_annotations.main([*source, *outputs["annotations"], *outputs["contours"]])
-    group_annotations.main([word for name, path in paths.items() for word in flag(name, path)])
+    nodules = paths.pop("nodules")
+    list_series(out_series=paths["series"], out_slices=paths["slices"])
+    read_annotations(
+        series=paths["series"],
+        out_annotations=paths["annotations"],
+        out_contours=paths["contours"],
+        config=AnnotationsConfig(),
+    )
+    group_annotations(**paths, out_nodules=nodules, config=GroupingConfig())

@@ -1,157 +1,126 @@
-"""Tables of synthetic nodules with four readers each, for tests that run the phantom scanner."""
+"""Tables of synthetic nodules with four readers each, for tests that run the phantom scanner.
 
-import hashlib
+paths = write_inputs(tmp_path, scans)        # assignment, series and slices
+simulate_images(**paths, out_folder=..., out_files=..., config=SimulationConfig())
+"""
+
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
-from sample_steps import write_plan
+from image_tables import fill_rows
 
-from quorum.core.table_schemas import load_schema
-from quorum.core.tables import read_table, write_table
-
-NUM_READERS = 4
-MADE_BY = {"script": "tests"}
+from quorum.core.files import sha256_text
+from quorum.core.tables import write_table
+from quorum.datasets.lidc.nodules import list_nodules
+from quorum.datasets.lidc.ratings import NUM_READERS, RATINGS
+from quorum.images.contours import Contour
+from quorum.samples.listing import write_listing
 
 
 def series_uid(patient_id: str) -> str:
     """Return an invented SeriesInstanceUID."""
-    return f"1.2.3.{int(hashlib.sha256(patient_id.encode()).hexdigest()[:8], 16)}"
+    return f"1.2.3.{int(sha256_text(patient_id)[:8], 16)}"
 
 
-def lumpy_outline(center: tuple, radius_mm: float, height: float, pixel_mm: float, rng) -> tuple:
-    """Return rows and columns around an asymmetric section, or None above and below the nodule.
+def write_inputs(folder: Path, scans: list[dict]) -> dict[str, Path]:
+    """Write the tables that simulate_images reads; return their paths by its arguments' names.
 
-    Parameters
-    ----------
-    center : (float, float)
-        Row and column.
-    radius_mm : float
-    height : float
-        -1 to 1 from the nodule's bottom to its top.
-    pixel_mm : float
-    rng : numpy Generator
-        For this reader's variation.
+    Args:
+        folder: Where to write them.
+        scans: Each has patient_id, z_mm (slices,), pixel_mm, thickness_mm and nodules. Each nodule
+            has row, column, z_mm, radius_mm and, if it isn't 5, texture.
     """
-    if abs(height) >= 1:
-        return None
+    slices = []
+    nodules = []
+    contours_of = {}
+    for scan in scans:
+        uid = series_uid(scan["patient_id"])
+        for index, z_mm in enumerate(scan["z_mm"]):
+            slices.append({"series_uid": uid, "slice_index": index, "z_mm": float(z_mm)})
+        for nodule in scan["nodules"]:
+            first_id = 1 + 10 * len(nodules)
+            annotations = {
+                str(annotation_id): _reader_contours(scan, nodule, seed=annotation_id)
+                for annotation_id in range(first_id, first_id + NUM_READERS)
+            }
+            contours_of |= annotations
+            nodules.append(_nodule_row(scan, nodule, annotations))
+
+    paths = {
+        "series": folder / "series.csv",
+        "slices": folder / "slices.parquet",
+        "assignment": folder / "shard00.parquet",
+    }
+    write_table(fill_rows("series", map(_series_row, scans)), paths["series"], "series")
+    write_table(slices, paths["slices"], "slices")
+    write_listing(list_nodules(pd.DataFrame(nodules), contours_of), paths["assignment"])
+    return paths
+
+
+def _series_row(scan: dict) -> dict:
+    uid = series_uid(scan["patient_id"])
+    return {
+        "series_uid": uid,
+        "study_uid": f"{uid}.1",
+        "patient_id": scan["patient_id"],
+        "slice_thickness_mm": scan["thickness_mm"],
+        "slice_spacing_mm": float(np.median(np.diff(scan["z_mm"]))),
+        "pixel_spacing_mm": scan["pixel_mm"],
+        "num_slices": len(scan["z_mm"]),
+        "num_instances": len(scan["z_mm"]),
+    }
+
+
+def _reader_contours(scan: dict, nodule: dict, seed: int) -> list[Contour]:
+    rng = np.random.default_rng(seed)
+    contours = []
+    for z_mm in scan["z_mm"]:
+        height = (z_mm - nodule["z_mm"]) / nodule["radius_mm"]
+        if abs(height) < 1:
+            rows, columns = _lumpy_section(nodule, height, scan["pixel_mm"], rng)
+            contours.append(Contour(float(z_mm), True, rows, columns))
+    return contours
+
+
+def _lumpy_section(nodule: dict, height: float, pixel_mm: float, rng) -> np.ndarray:
+    """Return rows and columns around an asymmetric section; `height` is -1 at the bottom, 1 on top."""
     angle = np.linspace(0, 2 * np.pi, 72, endpoint=False)
     shape = 1 + 0.28 * np.cos(angle - 0.7 - height) + 0.15 * np.cos(2 * angle + 1.1)
     # Narrower at the top than at the bottom, and tilted.
     section = np.sqrt(1 - height**2) * (1 - 0.3 * height)
-    radius = radius_mm / pixel_mm * section * shape * rng.uniform(0.94, 1.06) + 1
-    lean = 0.35 * height * radius_mm / pixel_mm
-    points = np.column_stack(
-        [center[0] + lean + radius * np.sin(angle), center[1] - lean + radius * np.cos(angle)]
-    )
-    points = np.rint(points).astype(int)
-    points = points[np.any(points != np.roll(points, 1, axis=0), axis=1)]
-    return points[:, 0], points[:, 1]
+    lean_px = 0.35 * height * nodule["radius_mm"] / pixel_mm
+    radius_px = nodule["radius_mm"] / pixel_mm * section * shape * rng.uniform(0.94, 1.06) + 1
+    rows = nodule["row"] + lean_px + radius_px * np.sin(angle)
+    columns = nodule["column"] - lean_px + radius_px * np.cos(angle)
+    points = np.rint(np.column_stack([rows, columns])).astype(int)
+    is_new_point = np.any(points != np.roll(points, 1, axis=0), axis=1)
+    return points[is_new_point].T
 
 
-def nodule_contours(uid: str, place: dict, z_mm: np.ndarray, pixel_mm: float, first: int) -> list:
-    """Return the rows of the contours table for one nodule's four readers."""
-    rows = []
-    for reader in range(NUM_READERS):
-        rng = np.random.default_rng(first + reader)
-        for number, z in enumerate(z_mm):
-            height = (z - place["z_mm"]) / place["radius_mm"]
-            center = place["row"], place["column"]
-            outline = lumpy_outline(center, place["radius_mm"], height, pixel_mm, rng)
-            if outline is not None:
-                rows.append(
-                    {
-                        "annotation_id": str(first + reader),
-                        "series_uid": uid,
-                        "contour_index": number,
-                        "z_mm": float(z),
-                        "is_inclusion": True,
-                        "rows": outline[0].tolist(),
-                        "columns": outline[1].tolist(),
-                    }
-                )
-    return rows
-
-
-def nodule_row(uid: str, patient_id: str, contours: pd.DataFrame, place: dict) -> dict:
-    """Return one nodule's row of the nodules table, with the ratings of a solid nodule."""
-    ids = sorted(contours["annotation_id"].unique(), key=int)
-    ends = {}
-    for name, column in (("row", "rows"), ("column", "columns")):
-        points = np.concatenate([np.asarray(values) for values in contours[column]])
-        ends |= {f"min_{name}": int(points.min()), f"max_{name}": int(points.max())}
-    ends |= {"min_z_mm": contours["z_mm"].min(), "max_z_mm": contours["z_mm"].max()}
+def _nodule_row(scan: dict, nodule: dict, annotations: dict[str, list[Contour]]) -> dict:
+    """Return a row of the table `nodules`, with the ratings of a nodule without calcification."""
+    uid = series_uid(scan["patient_id"])
+    ids = list(annotations)
     row = {
-        **ends,
         "sample_id": f"{uid[-8:].zfill(8)}-{int(ids[0]):08x}",
         "series_uid": uid,
-        "patient_id": patient_id,
+        "patient_id": scan["patient_id"],
         "annotation_ids": ids,
-        "num_annotations": len(ids),
-        "is_unresolved": False,
-        "center_row_px": (ends["min_row"] + ends["max_row"]) / 2,
-        "center_column_px": (ends["min_column"] + ends["max_column"]) / 2,
-        "center_z_mm": (ends["min_z_mm"] + ends["max_z_mm"]) / 2,
-        "diameter_mm": 2 * place["radius_mm"],
-        "volume_mm3": 4 / 3 * np.pi * place["radius_mm"] ** 3,
+        "diameter_mm": 2 * nodule["radius_mm"],
+        "reader_status": [],
     }
-    for column in load_schema("nodules")["columns"]:
-        name, dtype = column["name"], column["dtype"]
-        if name in row:
-            continue
-        value = 6.0 if name.startswith("calcification") else place.get("texture", 5.0)
-        lists = {"numbers": [value] * len(ids), "integers": [], "strings": []}
-        row[name] = lists.get(dtype, 0.0 if name.endswith("_spread") else value)
+    contours = [contour for reader in annotations.values() for contour in reader]
+    for axis, center, values in (
+        ("row", "center_row_px", np.concatenate([contour.rows for contour in contours])),
+        ("column", "center_column_px", np.concatenate([contour.columns for contour in contours])),
+        ("z_mm", "center_z_mm", np.array([contour.z_mm for contour in contours])),
+    ):
+        row[f"min_{axis}"] = values.min()
+        row[f"max_{axis}"] = values.max()
+        row[center] = (values.min() + values.max()) / 2
+    for rating in RATINGS:
+        value = 6.0 if rating == "calcification" else nodule.get("texture", 5.0)
+        row[f"{rating}_values"] = [value] * len(ids)
+        row[f"{rating}_median"] = value
     return row
-
-
-def write_inputs(folder: Path, scans: list) -> dict:
-    """Write the tables that the phantom scanner reads, and return their paths by name.
-
-    Parameters
-    ----------
-    folder : Path
-    scans : list of dict
-        patient_id, z_mm (slices,), pixel_mm, thickness_mm, nodules (list of dict: row, column,
-        z_mm, radius_mm and, if not 5, texture).
-    """
-    series, slices, contours, nodules = [], [], [], []
-    for scan in scans:
-        uid, z_mm = series_uid(scan["patient_id"]), np.asarray(scan["z_mm"], float)
-        text = {c["name"]: "x" for c in load_schema("series")["columns"] if c["dtype"] == "string"}
-        numbers = {"pylidc_scan_id": 1, "num_instances": len(z_mm), "num_bytes": 1}
-        spacing = float(np.median(np.diff(z_mm)))
-        series.append(
-            {
-                **text,
-                **numbers,
-                "series_uid": uid,
-                "study_uid": f"{uid}.1",
-                "patient_id": scan["patient_id"],
-                "slice_thickness_mm": scan["thickness_mm"],
-                "slice_spacing_mm": spacing,
-                "pixel_spacing_mm": scan["pixel_mm"],
-                "num_slices": len(z_mm),
-            }
-        )
-        slices += [
-            {"series_uid": uid, "slice_index": k, "z_mm": z} for k, z in enumerate(z_mm.tolist())
-        ]
-        for place in scan["nodules"]:
-            rows = nodule_contours(uid, place, z_mm, scan["pixel_mm"], 1 + len(nodules) * 10)
-            contours += rows
-            nodules.append(nodule_row(uid, scan["patient_id"], pd.DataFrame(rows), place))
-    tables = {
-        "series": ("series.csv", "series", series),
-        "slices": ("slices.parquet", "slices", slices),
-        "contours": ("contours.parquet", "contours", contours),
-        "nodules": ("nodules.csv", "nodules", nodules),
-    }
-    paths = {}
-    for name, (file, schema, rows) in tables.items():
-        columns = [column["name"] for column in load_schema(schema)["columns"]]
-        paths[name] = folder / file
-        write_table(pd.DataFrame(rows, columns=columns), paths[name], schema, MADE_BY)
-    table = read_table(paths.pop("nodules"), "nodules")
-    paths["plan"] = write_plan(folder / "shard00.parquet", table, paths.pop("contours"))
-    return paths

@@ -15,6 +15,7 @@ import types
 import warnings
 
 import numpy
+from scipy import ndimage
 
 from quorum.datasets.lidc.pylidc_database import database_path
 
@@ -35,21 +36,13 @@ class NumpyWithOldNames(types.ModuleType):
 def import_pylidc(dicom_folder=None):
     """Return a working pylidc 0.2.3.
 
-    Parameters
-    ----------
-    dicom_folder : str or Path, optional
-        The folder with `LIDC-IDRI-<number>/`; `~/.pylidcrc` is neither read nor created.
-        None keeps the previous one.
-
-    Returns
-    -------
-    module
-        pylidc, with `Scan.cluster_annotations`, `Annotation.boolean_mask`, `utils.consensus`,
-        `Scan.to_volume` and others.
+    Args:
+        dicom_folder: The folder with `LIDC-IDRI-<number>/`; None keeps the previous one.
+            `~/.pylidcrc` is neither read nor created.
     """
     if dicom_folder is not None:
         DICOM_FOLDER["path"] = str(dicom_folder)
-    with warnings.catch_warnings(), supplied_modules():
+    with warnings.catch_warnings(), _supplied_modules():
         warnings.simplefilter("ignore")
         pylidc = importlib.import_module("pylidc")
         importlib.import_module("pylidc.utils")
@@ -58,24 +51,22 @@ def import_pylidc(dicom_folder=None):
         module = sys.modules[f"pylidc.{name}"]
         if not isinstance(module.np, NumpyWithOldNames):
             module.np = old_numpy
-    sys.modules["pylidc.Scan"]._get_dicom_file_path_from_config_file = dicom_path
+    sys.modules["pylidc.Scan"]._get_dicom_file_path_from_config_file = _dicom_path
     return pylidc
 
 
-def dicom_path() -> str:
+def _dicom_path() -> str:
     """Return the folder of DICOM files given to `import_pylidc`."""
     return DICOM_FOLDER["path"]
 
 
 @contextlib.contextmanager
-def supplied_modules():
+def _supplied_modules():
     """Substitute modules that pylidc imports but that may be missing, then remove them."""
     resources = types.ModuleType("pkg_resources")
     resources.resource_filename = lambda _package, _name: str(database_path())
     morphology = types.ModuleType("scipy.ndimage.morphology")
-    morphology.distance_transform_edt = importlib.import_module(
-        "scipy.ndimage"
-    ).distance_transform_edt
+    morphology.distance_transform_edt = ndimage.distance_transform_edt
     supplied = {resources.__name__: resources, morphology.__name__: morphology}
     supplied = {name: module for name, module in supplied.items() if name not in sys.modules}
     sys.modules.update(supplied)

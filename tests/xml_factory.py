@@ -1,6 +1,6 @@
-"""Small LIDC XML files and archives, for all tests.
+"""Small LIDC XML files and archives, and the tables of the real ones.
 
-text = message([session([nodule("1", cube_outlines(20, 100, 150, 4))])])
+text = message([session([nodule("1", cube_contours(20, 100, 150, 4))])])
 folder = write_folder(tmp_path / "xml", {"157/158.xml": text})
 paths = read(tmp_path / "out", folder)               # the tables of read_xml, by name
 """
@@ -10,19 +10,29 @@ import io
 import tarfile
 import zipfile
 from pathlib import Path
-from types import SimpleNamespace
 
 from annotation_factory import SERIES, make_series, make_slices, real_tables
 from made_once import made_once
 
+from quorum.config.cohort import GroupingConfig
 from quorum.core.tables import write_table
+from quorum.steps.compare_sources import compare_sources
+from quorum.steps.group_annotations import group_annotations
+from quorum.steps.read_xml import read_xml
 
 NAMESPACE = "http://www.nih.gov"
-RATINGS = [
-    "subtlety", "internalStructure", "calcification", "sphericity", "margin", "lobulation",
-    "spiculation", "texture", "malignancy",
-]  # fmt: skip
-OUTPUTS = {
+RATING_TAGS = (
+    "subtlety",
+    "internalStructure",
+    "calcification",
+    "sphericity",
+    "margin",
+    "lobulation",
+    "spiculation",
+    "texture",
+    "malignancy",
+)
+XML_TABLES = {
     "annotations": "annotations.csv",
     "contours": "contours.parquet",
     "points": "points.csv",
@@ -33,7 +43,7 @@ OUTPUTS = {
 
 
 def roi(z_mm, rows, columns, inclusion="TRUE") -> str:
-    """Return one outline."""
+    """Return one contour."""
     points = "".join(
         f"<edgeMap><xCoord>{column}</xCoord><yCoord>{row}</yCoord></edgeMap>"
         for row, column in zip(rows, columns, strict=True)
@@ -44,19 +54,21 @@ def roi(z_mm, rows, columns, inclusion="TRUE") -> str:
     )
 
 
-def nodule(name: str, outlines: list, ratings=(3,) * 9) -> str:
-    """Return one nodule; without ratings (None) it has no characteristics."""
-    words = "" if ratings is None else "".join(
-        f"<{tag}>{value}</{tag}>" for tag, value in zip(RATINGS, ratings, strict=True)
-    )  # fmt: skip
-    words = f"<characteristics>{words}</characteristics>" if words else ""
-    rois = "".join(one if isinstance(one, str) else roi(*one) for one in outlines)
-    return f"<unblindedReadNodule><noduleID>{name}</noduleID>{words}{rois}</unblindedReadNodule>"
+def nodule(name: str, contours: list, ratings=(3,) * 9) -> str:
+    """Return one nodule. A contour is XML, or the arguments of `roi`; `ratings` may be None."""
+    content = f"<noduleID>{name}</noduleID>"
+    if ratings is not None:
+        pairs = zip(RATING_TAGS, ratings, strict=True)
+        elements = "".join(f"<{tag}>{value}</{tag}>" for tag, value in pairs)
+        content += f"<characteristics>{elements}</characteristics>"
+    for contour in contours:
+        content += contour if isinstance(contour, str) else roi(*contour)
+    return f"<unblindedReadNodule>{content}</unblindedReadNodule>"
 
 
 def small_nodule(name: str, z_mm: float, row: int, column: int) -> str:
     """Return a nodule under 3 mm: one point, no ratings."""
-    return nodule(name, [(z_mm, [row], [column])], None)
+    return nodule(name, [(z_mm, [row], [column])], ratings=None)
 
 
 def non_nodule(name: str, z_mm: float, row: int, column: int) -> str:
@@ -70,13 +82,16 @@ def non_nodule(name: str, z_mm: float, row: int, column: int) -> str:
 
 def session(marks=(), reader="anon") -> str:
     """Return one reading session."""
-    head = f"<annotationVersion>3.12</annotationVersion><servicingRadiologistID>{reader}"
-    return f"<readingSession>{head}</servicingRadiologistID>{''.join(marks)}</readingSession>"
+    return (
+        "<readingSession><annotationVersion>3.12</annotationVersion>"
+        f"<servicingRadiologistID>{reader}</servicingRadiologistID>"
+        f"{''.join(marks)}</readingSession>"
+    )
 
 
 def message(
     sessions, series_uid=SERIES, *, uid="1.9.1", namespace=NAMESPACE, root="LidcReadMessage"
-):
+) -> str:
     """Return a complete file."""
     series = f"<SeriesInstanceUid>{series_uid}</SeriesInstanceUid>" if series_uid else ""
     return (
@@ -86,76 +101,79 @@ def message(
     )
 
 
-def write_folder(folder, files: dict) -> Path:
-    """Write files (text or bytes, by name) to a folder."""
-    for name, text in files.items():
-        path = Path(folder, name)
+def write_folder(folder: Path, files: dict) -> Path:
+    """Write files (text or bytes, by name) into a folder."""
+    for name, content in files.items():
+        path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(text if isinstance(text, bytes) else text.encode())
-    return Path(folder)
+        path.write_bytes(_as_bytes(content))
+    return folder
 
 
-def write_zip(path, files: dict) -> Path:
-    """Write files to a zip, in the given order."""
+def write_zip(path: Path, files: dict) -> Path:
+    """Write files into a zip, in the given order."""
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
-        for name, text in files.items():
-            archive.writestr(name, text)
-    return Path(path)
+        for name, content in files.items():
+            archive.writestr(name, content)
+    return path
 
 
-def write_tar(path, files: dict) -> Path:
-    """Write files to a compressed tar, in the given order."""
+def write_tar(path: Path, files: dict) -> Path:
+    """Write files into a compressed tar, in the given order."""
     with tarfile.open(path, "w:gz") as archive:
-        for name, text in files.items():
-            data = text if isinstance(text, bytes) else text.encode()
+        for name, content in files.items():
             entry = tarfile.TarInfo(name)
-            entry.size = len(data)
-            archive.addfile(entry, io.BytesIO(data))
-    return Path(path)
+            entry.size = len(_as_bytes(content))
+            archive.addfile(entry, io.BytesIO(_as_bytes(content)))
+    return path
 
 
-def series_tables(folder, uids=(SERIES,)) -> list:
-    """Write series and slices; return the flags that name them."""
-    folder = Path(folder)
-    write_table(make_series(uids), folder / "series.csv", "series", {})
-    write_table(make_slices(uids), folder / "slices.parquet", "slices", {})
-    return ["--series", str(folder / "series.csv"), "--slices", str(folder / "slices.parquet")]
+def read(folder: Path, xml: Path, uids=(SERIES,)) -> dict[str, Path]:
+    """Write series.csv and slices.parquet into a folder, and run read_xml; return its tables."""
+    write_table(make_series(uids), folder / "series.csv", "series")
+    write_table(make_slices(uids), folder / "slices.parquet", "slices")
+    return _read_xml(xml, folder / "series.csv", folder / "slices.parquet", folder)
 
 
-def read(folder, xml, uids=(SERIES,)) -> dict:
-    """Run read_xml; return the paths of its tables by name."""
-    import read_xml
+def group_by_reader(folder: Path, series: Path, slices: Path):
+    """Group the tables of read_xml in a folder into its nodules.csv and decisions.csv."""
+    names = ("annotations", "contours", "sessions", "points")
+    group_annotations(
+        **{name: folder / XML_TABLES[name] for name in names},
+        series=series,
+        slices=slices,
+        out_nodules=folder / "nodules.csv",
+        out_decisions=folder / "decisions.csv",
+        config=GroupingConfig(method="by_reader"),
+    )
 
-    folder = Path(folder)
-    folder.mkdir(parents=True, exist_ok=True)
-    paths = {name: folder / file for name, file in OUTPUTS.items()}
-    outputs = [word for name, path in paths.items() for word in (f"--out-{name}", str(path))]
-    read_xml.main(["--xml", str(xml), *series_tables(folder, uids), *outputs])
+
+def real_xml(real_data: Path) -> dict[str, Path]:
+    """Return the tables of the real XML, made once, with `nodules`, `decisions` and `matches`."""
+    archive = real_data / "lidc-xml" / "tcia-lidc-xml.tar.xz"
+    folder = made_once("real_xml", functools.partial(_make_real_xml, archive))
+    files = XML_TABLES | {name: f"{name}.csv" for name in ("nodules", "decisions", "matches")}
+    return {name: folder / file for name, file in files.items()}
+
+
+def _make_real_xml(archive: Path, folder: Path):
+    real = real_tables()
+    paths = _read_xml(archive, real["series"], real["slices"], folder)
+    group_by_reader(folder, real["series"], real["slices"])
+    compare_sources(
+        annotations=paths["annotations"],
+        contours=paths["contours"],
+        remarks=paths["remarks"],
+        out_matches=folder / "matches.csv",
+    )
+
+
+def _read_xml(xml: Path, series: Path, slices: Path, folder: Path) -> dict[str, Path]:
+    paths = {name: folder / file for name, file in XML_TABLES.items()}
+    outputs = {f"out_{name}": path for name, path in paths.items()}
+    read_xml(xml=xml, series=series, slices=slices, **outputs)
     return paths
 
 
-def real_xml(archive: str) -> SimpleNamespace:
-    """Return the tables of the real XML, made once: paths by name, with those of real_tables."""
-    folder = made_once("real_xml", functools.partial(make_real_xml, archive))
-    files = {**OUTPUTS, "nodules": "nodules.csv", "decisions": "decisions.csv"}
-    paths = {name: folder / file for name, file in {**files, "matches": "matches.csv"}.items()}
-    return SimpleNamespace(xml=paths, pylidc=real_tables())
-
-
-def make_real_xml(archive: str, folder: Path):
-    """Write the tables of the real XML as the rules do."""
-    import compare_sources
-    import group_annotations
-    import read_xml
-
-    def flags(*names, of=folder, out=""):
-        files = {**OUTPUTS, "series": "series.csv", "slices": "slices.parquet"}
-        return [f"--{out}{name}={of / files[name]}" for name in names]
-
-    tables = flags("series", "slices", of=real_tables()["series"].parent)
-    read_xml.main([f"--xml={archive}", *tables, *flags(*OUTPUTS, out="out-")])
-    named = flags("annotations", "contours", "sessions", "points")
-    outputs = [f"--out-{name}={folder / name}.csv" for name in ("nodules", "decisions")]
-    group_annotations.main([*tables, *named, "--method=by_reader", *outputs])
-    named = flags("annotations", "contours", "remarks")
-    compare_sources.main([*named, f"--out-matches={folder / 'matches.csv'}"])
+def _as_bytes(content: str | bytes) -> bytes:
+    return content if isinstance(content, bytes) else content.encode()

@@ -71,7 +71,9 @@ def inverted_cases(nodules: pd.DataFrame) -> pd.DataFrame:
     return cases[column_names("inverted_cases")].round(6)
 
 
-def inverted_summary(annotations: pd.DataFrame, cases: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
+def inverted_summary(
+    annotations: pd.DataFrame, cases: pd.DataFrame, bootstrap: Bootstrap
+) -> pd.DataFrame:
     """Return the table `inverted_summary`.
 
     Args:
@@ -131,9 +133,7 @@ def _level_indices(medians: pd.Series) -> IntArray:
     return levels - 1
 
 
-def _mixture_estimate(
-    annotations: pd.DataFrame, rating: str, bootstrap: Bootstrap
-) -> _Statistic:
+def _mixture_estimate(annotations: pd.DataFrame, rating: str, bootstrap: Bootstrap) -> _Statistic:
     values = annotations[rating].to_numpy(dtype=float, na_value=np.nan)
     patient_ids = annotations["patient_id"]
     early = is_early(patient_ids)

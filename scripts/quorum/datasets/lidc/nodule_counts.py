@@ -96,7 +96,9 @@ def compare_four_reader_nodules(
         xml_id_of: The XML's id for each of pylidc's annotations.
         session_of: The session of each of the XML's annotations.
     """
-    pylidc_marks = [frozenset(xml_id_of[name] for name in ids) for ids in by_pylidc["annotation_ids"]]
+    pylidc_marks = [
+        frozenset(xml_id_of[name] for name in ids) for ids in by_pylidc["annotation_ids"]
+    ]
     pylidc_groups = _groups_by_marks(pylidc_marks, by_pylidc)
     reader_groups = _groups_by_marks(map(_all_pieces, by_reader["annotation_ids"]), by_reader)
 

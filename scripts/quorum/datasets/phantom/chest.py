@@ -284,7 +284,9 @@ def _lean_tissue_distance(
     waves = chest.waves.astype(np.float32)
     _, _, first_kz, first_phase, _ = waves[0]
     fat_layer = 9 + 5 * np.cos(first_phase + 3 * np.arctan2(y, x) + first_kz * z)
-    lumps = sum(np.cos(2 * (kx * x + ky * y + kz * z) + phase) for kx, ky, kz, phase, _ in waves[:4])
+    lumps = sum(
+        np.cos(2 * (kx * x + ky * y + kz * z) + phase) for kx, ky, kz, phase, _ in waves[:4]
+    )
     return np.maximum(skin + fat_layer, (lumps - 1.6) * 6)
 
 

@@ -95,9 +95,7 @@ class SubPlanes(NamedTuple):
     thickness_mm: FloatArray
 
 
-def sample_latent(
-    readers: Sequence[list[Contour]], slab: Slab, rng: np.random.Generator
-) -> Latent:
+def sample_latent(readers: Sequence[list[Contour]], slab: Slab, rng: np.random.Generator) -> Latent:
     """Sample one true surface from each reader's contours.
 
     Its box has a margin of 4 pixels in plane, and one slice at each end if the slab has it.

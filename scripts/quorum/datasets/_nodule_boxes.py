@@ -1,0 +1,65 @@
+"""The nodules of a whole scan, as the data sets for detection label them."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import ArrayLike
+from scipy import ndimage
+
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.datasets import MARGIN_VOX, MIN_READERS
+from quorum.images.geometry import near_boxes
+
+# ASSUME: 2 mm show a nodule of 4 mm as two voxels, and a scan fits into 3 million (LUNA16's
+# detectors use 1 mm and a GPU).
+SPACING_MM = 2.0
+VOXEL_MM = (SPACING_MM, SPACING_MM, SPACING_MM)
+
+
+class NoduleBoxes(NamedTuple):
+    """The values of `DETECTION_FIELDS` for one scan.
+
+    Attributes:
+        nodules: The box around each nodule's ball [voxels], (nodules, 6): z0 y0 x0 z1 y1 x1.
+        marked_by: How many readers marked it; nan if no reader was asked.
+        texture: Its texture rating; nan if it is unknown.
+    """
+
+    nodules: FloatArray
+    marked_by: FloatArray
+    texture: FloatArray
+
+    @staticmethod
+    def unread(boxes: ArrayLike, texture: ArrayLike = np.nan) -> "NoduleBoxes":
+        """Return nodules that are known without readers, such as pasted ones."""
+        nodules = np.asarray(boxes, float).reshape(-1, 6)
+        return NoduleBoxes(nodules, np.full(len(nodules), np.nan), np.full(len(nodules), texture))
+
+    def followed_by(self, other: "NoduleBoxes") -> "NoduleBoxes":
+        """Return these nodules, and then the others."""
+        return NoduleBoxes(*(np.concatenate(pair) for pair in zip(self, other, strict=True)))
+
+    def surroundings(self, shape_vox: Sequence[int]) -> BoolArray:
+        """Return the voxels in or near any nodule."""
+        return near_boxes(self.nodules, shape_vox, MARGIN_VOX)
+
+    def doubtful_voxels(self, shape_vox: Sequence[int]) -> BoolArray:
+        """Return the voxels in or near a nodule that too few readers marked."""
+        return near_boxes(self.nodules[self.marked_by < MIN_READERS], shape_vox, MARGIN_VOX)
+
+
+def ball_box(center_vox: FloatArray, radius_vox: float) -> FloatArray:
+    """Return the box around a ball, (6,). The first voxel extends from 0 to 1."""
+    return np.concatenate([center_vox - radius_vox, center_vox + radius_vox])
+
+
+def equivalent_ball_box(share: Array, start_zyx: ArrayLike) -> FloatArray:
+    """Return the box around the ball that has a body's volume and centre of mass.
+
+    Args:
+        share: The part of each voxel that the body fills, (z, y, x).
+        start_zyx: Where that array begins in the scan.
+    """
+    center_vox = np.asarray(start_zyx) + np.array(ndimage.center_of_mass(share)) + 0.5
+    return ball_box(center_vox, (3 * share.sum() / (4 * np.pi)) ** (1 / 3))

@@ -1,0 +1,132 @@
+"""Real nodules pasted into real lungs: a detector learns from few whole scans.
+
+Each scan is used several times, with other nodules each time, and once as it is. The nodules of one
+patient are only pasted into one scan, so patients in different parts of the split share neither
+lungs nor nodules.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
+
+from pydantic import NonNegativeInt, PositiveFloat
+
+from quorum.config.source import DATASETS
+from quorum.core.errors import check_name
+from quorum.datasets import DETECTION_FIELDS
+from quorum.datasets.lidc_scans import LidcScansConfig, ScanRecipe
+from quorum.samples.fields import TEXT, SampleField
+from quorum.samples.sample import ImageSize, ListedSample, Sample
+
+if TYPE_CHECKING:
+    from quorum.samples.context import ReadContext
+
+Ball: TypeAlias = tuple[float, float, float, PositiveFloat]
+"""x, y, z (LPS) and diameter [mm]."""
+NodulePool: TypeAlias = Literal["all", "few", "generated"]
+"""Which nodules a copy gets; see `PastedNodulesConfig.generated`."""
+
+
+@dataclass(frozen=True)
+class CopyRecipe(ScanRecipe):
+    """A scan as it is, or one of its copies.
+
+    Attributes:
+        scan_index: The scan's position among all scans. It decides whose nodules it gets.
+        is_copy: Whether nodules are pasted into it.
+        is_varied: Whether it is one of the `varied` copies.
+        nodules_from: Which nodules.
+    """
+
+    scan_index: int
+    is_copy: bool = True
+    is_varied: bool = False
+    nodules_from: NodulePool = "all"
+
+
+@DATASETS.register
+class PastedNodulesConfig(LidcScansConfig):
+    """Copies of the scans that `lungs` names, with the cut-out nodules that `volumes` lists."""
+
+    citation: ClassVar[str] = (
+        "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
+    )
+    public_collection: ClassVar[str | None] = None
+
+    copies: NonNegativeInt = 20
+    """Number of copies of each scan."""
+    num_nodules: NonNegativeInt = 20
+    """Number of nodules to paste into a copy."""
+    varied: NonNegativeInt = 0
+    """Number of further copies of each scan, only for training.
+
+    Their lungs are rotated, stretched, made denser and given thicker slices. They hold more
+    nodules, among them what the cut-outs lack: masses, also at the wall, and large ground glass.
+    """
+    known: dict[str, tuple[Ball, ...]] = {}
+    """The nodules of scans that come without any, by patient: x, y, z (LPS) and diameter [mm]."""
+    unsure: dict[str, tuple[Ball, ...]] = {}
+    """Spots that may be nodules, like `known`. Training ignores them; a detection there is false."""
+    generated: str | None = None
+    """Folder of generated nodules, to see what they are worth; empty for none.
+
+    It has `images`, `masks`, and volumes.csv with the columns file, texture, and patient_id, which
+    names every patient that the generator learned from. There are then copies of three kinds: with
+    `all` nodules except those patients'; with these `few` only; and with the few and `generated`
+    ones, in equal numbers. Only the first kind is scored.
+    """
+    seed: NonNegativeInt = 0
+    """Seed of the choice of nodules, their places, and the variations."""
+
+    def list_scans(self) -> list[ListedSample]:
+        """Return the scans without their copies."""
+        return super().list_samples({})
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return each scan, followed by its copies, so that it is read only once."""
+        scans = self.list_scans()
+        patient_ids = [scan.patient_id for scan in scans]
+        for patient_id in self.known | self.unsure:
+            check_name(patient_id, patient_ids, "patient", "edit source.known or source.unsure")
+
+        samples = []
+        for index, scan in enumerate(scans):
+            for suffix, recipe in self._recipes(scan.recipe_as(ScanRecipe).path, index).items():
+                samples.append(replace(scan, sample_id=scan.sample_id + suffix, recipe=recipe))
+        return samples
+
+    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+        """Return a scan's lungs; a copy has nodules of other patients."""
+        from quorum.datasets.pasted_nodules.copies import make_sample
+
+        return make_sample(self, listed)
+
+    def measure(self, listed: ListedSample) -> ImageSize:
+        """Return the size of a scan's lungs, which is that of all its copies."""
+        from quorum.datasets.lidc_scans.scans import read_lung_scan
+
+        return read_lung_scan(listed.recipe_as(CopyRecipe).path).size
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return the fields of the nodules, and those that tell the kinds of copies apart."""
+        return (
+            *DETECTION_FIELDS,
+            SampleField(
+                "nodules_from", TEXT, (), "", "nodules that were pasted: all, few or generated"
+            ),
+            SampleField("only_trained", "uint8", (), "", "1: never scored"),
+        )
+
+    def _recipes(self, path: Path, index: int) -> dict[str, CopyRecipe]:
+        """Return the recipes of one scan's samples, by the suffix of their ids."""
+        pools: dict[str, NodulePool] = {"": "all"}
+        if self.generated:
+            pools |= {"few": "few", "generated": "generated"}
+        recipes = {"": CopyRecipe(path, index, is_copy=False)}
+        for name, pool in pools.items():
+            for number in range(self.copies):
+                recipes[f"_{name}{number:03d}"] = CopyRecipe(path, index, nodules_from=pool)
+        for number in range(self.varied):
+            recipes[f"_varied{number:03d}"] = CopyRecipe(path, index, is_varied=True)
+        return recipes

@@ -1,0 +1,113 @@
+"""Make the samples of the data set: a scan as it is, a plain copy, or a varied one."""
+
+import functools
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from quorum.core.arrays import BoolArray
+from quorum.datasets._nodule_boxes import VOXEL_MM
+from quorum.datasets.lidc_scans.labels import balls_on_grid
+from quorum.datasets.lidc_scans.scans import LungScan, read_lung_scan
+from quorum.datasets.pasted_nodules import CopyRecipe, PastedNodulesConfig
+from quorum.datasets.pasted_nodules.donors import choose_donors
+from quorum.datasets.pasted_nodules.patches import Patch, make_patch, paste_patches
+from quorum.datasets.pasted_nodules.variations import Warp, vary_density, vary_slice_thickness
+from quorum.datasets.phantom.seeding import seeded_rng
+from quorum.images.lungs import find_lungs
+from quorum.samples.sample import ListedSample, Sample
+
+
+def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
+    """Return one sample. It depends only on the settings and on its id."""
+    recipe = listed.recipe_as(CopyRecipe)
+    scan = read_lung_scan(recipe.path)
+    if known := config.known.get(listed.patient_id):
+        scan = replace(scan, nodules=balls_on_grid(known, scan.geometry))
+    unsure_spots = balls_on_grid(config.unsure.get(listed.patient_id, ()), scan.geometry)
+    is_sure = ~unsure_spots.surroundings(scan.coverage.shape)
+
+    rng = seeded_rng(config.seed, listed.sample_id)
+    if recipe.is_varied:
+        scan = _varied_copy(scan, is_sure, config, recipe, rng)
+    elif recipe.is_copy:
+        scan = _plain_copy(scan, is_sure, config, recipe, rng)
+    else:
+        scan = replace(scan, coverage=scan.coverage & is_sure)
+
+    sample = replace(scan, image_hu=np.rint(scan.image_hu).astype(np.int16)).as_sample(listed)
+    labels = {
+        **sample.labels,
+        "nodules_from": recipe.nodules_from,
+        "only_trained": recipe.is_varied or recipe.nodules_from != "all",
+    }
+    return replace(sample, data_kind="pasted" if recipe.is_copy else "scan", labels=labels)
+
+
+def _plain_copy(
+    scan: LungScan,
+    is_sure: BoolArray,
+    config: PastedNodulesConfig,
+    recipe: CopyRecipe,
+    rng: np.random.Generator,
+) -> LungScan:
+    image_hu = scan.image_hu.astype(np.float32)
+    is_free = scan.coverage & ~scan.nodules.surroundings(image_hu.shape)
+    pasted = paste_patches(
+        image_hu,
+        _make_patches(config, recipe, rng),
+        rng,
+        aerated_lungs=_aerated_lungs(recipe.path),
+        is_free=is_free,
+        is_varied=False,
+    )
+    # The scan's own nodules are scored once, in the scan as it is. Here they don't count.
+    ignored = scan.nodules._replace(marked_by=np.zeros_like(scan.nodules.marked_by))
+    return replace(
+        scan, image_hu=image_hu, coverage=is_free & is_sure, nodules=pasted.followed_by(ignored)
+    )
+
+
+def _varied_copy(
+    scan: LungScan,
+    is_sure: BoolArray,
+    config: PastedNodulesConfig,
+    recipe: CopyRecipe,
+    rng: np.random.Generator,
+) -> LungScan:
+    warp = Warp.random(scan.image_hu.shape, rng)
+    image_hu = vary_density(warp.of_image(scan.image_hu.astype(np.float32)), rng)
+    lungs, aerated_lungs, coverage, is_sure = warp.of_masks(
+        scan.lungs, _aerated_lungs(recipe.path), scan.coverage, is_sure
+    )
+    nodules = warp.of_nodules(scan.nodules)
+    pasted = paste_patches(
+        image_hu,
+        _make_patches(config, recipe, rng),
+        rng,
+        aerated_lungs=aerated_lungs,
+        is_free=coverage & ~nodules.surroundings(image_hu.shape),
+        is_varied=True,
+    )
+    return replace(
+        scan,
+        image_hu=vary_slice_thickness(image_hu, rng),
+        lungs=lungs,
+        coverage=coverage & is_sure,
+        nodules=pasted.followed_by(nodules),
+    )
+
+
+def _make_patches(
+    config: PastedNodulesConfig, recipe: CopyRecipe, rng: np.random.Generator
+) -> Sequence[Patch]:
+    donors = choose_donors(config, recipe, rng)
+    return [make_patch(donor, rng, is_varied=recipe.is_varied) for donor in donors]
+
+
+@functools.lru_cache(maxsize=1)
+def _aerated_lungs(path: Path) -> BoolArray:
+    """Return a scan's lungs without what lies between them and their convex hull."""
+    return find_lungs(read_lung_scan(path).image_hu, VOXEL_MM)

@@ -1,0 +1,1 @@
+"""The data set of scans at full and at low dose."""

@@ -1,0 +1,181 @@
+"""Simulate a CT scan at a lower dose: more noise, as it comes out of the reconstruction.
+
+Slices are projected, photons are counted by chance, and the change of the projections is
+reconstructed and added. The image itself keeps its resolution. The noise that a scan already has
+tells how many photons its full dose was. Projections and reconstruction are scikit-image's, with
+parallel rays.
+
+Source: Zabic et al. 2013, A low dose simulation tool for CT systems, doi 10.1118/1.4789628.
+"""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+from skimage.transform import iradon, iradon_sart, radon
+
+from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum_low_dose.datasets.low_dose import Kernel
+
+# Attenuation at 70 keV (NIST XCOM).
+_WATER_PER_MM = 0.0193
+_HU_RANGE = (-1024, 3071)
+_FILTERS = {"sharp": "ramp", "soft": "hann"}
+# Of SART (Andersen 1984).
+_NUM_ITERATIONS = 2
+# ASSUME: the detector's electronic noise is that of 5 photons (choice).
+_ELECTRONIC_NOISE_PHOTONS = 5.0
+# ASSUME: neighbouring slices within 8 mm attenuate alike (choice; saves half of the time).
+_REPROJECT_EVERY_MM = 8.0
+
+# ASSUME: 1 % of a scan, in squares of 8 pixels, shows nothing but noise; so do those that vary by
+# up to 1.3 times as much (choice).
+_SQUARE_PX = 8
+_PLAIN_QUANTILE = 0.01
+_PLAIN_TOLERANCE = 1.3
+_MAX_AIR_HU = -950
+# ASSUME: a scan that seems to have no noise has 10 HU (choice).
+_DEFAULT_NOISE_HU = 10.0
+# The reconstruction's noise is measured with this many photons per ray, on this many slices.
+_REFERENCE_PHOTONS = 1e6
+_NUM_REFERENCE_SLICES = 5
+
+
+class SquareStatistics(NamedTuple):
+    """Standard deviation and mean of each square of 8 x 8 pixels: (slices, rows, columns)."""
+
+    std_hu: FloatArray
+    mean_hu: FloatArray
+
+
+def simulate_dose(
+    image_hu: Array,
+    spacing_mm: Sequence[float],
+    dose: float,
+    rng: np.random.Generator,
+    kernel: Kernel = "sharp",
+    electronic_noise: float = _ELECTRONIC_NOISE_PHOTONS,
+) -> NDArray[np.int16]:
+    """Return a scan as it would be at a lower dose [HU].
+
+    It already has the noise of the full dose, so only what is missing is added.
+
+    Args:
+        image_hu: The scan, (z, y, x).
+        spacing_mm: Its voxels, along z, y and x.
+        dose: The share of the full dose.
+        rng: The source of the noise.
+        kernel: How the added noise is reconstructed.
+        electronic_noise: The detector's standard deviation [photons].
+    """
+    if dose >= 1:
+        return np.asarray(image_hu, np.int16)
+    slice_spacing_mm, _, pixel_mm = spacing_mm
+    tube_output = _estimate_tube_output(image_hu, pixel_mm, kernel, rng) * dose / (1 - dose)
+    electronic_noise *= np.sqrt((1 + dose) / (1 - dose))
+    slices_per_projection = max(1, int(_REPROJECT_EVERY_MM // slice_spacing_mm))
+
+    noisy_hu = np.empty(image_hu.shape, np.float32)
+    for index, plane_hu in enumerate(image_hu):
+        if index % slices_per_projection == 0:
+            sinogram = project(plane_hu, pixel_mm)
+        photons = tube_output * np.exp(sinogram).mean()
+        sinogram_noise = count_photons(sinogram, photons, rng, electronic_noise) - sinogram
+        noisy_hu[index] = plane_hu + reconstruct(sinogram_noise, plane_hu.shape, pixel_mm, kernel)
+    pixels: NDArray[np.int16] = np.rint(noisy_hu.clip(*_HU_RANGE)).astype(np.int16)
+    return pixels
+
+
+def project(plane_hu: Array, pixel_mm: float) -> FloatArray:
+    """Return the attenuation along each ray through a slice (y, x): float64 (position, angle)."""
+    attenuation = np.maximum(1 + np.asarray(plane_hu, float) / 1000, 0) * _WATER_PER_MM * pixel_mm
+    sinogram: FloatArray = radon(attenuation, _angles_deg(max(attenuation.shape)), circle=False)
+    return sinogram
+
+
+def reconstruct(
+    sinogram: FloatArray, shape: Sequence[int], pixel_mm: float, kernel: Kernel = "sharp"
+) -> FloatArray:
+    """Return the slice of this shape (y, x) that a sinogram shows [HU above air]."""
+    side = max(shape)
+    angles = _angles_deg(side)
+    if kernel == "iterative":
+        square = None
+        for _ in range(_NUM_ITERATIONS):
+            square = iradon_sart(sinogram, angles, square)
+        square = _crop_center(np.asarray(square), (side, side))
+    else:
+        filter_name = _FILTERS[kernel]
+        square = iradon(sinogram, angles, output_size=side, filter_name=filter_name, circle=False)
+    return _crop_center(square, shape) / (_WATER_PER_MM * pixel_mm) * 1000
+
+
+def count_photons(
+    sinogram: FloatArray, photons: float, rng: np.random.Generator, electronic_noise: float
+) -> FloatArray:
+    """Return the sinogram that a detector measures if each ray starts with this many photons."""
+    counts = rng.poisson(photons * np.exp(-sinogram))
+    signal = counts + electronic_noise * rng.standard_normal(sinogram.shape)
+    measured: FloatArray = -np.log(np.maximum(signal, 1) / photons)
+    return measured
+
+
+def square_statistics(image_hu: Array) -> SquareStatistics:
+    """Return the statistics of the squares that tile each slice of an image (z, y, x)."""
+    num_slices, height, width = image_hu.shape
+    num_rows = height // _SQUARE_PX
+    num_columns = width // _SQUARE_PX
+    tiled = image_hu[:, : num_rows * _SQUARE_PX, : num_columns * _SQUARE_PX]
+    squares = tiled.reshape(num_slices, num_rows, _SQUARE_PX, num_columns, _SQUARE_PX).astype(float)
+    return SquareStatistics(squares.std(axis=(2, 4)), squares.mean(axis=(2, 4)))
+
+
+def _estimate_tube_output(
+    image_hu: Array, pixel_mm: float, kernel: Kernel, rng: np.random.Generator
+) -> float:
+    """Return the photons per ray that explain a scan's noise, over the mean of exp(attenuation).
+
+    Scanners adapt the tube's current to the patient, so that all slices have similar noise. The
+    scan's noise and simulated noise are compared in the same squares, those that show nothing else.
+    """
+    scan_noise_hu, is_plain = _measure_noise(image_hu)
+    plainest_slices = np.argsort(-is_plain.sum(axis=(1, 2)), kind="stable")
+    ratios: list[float] = []
+    for index in plainest_slices[:_NUM_REFERENCE_SLICES]:
+        sinogram = project(image_hu[index], pixel_mm)
+        sinogram_noise = count_photons(sinogram, _REFERENCE_PHOTONS, rng, 0.0) - sinogram
+        noise = reconstruct(sinogram_noise, image_hu[index].shape, pixel_mm, kernel)
+        reference_noise_hu = square_statistics(noise[None]).std_hu[0]
+        squares = is_plain[index]
+        variance_ratios = np.square(reference_noise_hu[squares] / scan_noise_hu[index][squares])
+        ratios.extend(variance_ratios / np.exp(sinogram).mean())
+    return _REFERENCE_PHOTONS * float(np.median(ratios or 1.0))
+
+
+def _measure_noise(image_hu: Array) -> tuple[FloatArray, BoolArray]:
+    """Return the noise in each square [HU], and which squares show nothing else."""
+    std_hu, mean_hu = square_statistics(image_hu)
+    is_body = mean_hu > _MAX_AIR_HU
+    is_plain = is_body & (std_hu > 0)
+    if is_plain.any():
+        is_plain &= std_hu <= _PLAIN_TOLERANCE * np.quantile(std_hu[is_plain], _PLAIN_QUANTILE)
+    else:
+        is_plain = is_body
+        std_hu = np.full(std_hu.shape, _DEFAULT_NOISE_HU)
+    # Squares are quiet by chance, too, but then not in the next slice: that one is measured.
+    next_std_hu = np.roll(std_hu, -1, axis=0)
+    if len(image_hu) > 1:
+        is_plain[-1] = False
+    return next_std_hu, is_plain & (next_std_hu > 0)
+
+
+def _angles_deg(num_pixels: int) -> FloatArray:
+    return np.linspace(0, 180, num_pixels, endpoint=False)
+
+
+def _crop_center(plane: FloatArray, shape: Sequence[int]) -> FloatArray:
+    height, width = shape
+    top = (plane.shape[0] - height) // 2
+    left = (plane.shape[1] - width) // 2
+    return plane[top : top + height, left : left + width]
