@@ -60,8 +60,8 @@ def test_settings_that_are_not_given_have_their_defaults():
         ({"name": "unet3d", "dropout": 1.5}, "1.5 at dropout"),
         ({"name": "unet3d", "dimensions": 4}, "4 at dimensions"),
         ({"name": "compact_unet", "dimensions": 2}, "doesn't support 2 dimensions"),
-        ({"name": "lenet", "activation": "leakyy"}, "'leakyy' at activation.*'leaky'"),
-        ({"name": "class_map", "block": "octav"}, "'octav' at block.*'octave'"),
+        ({"name": "lenet", "activation": "leakyy"}, "'leakyy' at activation.*mean 'leaky'"),
+        ({"name": "class_map", "block": "octav"}, "'octav' at block.*mean 'octave'"),
     ],
 )
 def test_a_wrong_setting_is_refused_with_what_is_right(block, message):

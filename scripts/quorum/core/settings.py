@@ -1,5 +1,7 @@
 """The base class of everything that a user can set, and of other validated documents."""
 
+import difflib
+import re
 import typing
 from collections.abc import Hashable, Mapping
 from pathlib import Path
@@ -129,6 +131,10 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     meaning = _meaning(field)
     # Settings hold tuples, but users write lists.
     reason = problem["msg"].removeprefix("Value error, ").replace("tuple", "list")
+    if problem["type"] == "literal_error" and isinstance(problem["input"], str):
+        choices = re.findall(r"'([^']*)'", problem["msg"])
+        if closest := difflib.get_close_matches(problem["input"], choices, n=1):
+            reason += f"; did you mean {closest[0]!r}?"
     if problem["type"] == "missing" and str(problem["loc"][-1]) == keys[-1]:
         block = ".".join(keys[:-1]) or "the top level"
         return InputError(f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add it")

@@ -92,7 +92,7 @@ class _ClinicalBranch(nn.Sequential):
         )
         self._widths = list(widths)
         self._first_channel = first_channel
-        self._columns = torch.empty(0)
+        self._columns: Tensor | None = None
 
     def forward(self, output: Tensor) -> Tensor:
         """Do nothing: a network that is an `nn.Sequential` calls all its children."""
@@ -114,9 +114,10 @@ class _ClinicalBranch(nn.Sequential):
 
     def add_logits(self, network: nn.Module, arguments: tuple[Tensor], logits: Tensor) -> Tensor:
         """After `forward`: add the clinical data's logits to the image's, if there is an image."""
+        assert self._columns is not None
         has_image = self._columns[:, :1]
-        clinical_logits = super().forward(self._columns[:, 1:])
-        self._columns = torch.empty(0)
+        clinical_logits = super().forward(self._columns[:, 1:])  # type: ignore[no-untyped-call]
+        self._columns = None
         return logits * spread_like(has_image, logits) + spread_like(clinical_logits, logits)
 
     def _drop_at_random(self, columns: Tensor) -> Tensor:

@@ -33,7 +33,8 @@ class PositionUNet(nn.Module):
         image = inputs[:, :-NUM_POSITION_CHANNELS]
         position = inputs[:, -NUM_POSITION_CHANNELS:].flatten(2)[:, :, 0]
         finest = self.enter(image)
-        *skips, deepest = [finest, *self.down(finest)]
+        levels: list[Tensor] = [finest, *self.down(finest)]
+        *skips, deepest = levels
         embedding = spread_like(self.embed(position), deepest)
         joined = self.join(torch.cat([deepest, embedding], dim=1))
         return self.score(self.up([*skips, joined]))

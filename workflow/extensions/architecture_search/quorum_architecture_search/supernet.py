@@ -64,8 +64,8 @@ class SupernetTask(NoduleTask):
 
     def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
         """Return one optimizer for the weights and the preferences."""
-        weights = {"params": list(network.parameters())}
-        preferences = {
+        weights: dict[str, object] = {"params": list(network.parameters())}
+        preferences: dict[str, object] = {
             "params": list(self.preferences.values()),
             "rate_factor": _SELECTION_RATE_FACTOR,
         }

@@ -84,6 +84,8 @@ def search_skips(
             "pass the file of the experiment bixnas",
         )
     samples = open_shards(shards)
+    if samples.data_kind == "empty":
+        raise InputError("the shards hold no samples", "nodules to search on", "check the source")
     check_size(planned.settings, samples.shape_vox)
     run = RunSpec(
         experiment=planned, fold=fold, num_folds=num_folds, seed=seed, data_kind=samples.data_kind

@@ -61,7 +61,7 @@ class BiXNetConfig(NetworkConfig):
 
     def skips(self) -> list[Skip]:
         """Return all its skips, in the order of the tables."""
-        skips = []
+        skips: list[Skip] = []
         for kind, table in self.skip_tables().items():
             for iteration, sources_per_target in enumerate(table):
                 for target, sources in enumerate(sources_per_target):
