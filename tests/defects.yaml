@@ -32,57 +32,57 @@
   file: scripts/quorum/images/series_geometry.py
   old: return normal if normal[2] >= 0 else -normal
   new: return normal
-  tests: [tests/unit/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
+  tests: [tests/steps/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
 
 - name: Images with ImageOrientationPatient -1 0 0 0 -1 0 come out mirrored
   file: scripts/quorum/images/scans.py
-  old: return resample_image(flip_array(hu, flips), flip_array(is_padding, flips), part, cube)
-  new: return resample_image(hu, is_padding, part, cube)
+  old: flip_array(hu, flips), flip_array(is_padding, flips), geometry.part(box), cube
+  new: hu, is_padding, geometry.part(box), cube
   tests: [tests/unit/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
 
 - name: HU are wrong where slices differ in their rescale intercept
   file: scripts/quorum/images/dicom_pixels.py
-  old: hu[place] = stored[box] * np.float64(entry.slope) + entry.intercept
-  new: hu[place] = stored[box] * np.float64(entry.slope) + slices["intercept"].iloc[0]
+  old: hu[index] = stored[box] * np.float64(row.slope) + row.intercept
+  new: hu[index] = stored[box] * np.float64(row.slope) + slices["intercept"].iloc[0]
   tests:
-    - tests/unit/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
+    - tests/steps/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
 
 - name: A gap of missing slices is filled with invented image
   file: scripts/quorum/images/series_geometry.py
-  old: reach = np.where(steps > spacing_mm * (1 + gap_share), half, steps / 2)
-  new: reach = steps / 2
+  old: halves_mm = np.where(is_gap, half_spacing_mm, steps_mm / 2)
+  new: halves_mm = steps_mm / 2
   tests:
-    - tests/unit/test_check_images.py::test_slices_never_overlap_and_never_reach_over_half_a_gap
+    - tests/steps/test_check_images.py::test_slices_never_overlap_and_never_reach_over_half_a_gap
 
 # Masks and consensus
 - name: Masks are shifted by one voxel against the image
   file: scripts/quorum/samples/reader_masks.py
-  old: np.add(start, [side.start for side in box]) - padding
-  new: np.add(start, [side.start for side in box]) - padding + 1
+  old: box_start - margin_vox)
+  new: box_start - margin_vox + 1)
   tests: [tests/unit/test_nodules.py::test_masks_lie_on_the_image_that_they_outline]
 
 - name: Nodules lose volume when their masks are resampled
   file: scripts/quorum/images/resampling.py
   old: return highest_voxels(share, max(1, count))
   new: return share > 0.5
-  tests: [tests/unit/test_resampling.py::test_a_mask_keeps_its_volume]
+  tests: [tests/images/test_resampling.py::test_a_mask_keeps_its_volume]
 
 - name: The majority of four readers needs three of them instead of two
   file: scripts/quorum/samples/consensus.py
-  old: return count_readers(readers) >= math.ceil(level * num_readers - 1e-6)
+  old: return count_readers(readers) >= math.ceil(level * num_readers - _ROUNDING)
   new: return count_readers(readers) > level * num_readers
-  tests: [tests/unit/test_consensus.py::test_known_levels_of_four_readers]
+  tests: [tests/samples/test_consensus.py::test_known_levels_of_four_readers]
 
 - name: A reader is compared with a majority that includes that same reader
   file: scripts/quorum/samples/consensus.py
-  old: others = np.asarray(readers, dtype=np.uint8) & np.uint8(0xFF & ~(1 << left_out))
-  new: others = np.asarray(readers, dtype=np.uint8)
-  tests: [tests/unit/test_consensus.py::test_the_majority_of_the_others_leaves_the_reader_out]
+  old: other_readers = np.asarray(readers, dtype=np.uint8) & ~np.uint8(1 << left_out)
+  new: other_readers = np.asarray(readers, dtype=np.uint8)
+  tests: [tests/samples/test_consensus.py::test_the_majority_of_the_others_leaves_the_reader_out]
 
 # Shards and splits
 - name: Nodules that can't be cut out vanish without a reason
-  file: scripts/make_samples.py
-  old: 'tables["dropped"].append(dropped_row(row, dropped, source.get("root")))'
+  file: scripts/quorum/steps/make_samples.py
+  old: tables.dropped.append(dropped_row(entry, dropped, source))
   new: continue
   tests: [tests/unit/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
 
@@ -223,16 +223,16 @@
 
 - name: Exported masks are mirrored in series with ImageOrientationPatient -1 0 0 0 -1 0
   file: scripts/quorum/samples/series_masks.py
-  old: return SeriesMask(flip_array(found, flips), tuple(starts))
-  new: return SeriesMask(found, tuple(starts))
+  old: return SeriesMask(flip_array(resampled, flips), stored_start)
+  new: return SeriesMask(resampled, stored_start)
   tests:
     - tests/unit/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap
 
 # Downloads
 - name: A file damaged during the download counts as complete
   file: scripts/quorum/sources/manifest.py
-  old: if stored.md5 and md5.hexdigest() != stored.md5
-  new: if not md5.hexdigest()
+  old: if stored.md5 and _md5_file(path) != stored.md5
+  new: if not _md5_file(path)
   tests: [tests/faults/test_archive_faults.py::test_the_archives_md5_is_held_against_every_file]
 
 - name: A downloaded archive writes files outside its folder

@@ -1,4 +1,4 @@
-"""Images and masks as users keep them, for tests of their own folders; most are synthetic."""
+"""Images and masks as users keep them, for tests of their own folders. Most are synthetic."""
 
 from pathlib import Path
 
@@ -8,14 +8,31 @@ import SimpleITK as sitk
 from dicom_factory import COLUMNS, ROWS, write_series
 from PIL import Image
 
-from quorum.export.dicom_seg import TYPE_2
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.scans import read_grid
 
+# highdicom copies these from the images, so they must exist, if only empty.
+_REQUIRED_ELEMENTS = (
+    "PatientName",
+    "PatientBirthDate",
+    "PatientSex",
+    "AccessionNumber",
+    "StudyID",
+    "StudyDate",
+    "StudyTime",
+    "ReferringPhysicianName",
+)
+# The rows of each part of a brain tumour.
+_TUMOUR_ROWS = {
+    "Necrosis": slice(10, 12),
+    "Edema": slice(12, 17),
+    "Enhancing Lesion": slice(17, 20),
+}
+
 
 def write(path: Path, array, spacing_mm=(1.0, 1.0, 3.0), origin=(0.0, 0.0, 0.0)):
-    """Write an array as a volume, or as a photograph."""
+    """Write an array as a volume or, if the path ends in .png, as a photograph."""
     path.parent.mkdir(parents=True, exist_ok=True)
     if path.suffix == ".png":
         Image.fromarray(np.asarray(array, np.uint8)).save(path)
@@ -27,66 +44,88 @@ def write(path: Path, array, spacing_mm=(1.0, 1.0, 3.0), origin=(0.0, 0.0, 0.0))
 
 
 def write_resliced(path: Path, scan, spacing_mm: float):
-    """Write a scan with other slices, as thick as they are apart; thinner ones are interpolated."""
-    own = scan.raster.geometry.canonical()
-    shape = int((own.shape[0] - 1) * own.spacing_mm[0] / spacing_mm) + 1, *own.shape[1:]
-    spacing_mm, first = (spacing_mm, *own.spacing_mm[1:]), own.index_to_lps((0, 0, 0))
-    grid = Geometry.regular(shape, spacing_mm, first, own.direction)
-    write_volume(path, read_grid(scan, grid)[0], grid)
+    """Write a scan with other slices, as thick as they are apart. Thinner ones are interpolated."""
+    native = scan.geometry.canonical()
+    num_slices = int((native.shape[0] - 1) * native.spacing_mm[0] / spacing_mm) + 1
+    grid = Geometry.regular(
+        (num_slices, *native.shape[1:]),
+        (spacing_mm, *native.spacing_mm[1:]),
+        native.index_to_lps((0, 0, 0)),
+        native.direction,
+    )
+    image, _ = read_grid(scan, grid)
+    write_volume(path, image, grid)
 
 
-def make_seg(paths: list, mask, uid: str = "1.2.5", labels=("lesion",), **changes):
-    """Return a DICOM SEG for a series' slices in ascending order.
+def make_seg(paths, mask, uid="1.2.5", labels=("lesion",), **changes):
+    """Return a DICOM SEG.
 
-    The mask is (z, y, x), or (z, y, x, segment) with one label each. Changes are elements of the
-    file by keyword.
+    Args:
+        paths: The series' slices, in ascending order.
+        mask: (z, y, x), or (z, y, x, segment).
+        uid: The SEG's SeriesInstanceUID.
+        labels: The name of each segment.
+        changes: Elements of the file, by keyword.
     """
     import highdicom
     from pydicom.sr.codedict import codes
 
     slices = [pydicom.dcmread(path) for path in paths]
-    for one in slices:
-        for keyword in TYPE_2:
-            setattr(one, keyword, "")
-        one.PatientID, one.StudyInstanceUID, one.FrameOfReferenceUID = "P1", "1.2.3", "1.2.4"
-    kind = codes.SCT.Lesion
-    about = [
-        highdicom.seg.SegmentDescription(number, label, kind, kind, "MANUAL")
-        for number, label in enumerate(labels, 1)
+    for image in slices:
+        image.update(dict.fromkeys(_REQUIRED_ELEMENTS, ""))
+        image.PatientID = "P1"
+        image.StudyInstanceUID = "1.2.3"
+        image.FrameOfReferenceUID = "1.2.4"
+    lesion = codes.SCT.Lesion
+    segments = [
+        highdicom.seg.SegmentDescription(number, label, lesion, lesion, "MANUAL")
+        for number, label in enumerate(labels, start=1)
     ]
     seg = highdicom.seg.Segmentation(
-        slices, mask, "BINARY", about, uid, 1, f"{uid}.1", 1, "test", "test", "1", "1"
+        source_images=slices,
+        pixel_array=mask,
+        segmentation_type="BINARY",
+        segment_descriptions=segments,
+        series_instance_uid=uid,
+        series_number=1,
+        sop_instance_uid=f"{uid}.1",
+        instance_number=1,
+        manufacturer="test",
+        manufacturer_model_name="test",
+        software_versions="1",
+        device_serial_number="1",
     )
     for keyword, value in changes.items():
         setattr(seg, keyword, value)
     return seg
 
 
-def write_brain(root, patient, described, seg_at=0, **changes):
-    """Write an examination with one series per description, each with its own grid, and a SEG.
+def write_brain(root, patient, descriptions, seg_at=0, **changes):
+    """Write an examination with one series per description, each on its own grid, and a SEG.
 
-    Every series has a bright cube where the tumour is, at the same place in the patient.
+    Every series has a bright cube where the tumour is, at the same place in the patient. The SEG
+    refers to the series number `seg_at`, and `changes` are its elements.
     """
-    for number, about in enumerate(described):
+    ids = {"PatientID": f"UPENN-GBM-0000{patient}", "StudyInstanceUID": f"1.2.826.{patient}"}
+    for number, description in enumerate(descriptions):
         z_mm = np.arange(0, 36, 3 + number)
-        pixels = [np.full((ROWS, COLUMNS), 100 * (number + 1), np.int16) for _ in z_mm]
-        for z, plane in zip(z_mm, pixels, strict=True):
-            if 9 <= z <= 24:
-                plane[10:20, 5:15] += 500
+        pixels = np.full((len(z_mm), ROWS, COLUMNS), 100 * (number + 1), np.int16)
+        pixels[(z_mm >= 9) & (z_mm <= 24), 10:20, 5:15] += 500
         uid = f"1.2.826.{patient}.{number}"
         paths = write_series(
-            root / uid, z_mm, pixels, SeriesInstanceUID=uid, PatientID=f"UPENN-GBM-0000{patient}",
-            SeriesDescription=f"{about}: Processed_CaPTk", Modality="MR", StudyDate="20020206",
-            FrameOfReferenceUID="1.2.4", StudyInstanceUID=f"1.2.826.{patient}",
-        )  # fmt: skip
+            root / uid,
+            z_mm,
+            pixels,
+            SeriesInstanceUID=uid,
+            SeriesDescription=f"{description}: Processed_CaPTk",
+            Modality="MR",
+            StudyDate="20020206",
+            FrameOfReferenceUID="1.2.4",
+            **ids,
+        )
         if number == seg_at:
-            mask = np.zeros((len(z_mm), ROWS, COLUMNS, 3), np.uint8)
-            for segment, rows in enumerate((slice(10, 12), slice(12, 17), slice(17, 20))):
+            mask = np.zeros((*pixels.shape, len(_TUMOUR_ROWS)), np.uint8)
+            for segment, rows in enumerate(_TUMOUR_ROWS.values()):
                 mask[3:9, rows, 5:15, segment] = 1
-            labels = ("Necrosis", "Edema", "Enhancing Lesion")
-            ids = {
-                "PatientID": f"UPENN-GBM-0000{patient}",
-                "StudyInstanceUID": f"1.2.826.{patient}",
-            }
-            seg = make_seg(paths, mask, f"{uid}.9", labels, **ids, **changes)
+            seg = make_seg(paths, mask, f"{uid}.9", list(_TUMOUR_ROWS), **ids, **changes)
             seg.save_as(root / f"{uid}.seg.dcm")

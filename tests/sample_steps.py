@@ -1,102 +1,119 @@
 """The steps from a data set to its samples, as the rules run them, for tests of what comes later.
 
-plan = write_plan(folder / "plan.parquet", nodules, contours)    # nodules with their outlines
-cubes = make_cubes(folder, plan, findings=.., slices=..)         # a shard of them
-samples, tables = make_data_set(folder, kind="digits")           # any data set
+assignment = write_plan(folder / "shard00.parquet", nodules, contours)
+cubes = make_cubes(folder, assignment, findings=..., slices=...)   # a shard of these nodules
+samples, folder = make_data_set(folder, kind="digits")             # any data set
 """
 
-import json
+from collections import defaultdict
 from pathlib import Path
 
-import check_samples
-import list_samples
-import make_samples
-import plan_shards
-import split_patients
-from plan_shards import shard_name
-
+from quorum.config.cohort import SplitConfig
+from quorum.config.samples import SamplesConfig, ShardsConfig
+from quorum.config.source import DATASETS
 from quorum.core.tables import read_table, write_table
-from quorum.datasets.lidc.nodules import nodule_strata
+from quorum.datasets.lidc.nodules import list_nodules
 from quorum.images.contours import contours_by_annotation
-from quorum.samples.listing import write_rows
-from quorum.samples.shards import open_shards
+from quorum.samples.description import describe_data_set, write_description
+from quorum.samples.listing import write_listing
+from quorum.samples.shards import SampleSet, open_shards
+from quorum.steps.check_samples import check_samples
+from quorum.steps.list_samples import list_samples
+from quorum.steps.make_samples import make_samples
+from quorum.steps.plan_shards import plan_shards, shard_name
+from quorum.steps.split_patients import split_patients
+
+CHECKED_TABLES = ("checks", "volumes", "samples", "outlines", "dropped", "grid")
 
 
 def write_plan(path, nodules, contours=None) -> Path:
-    """Write the rows of a table nodules as a list of samples; return its path."""
-    table = path.with_suffix(".nodules.csv")
-    write_table(nodules, table, "nodules", {})
-    nodules = read_table(table, "nodules")  # as a run has them
-    wanted = {name for ids in nodules["annotation_ids"] for name in ids}
-    known = contours_by_annotation(read_table(contours, "contours"), wanted) if contours else {}
-    strata = nodule_strata(nodules) if len(nodules) else []
-    rows = [
-        {**row, "strata": own, "images": [row["series_uid"]],
-         "outlines": [known.get(name, []) for name in row["annotation_ids"]]}
-        for row, own in zip(nodules.to_dict("records"), strata, strict=True)
-    ]  # fmt: skip
-    write_rows(rows, path, {})
+    """Write a table `nodules` as a list of samples, with a file's contours; return its path."""
+    # Through a file, so that the columns have the types of a run.
+    nodules_path = path.with_suffix(".nodules.csv")
+    write_table(nodules, nodules_path, "nodules")
+    nodules = read_table(nodules_path, "nodules")
+
+    contours_of = defaultdict(list)
+    if contours:
+        annotation_ids = {name for ids in nodules["annotation_ids"] for name in ids}
+        contours_of |= contours_by_annotation(read_table(contours, "contours"), annotation_ids)
+    write_listing(list_nodules(nodules, contours_of) if len(nodules) else [], path)
     return path
 
 
-def write_about(path, source: dict, spacing_mm=(1, 1, 1)) -> Path:
-    """Write what the samples of a source have in common; return its path."""
-    path.write_text(json.dumps(list_samples.describe(source, spacing_mm, "for a test")))
+def write_about(path, source, spacing_mm=(1, 1, 1)) -> Path:
+    """Write the description of a data set, given its block `source`; return its path."""
+    write_description(describe_data_set(DATASETS.parse(source), spacing_mm, "for a test"), path)
     return path
 
 
-def words(**flags) -> list:
-    """Return flags as a command line; a list gives several values."""
-    found = []
-    for name, value in flags.items():
-        values = value if isinstance(value, list | tuple) else [value]
-        found += [f"--{name.replace('_', '-')}", *map(str, values)]
-    return found
+def shard_outputs(folder, name="shard00") -> dict[str, Path]:
+    """Return the outputs of make_samples, by its parameters."""
+    return {
+        "out_shard": folder / f"{name}.h5",
+        "out_samples": folder / f"{name}.samples.csv",
+        "out_outlines": folder / f"{name}.outlines.csv",
+        "out_dropped": folder / f"{name}.dropped.csv",
+    }
 
 
-def make_cubes(folder, plan, *, kind="local", **flags):
-    """Make one shard of nodules below a folder; return the opened shard."""
-    outputs = {f"out_{name}": folder / f"shard00.{name}.csv" for name in ("samples", "outlines")}
-    outputs |= {"out_shard": folder / "shard00.h5", "out_dropped": folder / "shard00.dropped.csv"}
-    folder.mkdir(parents=True, exist_ok=True)
-    about = write_about(folder / "about.json", {"kind": kind})
-    options = {"shape_vox": (40, 80, 80), **outputs, **flags}
-    make_samples.main(words(plan=plan, about=about, **options))
-    return open_shards(options["out_shard"])
-
-
-def make_data_set(folder, num_shards=1, spacing_mm=None, **source) -> tuple:
-    """List, make, split and check a data set; return the samples and the folder of their tables."""
-    listed = {"samples": folder / "listed.parquet", "dropped": folder / "left_out.csv"}
-    about, names = folder / "about.json", [shard_name(k) for k in range(num_shards)]
-    spacing = {"spacing_mm": spacing_mm} if spacing_mm else {}
-    outputs = {f"out_{name}": path for name, path in (listed | {"about": about}).items()}
-    outputs["out_names"] = folder / "names.csv"
-    list_samples.main(words(source=json.dumps(source), **spacing, **outputs))
-    plans = [folder / f"{name}.parquet" for name in names]
-    plan_shards.main(
-        words(samples=listed["samples"], num_shards=num_shards, out_shards=plans,
-              out_summary=folder / "shards.csv")
-    )  # fmt: skip
-    parts = {key: [folder / f"{name}.{key}.csv" for name in names]
-             for key in ("samples", "outlines", "dropped")}  # fmt: skip
-    parts["shards"] = [folder / f"{name}.h5" for name in names]
-    for number, plan in enumerate(plans):
-        own = {
-            f"out_{key.replace('shards', 'shard')}": paths[number] for key, paths in parts.items()
-        }
-        make_samples.main(words(plan=plan, about=about, **own))
-    tables = ("checks", "volumes", "samples", "outlines", "dropped", "grid")
-    checked = {f"out_{name}": folder / f"{name}.csv" for name in tables}
-    check_samples.main(
-        words(listed=listed["samples"], left_out=listed["dropped"], about=about, **parts, **checked)
+def make_cubes(folder, assignment, *, kind="local", shape_vox=(40, 80, 80), **files) -> SampleSet:
+    """Make one shard of nodules in a folder, and open it. `files` are passed to make_samples."""
+    files = shard_outputs(folder) | files
+    make_samples(
+        assignment=assignment,
+        about=write_about(folder / "about.json", {"kind": kind}),
+        config=SamplesConfig(shape_vox=shape_vox),
+        **files,
     )
-    return open_shards(parts["shards"]), folder
+    return open_shards(files["out_shard"])
 
 
-def split(folder, num_folds=3, test_fraction=0, **flags):
-    """Split a data set of `make_data_set`; return each patient's part."""
-    own = {"num_folds": num_folds, "test_fraction": test_fraction, "seed": 0, **flags}
-    out = folder / "splits.csv"
-    split_patients.main(words(samples=folder / "listed.parquet", **own, out_splits=out))
-    return read_table(out, "splits").set_index("patient_id")["part"]
+def make_data_set(folder, num_shards=1, spacing_mm=None, **source) -> tuple[SampleSet, Path]:
+    """List, make and check a data set of whole images. Return them and the folder of the tables."""
+    if source.get("root"):
+        source["root"] = str(source["root"])
+    config = SamplesConfig(spacing_mm=spacing_mm, shape_vox=None)
+    listed = folder / "listed.parquet"
+    left_out = folder / "left_out.csv"
+    about = folder / "about.json"
+    list_samples(
+        out_samples=listed,
+        out_dropped=left_out,
+        out_about=about,
+        out_names=folder / "names.csv",
+        source=DATASETS.parse(source),
+        config=config,
+    )
+
+    assignments = [folder / f"{shard_name(number)}.parquet" for number in range(num_shards)]
+    plan_shards(
+        samples=listed,
+        out_shards=assignments,
+        out_summary=folder / "shards.csv",
+        config=ShardsConfig(num_shards=num_shards),
+    )
+    outputs = [shard_outputs(folder, assignment.stem) for assignment in assignments]
+    for assignment, paths in zip(assignments, outputs, strict=True):
+        make_samples(assignment=assignment, about=about, config=config, **paths)
+
+    shards = [paths["out_shard"] for paths in outputs]
+    check_samples(
+        listed=listed,
+        left_out=left_out,
+        about=about,
+        shards=shards,
+        samples=[paths["out_samples"] for paths in outputs],
+        outlines=[paths["out_outlines"] for paths in outputs],
+        dropped=[paths["out_dropped"] for paths in outputs],
+        **{f"out_{name}": folder / f"{name}.csv" for name in CHECKED_TABLES},
+    )
+    return open_shards(shards), folder
+
+
+def split(folder, num_folds=3, test_fraction=0, **settings):
+    """Split a data set of `make_data_set`, and return each patient's part."""
+    splits = folder / "splits.csv"
+    config = SplitConfig(num_folds=num_folds, test_fraction=test_fraction, **{"seed": 0} | settings)
+    split_patients(samples=folder / "listed.parquet", out_splits=splits, config=config)
+    return read_table(splits, "splits").set_index("patient_id")["part"]

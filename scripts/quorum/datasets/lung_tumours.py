@@ -1,26 +1,46 @@
-"""NSCLC-Radiomics: chest CT with the lung tumour outlined by hand, as DICOM with RTSTRUCT."""
+"""NSCLC-Radiomics: chest CT with the lung tumour contoured by hand, as DICOM with RTSTRUCT."""
 
-import pandas as pd
+from collections.abc import Mapping
+from pathlib import Path
 
-from quorum.datasets import CT, collection, folder
+from quorum.config.source import DATASETS, INDEX_TABLE
+from quorum.datasets.folder import CaseSource
+from quorum.samples.fields import CT_IMAGE, SampleField
+from quorum.samples.sample import ListedSample
 
-SOURCE = (
-    "Aerts et al. 2014, Nature Communications 5, 4006, doi 10.1038/ncomms5006; collection doi "
-    "10.7937/k9/tcia.2015.pf0m9rei; CC BY-NC 3.0"
-)
-NAMES = "scan", "patient"
-KEYS = {}
-COLLECTION = "nsclc_radiomics"
-TUMOUR = "GTV-1"  # the largest tumour; lungs, heart and spinal cord are outlined too
-STRUCTURES = [TUMOUR]
-FIELDS = [CT]
-
-measure, read_sample = folder.measure, folder.read_sample
+# The largest tumour. The files also have lungs, heart and spinal cord.
+_TUMOUR = "GTV-1"
 
 
-def list_samples(source: dict, tables=None) -> pd.DataFrame:
-    """Return one row per scan."""
-    if not source["root"]:
-        return collection.list_index(tables["index"])
-    wanted = {TUMOUR: f"^{TUMOUR}$"}
-    return folder.list_samples({**source, "patient": "", "structures": wanted})
+@DATASETS.register
+class LungTumoursSource(CaseSource):
+    """NSCLC-Radiomics: lung tumours in chest CT, downloaded or in `root`."""
+
+    citation = (
+        "Aerts et al. 2014, Nature Communications 5, 4006, doi 10.1038/ncomms5006; collection doi "
+        "10.7937/k9/tcia.2015.pf0m9rei; CC BY-NC 3.0"
+    )
+    sample_noun = "scan"
+    public_collection = "nsclc_radiomics"
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return one sample per scan."""
+        from quorum.datasets.collection.index import list_index
+        from quorum.datasets.folder.cases import FolderQuery
+        from quorum.datasets.folder.listing import list_folder
+
+        if self.downloaded_collection:
+            return list_index(tables[INDEX_TABLE])
+        structures = ((_TUMOUR, f"^{_TUMOUR}$"),)
+        query = FolderQuery(
+            self.require_root(), structure_patterns=structures, trusts_patient_ids=True
+        )
+        return list_folder(query)
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the name of the tumour."""
+        return (_TUMOUR,)
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Say that the images are in HU."""
+        return (CT_IMAGE,)

@@ -16,7 +16,7 @@ NoduleSize: TypeAlias = Literal["large", "small"]
 
 SMALL_DIAMETER_MM = 8.0
 # Limits on the signed and the absolute error of a volume on the grid, as measured for 897 nodules
-# with four readers (test_resampling.py).
+# with four readers (tests/images/test_resampling.py).
 MAX_SIGNED_BIAS: dict[NoduleSize, float] = {"large": 0.01, "small": 0.02}
 MAX_ABSOLUTE_BIAS: dict[NoduleSize, float] = {"large": 0.03}
 
@@ -157,7 +157,12 @@ def check_counts(
         ),
         _expect_none("none twice", ALL_SHARDS, repeated, "more than once among shards and dropped"),
         Check(
-            "some are usable", ALL_SHARDS, num_usable > 0, num_usable, 1.0, reasons or "none dropped"
+            "some are usable",
+            ALL_SHARDS,
+            num_usable > 0,
+            num_usable,
+            1.0,
+            reasons or "none dropped",
         ),
     ]
 

@@ -34,9 +34,10 @@ def describe_data_set(
     source: SourceConfig, spacing_mm: Sequence[float], spacing_reason: str
 ) -> DataSetDescription:
     """Ask a data set for its structures and fields. It may read some of its files for that."""
+    spacing_z, spacing_y, spacing_x = spacing_mm
     return DataSetDescription(
         source=source,
-        spacing_mm=tuple(spacing_mm),
+        spacing_mm=(spacing_z, spacing_y, spacing_x),
         spacing_reason=spacing_reason,
         structures=source.structure_names(),
         fields=source.sample_fields(),

@@ -183,7 +183,7 @@ def _coarsen(
 ) -> tuple[float, ...]:
     """Return a spacing at which an image of `shape_vox` has at most so many voxels."""
     is_extended = shape_vox > 1
-    num_dimensions = max(np.count_nonzero(is_extended), 1)
+    num_dimensions = max(int(is_extended.sum()), 1)
     scale = max((np.prod(shape_vox) / max_voxels) ** (1 / num_dimensions), 1.0)
     coarse_spacing_mm = np.array(spacing_mm) * np.where(is_extended, scale, 1)
     return tuple(round(float(step), _SPACING_DECIMALS) for step in coarse_spacing_mm)

@@ -99,7 +99,7 @@ def _from_row(row: Mapping[Any, Any]) -> ListedSample:
 
 
 def _to_json_value(value: object) -> object:
-    """Convert what `json` can't write by itself: dataclasses, paths, and NumPy's and pandas' values."""
+    """Convert what `json` can't write: dataclasses, paths, and NumPy's and pandas' values."""
     if dataclasses.is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, np.ndarray | np.generic):

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from quorum.images.geometry import Geometry
 
 DataKind: TypeAlias = Literal["phantom", "pasted", "cut_out", "scan"]
-"""Simulated; real nodules pasted into other lungs; cut out around annotations; a whole real image."""
+"""Simulated; real nodules pasted into other lungs; cut out around annotations; a real image."""
 DATA_KINDS: tuple[DataKind, ...] = get_args(DataKind)
 
 MAX_READERS = 8

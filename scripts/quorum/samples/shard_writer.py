@@ -22,7 +22,7 @@ from quorum.samples.shards import SCHEMA, SCHEMA_VERSION, LengthUnit
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
-# ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole and stay in one chunk.
+# ASSUME: samples of up to 64^3 voxels, such as nodules' cubes, are read whole, as one chunk.
 MAX_SINGLE_CHUNK_VOX = 64**3
 # Crops are read from larger samples. Chunks of 24^3 voxels made that 20 times as fast, a little
 # faster than 16^3 or 32^3 (tests/bench/bench_shards.py).

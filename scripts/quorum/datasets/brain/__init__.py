@@ -1,0 +1,55 @@
+"""UPENN-GBM and BraTS: brain tumours in four MR channels, segmented as three nested regions."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.config.source import DATASETS, INDEX_TABLE
+from quorum.datasets.folder import CaseSource
+from quorum.samples.sample import ListedSample
+
+
+class Region(NamedTuple):
+    """A region of a tumour.
+
+    Attributes:
+        name: What BraTS calls it.
+        labels: Its values in NIfTI masks. Necrosis is 1, oedema 2, and enhancing tumour 4 or,
+            since BraTS 2023, 3.
+        segment_pattern: A regular expression for its segments' names in DICOM SEG.
+    """
+
+    name: str
+    labels: tuple[int, ...]
+    segment_pattern: str
+
+
+REGIONS = (
+    Region("whole tumour", (1, 2, 3, 4), "necro|edema|enhanc"),
+    Region("tumour core", (1, 3, 4), "necro|enhanc"),
+    Region("enhancing tumour", (3, 4), "(?<!non.)enhanc"),
+)
+
+
+@DATASETS.register
+class BrainSource(CaseSource):
+    """Brain tumours in MR: UPENN-GBM, downloaded or in `root`, or BraTS in `root`."""
+
+    citation = (
+        "Bakas et al. 2022, Scientific Data 9, 453, doi 10.1038/s41597-022-01560-7 (UPENN-GBM, "
+        "CC BY 4.0); Baid et al. 2021, arXiv 2107.02314 (BraTS)"
+    )
+    public_collection = "upenn_gbm"
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return one sample per examination. Those of one patient stay together."""
+        from quorum.datasets.brain.examinations import list_examinations, name_examinations
+        from quorum.datasets.collection.index import list_index
+
+        if self.downloaded_collection:
+            return list_index(tables[INDEX_TABLE], name_examinations)
+        return [case.to_listed() for case in list_examinations(self.require_root())]
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the names of the regions, the largest first."""
+        return tuple(region.name for region in REGIONS)

@@ -1,0 +1,76 @@
+"""Any public collection of config/datasets.yaml whose images have DICOM SEG or RTSTRUCT files.
+
+Only the public index is known when its samples are listed. A shard's files tell the rest, once
+they are downloaded.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from quorum.config.source import DATASETS, INDEX_TABLE
+from quorum.core.errors import InputError
+from quorum.core.paths import CONFIG
+from quorum.datasets.folder import CaseSource
+from quorum.samples.fields import CT_IMAGE, SampleField
+from quorum.samples.sample import ListedSample
+from quorum.sources.catalog import IdcCollection, read_catalog
+
+
+@DATASETS.register
+class CollectionSource(CaseSource):
+    """A public collection of the Imaging Data Commons, downloaded or in `root`."""
+
+    citation = "a public collection of the Imaging Data Commons; see config/datasets.yaml"
+
+    collection: str | None = None
+    """The collection's entry in config/datasets.yaml."""
+    structures: dict[str, str | None] | None = None
+    """The structures to learn, each with a regular expression for its names in the masks."""
+    patient: str | None = None
+    """Regular expression that finds the patient in a file's path; empty to trust the PatientID."""
+    reader: str | None = None
+    """Regular expression that finds the reader in the masks' names or descriptions.
+
+    Without it, each file of a series is another reader's.
+    """
+
+    @property
+    def downloaded_collection(self) -> str | None:
+        """The `collection`, unless its files are in `root`."""
+        return None if self.root else self.collection
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return one sample per series, from the index or from downloaded files."""
+        from quorum.datasets.collection.index import list_index
+        from quorum.datasets.folder.cases import FolderQuery
+        from quorum.datasets.folder.listing import list_folder
+
+        if self.downloaded_collection:
+            return list_index(tables[INDEX_TABLE])
+        structures = tuple((self.structures or {}).items())
+        query = FolderQuery(
+            self.require_root(), self.patient, self.reader, structures, trusts_patient_ids=True
+        )
+        return list_folder(query)
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the names in `structures`.
+
+        Raises:
+            InputError: If there is none. The index doesn't say what the masks show.
+        """
+        if not self.structures:
+            raise InputError(
+                "source.structures is empty",
+                "the names of the structures to learn, each with a regular expression",
+                "set it, for example: --config 'source={structures: {tumour: gtv}}'",
+            )
+        return tuple(self.structures)
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Say that the images are in HU, if the collection is of CT."""
+        entry = read_catalog(CONFIG / "datasets.yaml").get(self.collection or "")
+        if not isinstance(entry, IdcCollection):
+            return ()
+        modalities = (entry.modality,) if isinstance(entry.modality, str) else entry.modality
+        return (CT_IMAGE,) if "CT" in modalities else ()

@@ -1,0 +1,215 @@
+"""Images with their masks next to them: in one folder, in one per class, or in one per patient."""
+
+import re
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+from quorum.core.errors import InputError
+from quorum.datasets.folder.cases import Case, FolderQuery
+from quorum.datasets.folder.names import (
+    SEPARATORS,
+    find_patient,
+    image_stem,
+    is_mask_name,
+    pairing_key,
+    visible_folders,
+)
+from quorum.images.image_files import read_image
+from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
+from quorum.samples.sample import DropReason
+
+DESCRIPTION = "images with masks next to them (x.png, x_mask.png) in one folder, or one per class"
+
+# ASSUME: an image is a mask if it has few different values, or hardly any between its lowest and
+# highest ones, as after JPEG compression (choice).
+_MAX_MASK_VALUES = 20
+_MAX_GREY_SHARE = 0.02
+_TRAILING_NUMBER = re.compile(r"[_. -]+\d+$")
+
+
+@dataclass(frozen=True)
+class _Folder:
+    """A folder's images and masks, each by its `pairing_key`."""
+
+    path: Path
+    images: dict[str, Path]
+    masks: dict[str, Path]
+
+    def images_by_channel(self) -> dict[str, Path]:
+        """Return the images by their names without the folder's: `t1` for p07/p07_t1.nii."""
+        return {
+            image_stem(path).replace(self.path.name, "").strip(SEPARATORS): path
+            for path in self.images.values()
+        }
+
+
+def recognises(root: Path) -> bool:
+    """Return whether several folders hold images, or masks lie next to images."""
+    folders = _find_folders(root)
+    return len(folders) > 1 or bool(folders[0].images and folders[0].masks)
+
+
+def list_cases(query: FolderQuery) -> list[Case]:
+    """Return a case for every image or, if each folder is a patient's, for every folder.
+
+    Raises:
+        InputError: If it is unclear what the folders are.
+    """
+    folders = _find_folders(query.root)
+    if channels := _common_channels(folders):
+        return [_patient_case(folder, channels, query) for folder in folders]
+    if len(folders) > 2 and all(len(folder.images) == 1 for folder in folders):
+        raise InputError(
+            f"{len(folders)} folders hold one image each, such as {folders[0].path}",
+            "masks next to the images, or a folder per class",
+            "add the masks, or list the images and their classes in a CSV",
+        )
+    stems = [image_stem(path) for folder in folders for path in folder.images.values()]
+    are_stems_unique = len(set(stems)) == len(stems)
+    cases = []
+    for folder in folders:
+        cases += _image_cases(folder, query, are_stems_unique=are_stems_unique)
+    return cases
+
+
+def require_real_classes(cases: Sequence[Case]) -> None:
+    """Check that the folders are classes, not the same patients' modalities or masks.
+
+    Raises:
+        InputError: If they don't seem to be.
+    """
+    class_of = {
+        Path(case.images[0]): case.category for case in cases if case.category and not case.dropped
+    }
+    # Only volumes count: photographs of different patients often have the same names.
+    volume_names = Counter(path.name for path in class_of if path.name.endswith(VOLUME_SUFFIXES))
+    repeated = [name for name, count in volume_names.items() if count > 1 and not name[0].isdigit()]
+    if 2 * len(repeated) > len(volume_names):
+        raise InputError(
+            f"several folders hold a volume named {repeated[0]}, as of one patient",
+            "a folder per patient, or one per class",
+            "arrange them like this, or list images and classes in a CSV",
+        )
+
+    by_size = sorted(class_of, key=lambda path: path.stat().st_size)
+    largest_file = {class_of[path]: path for path in by_size}
+    mask_folders = [category for category, path in largest_file.items() if _looks_like_mask(path)]
+    if 0 < len(mask_folders) < len(largest_file):
+        raise InputError(
+            f"the folder {mask_folders[0]} seems to hold masks of images, not a class",
+            "folders named images and masks, or a folder per class",
+            "rename them, or list images and masks in a CSV",
+        )
+
+
+def _find_folders(root: Path) -> list[_Folder]:
+    """Return the folders in the root that hold images if there are several, otherwise the root."""
+    subfolders = [_scan_folder(path) for path in visible_folders(root)]
+    filled = [folder for folder in subfolders if folder.images or folder.masks]
+    return filled if len(filled) > 1 else [_scan_folder(root)]
+
+
+def _scan_folder(path: Path) -> _Folder:
+    folder = _Folder(path, images={}, masks={})
+    for file in sorted(path.iterdir()):
+        stem = image_stem(file)
+        if not stem or not file.is_file():
+            continue
+        files = folder.masks if is_mask_name(stem) else folder.images
+        key = pairing_key(stem)
+        # x.png and x.jpg are two images.
+        files[file.name if key in files else key] = file
+    return folder
+
+
+def _common_channels(folders: Sequence[_Folder]) -> frozenset[str]:
+    """Return the names that images share if most folders hold one patient's; otherwise none."""
+    channel_sets = Counter(
+        frozenset(folder.images_by_channel())
+        for folder in folders
+        if len(folder.masks) == 1 or (folder.masks and len(folder.images) == 1)
+    )
+    for channels, count in channel_sets.most_common(1):
+        if count > 1 and 2 * count >= len(folders):
+            return channels
+    return frozenset()
+
+
+def _patient_case(folder: _Folder, channels: frozenset[str], query: FolderQuery) -> Case:
+    """Return the case of a patient's folder, whose images are channels."""
+    if len(folder.masks) > 1:
+        names = ", ".join(path.name for path in folder.masks.values())
+        raise InputError(
+            f"{folder.path} holds {len(folder.masks)} masks: {names}",
+            "one mask per image",
+            "list the images in a CSV with a column mask_<reader> each, or merge the structures",
+        )
+    images = folder.images_by_channel()
+    dropped = None
+    if missing_channels := sorted(channels - set(images)):
+        dropped = DropReason("missing file", f"{folder.path} lacks {', '.join(missing_channels)}")
+    elif not folder.masks:
+        dropped = DropReason("missing file", f"{folder.path} lacks a mask")
+    return Case(
+        name=folder.path.name,
+        patient=find_patient(folder.path.name, query.patient_pattern),
+        images=tuple(str(images[name]) for name in sorted(channels) if name in images),
+        mask_files=tuple(str(path) for path in folder.masks.values()),
+        dropped=dropped,
+    )
+
+
+def _image_cases(folder: _Folder, query: FolderQuery, *, are_stems_unique: bool) -> list[Case]:
+    """Return a case for each image in a folder, and a dropped one for each mask without one."""
+    category = None if folder.path == query.root else folder.path.name
+    # Such as x_mask_1.png beside x_mask.png, each with the key of its image.
+    extra_masks = {
+        key: image_key
+        for key in folder.masks
+        if key not in folder.images
+        and (image_key := _TRAILING_NUMBER.sub("", key)) in folder.images
+    }
+    with_extra_masks = set(extra_masks.values())
+
+    cases = []
+    for key, path in (folder.masks | folder.images).items():
+        if key in extra_masks:
+            continue
+        dropped = None
+        if key in with_extra_masks:
+            detail = f"of {path}; merge them, or list one per reader in a CSV"
+            dropped = DropReason("several masks", detail)
+        elif key not in folder.images:
+            dropped = DropReason("no image", f"the mask {path} has none")
+        elif key not in folder.masks and not category:
+            dropped = DropReason("no mask", f"none lies next to {path}")
+        stem = image_stem(path)
+        case = Case(
+            name=f"{category}_{stem}" if category and not are_stems_unique else stem,
+            patient=find_patient(stem, query.patient_pattern),
+            images=(str(path),),
+            mask_files=(str(folder.masks[key]),) if key in folder.masks else (),
+            category=category,
+            labels={"class": category} if category else {},
+            dropped=dropped,
+        )
+        cases.append(case)
+    return cases
+
+
+def _looks_like_mask(path: Path) -> bool:
+    try:
+        image, _ = read_image(path)
+    except InputError:
+        # This case is dropped when its sample is made.
+        return False
+    values = np.nan_to_num(image.astype(float))
+    if len(np.unique(values)) <= _MAX_MASK_VALUES:
+        return True
+    brightness = (values - values.min()) / max(np.ptp(values), 1e-9)
+    is_grey = (brightness > 0.1) & (brightness < 0.9)
+    return bool(is_grey.mean() < _MAX_GREY_SHARE)

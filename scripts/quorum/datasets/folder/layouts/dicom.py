@@ -1,0 +1,254 @@
+"""DICOM files in any folders: series with their SEG or RTSTRUCT files, or a folder per class."""
+
+import functools
+from collections import Counter
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from itertools import islice
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pandas as pd
+from pydicom.dataset import Dataset
+
+from quorum.core.errors import InputError
+from quorum.datasets.folder.cases import Case, FolderQuery
+from quorum.datasets.folder.names import find_patient, visible_folders
+from quorum.datasets.folder.segments import (
+    Segment,
+    SegmentSelector,
+    choose_structures,
+    read_segments,
+)
+from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_identity
+from quorum.images.limits import BadFile
+from quorum.samples.sample import MAX_READERS, DropReason
+from quorum.sources.local_files import UnusedFile, read_index, walk_files
+
+DESCRIPTION = "DICOM files: series (CT, MR, PT) with DICOM SEG or RTSTRUCT, or a folder per class"
+
+# Unused files that nobody misses.
+_HARMLESS_REASONS = ("other modality", "same instance twice")
+# So many files show whether a folder holds DICOM.
+_NUM_FILES_TRIED = 20
+# So many files of each folder, and so many examinations, show whose images a class's folder holds.
+_NUM_FILES_PER_SERIES = 3
+_NUM_EXAMINATIONS = 4
+
+
+@dataclass(frozen=True, eq=False)
+class DicomIndex:
+    """The DICOM files below a folder."""
+
+    images: pd.DataFrame
+    """The images' rows of the table `files`."""
+    masks: pd.DataFrame
+    """The rows of SEG and RTSTRUCT files."""
+    unused: Sequence[UnusedFile]
+
+
+class _Examination(NamedTuple):
+    patient_id: str | None
+    study_uid: str | None
+
+
+def recognises(root: Path) -> bool:
+    """Return whether one of the folder's first files is DICOM."""
+    first_files = islice(walk_files(root), _NUM_FILES_TRIED)
+    return any(_identify(root / name) is not None for name in first_files)
+
+
+def list_cases(query: FolderQuery) -> list[Case]:
+    """Return a case for every series and single picture. Without a mask or a class, it is dropped.
+
+    Raises:
+        InputError: If patients, readers or structures can't be told apart.
+    """
+    index = index_folder(query.root)
+    if query.patient_pattern is None and not query.trusts_patient_ids:
+        _require_several_patient_ids(index.images, query.root)
+
+    masks = _match_masks_to_series(index.masks, index.images)
+    segments = read_segments(masks, query.root, query.reader_pattern)
+    structures = choose_structures(segments, dict(query.structure_patterns), query.root)
+    selector = SegmentSelector(segments, structures, query.reader_pattern)
+    segments_by_series: dict[str, list[Segment]] = {}
+    for segment in segments:
+        segments_by_series.setdefault(segment.series_uid, []).append(segment)
+
+    is_by_class = has_classes(query.root)
+    has_patients = bool((index.images["data_kind"] != "phantom").any())
+    is_slice = index.images["modality"].isin(STACK_MODALITIES)
+    cases = []
+    for series_uid, files in index.images[is_slice].groupby("series_uid", sort=False):
+        series_segments = segments_by_series.pop(series_uid, [])
+        case = replace(
+            _case_of_file(series_uid, files.iloc[0], query, is_by_class=is_by_class),
+            images=(series_uid,),
+            series_files=(tuple(files["path"]),),
+            series_masks=selector.mask_sources(series_segments),
+            structures=dict.fromkeys(structures),
+        )
+        dropped = _why_dropped(case, series_segments, has_patients=has_patients)
+        cases.append(replace(case, dropped=dropped))
+
+    for file in index.images[~is_slice].itertuples():
+        cases.append(_picture_case(file, query, is_by_class=is_by_class))
+    no_series = DropReason("no image", "a mask refers to this series, which isn't there")
+    cases += [Case(uid, uid, dropped=no_series) for uid in sorted(segments_by_series)]
+    cases += _unreadable_cases(index.unused, index.images.loc[is_slice, "path"])
+    return cases
+
+
+# Cached, because a folder takes minutes.
+@functools.cache
+def index_folder(root: Path) -> DicomIndex:
+    """Read the headers of all files below a folder."""
+    files, unused = read_index(root)
+    return DicomIndex(files[files["kind"] == "dicom"], files[files["kind"] == "mask"], unused)
+
+
+def has_classes(root: Path) -> bool:
+    """Return whether there is a folder per class: several patients in each, and no masks.
+
+    This is judged by a few files. If all patients have the same id, examinations count instead.
+    """
+    examinations_by_folder = []
+    for folder in visible_folders(root):
+        examinations = _first_examinations(folder)
+        if examinations is None:
+            return False
+        examinations_by_folder.append(examinations)
+    if len(examinations_by_folder) < 2:
+        return False
+
+    patients = [{exam.patient_id for exam in exams} for exams in examinations_by_folder]
+    studies = [{exam.study_uid for exam in exams} for exams in examinations_by_folder]
+    are_ids_distinct = len(set().union(*patients)) > 1
+    return all(len(owners) > 1 for owners in (patients if are_ids_distinct else studies))
+
+
+def _identify(path: Path) -> Dataset | None:
+    try:
+        return read_identity(path)
+    except BadFile:
+        return None
+
+
+def _first_examinations(folder: Path) -> set[_Examination] | None:
+    """Return enough examinations to tell if a folder has several patients; None if it has masks."""
+    examinations = set()
+    num_read: Counter[Path] = Counter()
+    for name in walk_files(folder):
+        subfolder = Path(name).parent
+        if num_read[subfolder] >= _NUM_FILES_PER_SERIES:
+            continue
+        header = _identify(folder / name)
+        if not header:
+            continue
+        if header.get("Modality") in MASK_MODALITIES:
+            return None
+        num_read[subfolder] += 1
+        examinations.add(_Examination(header.get("PatientID"), header.get("StudyInstanceUID")))
+        num_patients = len({examination.patient_id for examination in examinations})
+        if num_patients > 1 or len(examinations) >= _NUM_EXAMINATIONS:
+            break
+    return examinations
+
+
+def _require_several_patient_ids(images: pd.DataFrame, root: Path) -> None:
+    """Refuse examinations that all have the same PatientID, as after some anonymisations."""
+    patient_ids = images["patient_id"].dropna().unique()
+    num_studies = images["study_uid"].nunique()
+    if len(patient_ids) == 1 and num_studies > 1:
+        raise InputError(
+            f"all {num_studies} examinations in {root} have the PatientID {patient_ids[0]}",
+            "an id per patient, because patients are divided into folds",
+            "set source.patient to a regular expression that finds the patient in the files' "
+            "paths, such as '^[^/]+' for a folder per patient",
+        )
+
+
+def _match_masks_to_series(masks: pd.DataFrame, images: pd.DataFrame) -> pd.DataFrame:
+    """Return the masks to use, each with the UID of the series that it segments.
+
+    Anonymised masks may refer to UIDs that no longer exist. Then the only series of their
+    examination counts; positions are compared when they are read. The same masks often exist in
+    both formats. Then the SEG counts, because it defines them voxel by voxel.
+    """
+    known_series = set(images["series_uid"])
+    series_by_study = images.groupby("study_uid")["series_uid"].unique()
+    only_series = {study: uids[0] for study, uids in series_by_study.items() if len(uids) == 1}
+    series_uids = [
+        series_uid if series_uid in known_series else only_series.get(study_uid, series_uid)
+        for series_uid, study_uid in zip(masks["series_uid"], masks["study_uid"], strict=True)
+    ]
+    masks = masks.assign(series_uid=series_uids)
+    is_seg = masks["modality"] == "SEG"
+    series_has_seg = masks["series_uid"].isin(masks.loc[is_seg, "series_uid"])
+    return masks[is_seg | ~series_has_seg]
+
+
+def _case_of_file(name: str, file: Any, query: FolderQuery, *, is_by_class: bool) -> Case:
+    """Return a case without images, with what a row of the table `files` says of it."""
+    if query.patient_pattern:
+        patient = find_patient(file.path, query.patient_pattern)
+    elif isinstance(file.patient_id, str):
+        patient = file.patient_id
+    else:
+        patient = file.study_uid
+    category = Path(file.path).parts[0] if is_by_class else None
+    return Case(
+        name=name,
+        patient=patient,
+        is_ct=file.modality == "CT",
+        category=category,
+        labels={"class": category} if category else {},
+        data_kind=file.data_kind,
+    )
+
+
+def _why_dropped(
+    case: Case, segments: Sequence[Segment], *, has_patients: bool
+) -> DropReason | None:
+    if any(mask.bit >= MAX_READERS for mask in case.series_masks):
+        examples = " and ".join(
+            f"{segment.description}: {segment.name}" for segment in segments[:2]
+        )
+        return DropReason(
+            "too many readers",
+            f"{len(segments)} masks, such as {examples}; a sample has up to {MAX_READERS}: "
+            "set source.reader to a regular expression that matches the readers to use",
+        )
+    if not case.series_masks and not case.category:
+        if not segments:
+            return DropReason("no mask", "no SEG or RTSTRUCT segments it")
+        names = ", ".join(sorted({segment.structure for segment in segments}))
+        wanted = ", ".join(case.structures)
+        return DropReason("no mask", f"its masks are called {names}, not {wanted}")
+    if case.data_kind == "phantom" and has_patients:
+        return DropReason("phantom", "marked as a phantom, among patients")
+    return None
+
+
+def _picture_case(file: Any, query: FolderQuery, *, is_by_class: bool) -> Case:
+    """Return the case of a single picture, such as an X-ray, from its row of the table `files`."""
+    name = str(Path(file.path).with_suffix(""))
+    dropped = None
+    if not is_by_class:
+        detail = f"{file.modality} pictures need a folder per class, or a CSV"
+        dropped = DropReason("no class", detail)
+    case = _case_of_file(name, file, query, is_by_class=is_by_class)
+    return replace(case, images=(str(query.root / file.path),), dropped=dropped)
+
+
+def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> list[Case]:
+    """Return a dropped case for each damaged file. One beside a series shows as a gap instead."""
+    series_folders = {Path(path).parent for path in slice_paths}
+    return [
+        Case(file.path, file.path, dropped=DropReason(file.reason, file.detail))
+        for file in unused
+        if file.path.lower().endswith(".dcm")
+        and file.reason not in _HARMLESS_REASONS
+        and Path(file.path).parent not in series_folders
+    ]

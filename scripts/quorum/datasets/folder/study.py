@@ -1,0 +1,65 @@
+"""The settings of a first study of a folder, chosen from its files."""
+
+import os
+from pathlib import Path
+
+from quorum.core.files import list_files
+from quorum.core.paths import CONFIG
+from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.datasets.folder.cases import FolderQuery
+from quorum.datasets.folder.layouts import dicom, pairs
+from quorum.datasets.folder.listing import find_layout
+from quorum.datasets.folder.names import plain_name
+
+# ASSUME: a job of a few minutes reads 2 GB, and opening a file costs as much as 0.2 MB (choice).
+_BYTES_PER_SHARD = 2e9
+_BYTES_PER_OPENED_FILE = 2e5
+_MIN_FOLDS = 2
+_MAX_FOLDS = 5
+
+
+def study_defaults(query: FolderQuery) -> Block:
+    """Return config/folder.yaml, and the results folder, shards and experiments that suit.
+
+    Raises:
+        InputError: If the folder has no known layout.
+    """
+    # Unlike `resolve`, this keeps the name of a link.
+    folder_name = plain_name(os.path.basename(os.path.abspath(query.root)))
+    settings: Block = {
+        "pathvars": {"results": f"results/studies/{folder_name}"},
+        "experiments": _choose_experiments(query),
+        "plan_shards": {"num_shards": _choose_num_shards(query.root)},
+        "make_samples": {"spacing_mm": None},
+    }
+    # The page saves corrected masks like this. Two scans are enough to begin with.
+    if pairs.read_dataset_json(query.root).get("start_from"):
+        num_cases = len(pairs.list_cases(query))
+        settings["experiments"] = ["from_reader"]
+        settings["split_patients"] = {"num_folds": min(max(num_cases, _MIN_FOLDS), _MAX_FOLDS)}
+        settings["make_samples"] = {"spacing_mm": [1, 1, 1]}
+    return merge(settings, load_yaml(CONFIG / "folder.yaml"))
+
+
+def _choose_experiments(query: FolderQuery) -> list[str]:
+    layout = find_layout(query.root)
+    if layout is pairs:
+        return ["unet3d"]
+    if layout is dicom:
+        # Listing all DICOM files would take too long: this runs whenever Snakemake starts.
+        return ["classes"] if dicom.has_classes(query.root) else ["unet3d"]
+
+    cases = layout.list_cases(query)
+    experiments = []
+    if not cases or any(case.has_masks for case in cases):
+        experiments.append("unet3d")
+    if any(case.category for case in cases):
+        experiments.append("classes")
+    return experiments
+
+
+def _choose_num_shards(root: Path) -> int:
+    """Return a power of two, so that more images seldom move the others to new shards."""
+    cost_bytes = sum(file.size_bytes + _BYTES_PER_OPENED_FILE for file in list_files(root))
+    num_full_shards = int(cost_bytes / _BYTES_PER_SHARD)
+    return 1 << max(1, num_full_shards.bit_length())

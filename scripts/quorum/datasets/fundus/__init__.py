@@ -1,0 +1,64 @@
+"""CHASE_DB1: colour photographs of children's retinas, with vessels segmented by two readers."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorum.config.source import DATASETS
+from quorum.core.errors import InputError
+from quorum.datasets.folder import CaseSource
+from quorum.samples.sample import ListedSample, Sample
+
+if TYPE_CHECKING:
+    from quorum.samples.context import ReadContext
+
+_PHOTOGRAPH = re.compile(r"Image_(?P<child>\d+)[LR]")
+# The first and the second human observer.
+_READERS = ("1stHO", "2ndHO")
+
+
+@DATASETS.register
+class FundusSource(CaseSource):
+    """CHASE_DB1: retinal vessels in photographs, in `root`."""
+
+    citation = (
+        "Fraz et al. 2012, IEEE TBME 59(9), 2538-2548, doi 10.1109/TBME.2012.2205687; CC BY 4.0"
+    )
+    sample_noun = "photograph"
+    owner_noun = "child"
+
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
+        """Return one sample per photograph. Both eyes of a child stay together."""
+        from quorum.datasets.folder.cases import Case
+
+        root = self.require_root()
+        paths = sorted(root.rglob("Image_*.jpg"))
+        cases = [
+            Case(
+                name=path.stem,
+                patient=f"child{match['child']}",
+                images=(str(path),),
+                mask_files=tuple(f"{path.with_suffix('')}_{reader}.png" for reader in _READERS),
+                is_ct=False,
+            )
+            for path in paths
+            if (match := _PHOTOGRAPH.fullmatch(path.stem))
+        ]
+        if not cases or len(cases) < len(paths):
+            raise InputError(
+                f"{root} has no photographs of CHASE_DB1, or other files Image_*.jpg",
+                "Image_01L.jpg with Image_01L_1stHO.png and Image_01L_2ndHO.png, and so on",
+                "set source.root to the folder of the unpacked CHASEDB1.zip",
+            )
+        return [case.to_listed() for case in cases]
+
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
+        """Return a photograph (red, green, blue, evenly lit green) with both readers' vessels."""
+        from quorum.datasets.fundus.lighting import add_evenly_lit_green
+
+        sample = super().read_sample(listed, context)
+        return replace(sample, image=add_evenly_lit_green(sample.image))

@@ -1,0 +1,54 @@
+"""The masks of BUSI's images, and the callipers and letters that sonographers left on them."""
+
+from collections.abc import Iterable
+from pathlib import Path
+
+import numpy as np
+from scipy import ndimage
+
+from quorum.core.arrays import Array, ReaderBits
+from quorum.core.errors import Dropped
+from quorum.samples.from_files import read_usable_image
+
+# ASSUME: only overlaid marks change by this many grey levels from one pixel to the next.
+_MARK_CONTRAST = 120
+# ASSUME: the gaps in letters and callipers are narrower than twice this.
+_CLOSING_PX = 5
+_MARGIN_PX = 2
+
+
+def read_tumours(mask_paths: Iterable[Path], shape: tuple[int, ...]) -> ReaderBits:
+    """Return the union of an image's masks, as one reader's: (1, 1, y, x).
+
+    Raises:
+        Dropped: If a mask is unusable, or hasn't the image's `shape`.
+    """
+    tumours = np.zeros(shape, np.uint8)
+    for path in mask_paths:
+        channels, _ = read_usable_image(path)
+        mask = channels[:1]
+        if mask.shape != shape:
+            raise Dropped("other size", f"{path} is {mask.shape[2:]} pixels, unlike its image")
+        tumours |= mask > 0
+    return tumours
+
+
+def hide_marks(image: Array) -> Array:
+    """Return an image (1, 1, y, x) without the callipers and letters drawn on it.
+
+    Suspicious findings are measured more often, so a network would learn the marks instead of the
+    tumour. Marks are replaced by the mirrored tissue next to them, which leaves no smooth patch.
+    """
+    plane = image[0, 0].astype(int)
+    contrast = ndimage.maximum_filter(plane, 3) - ndimage.minimum_filter(plane, 3)
+    # Padded, so that marks at the image's border survive the closing.
+    is_mark = np.pad(contrast > _MARK_CONTRAST, _CLOSING_PX)
+    is_mark = ndimage.binary_closing(is_mark, iterations=_CLOSING_PX)
+    is_mark = ndimage.binary_dilation(is_mark, iterations=_MARGIN_PX)
+    is_mark = is_mark[_CLOSING_PX:-_CLOSING_PX, _CLOSING_PX:-_CLOSING_PX]
+
+    _, nearest_tissue = ndimage.distance_transform_edt(is_mark, return_indices=True)
+    rows, columns = 2 * nearest_tissue - np.indices(plane.shape)
+    height, width = plane.shape
+    hidden: Array = image[:, :, rows.clip(0, height - 1), columns.clip(0, width - 1)]
+    return hidden

@@ -1,0 +1,352 @@
+"""Folders of the user's own images become samples without conversion; errors take one line.
+
+All images here are synthetic.
+"""
+
+import json
+import os
+import shutil
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+import pytest
+import SimpleITK as sitk
+from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
+from image_folders import make_seg, write
+from sample_steps import make_data_set
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.datasets.folder import FolderSource
+from quorum.datasets.folder.cases import Case
+from quorum.jobs.launch import SnakemakeCall
+from quorum.samples.shards import SampleSet
+
+SHAPE = (6, 20, 24)
+LABELS = {"background": 0, "liver": [1, 2], "tumour": 2}
+
+
+class Made(NamedTuple):
+    """A folder's samples, and the tables description them."""
+
+    samples: SampleSet
+    table: pd.DataFrame
+    dropped: pd.DataFrame
+    grid: pd.DataFrame
+    outlines: pd.DataFrame
+    names: pd.DataFrame
+
+
+@pytest.fixture(autouse=True)
+def keep_the_key_of_pseudonyms_apart(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def make_case(seed: int) -> tuple:
+    """Return an image and a mask with a liver and a tumour."""
+    mask = np.zeros(SHAPE, np.uint8)
+    mask[1:5, 4:16, 4:18] = 1
+    mask[2:4, 6:10, 6:10] = 2
+    noise = np.random.default_rng(seed).normal(0, 5, SHAPE)
+    return (mask * 100 + noise - 50).astype(np.int16), mask
+
+
+@pytest.fixture
+def nnunet(tmp_path):
+    """A folder in nnU-Net's raw format: six CT cases, and one without a mask, for prediction."""
+    root = tmp_path / "data"
+    for number in range(6):
+        image, mask = make_case(number)
+        write(root / f"imagesTr/case_{number}_0000.nii.gz", image)
+        write(root / f"labelsTr/case_{number}.nii.gz", mask)
+    write(root / "imagesTs/case_9_0000.nii.gz", make_case(9)[0])
+    describe(root)
+    return root
+
+
+def describe(root: Path, **more):
+    """Write dataset.json."""
+    description = {"channel_names": {"0": "CT"}, "labels": LABELS, "file_ending": ".nii.gz", **more}
+    (root / "dataset.json").write_text(json.dumps(description))
+
+
+def run(root: Path, **source) -> Made:
+    """Make a folder's samples, in the folder `out` beside it."""
+    samples, out = make_data_set(root.parent / "out", 2, kind="folder", root=root, **source)
+    return Made(
+        samples,
+        table=read_table(out / "samples.csv", "samples"),
+        dropped=read_table(out / "dropped.csv", "dropped_samples"),
+        grid=read_table(out / "grid.csv", "grid"),
+        outlines=read_table(out / "outlines.csv", "outlines"),
+        names=read_table(out / "names.csv", "names"),
+    )
+
+
+def test_nnunets_raw_format_is_taken_as_it_is(nnunet):
+    samples, table, dropped, grid, outlines, _ = run(nnunet)
+    assert (
+        sorted(samples.sample_id) == sorted(table["sample_id"]) == [f"case_{k}" for k in range(6)]
+    )
+    assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [
+        ["case_9", "kept for prediction"]
+    ]
+    # Thick slices stay thick, and HU are unchanged.
+    assert samples.spacing_zyx_mm == (3.0, 1.0, 1.0)
+    assert samples.image(0).min() < -50
+    assert samples.structures == ["liver", "tumour"]
+    liver, tumour = samples.readers(0)
+    assert liver.sum() == 4 * 12 * 14
+    assert tumour.sum() == 2 * 4 * 4
+    assert (liver[tumour > 0] == 1).all()
+    assert outlines["volume_all_mm3"].tolist() == [672 * 3.0, 32 * 3.0] * 6
+    spacing = grid.set_index("property").loc["spacing_mm"]
+    assert spacing["values"] == [3.0, 1.0, 1.0]
+
+
+def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
+    root = tmp_path / "Task01_BrainTumour"
+    for number in range(3):
+        image, mask = make_case(number)
+        volumes = [sitk.GetImageFromArray(image * factor) for factor in (1, 2, 3, 4)]
+        write(root / f"labelsTr/BRATS_{number:03d}.nii.gz", mask, (1.0, 1.0, 1.0))
+        (root / "imagesTr").mkdir(exist_ok=True)
+        sitk.WriteImage(sitk.JoinSeries(volumes), root / f"imagesTr/BRATS_{number:03d}.nii.gz")
+        # macOS leaves such files in the archives.
+        (root / f"imagesTr/._BRATS_{number:03d}.nii.gz").write_bytes(b"x")
+    description = {
+        "modality": {"0": "FLAIR", "1": "T1w", "2": "t1gd", "3": "T2w"},
+        "labels": {"0": "background", "1": "edema", "2": "tumour"},
+    }
+    (root / "dataset.json").write_text(json.dumps(description))
+    samples = run(root).samples
+    assert samples.arrays["image"] == (4, *SHAPE)
+    assert samples.structures == ["edema", "tumour"]
+    # Channels of MR have no unit: each is scaled separately.
+    image = samples.image(0)
+    assert np.abs(image[0].astype(int) - image[3]).max() <= 1
+
+
+def test_images_of_other_spacing_are_put_on_the_median_with_their_masks(nnunet):
+    image, mask = (np.repeat(array, 2, axis=2) for array in make_case(0))
+    write(nnunet / "imagesTr/case_0_0000.nii.gz", image, (0.5, 1.0, 3.0))
+    write(nnunet / "labelsTr/case_0.nii.gz", mask, (0.5, 1.0, 3.0))
+    samples = run(nnunet).samples
+    index = list(samples.sample_id).index("case_0")
+    assert samples.shape_vox == SHAPE
+    assert samples.readers(index)[0].sum() == 4 * 12 * 14
+    samples = run(nnunet, spacing_mm=(3, 2, 2)).samples
+    assert samples.shape_vox == (6, 10, 12)
+
+
+def test_a_csv_names_readers_classes_boxes_and_more(tmp_path):
+    root = tmp_path / "data"
+    rows = ["image,patient,mask_ann,mask_bob,class,boxes,age,sex"]
+    for number in range(4):
+        picture = np.random.default_rng(number).integers(0, 255, (20, 30, 3))
+        write(root / f"{number}.png", picture)
+        for reader, width in (("ann", 10), ("bob", 5)):
+            mask = np.zeros((20, 30))
+            mask[5:15, 5 : 5 + width] = 255
+            write(root / f"{number}_{reader}.png", mask)
+        first = "" if number == 3 else f"{number}_ann.png"
+        rows.append(
+            f"{number}.png,p{number // 2},{first},{number}_bob.png,naevus,5 6 9 10,4{number},f"
+        )
+    (root / "images.csv").write_text("\n".join(rows))
+    made = run(root)
+    samples = made.samples
+    assert made.table["patient_id"].nunique() == 2
+    readers = dict(zip(samples.sample_id, samples.reader_bits.tolist(), strict=True))
+    assert readers == {"0": 3, "1": 3, "2": 3, "3": 2}, "Bob stays the second reader"
+    first = list(samples.sample_id).index("0")
+    assert samples.image(first).shape == (3, 1, 20, 30)
+    assert samples.columns["boxes"][first, 0].tolist() == [0, 6, 5, 1, 10, 9]
+    assert samples.table().loc[first, ["class", "sex", "age"]].tolist() == ["naevus", "f", 40]
+    # Bob's mask is half of Ann's.
+    assert made.outlines.set_index("sample_id").loc["0", "pairs_dice"] == pytest.approx(2 / 3)
+
+
+def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
+    root = tmp_path / "data"
+    uids = ["1.2.826.1", "1.2.826.2", "1.2.826.3"]
+    series = [
+        write_series(
+            root / uid,
+            [0, 3, 6, 9],
+            SeriesInstanceUID=uid,
+            PatientID=uid,
+            FrameOfReferenceUID="1.2.4",
+        )
+        for uid in uids
+    ]
+    mask = np.zeros((4, ROWS, COLUMNS), np.uint8)
+    mask[1:3, 10:20, 5:15] = 1
+    make_seg(series[0], mask).save_as(root / "seg.dcm")
+    # With 0.7 mm per pixel, starting at (-20, -30): the same pixels of the second slice.
+    left, right = -20 + 0.7 * np.array([4.5, 14.5])
+    top, bottom = -30 + 0.7 * np.array([9.5, 19.5])
+    corners = [(left, top), (right, top), (right, bottom), (left, bottom)]
+    make_rtstruct(uids[1], corners, 3.0).save_as(root / "rt.dcm", enforce_file_format=True)
+    samples, table, dropped, *_, names = run(root)
+    patient_of = names.set_index("sample_id")["original_patient_id"].to_dict()
+    assert sorted(map(patient_of.get, table["sample_id"])) == uids[:2]
+    assert [patient_of[name] for name in dropped["sample_id"]] == uids[2:]
+    assert dropped["reason"].tolist() == ["no mask"]
+    assert samples.spacing_zyx_mm == (3.0, 0.7, 0.7)
+    masks = {patient_of[name]: samples.readers(k)[0] for k, name in enumerate(samples.sample_id)}
+    np.testing.assert_array_equal(masks[uids[0]], mask)
+    np.testing.assert_array_equal(masks[uids[1]][1], mask[1])
+    assert masks[uids[1]].sum() == mask[1].sum()
+
+
+def test_only_one_table_knows_who_the_patients_of_dicom_files_are(tmp_path):
+    root = tmp_path / "data"
+    mask = np.ones((4, ROWS, COLUMNS), np.uint8)
+    names = ("Doe Jane", "Roe_Rick", "Poe (Ann)")
+    for number, name in enumerate(names, start=1):
+        uid = f"1.2.826.0.1.{number}"
+        ids = {"SeriesInstanceUID": uid, "PatientID": f"{name}/4711", "PatientName": name}
+        series = write_series(root / name, [0, 3, 6, 9], FrameOfReferenceUID="1.2.4", **ids)
+        make_seg(series, mask, f"{uid}.9").save_as(root / f"{name}.dcm")
+    (root / "Roe_Rick" / "1-002.dcm").unlink()  # its series has a gap
+    torn = root / "Poe (Ann)" / "1-002.dcm"
+    torn.write_bytes(torn.read_bytes()[:-100])
+
+    made = run(root)
+    assert len(made.table) == 1
+    assert len(made.dropped) == 2
+    assert any("truncated: its file (only" in detail for detail in made.dropped["detail"])
+    assert set(made.names["original_patient_id"]) == {f"{name}/4711" for name in names}
+    assert {*made.names["patient_id"]} == {*made.table["patient_id"], *made.dropped["patient_id"]}
+    # The report shows the other tables. Only the lists of samples lead to the files.
+    for path in (tmp_path / "out").iterdir():
+        if path.suffix in (".csv", ".h5") and path.name != "names.csv":
+            content = path.read_bytes()
+            for secret in (b"Doe", b"Roe", b"Poe", b"4711", b"1.2.826.0.1"):
+                assert secret not in content, path
+
+
+@pytest.mark.parametrize("reader", [None, r"vis-\d"])
+def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
+    """By their files, or by names in one file, as NSCLC-Radiomics-Interobserver1 has them."""
+    root = tmp_path / "data"
+    series = write_series(root / "ct", [0, 3, 6, 9], FrameOfReferenceUID="1.2.4")
+    masks = np.zeros((4, ROWS, COLUMNS, 3), np.uint8)
+    masks[1:3, 10:20, 5:15] = 1
+    masks[2, 10:20, 5:15, 1] = 0
+    if reader:
+        names = ("GTV-1vis-1", "GTV-1vis-2", "GTV-1auto-1")
+        make_seg(series, masks, labels=names).save_as(root / "seg.dcm")
+    else:
+        for number in range(2):
+            seg = make_seg(series, masks[..., number], f"1.2.5.{number}")
+            seg.save_as(root / f"seg{number}.dcm")
+    samples = run(root, reader=reader).samples
+    assert samples.num_readers.tolist() == [2]
+    readers = samples.readers(0)[0]
+    assert sorted((readers >> bit & 1).sum() for bit in range(3)) == [0, 100, 200]
+
+
+def test_a_folder_per_class_keeps_masks_beside_images(real_data):
+    listed = FolderSource(kind="folder", root=str(real_data / "busi")).list_samples({})
+    assert {sample.category for sample in listed} == {"benign", "malignant", "normal"}
+    assert len(listed) == 21
+    assert all(len(sample.recipe_as(Case).mask_files) == 1 for sample in listed)
+
+
+def spoil_size(root):
+    write(root / "labelsTr/case_1.nii.gz", make_case(1)[1][:5])
+
+
+def spoil_frame(root):
+    write(root / "labelsTr/case_1.nii.gz", make_case(1)[1], origin=(0, 0, 3.0))
+
+
+def spoil_label(root):
+    write(root / "labelsTr/case_1.nii.gz", make_case(1)[1] + 2)
+
+
+def spoil_patient(root):
+    write(root / "imagesTs/case_1_0000.nii.gz", make_case(1)[0])
+
+
+def spoil_channels(root):
+    describe(root, channel_names={"0": "T1", "1": "T2", "2": "FLAIR", "3": "T1c"})
+    for case in range(6):
+        for channel in range(1, 3 if case == 1 else 4):
+            write(root / f"imagesTr/case_{case}_{channel:04d}.nii.gz", make_case(case)[0])
+
+
+def spoil_image(root):
+    (root / "imagesTr/case_1_0000.nii.gz").unlink()
+
+
+def spoil_colour(root):
+    describe(root, file_ending=".png", channel_names={"0": "R", "1": "G", "2": "B"})
+    for case in range(2):
+        write(root / f"labelsTr/case_{case}.png", np.ones((8, 8)))
+        write(root / f"imagesTr/case_{case}_0000.png", np.arange(192).reshape(8, 8, 3))
+    deep = sitk.GetImageFromArray(np.ones((8, 8, 3), np.uint16), isVector=True)
+    sitk.WriteImage(deep, root / "imagesTr/case_1_0000.png")
+
+
+def spoil_all(root):
+    shutil.rmtree(root)
+    root.mkdir()
+
+
+@pytest.mark.parametrize(
+    ("spoil", "reason", "message"),
+    [
+        (spoil_size, "other size", "labelsTr/case_1.nii.gz has 24 x 20 x 5 voxels, but its image"),
+        (spoil_frame, "other position", "labelsTr/case_1.nii.gz is 1.0 voxels away from its image"),
+        (spoil_label, "unknown labels", "labelsTr/case_1.nii.gz has [3, 4]"),
+        (spoil_channels, "missing channel", "missing: case_1_0003"),
+        (spoil_image, "no image", "the mask case_1 has none"),
+        (spoil_colour, "16-bit colour", "case_1_0000.png"),
+    ],
+)
+def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason, message):
+    spoil(nnunet)
+    made = run(nnunet)
+    row = made.dropped.set_index("sample_id").loc["case_1"]
+    assert row["reason"] == reason
+    assert message in row["detail"]
+    assert len(made.samples) > 0
+
+
+@pytest.mark.parametrize(
+    ("spoil", "message"),
+    [
+        (spoil_patient, r"patient case_1 is in both imagesTr and imagesTs"),
+        (spoil_all, r"the folder .*data has no known layout"),
+    ],
+)
+def test_a_wrong_folder_ends_in_one_line(nnunet, spoil, message):
+    spoil(nnunet)
+    with pytest.raises(InputError, match=message) as error:
+        run(nnunet)
+    assert "\n" not in str(error.value)
+    assert not list((nnunet.parent / "out").glob("*.h5"))
+
+
+def test_the_folder_decides_where_results_go_and_what_is_trained(nnunet, tmp_path):
+    photographs = tmp_path / "my photos (2)"
+    for name in ("naevus/a (1).png", "naevus/b.png", "melanoma/c.png"):
+        write(photographs / name, np.zeros((4, 4)))
+    for folder, results, experiments in (
+        (nnunet, "data", ("unet3d",)),
+        (photographs, "my_photos_2", ("classes",)),
+        (Path(os.path.relpath(photographs)), "my_photos_2", ("classes",)),
+    ):
+        call = SnakemakeCall.build(["samples", "--config", "run_folds=[1]"], data=folder)
+        config = call.load_study().config
+        assert config.results == Path("results/studies", results)
+        assert config.experiments == experiments
+        assert config.run_folds == (1,)
+        assert "crop_vox" in config.train_model.auto
+    listed = FolderSource(kind="folder", root=str(photographs)).list_samples({})
+    assert [sample.sample_id for sample in listed] == ["c", "a_1", "b"]

@@ -1,0 +1,508 @@
+"""Folders as users have them, odd but common: right samples, or one line that says why not."""
+
+import os
+import tarfile
+import tempfile
+import unicodedata
+from pathlib import Path
+
+import numpy as np
+import pydicom
+import pytest
+from dicom_factory import (
+    COLUMNS,
+    ROWS,
+    ct_dataset,
+    edit,
+    make_rtstruct,
+    write_enhanced,
+    write_series,
+)
+from image_folders import make_seg, write
+from PIL import Image
+
+from quorum.core.errors import Dropped, InputError
+from quorum.core.files import listing_digest
+from quorum.datasets.folder import FolderSource
+from quorum.samples.context import ReadContext
+from quorum.samples.listing import read_listing, write_listing
+from quorum.samples.measuring import measure_listed
+
+Z_MM = [3.0 * k for k in range(8)]
+BOX = np.s_[2:5, 10:20, 5:15]  # the lesion, on slices 2 to 4
+VOLUME = np.arange(6 * 20 * 24, dtype=np.int16).reshape(6, 20, 24) - 1000
+MASK = np.zeros(VOLUME.shape, np.uint8)
+MASK[2:4, 5:9, 6:12] = 1
+
+
+def read(root, **settings) -> dict:
+    """Return each sample of a folder by its name, or why it is dropped."""
+    source = FolderSource(kind="folder", root=str(root), **settings)
+    # Through a table, as another job gets them.
+    with tempfile.TemporaryDirectory() as folder:
+        write_listing(source.list_samples({}), Path(folder, "listed.parquet"))
+        listing = read_listing(Path(folder, "listed.parquet"))
+    outcomes = {}
+    for listed in listing:
+        try:
+            measure_listed(source, listed)
+            outcomes[listed.sample_id] = source.read_sample(listed, ReadContext())
+        except Dropped as dropped:
+            outcomes[listed.sample_id] = dropped
+    return outcomes
+
+
+def write_patient(root, uid: str, z_mm=Z_MM, **changes):
+    """Write a CT series and the SEG of its lesion; return the files of both."""
+    elements = {"SeriesInstanceUID": uid, "PatientID": uid, "StudyInstanceUID": f"{uid}.1"}
+    paths = write_series(root / uid, z_mm, FrameOfReferenceUID="1.2.4", **elements, **changes)
+    mask = np.zeros((len(z_mm), ROWS, COLUMNS), np.uint8)
+    mask[BOX] = 1
+    seg = make_seg(paths, mask, f"{uid}.9", StudyInstanceUID=f"{uid}.1")
+    seg.save_as(root / f"{uid}.seg")
+    return paths, root / f"{uid}.seg"
+
+
+def is_whole(sample) -> bool:
+    """Return whether a sample has the lesion of `write_patient` on all of its slices."""
+    lesion = np.zeros((len(Z_MM), ROWS, COLUMNS), bool)
+    lesion[BOX] = True
+    return not isinstance(sample, Dropped) and np.array_equal(sample.readers[0] > 0, lesion)
+
+
+# Series.
+
+
+def add_copies(paths):
+    for number, path in enumerate(paths[2:4]):
+        (path.parent / f"{path.stem} (1).dcm").write_bytes(path.read_bytes())
+        edit(path.parent / f"{path.stem} (1).dcm", SOPInstanceUID=f"1.2.9.{number}")
+
+
+def add_localizer(paths):
+    header = pydicom.dcmread(paths[0])
+    elements = {
+        key: header[key].value for key in ("SeriesInstanceUID", "PatientID", "StudyInstanceUID")
+    }
+    elements |= {"ImageOrientationPatient": [1, 0, 0, 0, 0, -1], "SOPInstanceUID": "1.2.9"}
+    ct_dataset(0, 30.0, np.zeros((50, 70), np.int16), **elements).save_as(paths[0].parent / "scout")
+
+
+def drop_preambles(paths):
+    for path in paths[2:5]:
+        data = pydicom.dcmread(path)
+        data.file_meta.TransferSyntaxUID = pydicom.uid.ImplicitVRLittleEndian
+        data.save_as(path)
+        content = path.read_bytes()
+        path.write_bytes(content[content.index(b"\x08\x00\x16\x00") :])
+
+
+def list_sources_twice(paths):
+    seg = f"{paths[0].parent}.seg"
+    data = pydicom.dcmread(seg)
+    series = data.ReferencedSeriesSequence[0]
+    series.ReferencedInstanceSequence = list(series.ReferencedInstanceSequence) * 2
+    data.save_as(seg)
+
+
+@pytest.mark.parametrize(
+    ("change", "repair"),
+    [
+        (add_copies, "2 duplicate slices dropped"),
+        (add_localizer, "such as a localizer"),
+        (drop_preambles, None),
+        (list_sources_twice, None),
+    ],
+)
+def test_a_series_with_more_or_less_than_its_slices_is_read(tmp_path, change, repair):
+    paths, _ = write_patient(tmp_path, "1.2.826.1")
+    change(paths)
+    (sample,) = read(tmp_path).values()
+    assert is_whole(sample), sample
+    assert sample.shape_vox == (8, ROWS, COLUMNS)
+    if repair:
+        assert repair in sample.repairs
+    else:
+        assert sample.repairs is None
+
+
+def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tmp_path):
+    for number, lost in enumerate((3, 6)):
+        paths, _ = write_patient(tmp_path, f"1.2.826.{number}")
+        paths[lost].unlink()
+    in_lesion, elsewhere = read(tmp_path).values()
+    assert str(in_lesion) == (
+        "contours without image: 1 of 3 segmented slices are missing in the series"
+    )
+    assert is_whole(elsewhere)
+    assert "1 gaps (3 mm) left uncovered" in elsewhere.repairs
+    assert elsewhere.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False, True]
+
+
+def test_an_enhanced_file_and_an_rtstruct_are_read(tmp_path):
+    write_enhanced(tmp_path / "ct", Z_MM)
+    corners = [(-10, -20), (0, -20), (0, -10), (-10, -10)]
+    uid = pydicom.dcmread(tmp_path / "ct").SeriesInstanceUID
+    make_rtstruct(uid, corners, 6.0).save_as(tmp_path / "rt", enforce_file_format=True)
+    (sample,) = read(tmp_path).values()
+    assert sample.readers[0].any(axis=(1, 2)).tolist() == [k == 2 for k in range(8)]
+
+
+def test_more_readers_than_bits_are_told_how_to_choose(tmp_path):
+    _, seg = write_patient(tmp_path, "1.2.826.1")
+    for number in range(1, 9):
+        data = pydicom.dcmread(seg)
+        data.SOPInstanceUID = f"1.2.7.{number}"
+        data.SeriesDescription = f"run {number % 3}"
+        data.save_as(tmp_path / f"{number}.seg")
+    (dropped,) = read(tmp_path).values()
+    assert dropped.reason == "too many readers"
+    assert "set source.reader" in dropped.detail
+    (sample,) = read(tmp_path, reader="run [01]").values()
+    assert sample.num_readers == 2
+
+
+def test_readers_of_dicom_files_keep_their_number_where_another_drew_nothing(tmp_path):
+    for number, readers in enumerate((("ann", "bob"), ("bob",), ("ann", "bob"))):
+        _, seg = write_patient(tmp_path / f"P{number}", f"1.2.826.{number}")
+        data = pydicom.dcmread(seg)
+        for reader in readers:
+            data.SOPInstanceUID = f"1.2.7.{number}.{len(reader)}{ord(reader[0])}"
+            data.save_as(seg.with_name(f"{reader}.dcm"))
+        seg.unlink()
+    assert [sample.reader_bits for sample in read(tmp_path).values()] == [3, 2, 3]
+
+
+def test_names_that_differ_are_listed_and_can_be_matched(tmp_path):
+    for number, name in enumerate(("GTV", "gtv 2020", "Tumor")):
+        _, seg = write_patient(tmp_path, f"1.2.826.{number}")
+        data = pydicom.dcmread(seg)
+        data.SegmentSequence[0].SegmentLabel = name
+        data.save_as(seg)
+    with pytest.raises(InputError, match=r"no structure in common: GTV, gtv 2020, Tumor"):
+        read(tmp_path)
+    samples = read(tmp_path, structures={"tumour": "gtv|tumou?r"}).values()
+    assert all(is_whole(sample) for sample in samples)
+
+
+def test_x_rays_in_a_folder_per_class_are_brighter_where_there_is_more(tmp_path):
+    for number in range(4):
+        path = tmp_path / ("normal", "effusion")[number % 2] / f"{number}.dcm"
+        path.parent.mkdir(exist_ok=True)
+        pixels = np.arange(ROWS * COLUMNS, dtype=np.int16).reshape(ROWS, COLUMNS)
+        ct_dataset(
+            number,
+            0.0,
+            pixels,
+            Modality="DX",
+            SeriesInstanceUID=f"1.2.826.{number}",
+            PatientID=f"P{number}",
+            PhotometricInterpretation="MONOCHROME1",
+            RescaleSlope=None,
+            RescaleIntercept=None,
+            ImagePositionPatient=None,
+            ImageOrientationPatient=None,
+        ).save_as(path)
+    (tmp_path / "effusion/0.dcm").write_bytes(b"")
+    samples = read(tmp_path)
+    assert samples.pop("effusion_0.dcm").reason == "not DICOM"
+    classes = sorted(sample.labels["class"] for sample in samples.values())
+    assert classes == ["effusion"] * 2 + ["normal"] * 2
+    image = samples["normal_0"].image
+    assert image.shape == (1, 1, ROWS, COLUMNS)
+    assert image[0, 0, 0, 0] == image.max()
+
+
+# Files.
+
+
+def write_pairs(root, images="images", masks="masks", mask=MASK, names=("a", "b")):
+    """Write images and masks in two folders."""
+    for name in names:
+        write(root / images / f"{name}.nii.gz", VOLUME)
+        write(root / masks / f"{name}.nii.gz", mask)
+
+
+@pytest.mark.parametrize("names", [("images", "masks"), ("imagesTr", "labelsTr"), ("img", "seg")])
+def test_folders_of_known_names_are_images_with_masks(tmp_path, names):
+    write_pairs(tmp_path, *names)
+    samples = read(tmp_path)
+    assert list(samples) == ["a", "b"]
+    assert all(sample.readers.sum() == MASK.sum() for sample in samples.values())
+
+
+@pytest.mark.parametrize(
+    ("image", "mask"),
+    [
+        ("{}.nii.gz", "{}_mask.nii.gz"),
+        ("{}/ct.nii.gz", "{}/seg.nii.gz"),
+        ("{}/{}.nii", "{}/{}_seg.nii"),
+        ("{}_ct.nii", "{}_seg.nii"),
+    ],
+)
+def test_masks_next_to_their_images_are_found(tmp_path, image, mask):
+    for name in ("P1", "P2", "P3"):
+        write(tmp_path / image.format(name, name), VOLUME)
+        write(tmp_path / mask.format(name, name), MASK)
+    samples = read(tmp_path)
+    assert [name.removesuffix("_ct") for name in samples] == ["P1", "P2", "P3"]
+    assert all(sample.readers.sum() == MASK.sum() for sample in samples.values())
+    assert all(sample.labels == {} for sample in samples.values())
+
+
+def test_masks_of_several_labels_are_several_structures(tmp_path):
+    for number in range(3):
+        write(tmp_path / f"volume-{number}.nii", VOLUME)
+        write(tmp_path / f"segmentation-{number}.nii", MASK + (MASK > 0) * (VOLUME % 2 > 0))
+    for sample in read(tmp_path).values():
+        assert [mask.sum() for mask in sample.readers] == [MASK.sum() / 2] * 2
+
+
+def test_a_patients_images_are_channels_and_a_lost_one_is_named(tmp_path):
+    for name in ("P1", "P2", "P3"):
+        for kind in ("flair", "t1", "t2"):
+            write(tmp_path / name / f"{name}_{kind}.nii", VOLUME)
+        write(tmp_path / name / f"{name}_seg.nii", MASK)
+    (tmp_path / "P2/P2_t1.nii").unlink()
+    samples = read(tmp_path)
+    assert str(samples.pop("P2")).endswith("P2 lacks t1")
+    assert [sample.image.shape for sample in samples.values()] == [(3, *VOLUME.shape)] * 2
+
+
+def test_folders_with_one_image_each_are_no_classes(tmp_path):
+    for name in ("P1", "P2", "P3"):
+        write(tmp_path / name / "ct.nii.gz", VOLUME)
+    with pytest.raises(InputError, match="3 folders hold one image each"):
+        read(tmp_path)
+
+
+@pytest.mark.parametrize("ending", ["png", "jpg"])
+def test_masks_in_a_folder_of_another_name_are_no_class(tmp_path, ending):
+    rows, columns = np.mgrid[:96, :128]
+    noise = np.random.default_rng(0).integers(0, 255, (96, 128))
+    for number in range(3):
+        write(tmp_path / f"before/photo{number}.png", noise)
+        (tmp_path / "after").mkdir(exist_ok=True)
+        disc = np.uint8(255 * (np.hypot(rows - 40, columns - 50) < 10 + number))
+        Image.fromarray(disc).save(tmp_path / f"after/drawn{number}.{ending}")
+    with pytest.raises(InputError, match="the folder after seems to hold masks"):
+        read(tmp_path)
+
+
+def test_a_folder_per_modality_is_no_class(tmp_path):
+    for name in ("T1/P1", "T1/P2", "T2/P1", "T2/P2"):
+        write(tmp_path / f"{name}.nii.gz", VOLUME)
+    with pytest.raises(InputError, match="several folders hold a volume named P1"):
+        read(tmp_path)
+
+
+def test_no_image_hides_another_and_no_mask_a_second_one(tmp_path):
+    noise = np.random.default_rng(0).integers(0, 255, (2, 20, 30))
+    for name in ("benign/a.png", "benign/b.png", "normal/a.png", "normal/b.png"):
+        write(tmp_path / name, noise[0])
+    Image.fromarray(noise[1].astype(np.uint8)).save(tmp_path / "normal/a.jpg")
+    for name in ("a_mask", "a_mask_1", "b_mask"):
+        write(tmp_path / f"benign/{name}.png", 255 * (noise[0] > 99))
+    samples = read(tmp_path)
+    assert len(samples) == 5
+    assert [name for name, sample in samples.items() if isinstance(sample, Dropped)] == ["benign_a"]
+    assert samples["benign_a"].reason == "several masks"
+
+
+def test_nan_is_outside_the_image(tmp_path):
+    image = VOLUME.astype(np.float32)
+    image[:, :5] = np.nan
+    for name in ("a.nii.gz", "b.nrrd"):
+        write(tmp_path / "images" / name, image)
+        write(tmp_path / "masks" / name, MASK)
+    for sample in read(tmp_path).values():
+        assert sample.coverage[:, 5:].all()
+        assert not sample.coverage[:, :5].any()
+        assert sample.image.min() == VOLUME[:, 5:].min()
+
+
+def test_an_image_without_values_decides_nothing_and_one_without_its_lesion_is_dropped(tmp_path):
+    write_pairs(tmp_path, names="abcd")
+    image = VOLUME.astype(np.float32)
+    write(tmp_path / "images/a.nii.gz", image * np.nan)
+    write(tmp_path / "images/b.nii.gz", np.where(MASK, np.nan, image))
+    image[0] = np.inf
+    write(tmp_path / "images/c.nii.gz", image)
+    samples = read(tmp_path)
+    assert samples["a"].reason == "empty image"
+    assert samples["b"].reason == "contours without image"
+    assert samples["c"].image.max() == samples["d"].image.max() == VOLUME.max(), "still in HU"
+    assert not samples["c"].coverage[0].any()
+
+
+def test_labels_are_whole_numbers_despite_a_scale_factor(tmp_path):
+    write_pairs(tmp_path, mask=MASK * np.float32(1.9999999))
+    (tmp_path / "images").rename(tmp_path / "imagesTr")
+    (tmp_path / "masks").rename(tmp_path / "labelsTr")
+    (tmp_path / "dataset.json").write_text('{"labels": {"background": 0, "liver": 2}}')
+    assert [sample.readers.sum() for sample in read(tmp_path).values()] == [MASK.sum()] * 2
+
+
+def test_grey_edges_of_a_mask_end_at_half_and_grey_areas_are_refused(tmp_path):
+    rows, columns = np.mgrid[:60, :80]
+    for name, level in (("edges", 0), ("areas", 120)):
+        mask = np.clip(255 * (15.5 - np.hypot(rows - 30, columns - 40)), 0, 255)
+        mask[:10] = level
+        write(tmp_path / f"images/{name}.png", rows + columns)
+        (tmp_path / "masks").mkdir(exist_ok=True)
+        Image.fromarray(mask.astype(np.uint8)).save(tmp_path / f"masks/{name}.jpg", quality=60)
+    samples = read(tmp_path)
+    disc = np.hypot(rows - 30, columns - 40) <= 15
+    assert (samples["edges"].readers[0, 0] != disc).sum() < 10
+    assert samples["areas"].reason == "unclear mask"
+
+
+def write_table(root, lines: list, encoding="utf-8"):
+    """Write two images, their masks, and a CSV of these lines."""
+    write_pairs(root, "scans", "drawn", names=("a", "b", "c"))
+    (root / "list.csv").write_bytes("\r\n".join(lines).encode(encoding))
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ["image;mask;age", "scans/a.nii.gz;drawn/a.nii.gz ;4,5", ";;", " ;;"],
+        ["sep=;", "image;mask;age", "scans/a.nii.gz;drawn/a.nii.gz;4,5"],
+        ["Image\tMask\tAge", "scans\\a.nii.gz\tdrawn\\a.nii.gz\t4.5"],
+        ["image,mask,age", r"C:\data\Möller\scans\a.nii.gz,D:\data\drawn\a.nii.gz,4.5"],
+    ],
+)
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252"])
+def test_tables_from_spreadsheets_and_windows_are_read(tmp_path, lines, encoding):
+    write_table(tmp_path, lines, encoding)
+    sample = read(tmp_path)["a"]
+    assert sample.labels == {"age": 4.5}
+    assert sample.readers.sum() == MASK.sum()
+
+
+def test_an_image_in_two_rows_is_refused(tmp_path):
+    write_table(tmp_path, ["image,mask", *(f"scans/a.nii.gz,drawn/{name}.nii.gz" for name in "ab")])
+    with pytest.raises(InputError, match="1 with that of an earlier row"):
+        read(tmp_path)
+
+
+def test_words_stay_text_and_readers_keep_their_number(tmp_path):
+    write_table(
+        tmp_path,
+        [
+            "image,class,mask_ann,mask_bob",
+            "scans/a.nii.gz,None,drawn/a.nii.gz,drawn/a.nii.gz",
+            "scans/b.nii.gz,NA,,drawn/b.nii.gz",
+            "scans/c.nii.gz,null,drawn/lost.nii.gz,drawn/c.nii.gz",
+        ],
+    )
+    samples = read(tmp_path)
+    assert [samples[name].labels["class"] for name in "ab"] == ["None", "NA"]
+    assert np.unique(samples["a"].readers).tolist() == [0, 3]
+    assert np.unique(samples["b"].readers).tolist() == [0, 2]
+    assert str(samples["c"]).startswith("missing file: line 4 names ")
+
+
+def test_names_of_any_language_stay_and_never_clash(tmp_path):
+    names = ["张伟", "李娜", "Müller", "Möller", "क", "कि", "a (1)", "a_1"]
+    for name in names:
+        as_on_macos = unicodedata.normalize("NFD", name)
+        write(tmp_path / f"imagesTr/{as_on_macos}.nii.gz", VOLUME)
+        write(tmp_path / f"labelsTr/{name}.nii.gz", MASK)
+    samples = read(tmp_path)
+    assert sorted(samples) == sorted([*names[:-2], "a_1_1", "a_1_2"])
+    assert not any(isinstance(sample, Dropped) for sample in samples.values())
+
+
+def test_names_in_an_old_encoding_are_told(tmp_path):
+    write_pairs(tmp_path, names=("a",))
+    (tmp_path / "images/a.nii.gz").rename(tmp_path / "images" / os.fsdecode(b"M\xfcller.nii.gz"))
+    with pytest.raises(InputError, match="isn't Unicode"):
+        read(tmp_path)
+
+
+def test_linked_patients_are_read_and_circles_end(tmp_path):
+    root = tmp_path / "data"
+    store = tmp_path / "store"
+    write_patient(store, "1.2.826.1")
+    root.mkdir()
+    (root / "P1").symlink_to(store)
+    (store / "back").symlink_to(root)
+    (sample,) = read(root).values()
+    assert is_whole(sample)
+
+
+def test_a_change_behind_a_link_is_noticed(tmp_path):
+    write(tmp_path / "disk" / "a.nii", VOLUME)
+    (tmp_path / "mine").mkdir()
+    (tmp_path / "mine" / "images").symlink_to(tmp_path / "disk")
+    (tmp_path / "disk" / "circle").symlink_to(tmp_path / "mine")
+    before = listing_digest(tmp_path / "mine")
+    write(tmp_path / "disk" / "a.nii", VOLUME[1:])
+    assert listing_digest(tmp_path / "mine") != before
+
+
+def test_anonymous_patients_are_told_apart_by_their_folders(tmp_path):
+    for number in range(2):
+        paths, _ = write_patient(tmp_path / f"P{number}", f"1.2.826.{number}")
+        for path in paths:
+            edit(path, PatientID="ANON")
+    with pytest.raises(InputError, match=r"all 2 examinations in .* have the PatientID ANON"):
+        read(tmp_path)
+    samples = read(tmp_path, patient="^[^/]+").values()
+    assert sorted(sample.patient_id for sample in samples) == ["P0", "P1"]
+
+
+# The archive of odd inputs: balls of known positions.
+
+BALLS = {  # centres in LPS mm, of a radius of 6 mm
+    "P1": (7.475, -21.553, 126.132),
+    "P2": (6.725, -23.509, 128.143),
+    "P3": (6.197, -23.694, 128.104),
+    "P4": (8.769, -22.870, 128.629),
+}
+
+
+@pytest.fixture(scope="module")
+def archive(real_data, tmp_path_factory):
+    """The unpacked archive."""
+    place = tmp_path_factory.mktemp("odd")
+    with tarfile.open(real_data / "odd-inputs.tar.xz") as packed:
+        packed.extractall(place, filter="fully_trusted")  # it holds links between its folders
+    return place
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "01-copies/data",
+        "02-localizer/data",
+        "04-multiframe/data",
+        "06-not-orthonormal/data",
+        "07-nan/data",
+        "07-nan/one",
+        "09-no-dataset-json/data",
+        "14-links/data",
+        "20-no-preamble/data",
+        "26-fractional-seg/data",
+        "29-excel-csv/data",
+        "29-excel-csv/windows",
+    ],
+)
+@pytest.mark.slow
+def test_the_balls_of_the_archive_are_where_they_should_be(archive, name):
+    num_right = 0
+    for sample in read(archive / name).values():
+        if isinstance(sample, Dropped):
+            assert (name[:2], sample.reason) == ("06", "sheared")
+            continue
+        ball = sample.readers[0] > 0
+        places = np.array([sample.geometry.index_to_lps(voxel) for voxel in np.argwhere(ball)])
+        half_voxel = np.array(sample.spacing_mm)[::-1] / 2
+        assert (np.abs(places.mean(axis=0) - BALLS[sample.patient_id]) < half_voxel).all()
+        # Half of the fractional masks' pixels at the edge count.
+        assert ball.sum() * np.prod(sample.spacing_mm) == pytest.approx(
+            4 / 3 * np.pi * 6**3, rel=0.12
+        )
+        num_right += 1
+    assert num_right == (3 if name[:2] == "06" else 4)

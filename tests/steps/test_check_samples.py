@@ -1,0 +1,197 @@
+"""check_samples: valid samples pass, and each kind of damage fails its own check."""
+
+import h5py
+import numpy as np
+import pandas as pd
+import pytest
+from image_tables import fill_rows
+from sample_steps import CHECKED_TABLES, write_about
+from shard_factory import make_shard
+
+from quorum.core.tables import read_table, write_table
+from quorum.samples.checks import bias_checks, check_classes, check_counts
+from quorum.samples.listing import write_listing
+from quorum.samples.sample import ListedSample
+from quorum.samples.shards import open_shards
+from quorum.steps.check_samples import check_samples
+
+
+def make_inputs(folder, shards=(7, 6), *, dropped=()):
+    """Write shards of so many synthetic nodules, and their tables; return the step's arguments."""
+    paths = [
+        make_shard(folder / f"shard{number:02d}.h5", count, first=sum(shards[:number]))
+        for number, count in enumerate(shards)
+    ]
+    cubes = open_shards(paths)
+    made = [ListedSample(*ids) for ids in zip(cubes.sample_id, cubes.patient_id, strict=True)]
+    listed = made + [ListedSample(sample_id, "TEST-0000") for sample_id in dropped]
+    write_listing(listed, folder / "listed.parquet")
+
+    split_rows = [
+        {"patient_id": patient, "part": f"fold{number % 3}", "num_nodules": 2}
+        for number, patient in enumerate(sorted({sample.patient_id for sample in listed}))
+    ]
+    sample_rows = [
+        {
+            "sample_id": sample.sample_id,
+            "patient_id": sample.patient_id,
+            "size_vox": [40, 80, 80],
+            "window": [-900.0, 100.0],
+        }
+        for sample in made
+    ]
+    dropped_rows = [{"sample_id": sample_id, "reason": "no images"} for sample_id in dropped]
+
+    def write(name, table, rows):
+        path = folder / f"input_{name}.csv"
+        write_table(fill_rows(table, rows), path, table)
+        return path
+
+    return {
+        "listed": folder / "listed.parquet",
+        "left_out": write("left_out", "dropped_samples", []),
+        "about": write_about(folder / "about.json", {"kind": "local"}),
+        "splits": write("splits", "splits", split_rows),
+        "shards": paths,
+        "samples": [write("samples", "samples", sample_rows)],
+        "outlines": [write("outlines", "outlines", [])],
+        "dropped": [write("dropped", "dropped_samples", dropped_rows)],
+        **{f"out_{name}": folder / f"{name}.csv" for name in CHECKED_TABLES},
+    }
+
+
+def run(files) -> pd.DataFrame:
+    """Run the step, and return the table of checks."""
+    check_samples(**files)
+    return read_table(files["out_checks"], "checks")
+
+
+def failed(checks) -> set:
+    """Return the names of the failed checks, with those of alignment combined."""
+    names = checks.loc[~checks["is_passed"].astype(bool), "check"]
+    return {name.split(",")[0] for name in names}
+
+
+def test_sound_cubes_pass(tmp_path):
+    files = make_inputs(tmp_path)
+    checks = run(files)
+    assert failed(checks) == set()
+    volumes = read_table(files["out_volumes"], "volumes")
+    assert len(volumes) == 13 * 5
+    assert set(volumes["subject"]) == {"consensus", "reader1", "reader2", "reader3", "reader4"}
+    assert (volumes["volume_grid_mm3"] == volumes["volume_native_mm3"]).all()
+
+
+def test_an_empty_shard_passes_but_not_a_run_without_samples(tmp_path):
+    assert failed(run(make_inputs(tmp_path, shards=(3, 0)))) == set()
+    (tmp_path / "none").mkdir()
+    assert failed(run(make_inputs(tmp_path / "none", shards=(0, 0)))) == {"some are usable"}
+
+
+def test_dropped_samples_are_told_with_their_reason(tmp_path):
+    checks = run(make_inputs(tmp_path, dropped=["x-1", "x-2"])).set_index("check")
+    assert checks["is_passed"].all()
+    assert checks.loc["some are usable", "detail"] == "2 no images"
+
+
+def test_a_nodule_that_vanished_fails(tmp_path):
+    files = make_inputs(tmp_path, dropped=["x-1"])
+    empty = fill_rows("dropped_samples", [])
+    write_table(empty, files["dropped"][0], "dropped_samples")
+    checks = run(files)
+    assert failed(checks) == {"none vanishes"}
+    row = checks[checks["check"] == "none vanishes"].iloc[0]
+    assert "x-1" in row["detail"]
+
+
+def test_a_patient_in_two_parts_fails(tmp_path):
+    files = make_inputs(tmp_path)
+    splits = read_table(files["splits"], "splits")
+    twice = pd.concat([splits, splits.iloc[:1].assign(part="test")])
+    write_table(twice, files["splits"], "splits")
+    assert failed(run(files)) == {"patients in one part"}
+
+
+def test_a_patient_in_no_part_fails(tmp_path):
+    files = make_inputs(tmp_path)
+    splits = read_table(files["splits"], "splits")
+    write_table(splits.iloc[1:], files["splits"], "splits")
+    assert failed(run(files)) == {"patients in the split"}
+
+
+def empty_readers(shard):
+    shard["readers"][2] = 0
+
+
+def stray_bit(shard):
+    shard["readers"][0] = shard["readers"][0] | np.uint8(1 << 6)
+
+
+def missing_rescale(shard):
+    shard["image"][1] = shard["image"][1] - 1000
+
+
+def blank_image(shard):
+    shard["image"][3] = -800
+
+
+def lost_coverage(shard):
+    shard["coverage"][:, :, :40] = 0
+
+
+def moved_center(shard):
+    shard["center_lps_mm"][0] = shard["center_lps_mm"][0] + 0.5
+
+
+def shrunken_masks(shard):
+    shard["volume_native_mm3"][...] = shard["volume_native_mm3"][...] * 1.3
+
+
+def exchanged_masks(shard):
+    shard["readers"][...] = np.roll(shard["readers"][...], 25, axis=4)
+
+
+@pytest.mark.parametrize(
+    ("damage", "checks"),
+    [
+        (empty_readers, {"readers kept", "consensus kept"}),
+        (stray_bit, {"readers counted"}),
+        (missing_rescale, {"range of HU"}),
+        (blank_image, {"image there"}),
+        (lost_coverage, {"masks covered"}),
+        (moved_center, {"centred"}),
+        (shrunken_masks, {"volume"}),
+        (exchanged_masks, {"alignment"}),
+    ],
+)
+def test_each_damage_fails_its_own_check(tmp_path, damage, checks):
+    files = make_inputs(tmp_path)
+    with h5py.File(files["shards"][0], "a") as shard:
+        damage(shard)
+    assert checks <= failed(run(files)) <= checks | {"volume", "alignment"}
+
+
+def test_bounds_on_bias_are_those_of_many_nodules_and_wider_for_few():
+    many = bias_checks("x", "large", np.full(100, 0.011))
+    assert [check.is_passed for check in many] == [False, True]
+    few = bias_checks("x", "large", np.full(9, 0.011))
+    assert [check.is_passed for check in few] == [True, True]
+    assert few[0].limit == pytest.approx(0.01 + 0.05)
+    assert not bias_checks("x", "small", np.full(200, -0.021))[0].is_passed
+
+
+def test_a_nodule_both_cube_and_dropped_fails():
+    nodules = pd.DataFrame({"sample_id": ["a", "b"]})
+    dropped = pd.DataFrame({"sample_id": ["b"], "reason": ["no images"]})
+    checks = check_counts(nodules, ["a", "b"], dropped)
+    assert [check.check for check in checks if not check.is_passed] == ["none twice"]
+
+
+def test_a_class_of_one_patient_is_named_and_stops_nothing_unless_it_leaves_one_class():
+    samples = pd.DataFrame({"patient_id": list("abcde"), "class": ["x", "x", "y", "y", "rare"]})
+    splits = pd.DataFrame({"patient_id": list("abcde"), "part": ["f0", "f1", "f0", "f1", "f0"]})
+    (check,) = check_classes(splits, samples)
+    assert check.is_passed
+    assert "rare" in check.detail
+    (check,) = check_classes(splits, samples.query("`class` != 'y'"))
+    assert not check.is_passed

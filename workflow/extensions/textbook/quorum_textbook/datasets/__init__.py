@@ -1,0 +1,1 @@
+"""Data sets of the textbook: handwritten digits, and ECGs as images."""
