@@ -7,9 +7,11 @@ BIN := $(VENV)/bin
 ARGS ?=
 # One more than the number of cores needed: some tests wait for a server or a cluster.
 WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
-# Memory is kept for the next array, as in workflow/rules/common.smk.
+# Memory is kept for the next array, as in scripts/quorum/jobs/hooks.py.
 PYTEST = PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 MALLOC_MMAP_THRESHOLD_=33554432 \
   MALLOC_TRIM_THRESHOLD_=268435456 $(BIN)/python -m pytest
+# The command `quorum` of this clone.
+QUORUM = PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python -m quorum
 # Folders and files of your own; their names can contain spaces.
 DATA ?=
 SCAN ?=
@@ -21,7 +23,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page plan status test test-full check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-radiomics run read page plan status test test-full coverage check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
 .DEFAULT_GOAL := help
 
 help:  ## list all commands
@@ -30,7 +32,7 @@ help:  ## list all commands
 env: $(VENV)/.installed  ## create .venv and install the pinned packages
 
 run: env  ## run the pipeline and print the report's path; DATA=folder for your own images
-	@$(BIN)/python scripts/run_workflow.py $(OWN) $(ARGS)
+	@$(QUORUM) train $(OWN) $(ARGS)
 
 test: test-env system-packages  ## run all tests except the slow ones
 	$(PYTEST) -m "not slow" $(WORKERS) $(ARGS)
@@ -38,41 +40,47 @@ test: test-env system-packages  ## run all tests except the slow ones
 test-full: test-env env-nnunet env-radiomics system-packages  ## run all tests
 	$(PYTEST) $(WORKERS) --timeout 3600 $(ARGS)
 
+coverage: test-env system-packages  ## run `make test` and write which lines it reaches to build/coverage
+	$(PYTEST) -m "not slow" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
+
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
 	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py
 
 read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=results of your own
-	@$(BIN)/python scripts/read_scan.py --image $(call quoted,$(SCAN)) \
+	@$(QUORUM) read --image $(call quoted,$(SCAN)) \
 	  $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
 page: env env-export  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own
-	@$(BIN)/python scripts/write_page.py $(if $(MODELS),--models $(call quoted,$(MODELS))) \
+	@$(QUORUM) page $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
 plan: env  ## estimate jobs, hours and disk space of a run
-	@$(BIN)/python scripts/plan_run.py $(OWN) $(ARGS)
+	@$(QUORUM) plan $(OWN) $(ARGS)
 
 status: env  ## show progress, failures and time left of a run
-	@$(BIN)/python scripts/show_status.py $(ARGS)
+	@$(QUORUM) status $(ARGS)
 
-lint: test-env lint-js  ## check the style: ruff, snakefmt, snakemake --lint
+lint: test-env lint-js  ## check style, types and layers: ruff, mypy, import-linter, snakefmt, snakemake --lint
 	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
+	$(BIN)/mypy
+	PYTHONPATH=scripts $(BIN)/lint-imports
 	$(BIN)/snakefmt --check Snakefile workflow
-	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/snakemake --lint
+	$(BIN)/snakemake --lint
 
 lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
 	$(BIN)/python tests/lint_js.py $(ARGS)
 
 viewer: env  ## download the report's 3D viewer, if `make env` couldn't
-	@$(BIN)/python scripts/fetch_viewer.py
+	@$(QUORUM) fetch
 
 docs: env  ## generate the pages of all settings and tables from the schemas
 	$(BIN)/python scripts/describe_config.py --out-config config/README.md \
 	  --out-tables workflow/schemas/tables/README.md --out-evaluation workflow/schemas/evaluation.md
 
 clean:  ## remove checkpoints, partial downloads, stale locks
-	@[ ! -x $(BIN)/python ] || $(BIN)/python scripts/clean_results.py $(ARGS)
+	@[ ! -x $(BIN)/python ] || $(QUORUM) clean $(ARGS)
 	rm -rf build .pytest_cache .ruff_cache .hypothesis
 
 # One stamp per environment, created when everything is installed, so that a second call does nothing.
@@ -80,7 +88,7 @@ $(VENV)/.installed: envs/requirements.txt envs/constraints.txt | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
 	@$(BIN)/python -m pip install -qq -r envs/requirements.txt -c envs/constraints.txt
 	@$(BIN)/python -m pip install -qq --no-deps highdicom -c envs/constraints.txt
-	@$(BIN)/python scripts/fetch_viewer.py || true
+	@$(QUORUM) fetch || true
 	@touch $@
 
 $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
@@ -91,7 +99,7 @@ $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
 	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c envs/constraints.txt
-	@$(BIN)/python scripts/fetch_viewer.py --page || true
+	@$(QUORUM) fetch --page True || true
 	@touch $@
 
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed

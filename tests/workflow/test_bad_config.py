@@ -56,10 +56,10 @@ def test_results_of_another_source_are_refused_and_left_alone(project):
 
 
 def test_a_script_that_is_no_python_is_named(project):
-    (project / "scripts" / "make_samples.py").write_text("def main(:\n")
+    (project / "scripts/quorum/steps/make_samples.py").write_text("def main(:\n")
     result = snakemake(project, "-n")
     assert result.returncode != 0
-    assert "scripts/make_samples.py is not valid Python (line 1" in result.stdout
+    assert "steps/make_samples.py is not valid Python (line 1" in result.stdout
     assert "Traceback" not in result.stdout
 
 

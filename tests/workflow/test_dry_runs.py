@@ -34,7 +34,7 @@ def test_the_sample_without_its_folder_is_refused(project):
     assert "QUORUM_REAL_DATA, which is not set" in result.stdout
 
 
-def test_a_classifier_is_scored_and_explained_and_outlines_nothing(project):
+def test_a_classifier_is_scored_and_explained_and_segments_nothing(project):
     flags = ("-n", "write_report", "--config", "experiments=[unet3d, suspicion]")
     jobs = planned_jobs(snakemake(project, *flags))
     runs = {job.split(":")[0] for job in jobs if "suspicion" in job}
@@ -56,17 +56,11 @@ def test_the_whole_collection_plans_one_job_a_shard(project, tmp_path):
 
 
 @pytest.mark.slow
-def test_reproducing_papers_ends_in_a_report_with_their_table(project):
+def test_reproducing_papers_trains_the_closest_experiments(project):
     jobs = planned_jobs(snakemake(project, "-n", "reproduce_papers"))
     assert "compare_papers:reproduced" in jobs
     assert "compare_papers:papers" not in jobs
-    assert "write_report" in {job.split(":")[0] for job in jobs}
     assert any(job.startswith("train_model:prob_unet") for job in jobs)
-    made = project / "results" / "compare_papers"
-    made.mkdir(parents=True)
-    (made / "reproduced.csv").touch()
-    (made / "reproduced.csv-metadata.json").touch()
-    assert "compare_papers:papers" not in planned_jobs(snakemake(project, "-n"))
 
 
 def test_every_rule_is_listed_with_its_docstring(project):

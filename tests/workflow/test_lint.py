@@ -1,6 +1,7 @@
 """Linters report no errors."""
 
 import sys
+from pathlib import Path
 
 import pytest
 from workflow_copy import ROOT, call, snakemake
@@ -33,3 +34,26 @@ def test_the_javascript_is_formatted_linted_and_typed():
 def test_ruff():
     result = call(ROOT, sys.executable, "-m", "ruff", "check", "--no-cache", ".")
     assert result.returncode == 0, result.stdout[-4000:]
+
+
+def test_ruff_format():
+    result = call(ROOT, sys.executable, "-m", "ruff", "format", "--no-cache", "--check", ".")
+    assert result.returncode == 0, result.stdout[-4000:]
+
+
+def test_strict_types():
+    result = call(ROOT, sys.executable, "-m", "mypy")
+    assert result.returncode == 0, result.stdout[-4000:]
+
+
+def test_layers():
+    lint_imports = Path(sys.executable).with_name("lint-imports")
+    result = call(ROOT, lint_imports, "--no-cache", PYTHONPATH=str(ROOT / "scripts"))
+    assert result.returncode == 0, result.stdout[-4000:]
+
+
+def test_the_core_imports_no_extension():
+    files = [*ROOT.glob("scripts/**/*.py"), *ROOT.glob("workflow/rules/*.smk")]
+    packages = [path.name for path in ROOT.glob("workflow/extensions/*/quorum_*")]
+    assert packages
+    assert [path for path in files if any(name in path.read_text() for name in packages)] == []

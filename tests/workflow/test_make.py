@@ -11,7 +11,12 @@ from workflow_copy import ROOT, call
 @pytest.fixture
 def folder(tmp_path):
     """A folder with the Makefile, the lists of packages, and a complete environment."""
-    for part in ("Makefile", "envs/requirements.txt", "envs/constraints.txt"):
+    for part in (
+        "Makefile",
+        "envs/requirements-read.txt",
+        "envs/requirements.txt",
+        "envs/constraints.txt",
+    ):
         (tmp_path / part).parent.mkdir(exist_ok=True)
         (tmp_path / part).write_text((ROOT / part).read_text())
     return tmp_path
@@ -37,7 +42,7 @@ def test_the_environment_is_installed_once_and_again_when_a_pin_changes(folder):
     assert len(calls(folder)) == 3
     assert "-r envs/requirements.txt -c envs/constraints.txt" in calls(folder)[0]
     assert "--no-deps highdicom -c envs/constraints.txt" in calls(folder)[1]
-    assert calls(folder)[2] == "scripts/fetch_viewer.py"
+    assert calls(folder)[2] == "-m quorum fetch"
     assert call(folder, "make", "env").returncode == 0
     assert len(calls(folder)) == 3
     later = time.time() + 5
@@ -76,7 +81,7 @@ def test_a_python_that_will_not_do_is_one_sentence(folder, program, phrase):
 def test_run_hands_flags_on(folder):
     fake_environment(folder)
     assert call(folder, "make", "run", "ARGS=--configfile config/sample.yaml").returncode == 0
-    assert calls(folder)[-1] == "scripts/run_workflow.py --configfile config/sample.yaml"
+    assert calls(folder)[-1] == "-m quorum train --configfile config/sample.yaml"
 
 
 def test_clean_works_before_anything_is_installed(folder):

@@ -1,26 +1,30 @@
-"""Rules match their scripts' flags, and scripts start quickly."""
+"""Each rule's command fits its step's signature, and steps start quickly."""
 
-import contextlib
 import importlib
-import io
 import re
 import shlex
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 from workflow_copy import ROOT, copy_project, snakemake
 
-SCRIPTS = sorted(path.stem for path in (ROOT / "scripts").glob("*.py"))
-RULES = set(
-    re.findall(
-        r"^(?:rule|checkpoint) (\w+):",
-        "".join(path.read_text() for path in (ROOT / "workflow" / "rules").glob("*.smk")),
-        re.M,
-    )
-)
-# Not made by the default run, so that each rule is requested once.
-OTHERS = [
+from quorum.core.command_line import parse_flags
+
+SCRIPTS = {
+    path.stem: path
+    for pattern in ("scripts/*.py", "workflow/extensions/*/scripts/*.py")
+    for path in sorted(ROOT.glob(pattern))
+}
+RULE_FILES = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+RULES = {
+    name
+    for path in RULE_FILES
+    for name in re.findall(r"^(?:rule|checkpoint) (\w+):", path.read_text(), re.MULTILINE)
+}
+# What the default run doesn't make, so that each rule is requested once.
+OTHER_TARGETS = [
     "search_skips/fold0_seed0.yaml",
     "compare_networks/networks.csv",
     "learn_gates/gates.csv",
@@ -30,66 +34,102 @@ OTHERS = [
     "score_radiomics",
     "list_dataset/rider_lung_ct.csv",
 ]
+STEPS_WITH_NETWORKS = {
+    "compare_networks",
+    "explain_predictions",
+    "export_encoder",
+    "infer_membership",
+    "learn_gates",
+    "paint_nodules",
+    "predict_samples",
+    "score_experiment",
+    "score_radiomics",
+    "search_skips",
+    "train_model",
+    "train_nnunet",
+    "write_reader",
+}
+
+
+def step_module(rule: str) -> str:
+    """Return the module that a rule's script takes its step from."""
+    return re.search(rf"^from (\S+) import {rule}$", SCRIPTS[rule].read_text(), re.MULTILINE)[1]
+
+
+def step_of(rule: str):
+    return getattr(importlib.import_module(step_module(rule)), rule)
 
 
 @pytest.fixture(scope="module")
-def commands(tmp_path_factory) -> dict:
-    """The flags that each rule passes to its script, for sources that cover all rules."""
+def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
+    """The rule and flags of every job in dry runs of sources that cover all rules."""
     folder = copy_project(tmp_path_factory.mktemp("rules") / "project")
-    (folder / "marks.xml").touch()
+    (folder / "annotations.xml").touch()
     images = folder / "my {x} & images"
     images.mkdir()
+    (folder / "needed.yaml").write_text("pathvars: {results: other}\nfinal_models: [unet3d]\n")
     settings = [
-        f"read_annotations={{xml: {folder / 'marks.xml'}}}",
+        f"read_annotations={{xml: {folder / 'annotations.xml'}}}",
         "plan_shards={num_shards: 1}",
         "experiments=[unet3d, suspicion]",
         "train_nnunet={schedules: [small]}",
         "compare_with_readers={opens_test_set: true}",
-        "needs={phantom: config/pasted_nodules.yaml}",
+        "needs={phantom: needed.yaml}",
         "final_models=[unet3d]",
     ]
-    found = {}
-    sources = {
-        "phantom": OTHERS,
+    targets_by_source = {
+        "phantom": [f"results/{path}" for path in OTHER_TARGETS],
         "idc": [],
         f"local, root: '{images}'": [],
         f"fundus, root: '{images}'": [],
     }
-    for source, targets in sources.items():
-        flags = ("-n", "-p", "--config", *settings, f"source={{kind: {source}}}", "--", "all")
-        result = snakemake(folder, *flags, *(f"results/{path}" for path in targets))
+    jobs = []
+    for source, targets in targets_by_source.items():
+        config = ["--config", *settings, f"source={{kind: {source}}}"]
+        result = snakemake(folder, "-n", "-p", *config, "--", "all", *targets)
         assert result.returncode == 0, result.stdout
         assert "root" not in source or images.name in result.stdout
-        for name, words in re.findall(r"python scripts/(\w+)\.py (.*)", result.stdout):
-            flags = {word for word in shlex.split(words) if re.fullmatch(r"--[a-z].*", word)}
-            found[name] = found.get(name, set()) | flags
-    return found
+        pattern = r"python \S*scripts/(\w+)\.py (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$"
+        for rule, flags in re.findall(pattern, result.stdout, re.MULTILINE):
+            jobs.append((rule, shlex.split(flags)))
+    return jobs
 
 
-def help_of(script: str) -> str:
-    """Return the output of a script's `--help`."""
-    with contextlib.redirect_stdout(io.StringIO()) as text, pytest.raises(SystemExit) as end:
-        importlib.import_module(script).main(["--help"])
-    assert not end.value.code
-    return text.getvalue()
+def test_scripts_holds_one_script_per_rule_and_nothing_else():
+    assert set(SCRIPTS) >= RULES
+    assert {path.stem for path in ROOT.glob("scripts/*.py")} <= RULES
 
 
-def test_each_rule_gives_its_script_flags_that_it_has(commands):
-    assert set(commands) == RULES
-    for name, flags in commands.items():
-        assert flags
-        assert flags <= set(re.findall(r"--[a-z][a-z0-9-]*", help_of(name))), name
+def test_each_job_gives_its_step_the_flags_that_it_takes(commands):
+    assert {rule for rule, _ in commands} == RULES
+    for rule, flags in commands:
+        # Before a checkpoint has run, Snakemake leaves out what depends on it.
+        flags = [word.replace("<TBD>", "1") for word in flags]
+        arguments = parse_flags(step_of(rule), flags, program=rule)
+        assert any(name.startswith("out_") for name in arguments), rule
 
 
-@pytest.mark.parametrize("name", SCRIPTS)
-def test_a_script_says_what_it_reads_and_writes(name):
-    text = help_of(name)
-    assert "Reads" in text
-    assert "Writes" in text
+@pytest.mark.parametrize("rule", SCRIPTS)
+def test_a_steps_help_describes_each_parameter(rule, capsys):
+    step = step_of(rule)
+    with pytest.raises(SystemExit) as stop:
+        parse_flags(step, ["--help"])
+    assert not stop.value.code
+    assert step.__doc__.split()[0] in capsys.readouterr().out
+    for parameter in step.__annotations__.keys() - {"return"}:
+        assert f"{parameter}: " in step.__doc__, parameter
+
+
+def test_a_dry_run_imports_nothing_slow(project):
+    snakefile = Path(project, "Snakefile")
+    check = "assert not {'torch', 'scipy', 'pydicom', 'matplotlib', 'h5py'} & set(sys.modules)"
+    snakefile.write_text(f"{snakefile.read_text()}\n{check}\n")
+    result = snakemake(project, "-n")
+    assert result.returncode == 0, result.stdout
 
 
 @pytest.mark.slow
-def test_only_scripts_that_need_them_import_the_slow_packages():
+def test_only_steps_that_need_them_import_the_slow_packages():
     """torch takes 2 s to import, and most of a run's fifty jobs don't need it."""
     code = (
         "import importlib, sys; sys.path.insert(0, 'scripts')\n"
@@ -98,24 +138,7 @@ def test_only_scripts_that_need_them_import_the_slow_packages():
         "    slow = {'torch', 'monai', 'lightning_fabric'} & set(sys.modules)\n"
         "    assert not slow, (name, slow)"
     )
-    heavy = {
-        "train_",
-        "predict_",
-        "explain_",
-        "score_experiment",
-        "score_radiomics",
-        "score_series",
-    }
-    heavy |= {
-        "export_",
-        "learn_gates",
-        "search_skips",
-        "compare_networks",
-        "segment_images",
-        "write_page",
-    }
-    heavy |= {"paint_nodules", "infer_membership", "serve_sites", "write_reader"}
-    light = [name for name in SCRIPTS if not name.startswith(tuple(heavy))]
-    words = [sys.executable, "-c", code, *light]
-    result = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
+    modules = [step_module(rule) for rule in sorted(RULES - STEPS_WITH_NETWORKS)]
+    argv = [sys.executable, "-c", code, *modules]
+    result = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr

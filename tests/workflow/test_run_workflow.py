@@ -2,7 +2,6 @@
 
 import contextlib
 import fcntl
-import json
 import os
 import pty
 import re
@@ -16,26 +15,26 @@ from pathlib import Path
 
 import psutil
 import pytest
-import run_workflow
-from workflow_copy import BEING_WRITTEN, ROOT, call
+from workflow_copy import copy_project, environment_of, quorum
 
-from quorum.jobs.console import samples_told
-from quorum.jobs.flags import read_config
-from quorum.jobs.run_lock import live_processes
+from quorum.jobs.console import outcome_lines
+from quorum.jobs.launch import SnakemakeCall
+from quorum.jobs.locks import live_processes
 
 # Two steps; the second waits for a file, so that a test can stop during it.
 SNAKEFILE = """\
 import sys
 sys.path.insert(0, "scripts")
-from quorum.jobs.run_lock import end_on_sigterm, lock_results
-from quorum.jobs.run_log import record_run
+from pathlib import Path
+from quorum.jobs.locks import end_on_sigterm, lock_results
+from quorum.jobs.events import record_run
 
 
 configfile: "config/config.yaml"
 
 
 onstart:
-    lock_results("results")
+    lock_results(Path("results"))
     end_on_sigterm()
     record_run(workflow)
 
@@ -63,6 +62,7 @@ rule second:
     shell:
         "python scripts/step.py {output} > {log} 2>&1"
 """
+TRAIN = [sys.executable, "-m", "quorum", "train", "--cores", "1"]
 STEP = """\
 import pathlib, sys, time
 out = pathlib.Path(sys.argv[1])
@@ -77,16 +77,10 @@ out.write_text("whole")
 
 @pytest.fixture
 def folder(tmp_path):
-    """A project of two steps with this project's run_workflow; leftover processes are ended."""
-    (tmp_path / "config").mkdir()
-    config = {"pathvars": {"results": "results"}, "source": {"kind": "phantom"}}
-    (tmp_path / "config" / "config.yaml").write_text(json.dumps(config))
-    shutil.copytree(ROOT / "scripts", tmp_path / "scripts", ignore=BEING_WRITTEN)
+    """A project of two steps with this project's `quorum train`; leftover processes are ended."""
+    copy_project(tmp_path)
     (tmp_path / "scripts" / "step.py").write_text(STEP)
     (tmp_path / "Snakefile").write_text(SNAKEFILE)
-    costs = Path("workflow", "profiles", "costs.csv")
-    (tmp_path / costs).parent.mkdir(parents=True)
-    shutil.copy(ROOT / costs, tmp_path / costs)
     yield tmp_path
     for process in [*live_runs(tmp_path), *live_jobs(tmp_path)]:
         with contextlib.suppress(psutil.Error):
@@ -95,21 +89,20 @@ def folder(tmp_path):
 
 def live_runs(folder) -> list:
     """Return the Snakemake processes working in a folder."""
-    return live_processes(folder)[0]
+    return live_processes(folder).runs
 
 
 def live_jobs(folder) -> list:
     """Return the job processes working in a folder."""
-    return live_processes(folder)[1]
+    return live_processes(folder).jobs
 
 
 def start(folder, *flags) -> subprocess.Popen:
-    """Start run_workflow in the background, in its own session."""
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    """Start `quorum train` in the background, in its own session."""
     return subprocess.Popen(
-        [sys.executable, "scripts/run_workflow.py", "--cores", "1", *flags],
+        [*TRAIN, *flags],
         cwd=folder,
-        env={**os.environ, "PATH": path},
+        env=environment_of({"PYTHONPATH": "scripts", "TERM": "xterm"}),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -118,8 +111,8 @@ def start(folder, *flags) -> subprocess.Popen:
 
 
 def run(folder, *flags):
-    """Run run_workflow until it ends."""
-    return call(folder, sys.executable, "scripts/run_workflow.py", "--cores", "1", *flags)
+    """Run `quorum train` until it ends."""
+    return quorum(folder, "train", "--cores", "1", *flags)
 
 
 def wait_until(condition, what: str):
@@ -229,12 +222,11 @@ def test_a_live_run_is_refused_and_left_alone(folder):
 
 @pytest.mark.slow
 def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_told(folder):
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     with open(folder / "output.txt", "w") as stream:
         by_hand = subprocess.Popen(
             [sys.executable, "-m", "snakemake", "--cores", "1", "--quiet", "rules"],
             cwd=folder,
-            env={**os.environ, "PATH": path},
+            env=environment_of({"PYTHONPATH": "scripts", "TERM": "xterm"}),
             stdout=stream,
             stderr=stream,
         )
@@ -242,7 +234,7 @@ def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_tol
         result = run(folder)
         assert result.returncode == 1
         assert f"error: another run is active in {folder} (process {by_hand.pid})" in result.stdout
-        status = call(folder, sys.executable, "scripts/show_status.py").stdout.splitlines()
+        status = quorum(folder, "status").stdout.splitlines()
         assert status[0].startswith("1 of 3 steps done")
         assert status[2:] == ["  The page, after a while (second)", "waiting: all 1"]
         (folder / "go").touch()
@@ -342,12 +334,10 @@ def own_terminal():
 @pytest.mark.slow
 def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     ours, theirs = pty.openpty()
-    words = [sys.executable, "scripts/run_workflow.py", "--cores", "1"]
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     starter = subprocess.Popen(
-        words,
+        TRAIN,
         cwd=folder,
-        env={**os.environ, "PATH": path},
+        env=environment_of({"PYTHONPATH": "scripts", "TERM": "xterm"}),
         stdin=theirs,
         stdout=theirs,
         stderr=theirs,
@@ -364,7 +354,7 @@ def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     assert starter.wait() == 130
     text = shown.decode()
     assert "1 of 3 steps done" in text
-    assert "\x1b[2F\x1b[J" in text
+    assert "\x1b[1A\x1b[2K" in text, "the cursor goes up, and clears a line"
     assert text.splitlines()[-1] == "interrupted; run again to continue"
     assert "Traceback" not in text
     (folder / "go").touch()
@@ -377,8 +367,8 @@ def test_a_full_disk_is_one_line(folder):
     """The disk with Snakemake's own files, which it writes after each step."""
     notes = folder / ".snakemake" / "metadata"
     notes.mkdir(parents=True)
-    words = ["mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", notes]
-    if subprocess.run(words, stderr=subprocess.DEVNULL, check=False).returncode:
+    argv = ["mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", notes]
+    if subprocess.run(argv, stderr=subprocess.DEVNULL, check=False).returncode:
         pytest.skip("this machine lets nobody mount a small disk")
     try:
         (folder / "go").touch()
@@ -391,13 +381,13 @@ def test_a_full_disk_is_one_line(folder):
 
 
 def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tmp_path):
-    assert samples_told(tmp_path) == []
+    assert outcome_lines(tmp_path) == []
     for name, count in (("samples", 312), ("dropped", 7)):
         (tmp_path / "check_samples").mkdir(exist_ok=True)
         rows = ["sample_id,detail", *(f'a{k},"two\nlines"' for k in range(count))]
         (tmp_path / "check_samples" / f"{name}.csv").write_text("\n".join(rows) + "\n")
     table = tmp_path / "check_samples" / "dropped.csv"
-    assert samples_told(tmp_path) == [f"312 of 319 cases used; 7 left out: see {table}"]
+    assert outcome_lines(tmp_path) == [f"312 of 319 cases used; 7 left out: see {table}"]
 
 
 @pytest.mark.slow
@@ -423,11 +413,11 @@ def test_a_home_that_nobody_may_write_to_is_one_line(folder, monkeypatch):
 def test_the_results_folder_is_the_one_of_the_flags(flags, results, folder, monkeypatch):
     monkeypatch.chdir(folder)
     Path("own.yaml").write_text("pathvars: {results: mine}\n")
-    assert read_config(flags)["pathvars"]["results"] == results
+    assert SnakemakeCall.build(flags).load_study().config.pathvars.results == results
 
 
 def test_a_profile_bounds_its_own_jobs():
     """`--cores all` would limit a whole cluster to this machine's cores."""
-    assert run_workflow.cores_flags(["--configfile", "x.yaml"]) == ["--cores", "all"]
+    assert SnakemakeCall.build(["--configfile", "x.yaml"]).cores_flags() == ["--cores", "all"]
     for flags in (["--workflow-profile", "p"], ["--profile=p"], ["--executor", "slurm"]):
-        assert run_workflow.cores_flags(flags) == []
+        assert SnakemakeCall.build(flags).cores_flags() == []

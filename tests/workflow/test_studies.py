@@ -6,7 +6,6 @@ import shlex
 
 import pytest
 from needs import quick_only
-from warm_python import warm_variables
 from workflow_copy import (
     FEW_STEPS,
     ROOT,
@@ -16,48 +15,57 @@ from workflow_copy import (
     snakemake,
 )
 
+from quorum.config.experiment import experiment_paths
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.jobs.launch import study_paths
 from quorum.samples.shards import open_shards
 
 COMMANDS = [
-    (path.name, command)
-    for path in sorted((ROOT / "config").glob("*.yaml"))
+    (name, command)
+    for name, path in study_paths().items()
     for command in re.findall(r'^#   make run ARGS="?(.*?)"?$', path.read_text(), re.M)
 ]
+
+
+def study_file(project, name):
+    """Return a study's configuration in a copy of the project."""
+    return project / study_paths()[name].relative_to(ROOT)
+
+
+def experiment_file(project, name):
+    return project / experiment_paths()[name].relative_to(ROOT)
 
 
 @pytest.fixture
 def real_files(tmp_path) -> str:
     """A folder with all files, empty, that studies of real images name."""
-    for name in ("lidc-vois/volumes.csv", "lidc-xml/tcia-lidc-xml.tar.xz",
-                 "lidc-xml/tcia-diagnosis-data-2012-04-20.xls"):  # fmt: skip
+    for name in (
+        "lidc-vois/volumes.csv",
+        "lidc-xml/tcia-lidc-xml.tar.xz",
+        "lidc-xml/tcia-diagnosis-data-2012-04-20.xls",
+    ):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).touch()
-    for path in (ROOT / "config").glob("*.yaml"):
+    for path in study_paths().values():
         root = str(load_yaml(path).get("source", {}).get("root"))
         if root.startswith("$QUORUM_REAL_DATA/"):
             (tmp_path / root.partition("/")[2]).mkdir(exist_ok=True)
     return str(tmp_path)
 
 
-@pytest.mark.parametrize(("file", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
+@pytest.mark.parametrize(("name", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
 def test_the_command_at_the_head_of_a_configuration_runs_after_the_default(
-    project, real_files, file, command
+    project, real_files, name, command
 ):
     (project / "results").mkdir()
     (project / "results/source.json").write_text(
         '{"kind": "phantom", "root": null, "volumes": null}'
     )
-    # from_reader.yaml needs this of the study that `make run` runs first.
-    if splits := load_yaml(ROOT / "config" / file).get("select_nodules", {}).get("held_out_in"):
-        (project / splits).parent.mkdir(parents=True)
-        (project / splits).touch()
     result = snakemake(project, "-n", *shlex.split(command), QUORUM_REAL_DATA=real_files)
     assert planned_jobs(result)
-    if f"configfile config/{file}" in command:
-        name = file.removesuffix(".yaml")
-        assert load_yaml(ROOT / "config" / file)["pathvars"]["results"] == f"results/studies/{name}"
+    if f"/{name}.yaml" in command and name != "config":
+        assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
 
 
 @pytest.mark.slow
@@ -70,8 +78,7 @@ def test_one_patients_samples_alone_outside_the_clone_without_an_activated_envir
     results = tmp_path / "scratch" / "results"
     settings = ("select_nodules={num_patients: 1}", "plan_shards={num_shards: 1}")
     flags = ("--cores", "2", "--config", f"pathvars={{results: {results}}}", *settings)
-    cold = dict.fromkeys(warm_variables(), "")
-    result = snakemake(project, "samples", *flags, PATH=os.defpath, **cold)
+    result = snakemake(project, "samples", *flags, PATH=os.defpath)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     assert len(open_shards([results / "make_samples" / "shard00.h5"])) > 0
     assert not (project / "results").exists()
@@ -81,11 +88,11 @@ def test_one_patients_samples_alone_outside_the_clone_without_an_activated_envir
 @pytest.mark.parametrize("study", ["chest_xray", "fundus", "skin", "ultrasound"])
 def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     """With few steps, on the few files of each collection."""
-    config = project / "config" / f"{study}.yaml"
+    config = study_file(project, study)
     change(config, {"train_model": FEW_STEPS, "run_folds": [0]})
     for name in load_yaml(config)["experiments"]:
-        change(project / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)
-    flags = ("--configfile", f"config/{study}.yaml", "--cores", "2")
+        change(experiment_file(project, name), FEW_STEPS)
+    flags = ("--configfile", config, "--cores", "2")
     result = snakemake(project, *flags, QUORUM_REAL_DATA=str(real_data))
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
@@ -96,23 +103,25 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
 @pytest.mark.slow
 def test_networks_of_three_manufacturers_meet_in_one_report(project, real_data):
     """With some of the patients and few steps."""
-    config = project / "config" / "sites.yaml"
+    config = study_file(project, "sites")
     change(config, {"train_model": FEW_STEPS, "select_nodules": {"num_patients": 80}})
     for name in load_yaml(config)["experiments"]:
-        path = project / "config" / "experiments" / f"{name}.yaml"
-        rounds = {"federated": {"rounds": 2}} if "federated" in load_yaml(path) else {}
+        path = experiment_file(project, name)
+        rounds = (
+            {"strategy": {"rounds": 2}} if "rounds" in load_yaml(path).get("strategy", {}) else {}
+        )
         change(path, FEW_STEPS | rounds)
-    flags = ("--configfile", "config/sites.yaml", "--cores", "2")
+    flags = ("--configfile", config, "--cores", "2")
     result = snakemake(project, *flags, QUORUM_REAL_DATA=str(real_data))
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     page = (project / "results/studies/sites/write_report/models.html").read_text()
-    for words in ("Who trained on whom", "GE, Siemens, Philips, federated", "per patient, delta"):
-        assert words in page
+    for phrase in ("Who trained on whom", "GE, Siemens, Philips, federated", "per patient, delta"):
+        assert phrase in page
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("study", "changes", "words"),
+    ("study", "changes", "phrase"),
     [
         ("detection", {"source": {"num_scans": 6}}, "How many nodules does a network find?"),
         ("low_dose", {"source": {"num_scans": 4}}, "What do restored images give back"),
@@ -124,15 +133,15 @@ def test_networks_of_three_manufacturers_meet_in_one_report(project, real_data):
         ("waveforms", {}, "What networks learned"),
     ],
 )
-def test_a_study_without_files_runs_to_its_report(study, changes, words, project):
-    config = project / "config" / f"{study}.yaml"
+def test_a_study_without_files_runs_to_its_report(study, changes, phrase, project):
+    config = study_file(project, study)
     change(config, {"train_model": FEW_STEPS, "run_folds": [0], **changes})
     for name in load_yaml(config)["experiments"]:
-        change(project / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)
-    result = snakemake(project, "--configfile", f"config/{study}.yaml", "--cores", "2")
+        change(experiment_file(project, name), FEW_STEPS)
+    result = snakemake(project, "--configfile", config, "--cores", "2")
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     pages = (project / "results/studies" / study / "write_report").glob("*.html")
-    assert any(words in page.read_text() for page in pages)
+    assert any(phrase in page.read_text() for page in pages)
 
 
 @pytest.mark.slow
@@ -140,14 +149,14 @@ def test_digits_are_read_as_well_as_by_scikit_learn(project):
     """Five folds; the RBM's features are probed with a linear model on all labels."""
     # Measured with scikit-learn's own estimators on the same digits, also in five folds.
     known = {"perceptron": 0.934, "softmax": 0.969, "hidden_units": 0.978, "rbm": 0.954}
-    folder = project / "config"
-    change(folder / "digits.yaml", {"run_folds": [0, 1, 2, 3, 4], "experiments": list(known)})
-    change(folder / "experiments/hidden_units.yaml", {"network": {"dense": [64]}})
+    config = study_file(project, "digits")
+    change(config, {"run_folds": [0, 1, 2, 3, 4], "experiments": list(known)})
+    change(experiment_file(project, "hidden_units"), {"network": {"dense": [64]}})
     wanted = [f"results/studies/digits/score_experiment/{name}" for name in known]
-    flags = ("--configfile", "config/digits.yaml", "--cores", "2", "--", *wanted)
+    flags = ("--configfile", config, "--cores", "2", "--", *wanted)
     result = snakemake(project, *flags)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    found = {}
+    accuracy = {}
     for name, path in zip(known, wanted, strict=True):
         table = "probe_summary" if name == "rbm" else "classifier_summary"
         rows = read_table(project / path / f"{table}.csv", table).query("measure == 'accuracy'")
@@ -155,6 +164,8 @@ def test_digits_are_read_as_well_as_by_scikit_learn(project):
             rows = rows[rows["features"] == "learned"].nlargest(1, "num_labels")
         else:
             rows = rows[rows["fold"].isna() & (rows["class"] == "all")]
-        (found[name],) = rows["value"]
+        (accuracy[name],) = rows["value"]
     # Five folds of 1797 digits: an accuracy of 0.95 has a standard error of 0.005.
-    assert all(found[name] > known[name] - 0.015 for name in known), f"{found}, known: {known}"
+    assert all(accuracy[name] > known[name] - 0.015 for name in known), (
+        f"{accuracy}, known: {known}"
+    )

@@ -55,8 +55,8 @@ def add_a_constant(path: Path):
 
 def test_every_rule_left_its_log_and_its_benchmark(tiny_run):
     for folder in ("logs", "benchmarks"):
-        found = {path.name for path in (tiny_run / "results" / folder).iterdir()}
-        assert {"list_series", "make_samples", "train_model", "write_report"} <= found
+        rules = {path.name for path in (tiny_run / "results" / folder).iterdir()}
+        assert {"list_series", "make_samples", "train_model", "write_report"} <= rules
 
 
 def test_nothing_is_left_that_no_rule_declares(tiny_run):
@@ -143,13 +143,13 @@ def test_touched_files_and_edited_comments_rerun_nothing(tiny_copy):
     ],
 )
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
-    add_a_constant(tiny_copy / "scripts" / f"{script}.py")
+    add_a_constant(tiny_copy / "scripts/quorum/steps" / f"{script}.py")
     assert dry_run(tiny_copy) == jobs
 
 
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
     networks = tiny_copy / "scripts" / "quorum" / "networks"
-    add_a_constant(networks / "vnet.py")
+    add_a_constant(networks / "segresnet.py")
     assert dry_run(tiny_copy) == set()
     add_a_constant(networks / "unet3d.py")
     jobs = dry_run(tiny_copy)

@@ -45,7 +45,7 @@ rule read_annotations:
         script=script("read_annotations"),
         code=step_code("read_annotations"),
         optional=optional_inputs("xml_annotations", "xml_contours"),
-        flags=as_flags(source=CONFIG.read_annotations.source),
+        flags=as_flags(CONFIG.read_annotations),
     shell:
         "python {params.script:q}"
         " --series {input.series:q}"
@@ -79,7 +79,7 @@ rule group_annotations:
     params:
         script=script("group_annotations"),
         code=step_code("group_annotations"),
-        optional=optional_inputs("sessions", "points"),
+        optional=optional_inputs("sessions", "points", "overrides"),
         flags=as_flags(CONFIG.group_annotations),
     shell:
         "python {params.script:q}"
@@ -87,7 +87,6 @@ rule group_annotations:
         " --slices {input.slices:q}"
         " --annotations {input.annotations:q}"
         " --contours {input.contours:q}"
-        " --overrides {input.overrides:q}"
         " {params.optional}"
         " --out-nodules {output.nodules:q}"
         " --out-decisions {output.decisions:q}"

@@ -1,14 +1,13 @@
 # The constants and input functions that the rules share. No other file of rules defines functions.
 from quorum.config.experiment import experiment_paths
-from quorum.config.losses import LOSSES
 from quorum.config.network import NETWORKS
 from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.config.types import expand_path
 from quorum.core.code_digest import code_digest
+from quorum.core.errors import one_line_errors
 from quorum.core.files import listing_digest, sha256_file
 from quorum.evaluation.published_rows import nearest_experiments, published_files
-from quorum.jobs.hooks import one_line_errors
 from quorum.jobs.params import (
     as_flags,
     files_digest,
@@ -185,14 +184,11 @@ def experiment_flag(wildcards):
 
 def plugins_code(wildcards):
     """Return the digest of the plugins that an experiment uses. Others trigger no rerun."""
-    settings = settings_of(wildcards.experiment)
-    plugins = [type(settings.network), type(settings.task), type(settings.strategy)]
-    plugins += [LOSSES.get(name) for name in settings.losses]
-    return code_digest(*(plugin.__module__ for plugin in plugins))
+    return code_digest(*settings_of(wildcards.experiment).plugin_modules())
 
 
 def plugin_modules(registry):
-    return [plugin.__module__ for plugin in registry.all().values()]
+    return list(registry.modules().values())
 
 
 def num_threads(wildcards):

@@ -32,13 +32,14 @@ rule download_images:
     params:
         script=script("download_images"),
         code=step_code("download_images"),
+        optional=optional_inputs("shards"),
         flags=as_flags(source="tcia" if SOURCE.kind == "tcia" else "idc", partial=resolve("<results>/.partial")),
         server=untracked_flags(endpoint=SOURCE.endpoint, concurrent_shards=STUDY.shards_on_disk, disk_budget_gb=SOURCE.disk_budget_gb),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"
         " --series {input.series:q}"
-        " --shards {input.shards:q}"
+        " {params.optional}"
         " --out-files {output.files:q}"
         " --out-manifest {output.manifest:q}"
         " --out-folder {output.folder:q}"

@@ -24,12 +24,11 @@ rule read_xml:
     params:
         script=script("read_xml"),
         code=step_code("read_xml"),
-        optional=optional_inputs("xml"),
     shell:
         "python {params.script:q}"
+        " --xml {input.xml:q}"
         " --series {input.series:q}"
         " --slices {input.slices:q}"
-        " {params.optional}"
         " --out-annotations {output.annotations:q}"
         " --out-contours {output.contours:q}"
         " --out-points {output.points:q}"
@@ -98,13 +97,12 @@ rule count_nodules:
     params:
         script=script("count_nodules"),
         code=step_code("count_nodules"),
-        optional=optional_inputs("annotations", "contours", "points", "sessions", "files", "matches", "pylidc_annotations", "pylidc_contours", "pylidc_nodules"),
+        optional=optional_inputs("overrides", "annotations", "contours", "points", "sessions", "files", "matches", "pylidc_annotations", "pylidc_contours", "pylidc_nodules"),
     shell:
         "python {params.script:q}"
         " --series {input.series:q}"
         " --slices {input.slices:q}"
         " --published {input.published:q}"
-        " --overrides {input.overrides:q}"
         " {params.optional}"
         " --out-funnel {output.funnel:q}"
         " --out-four-readers {output.four_readers:q}"

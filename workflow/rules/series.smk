@@ -59,11 +59,12 @@ rule find_images:
     params:
         script=script("find_images"),
         code=step_code("find_images"),
+        optional=optional_inputs("series"),
         volumes=volumes_digest(),
         flags=as_flags(root=ROOT, volumes=SOURCE.volumes),
     shell:
         "python {params.script:q}"
-        " --series {input.series:q}"
+        " {params.optional}"
         " --out-files {output.files:q}"
         " --out-unused {output.unused:q}"
         " --threads {threads}"

@@ -72,6 +72,15 @@ def reading(
         raise InputError(f"{what} can't be read ({first_line})", expected, fix) from error
 
 
+@contextlib.contextmanager
+def one_line_errors() -> Iterator[None]:
+    """Exit with an `InputError` as one line. In a Snakefile, Snakemake would add a traceback."""
+    try:
+        yield
+    except InputError as error:
+        raise SystemExit(f"error: {error}") from error
+
+
 def check_name(name: str, valid: Iterable[str], noun: str, fix: str) -> None:
     """Check that a name is one of the valid ones.
 

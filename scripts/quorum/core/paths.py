@@ -5,7 +5,7 @@ from pathlib import Path
 PACKAGE = Path(__file__).resolve().parents[1]
 """The folder of the package `quorum`."""
 
-# A wheel carries the repository's files in this folder; see pyproject.toml.
+# A wheel carries the repository's files in this folder; see setup.py.
 _PACKAGED_PROJECT = PACKAGE / "_project"
 
 PROJECT = _PACKAGED_PROJECT if _PACKAGED_PROJECT.is_dir() else PACKAGE.parents[1]

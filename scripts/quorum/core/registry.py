@@ -50,7 +50,7 @@ class Registry(Generic[Plugin]):
             InputError: If there is none. It suggests the closest name.
         """
         if name not in self._plugins:
-            module = self._modules().get(name)
+            module = self.modules().get(name)
             if module is not None:
                 importlib.import_module(module)
         if name not in self._plugins:
@@ -63,12 +63,12 @@ class Registry(Generic[Plugin]):
 
     def all(self) -> dict[str, type[Plugin]]:
         """Import all plugins, and return them by name in alphabetical order."""
-        for module in self._modules().values():
+        for module in self.modules().values():
             importlib.import_module(module)
         return dict(sorted(self._plugins.items()))
 
-    def _modules(self) -> dict[str, str]:
-        """Return the dotted name of each module that may hold a plugin, by the plugin's name."""
+    def modules(self) -> dict[str, str]:
+        """Return the dotted name of each module that may hold a plugin. None is imported."""
         packages = {"quorum": PACKAGE}
         for extension in find_extensions():
             extension.make_importable()

@@ -1,14 +1,12 @@
 """What the Snakefile does as it is read, before the first job, and after the last."""
 
-import contextlib
 import os
 import shutil
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_extensions
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.yaml_files import Block
@@ -61,15 +59,6 @@ def finish_run(study: Study) -> list[str]:
     for each in study.with_needed_studies():
         _remove_leftover_images(each)
     return outcome_lines(study.config.results)
-
-
-@contextlib.contextmanager
-def one_line_errors() -> Iterator[None]:
-    """Exit with an `InputError` as one line. Snakemake would add the place that raised it."""
-    try:
-        yield
-    except InputError as error:
-        sys.exit(f"error: {error}")
 
 
 def _set_job_environment() -> None:

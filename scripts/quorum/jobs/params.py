@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorum.core.code_digest import code_digest
+from quorum.core.errors import one_line_errors
 from quorum.core.paths import PROJECT
 from quorum.core.settings import Settings
 from quorum.jobs.slurm import requested_gpus
@@ -40,7 +41,8 @@ def step_code(rule: str, *other_modules: str) -> str:
         rule: The step's module in `quorum.steps`.
         other_modules: Plugins that the step loads by name.
     """
-    return code_digest(f"quorum.steps.{rule}", *other_modules)
+    with one_line_errors():
+        return code_digest(f"quorum.steps.{rule}", *other_modules)
 
 
 def files_digest(*folders: Path) -> str:
@@ -54,7 +56,7 @@ def files_digest(*folders: Path) -> str:
     return digest.hexdigest()[:16]
 
 
-def as_flags(settings: Settings | None = None, **values: object) -> Callable[["Wildcards"], str]:
+def as_flags(settings: Settings | None = None, /, **values: object) -> Callable[["Wildcards"], str]:
     """Return a param with one flag per setting and value, quoted for the shell.
 
     `num_folds=5` becomes `--num-folds 5`. Nested settings become JSON. The param is a function,
@@ -64,7 +66,7 @@ def as_flags(settings: Settings | None = None, **values: object) -> Callable[["W
     return lambda wildcards: flags
 
 
-def format_flags(settings: Settings | None = None, **values: object) -> str:
+def format_flags(settings: Settings | None = None, /, **values: object) -> str:
     """Return the text of `as_flags`."""
     fields = settings.to_dict() if settings else {}
     argv = []

@@ -1,0 +1,106 @@
+"""What users of Snakemake expect of any workflow."""
+
+import re
+import shutil
+
+import pytest
+import yaml
+from needs import require
+from workflow_copy import ROOT, failed_logs, planned_jobs, snakemake
+
+IMPORTING_SNAKEFILE = """\
+module quorum:
+    snakefile:
+        "{snakefile}"
+    config:
+        {{"pathvars": {{"results": "from_quorum"}}, "select_nodules": {{"num_patients": 8}}}}
+
+
+use rule * from quorum as quorum_*
+
+
+rule count_patients:
+    input:
+        rules.quorum_split_patients.output.splits,
+    output:
+        "num_lines.txt",
+    shell:
+        "wc -l < {{input}} > {{output}}"
+"""
+
+
+def test_another_working_directory_gets_all_files(project, tmp_path):
+    elsewhere = tmp_path / "my work"
+    target = "results/freeze_plan/plan.json"
+    result = snakemake(project, "--cores", "1", "--directory", elsewhere, target)
+    assert result.returncode == 0, result.stdout + failed_logs(elsewhere)
+    assert (elsewhere / target).is_file()
+    assert not (project / "results").exists()
+    assert "write_report" in planned_jobs(snakemake(project, "-n", "--directory", elsewhere))
+
+
+def test_another_workflow_can_plan_it_as_a_module(tmp_path):
+    (tmp_path / "Snakefile").write_text(IMPORTING_SNAKEFILE.format(snakefile=ROOT / "Snakefile"))
+    result = snakemake(tmp_path, "-n", "quorum_all")
+    assert {"quorum_train_model:unet3d", "quorum_write_report"} <= planned_jobs(result)
+    assert "log: from_quorum/logs/write_report" in result.stdout
+
+
+@pytest.mark.slow
+def test_another_workflow_can_run_it_as_a_module(tmp_path):
+    (tmp_path / "Snakefile").write_text(IMPORTING_SNAKEFILE.format(snakefile=ROOT / "Snakefile"))
+    result = snakemake(tmp_path, "--cores", "2", "num_lines.txt")
+    assert result.returncode == 0, result.stdout
+    assert int((tmp_path / "num_lines.txt").read_text()) == 1 + 8
+
+
+def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
+    needed = {"pathvars": {"results": "results/first"}, "experiments": ["unet3d"]}
+    (project / "first.yaml").write_text(yaml.safe_dump(needed))
+    model = "results/first/train_model/unet3d/fold0_seed0/model.pt"
+    (project / "config/experiments/tuned.yaml").write_text(f"start_from: {{weights: {model}}}")
+    study = {
+        "pathvars": {"results": "results/second"},
+        "needs": {"phantom": "first.yaml"},
+        "experiments": ["tuned"],
+    }
+    (project / "second.yaml").write_text(yaml.safe_dump(study))
+    result = snakemake(project, "-n", "--configfile", "second.yaml")
+    assert {"needed_train_model:unet3d", "train_model:tuned"} <= planned_jobs(result)
+    assert model in re.search(r"^rule train_model:\n    input: (.*)", result.stdout, re.M)[1]
+
+
+def test_files_that_happen_to_exist_dont_change_the_dag(project):
+    before = planned_jobs(snakemake(project, "-n"))
+    for path in ("compare_networks/networks.csv", "compare_papers/reproduced.csv"):
+        (project / "results" / path).parent.mkdir(parents=True)
+        (project / "results" / path).touch()
+    (project / "results/score_radiomics").mkdir()
+    result = snakemake(project, "-n")
+    assert planned_jobs(result) == before
+    assert "networks.csv" not in result.stdout
+    asked = snakemake(project, "-n", "--config", "write_report={extras: [networks]}")
+    assert "results/compare_networks/networks.csv" in asked.stdout
+
+
+def test_the_catalogues_files_are_there():
+    usage = yaml.safe_load((ROOT / ".snakemake-workflow-catalog.yml").read_text())["usage"]
+    assert usage["software-stack-deployment"]["conda"]
+    assert (ROOT / "config" / "README.md").is_file()
+
+
+@pytest.mark.slow
+def test_with_sdm_conda_a_job_runs_in_the_rules_environment(project, tmp_path):
+    """The environment is a stand-in with this Python's packages: the real one takes 6 GB."""
+    require(shutil.which("conda") is not None, "conda is not installed")
+    environment = {"channels": ["conda-forge", "nodefaults"], "dependencies": ["coreutils"]}
+    (project / "envs/quorum.yaml").write_text(yaml.safe_dump(environment))
+    (project / "scripts/freeze_plan.py").write_text(
+        "import os, sys\n"
+        "open(sys.argv[sys.argv.index('--out-plan') + 1], 'w').write(os.environ['CONDA_PREFIX'])\n"
+    )
+    target = "results/freeze_plan/plan.json"
+    flags = ["--cores", "1", "--sdm", "conda", "--conda-prefix", tmp_path / "envs", "--", target]
+    result = snakemake(project, *flags)
+    assert result.returncode == 0, result.stdout + failed_logs(project)
+    assert (project / target).read_text().startswith(str(tmp_path / "envs"))

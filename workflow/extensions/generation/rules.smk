@@ -1,0 +1,41 @@
+from quorum_generation.tasks.generation import NoduleGeneratorConfig
+
+
+rule paint_nodules:
+    """Generate volumes of nodules that no patient had, for the data set pasted_nodules."""
+    input:
+        model="<results>/train_model/{experiment}/{run}/model.pt",
+        shards=SHARD_FILES,
+    output:
+        volumes=directory("<results>/paint_nodules/{experiment}/{run}"),
+    log:
+        "<logs>/paint_nodules/{experiment}/{run}.log",
+    benchmark:
+        "<benchmarks>/paint_nodules/{experiment}/{run}.tsv"
+    wildcard_constraints:
+        run=r"fold\d+_seed\d+",
+    conda:
+        "../../../envs/quorum.yaml"
+    threads: num_threads
+    resources:
+        mem_mb=per_attempt(3000),
+        runtime=per_attempt(60),
+        gpu=0,
+    params:
+        script=script("paint_nodules", Path(workflow.snakefile).parent),
+        code=code_digest("quorum_generation.steps.paint_nodules"),
+        plugins=plugins_code,
+        python=python,
+    shell:
+        "{params.python} {params.script:q}"
+        " --model {input.model:q}"
+        " --shards {input.shards:q}"
+        " --out-volumes {output.volumes:q}"
+        " --threads {threads}"
+        " > {log:q} 2>&1"
+
+
+GENERATORS = [
+    name for name in EXPERIMENTS if isinstance(settings_of(name).task, NoduleGeneratorConfig)
+]
+REPORT_TABLES += all_runs("<results>/paint_nodules/{run}", GENERATORS)
