@@ -90,7 +90,7 @@
   file: scripts/quorum/cohort/split.py
   old: 'return sorted(chosen, key=lambda k: str(samples.sample_id[k]))'
   new: return chosen
-  tests: [tests/unit/test_plan_experiment.py::test_the_order_of_shards_changes_no_order_of_samples]
+  tests: [tests/cohort/test_run_parts.py::test_the_order_of_shards_changes_no_order_of_samples]
 
 - name: Two scans of one patient land in different folds
   file: scripts/split_patients.py
@@ -103,7 +103,7 @@
   old: '"train": [f"fold{k}" for k in range(num_folds) if k not in held_out],'
   new: '"train": [f"fold{k}" for k in range(num_folds) if k != fold],'
   tests:
-    - tests/unit/test_plan_experiment.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
+    - tests/cohort/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
   file: scripts/score_predictions.py
@@ -113,66 +113,66 @@
     - tests/unit/test_score_predictions.py::test_the_test_part_needs_a_frozen_plan_and_each_look_is_logged
 
 # Batches and losses
-- name: Augmentation flips the image and leaves the outline as it is
+- name: Augmentation flips the image and leaves the mask as it is
   file: scripts/quorum/training/crops.py
-  old: index = flat_index(places, (low, high), first, shape_vox)
-  new: index = flat_index(steps, (low, high), first, shape_vox)
-  tests: [tests/unit/test_batches.py::test_image_and_masks_flip_together]
+  old: index = cropper.flat_index(places, cropper.whole)
+  new: index = cropper.flat_index(_coordinates(crop_vox, images.device), cropper.whole)
+  tests: [tests/training/test_batches.py::test_image_and_masks_flip_together]
 
 - name: Several GPUs train on the same nodules instead of sharing them
   file: scripts/quorum/training/batches.py
-  old: visits = (number * ranks[1] + ranks[0]) * size + np.arange(size)
-  new: visits = number * size + np.arange(size)
-  tests: [tests/unit/test_batches.py::test_an_epoch_visits_every_nodule_once_over_all_ranks]
+  old: visits = key.global_number * batch_size
+  new: visits = key.number * batch_size
+  tests: [tests/training/test_batches.py::test_an_epoch_visits_every_nodule_once_over_all_ranks]
 
 - name: Voxels that were never scanned are used as background in training
   file: scripts/quorum/tasks/segmentation/losses/__init__.py
   old: counted = counts > 0
   new: counted = counts >= 0
-  tests: [tests/unit/test_batches.py::test_uncovered_voxels_change_no_loss_and_get_no_gradient]
+  tests: [tests/tasks/test_losses_and_targets.py::test_uncovered_voxels_change_no_loss_and_get_no_gradient]
 
 # Training, resume and checkpoints
 - name: A resumed run repeats a step
   file: scripts/quorum/training/loop.py
   old: first=self.state.step
   new: first=max(0, self.state.step - 1)
-  tests: ['tests/unit/test_training_engine.py::test_told_to_end_within_a_validation[1]']
+  tests: ['tests/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
 - name: A resumed run forgets the state of its optimizer
   file: scripts/quorum/training/loop.py
-  old: optimizer.load_state_dict(own)
+  old: optimizer.load_state_dict(state_dict)
   new: pass
-  tests: ['tests/unit/test_training_engine.py::test_told_to_end_within_a_validation[1]']
+  tests: ['tests/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
 - name: A corrupt checkpoint is loaded, or stops the run permanently
   file: scripts/quorum/training/checkpoints.py
-  old: if hashlib.sha256(content).hexdigest()[:16] == NAME.fullmatch(path.name)[2]
+  old: if path.stem.endswith(_digest(content))
   new: if path.is_file()
-  tests: [tests/unit/test_checkpoints.py::test_a_torn_checkpoint_falls_back_to_the_one_before]
+  tests: [tests/training/test_checkpoints.py::test_a_torn_checkpoint_falls_back_to_the_one_before]
 
 - name: Two runs with one seed differ, since dropout is not seeded
   file: scripts/quorum/training/loop.py
-  old: seed_dropout(int(seeds.generate_state(1)[0]), self.device)
+  old: _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
   new: torch.seed()
-  tests: [tests/unit/test_train_model.py::test_the_seed_alone_changes_the_run]
+  tests: [tests/steps/test_train_model.py::test_the_seed_alone_changes_the_run]
 
 - name: The averaged weights (EMA) are computed and never used
   file: scripts/quorum/training/loop.py
   old: network = self.average.module.eval()
   new: network = self.network.eval()
-  tests: [tests/unit/test_training_steps.py::test_the_kept_weights_are_the_average_of_those_of_every_step]
+  tests: [tests/training/test_loop.py::test_the_kept_weights_are_the_average_of_those_of_every_step]
 
 - name: The last weights are kept instead of the best
-  file: scripts/quorum/training/checkpoints.py
-  old: if self.best is None or sign * found[name] > sign * self.best["value"]
-  new: if name in found
-  tests: [tests/unit/test_training_engine.py::test_the_first_process_s_dice_is_what_all_go_by]
+  file: scripts/quorum/training/state.py
+  old: if self.best is None or sign * monitored > sign * self.best["value"]
+  new: if monitor.metric in metrics
+  tests: [tests/training/test_loop.py::test_the_first_processes_dice_is_what_all_go_by]
 
 - name: A model file from a stranger runs code when it is loaded
-  file: scripts/quorum/core/model_files.py
-  old: model = torch.load(path, weights_only=True, map_location="cpu")
-  new: model = torch.load(path, weights_only=False, map_location="cpu")
-  tests: [tests/unit/test_train_model.py::test_a_model_file_that_holds_code_is_refused_and_runs_none]
+  file: scripts/quorum/training/model_files.py
+  old: torch.load(path, weights_only=True, map_location="cpu")
+  new: torch.load(path, weights_only=False, map_location="cpu")
+  tests: [tests/training/test_model_files.py::test_a_model_file_that_holds_code_is_refused_and_runs_none]
 
 # Prediction, scores and statistics
 - name: Test-time flips are averaged without being flipped back

@@ -14,6 +14,7 @@ import pandas as pd
 import yaml
 from shard_factory import make_shard
 
+from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.images.geometry import Geometry
@@ -152,6 +153,22 @@ class Cohort:
 
         train_model(**self.train_arguments(experiment, out) | arguments)
         return out / "model.pt"
+
+    def predict(self, experiment: Path, out: Path, *, offsets=(0, 4), flips=True, **arguments):
+        """Run the step predict_samples with the model in `out`; return the predictions' path."""
+        from quorum.steps.predict_samples import predict_samples
+
+        defaults = {
+            "experiment": experiment,
+            "models": [out / "model.pt"],
+            "splits": self.splits,
+            "shards": self.shards,
+            "out_predictions": out / "predictions.h5",
+            "config": PredictionConfig(click_offsets_mm=offsets, flips=flips),
+        }
+        arguments = defaults | arguments
+        predict_samples(**arguments)
+        return arguments["out_predictions"]
 
 
 def make_cohort(folder: Path, **shard_options) -> Cohort:

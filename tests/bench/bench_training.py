@@ -20,15 +20,15 @@ compared is run alternately, the median of each is used, and the load is printed
 """
 
 import argparse
-import copy
+import itertools
 import os
 import resource
 import statistics
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
 
 import torch
 import yaml
@@ -37,181 +37,202 @@ from torch.utils.flop_counter import FlopCounterMode
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
-import train_model  # noqa: E402
 from model_factory import make_cohort  # noqa: E402
 from shard_factory import make_shard  # noqa: E402
+from task_runs import trainer_on  # noqa: E402
 
-from quorum.core.schema import load_yaml  # noqa: E402
+from quorum.config.study import StudyConfig  # noqa: E402
 from quorum.samples.shards import open_shards  # noqa: E402
-from quorum.tasks import make_task  # noqa: E402
 from quorum.training.batches import Steps  # noqa: E402
-from quorum.training.crops import training_crop  # noqa: E402
-from quorum.training.loop import Run  # noqa: E402
-from quorum.training.records import EnergyMeter  # noqa: E402
+from quorum.training.hardware import Hardware  # noqa: E402
+from quorum.training.run_spec import RunSpec  # noqa: E402
 from quorum.training.store import StreamedStore, load_store  # noqa: E402
 
-KINDS = {"fp32": torch.float32, "bf16": torch.bfloat16}
+EXPERIMENT = StudyConfig().experiment("unet3d")
+SETTINGS = EXPERIMENT.settings
+DTYPES = {"fp32": torch.float32, "bf16": torch.bfloat16}
 # Sides of the two matrices: large enough for a device's full speed.
 MATRIX_SIDE = {"cpu": 1536, "cuda": 8192}
-LUNGS = (140, 110, 160)
-WARM_UP = 5  # steps
+LUNGS_VOX = (140, 110, 160)
+WARM_UP_STEPS = 5
+NUM_STREAMING_PAIRS = 15
+
+Work = Callable[[int], object]
+"""Does one round of something, given the round's number."""
 
 
-def timed(rounds, *tasks):
-    """Return the median seconds of each `task(number)`, run alternately, without the first round.
+def median_times(rounds: int, *works: Work) -> list[float]:
+    """Return the median seconds of each work, run alternately, without the first round.
 
     Alternating means that other work on the machine slows all of them equally.
     """
-    seconds = [[] for _ in tasks]
+    durations_s = [[] for _ in works]
     for number in range(rounds + 1):
-        for task, kept in zip(tasks, seconds, strict=True):
-            start = time.perf_counter()
-            task(number)
+        for work, work_durations_s in zip(works, durations_s, strict=True):
+            started_s = time.perf_counter()
+            work(number)
             if torch.cuda.is_available():
                 torch.cuda.synchronize()
-            kept.append(time.perf_counter() - start)
-    return [statistics.median(kept[1:]) for kept in seconds]
+            work_durations_s.append(time.perf_counter() - started_s)
+    return [statistics.median(work_durations_s[1:]) for work_durations_s in durations_s]
 
 
-def task_of(settings, **speed):
-    """Return the task for some settings, with changes to the block `speed`."""
-    settings = {**settings, "speed": {**settings["speed"], "is_compiled": False, **speed}}
-    return make_task({"settings": settings, "consensus": "majority"})
+def default_task(**changes):
+    """Return the task of the default experiment, uncompiled unless the changes say otherwise."""
+    settings = SETTINGS.with_changes({"speed": {"is_compiled": False}}, "the benchmark")
+    settings = settings.with_changes(changes, "the benchmark")
+    return settings.task.create(RunSpec(experiment=EXPERIMENT.replace(settings=settings)))
 
 
-def make_batch(store, settings):
-    """Return a function that cuts batch `number`."""
-    task = task_of(settings)
-    steps = Steps(task, store, 0)
-    return lambda number: task.cut(*steps.batch(number))
+def making_batches(task, store) -> Work:
+    steps = Steps(task, store, seed=0)
+    return lambda number: task.make_batch(*steps[number].draws[0])
 
 
-def make_run(store, settings, *, is_real=True, folder=None, **speed):
-    """Return a run, and a function that does step `number` of it."""
-    task, is_streamed = task_of(settings, **speed), isinstance(store, StreamedStore)
-    device = torch.device(store.device) if is_streamed else store.arrays["image"].device
-    alone = SimpleNamespace(device=device, global_rank=0, world_size=1)
-    run = Run(task, 0, stores=(store, store), fabric=alone, folder=folder)
-    run.meter, steps = EnergyMeter(device.type), Steps(task, store, 0)
-    if not is_real:
-        inputs, *rest = make_batch(store, settings)(0)
-        fixed = (torch.randn_like(inputs), *rest)
-        task.cut = lambda *_: fixed
-    return run, lambda number: run.do_step(*steps[number])
+def with_constant_batch(task, store):
+    """Return the task with one random tensor in place of its batches."""
+    batch = making_batches(task, store)(0)
+    constant = batch._replace(inputs=torch.randn_like(batch.inputs))
+    task.make_batch = lambda *_: constant
+    return task
 
 
-def make_product(device: str, precision: str):
-    """Return a function that multiplies two large matrices, and its number of operations."""
-    side = MATRIX_SIDE[device]
-    one = torch.randn((side, side), device=device, dtype=KINDS[precision])
-    return lambda _: one @ one, 2 * side**3
+def doing_steps(trainer) -> Work:
+    steps = Steps(trainer.task, trainer.stores.train, seed=0)
+    return lambda number: trainer.training_step(*steps[number])
 
 
-def make_monai(cubes, settings):
-    """Return a function that gets a batch from MONAI's CacheDataset, with the same augmentation."""
+def making_monai_batches(cubes) -> Work:
+    """Get batches from MONAI's CacheDataset, with the same augmentation."""
     from monai import transforms
     from monai.data import CacheDataset, DataLoader
 
-    keys, crop_vox = ["image", "mask"], training_crop(settings)
-    (lower, upper), intensity = settings["hu_window"], settings["intensity"]
-    chain = transforms.Compose(
+    keys = ["image", "mask"]
+    intensity = SETTINGS.intensity
+    augmentation = transforms.Compose(
         [
             transforms.EnsureChannelFirstd(keys, channel_dim="no_channel"),
             transforms.CastToTyped("image", torch.float32),
-            transforms.RandSpatialCropd(keys, crop_vox, random_size=False),
+            transforms.RandSpatialCropd(keys, SETTINGS.train_crop_vox, random_size=False),
             transforms.RandFlipd(keys, 0.5, spatial_axis=1),
             transforms.RandFlipd(keys, 0.5, spatial_axis=2),
-            transforms.RandScaleIntensityd("image", intensity["max_scale"], prob=1.0),
-            transforms.RandShiftIntensityd("image", intensity["max_shift_hu"], prob=1.0),
+            transforms.RandScaleIntensityd("image", intensity.max_scale, prob=1.0),
+            transforms.RandShiftIntensityd("image", intensity.max_shift_hu, prob=1.0),
             transforms.RandGaussianNoised(
-                "image", prob=1.0, std=intensity["noise_hu"], sample_std=False
+                "image", prob=1.0, std=intensity.noise_hu, sample_std=False
             ),
-            transforms.ScaleIntensityRanged("image", lower, upper, -1, 1, clip=True),
+            transforms.ScaleIntensityRanged("image", *SETTINGS.hu_window, -1, 1, clip=True),
         ]
     )
-    items = [{"image": cubes.image(k)[0], "mask": cubes.readers(k)[0]} for k in range(len(cubes))]
-    dataset = CacheDataset(items, chain, progress=False)
-    loader = DataLoader(dataset, batch_size=settings["batch_size"], shuffle=True, num_workers=0)
-    endless = (batch for _ in iter(int, 1) for batch in loader)
-    return lambda number: next(endless)
+    items = [
+        {"image": cubes.image(index)[0], "mask": cubes.readers(index)[0]}
+        for index in range(len(cubes))
+    ]
+    dataset = CacheDataset(items, augmentation, progress=False)
+    loader = DataLoader(dataset, batch_size=SETTINGS.batch_size, shuffle=True, num_workers=0)
+    endless = itertools.chain.from_iterable(itertools.repeat(loader))
+    return lambda _: next(endless)
 
 
-def bench_steps(store, settings, *, args, folder: Path):
-    """Print the table for both types, and the effects of memory layout and compilation."""
-    device, name = args.device, settings["network"]["name"]
-    print(f"steps of {name}, {settings['batch_size']} crops of {training_crop(settings)}")
-    print("type  real s  in place s  ratio  Gop/s  share of matrix peak  5 x max_steps h  saving s")
-    for precision in KINDS:
-        run, step = make_run(store, settings, folder=folder, precision=precision)
-        _, in_place = make_run(store, settings, is_real=False, precision=precision)
-        product, num_operations = make_product(device, precision)
-        real, fixed, product_s = timed(args.steps, step, in_place, product)
-        (save_s,) = timed(3, lambda _, run=run: run.save())
-        with FlopCounterMode(display=False) as counter:
-            in_place(0)
-        speed = counter.get_total_flops() / real
-        share = speed / (num_operations / product_s)
-        hours = 5 * settings["max_steps"] * real / 3600
-        row = f"{precision}  {real:6.4f}  {fixed:10.4f}  {fixed / real:5.3f}"
-        print(f"{row}  {speed / 1e9:5.1f}  {share:20.3f}  {hours:15.3f}  {save_s:8.3f}")
-    changes = {"contiguous": {"is_channels_last": False}}
-    changes |= {"compiled": {"is_compiled": True}} if args.compile else {}
-    kinds = ({}, *changes.values())
-    steps = [make_run(store, settings, is_real=False, **kind)[1] for kind in kinds]
-    plain, *others = timed(args.steps, *steps)
-    for name, seconds in zip(changes, others, strict=True):
-        print(f"  {name} (after its first step): {plain / seconds:.2f} times as fast as auto")
-
-
-def bench_batches(store, cubes, settings, args):
+def bench_batches(store, cubes, args) -> None:
     """Print samples per second relative to MONAI's, and the cost of elastic deformation."""
-    bent = copy.deepcopy(settings)
-    bent["elastic"]["max_displacement_vox"] = 3.0
-    ours, theirs, elastic = timed(
+    ours_s, monai_s, elastic_s = median_times(
         args.steps,
-        make_batch(store, settings),
-        make_monai(cubes, settings),
-        make_batch(store, bent),
+        making_batches(default_task(), store),
+        making_monai_batches(cubes),
+        making_batches(default_task(elastic={"max_displacement_vox": 3.0}), store),
     )
-    print(f"a batch: {ours * 1e3:.1f} ms, MONAI's CacheDataset {theirs * 1e3:.1f} ms")
-    print(f"  samples a second over MONAI's: {theirs / ours:.1f}")
-    print(f"  with elastic bending: {elastic * 1e3:.1f} ms")
+    print(f"a batch: {ours_s * 1e3:.1f} ms, MONAI's CacheDataset {monai_s * 1e3:.1f} ms")
+    print(f"  samples a second over MONAI's: {monai_s / ours_s:.1f}")
+    print(f"  with elastic deformation: {elastic_s * 1e3:.1f} ms")
 
 
-def bench_streaming(folder: Path, settings, args):
+def time_loaded_step(store, args) -> float:
+    """Return the seconds of a step, with reading its crops."""
+    task = default_task(max_steps=args.steps + 2 * WARM_UP_STEPS)
+    trainer = trainer_on(args.device, task, store)
+    ends_s = []
+    for step in Steps(task, store, seed=0).prefetch(args.threads):
+        trainer.training_step(*step)
+        ends_s.append(time.perf_counter())
+    # Without the workers' start and end, and the last steps, when nothing is left to read.
+    return (ends_s[-WARM_UP_STEPS] - ends_s[WARM_UP_STEPS]) / args.steps
+
+
+def bench_streaming(folder: Path, args) -> None:
     """Print how long a step takes if crops are streamed, relative to samples in memory."""
-    samples = open_shards([make_shard(folder / "lungs.h5", 8, shape=LUNGS)])
-    settings, seconds = {**settings, "max_steps": args.steps + 2 * WARM_UP}, {}
-    for _ in range(15):
-        for load in (load_store, StreamedStore):
-            store = load(samples, range(len(samples)), device=args.device)
-            (run, _), ends = make_run(store, settings), []
-            for step, parts in Steps(run.task, store, 0).loaded(args.threads):
-                run.do_step(step, parts)
-                ends.append(time.perf_counter())
-            # Without the workers' start and end, and the last steps, when nothing is left to read.
-            seconds.setdefault(load, []).append((ends[-WARM_UP] - ends[WARM_UP]) / args.steps)
-    ratios = [streamed / memory for memory, streamed in zip(*seconds.values(), strict=True)]
-    memory_s, ratio = statistics.median(seconds[load_store]), statistics.median(ratios)
-    print(f"a step on whole lungs: {memory_s:.3f} s, streamed {ratio:.2f} times "
-          f"({min(ratios):.2f} to {max(ratios):.2f} in {len(ratios)} pairs)")  # fmt: skip
+    samples = open_shards(make_shard(folder / "lungs.h5", 8, shape=LUNGS_VOX))
+    indices = range(len(samples))
+    in_memory_s = []
+    ratios = []
+    for _ in range(NUM_STREAMING_PAIRS):
+        in_memory_s.append(time_loaded_step(load_store(samples, indices, device=args.device), args))
+        streamed_s = time_loaded_step(StreamedStore(samples, indices, device=args.device), args)
+        ratios.append(streamed_s / in_memory_s[-1])
+    print(
+        f"a step on whole lungs: {statistics.median(in_memory_s):.3f} s, "
+        f"streamed {statistics.median(ratios):.2f} times "
+        f"({min(ratios):.2f} to {max(ratios):.2f} in {len(ratios)} pairs)"
+    )
 
 
-def bench_five_folds(folder: Path, settings, args):
+def bench_precision(store, precision: str, folder: Path, args) -> None:
+    """Print one row of the table of steps."""
+    speed = {"precision": precision}
+    trainer = trainer_on(args.device, default_task(speed=speed), store, checkpoint_folder=folder)
+    constant_task = with_constant_batch(default_task(speed=speed), store)
+    constant_step = doing_steps(trainer_on(args.device, constant_task, store))
+    side = MATRIX_SIDE[args.device]
+    matrix = torch.randn((side, side), device=args.device, dtype=DTYPES[precision])
+
+    step_s, constant_s, product_s = median_times(
+        args.steps, doing_steps(trainer), constant_step, lambda _: matrix @ matrix
+    )
+    (saving_s,) = median_times(3, lambda _: trainer.save())
+    with FlopCounterMode(display=False) as counter:
+        constant_step(0)
+    flops = counter.get_total_flops() / step_s
+    peak_flops = 2 * side**3 / product_s
+    hours = 5 * SETTINGS.max_steps * step_s / 3600
+    print(
+        f"{precision}  {step_s:6.4f}  {constant_s:10.4f}  {constant_s / step_s:5.3f}"
+        f"  {flops / 1e9:5.1f}  {flops / peak_flops:20.3f}  {hours:15.3f}  {saving_s:8.3f}"
+    )
+
+
+def bench_steps(store, folder: Path, args) -> None:
+    """Print the table for both precisions, and the effects of memory format and compilation."""
+    batch = f"{SETTINGS.batch_size} crops of {SETTINGS.train_crop_vox}"
+    print(f"steps of {SETTINGS.network.name}, {batch}")
+    print("type  real s  in place s  ratio  Gop/s  share of matrix peak  5 x max_steps h  saving s")
+    for precision in DTYPES:
+        bench_precision(store, precision, folder, args)
+
+    variants = {"contiguous": {"is_channels_last": False}}
+    if args.compile:
+        variants["compiled"] = {"is_compiled": True}
+    works = []
+    for speed in ({}, *variants.values()):
+        task = with_constant_batch(default_task(speed=speed), store)
+        works.append(doing_steps(trainer_on(args.device, task, store)))
+    auto_s, *variants_s = median_times(args.steps, *works)
+    for name, variant_s in zip(variants, variants_s, strict=True):
+        print(f"  {name} (after its first step): {auto_s / variant_s:.2f} times as fast as auto")
+
+
+def bench_five_folds(folder: Path, args) -> None:
     """Print the time of five complete trainings with the default settings."""
     cohort = make_cohort(folder, shape=(40, 80, 80))
-    plan = folder / "plan.yaml"
-    whole = {"name": "five_folds", "consensus": "majority", "settings": settings}
-    plan.write_text(yaml.safe_dump(whole))
-    start = time.perf_counter()
+    experiment = folder / "experiment.yaml"
+    experiment.write_text(yaml.safe_dump(EXPERIMENT.to_dict()))
+    hardware = Hardware(threads=args.threads)
+    started_s = time.perf_counter()
     for fold in range(5):
-        flags = cohort.train_flags(plan, folder / f"fold{fold}", fold=fold)
-        train_model.main([*flags, "--threads", str(args.threads)])
-    print(f"five folds of {settings['max_steps']} steps: {time.perf_counter() - start:.0f} s")
+        cohort.train(experiment, folder / f"fold{fold}", fold=fold, hardware=hardware)
+    print(f"five folds of {SETTINGS.max_steps} steps: {time.perf_counter() - started_s:.0f} s")
 
 
-def main():
-    """Measure and print."""
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--device", choices=("cpu", "cuda"), default="cpu")
     parser.add_argument("--steps", type=int, default=20)
@@ -219,19 +240,20 @@ def main():
     parser.add_argument("--compile", action="store_true", help="measure torch.compile too")
     parser.add_argument("--five-folds", action="store_true", help="train five folds to their end")
     args = parser.parse_args()
+
     torch.set_num_threads(args.threads)
-    load, cores = os.getloadavg()[0], os.cpu_count()
     name = torch.cuda.get_device_name() if args.device == "cuda" else "CPU"
-    print(f"{name}, {args.threads} threads; load {load:.1f} on {cores} cores before the start")
-    settings = load_yaml(ROOT / "config" / "config.yaml")["train_model"]
-    with tempfile.TemporaryDirectory() as folder:
-        cubes = open_shards([make_shard(Path(folder, "shard00.h5"), 16)])
+    load = f"load {os.getloadavg()[0]:.1f} on {os.cpu_count()} cores before the start"
+    print(f"{name}, {args.threads} threads; {load}")
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        cubes = open_shards(make_shard(folder / "cubes.h5", 16))
         store = load_store(cubes, range(len(cubes)), device=args.device)
-        bench_batches(store, cubes, settings, args)
-        bench_streaming(Path(folder), settings, args)
-        bench_steps(store, settings, args=args, folder=Path(folder))
+        bench_batches(store, cubes, args)
+        bench_streaming(folder, args)
+        bench_steps(store, folder, args)
         if args.five_folds:
-            bench_five_folds(Path(folder), settings, args)
+            bench_five_folds(folder, args)
     peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss // 1024
     print(f"peak memory: {peak_mb} MiB, all networks and MONAI's cache of 16 cubes included")
     if args.device == "cuda":

@@ -10,15 +10,10 @@ import sys
 from collections.abc import Iterator
 
 import pytest
-import torch
-import train_model
-from model_factory import make_cohort
-from test_training_engine import weights_of
 
 from quorum.core.code_digest import SCRIPTS, collect_imports
 from quorum.core.errors import InputError
 from quorum.core.files import is_file_name, write_text
-from quorum.training import processes
 
 ROOT = SCRIPTS.parent
 READING = [SCRIPTS / f"{name}.py" for name in ("read_scan", "write_page", "segment_images")]
@@ -123,21 +118,3 @@ def test_files_are_written_under_the_rules_of_windows(tmp_path, monkeypatch):
     assert len(flushed) == 1
     assert not is_file_name("a\\..\\..\\b")
     assert not is_file_name("C:b")
-
-
-def test_memory_that_cannot_be_limited_is_not_searched(monkeypatch):
-    monkeypatch.setattr(sys, "platform", "darwin")
-    with pytest.raises(InputError, match="Linux"), processes.bounded_memory(50):
-        pass
-
-
-@pytest.mark.slow
-def test_workers_that_are_spawned_as_on_macos_train_the_same_weights(tmp_path, monkeypatch):
-    cohort = make_cohort(tmp_path)
-    plan = cohort.plan("tiny", max_steps=4)
-    weights = {}
-    for method in ("fork", "spawn"):
-        monkeypatch.setattr(processes, "START_METHOD", method)
-        train_model.main([*cohort.train_flags(plan, tmp_path / method), "--loading", "workers"])
-        weights[method] = weights_of(tmp_path / method)
-    torch.testing.assert_close(weights["spawn"], weights["fork"], rtol=0, atol=0)

@@ -141,7 +141,7 @@ def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:
 
 
 def append_channels(images: Tensor, store: Store, draw: Draw, crop_vox: Sequence[int]) -> Tensor:
-    """Return crops (batch, channel, z, y, x) with the store's position and clinical data, if any."""
+    """Return crops (batch, channel, z, y, x) with the store's position and clinical data."""
     values = []
     if "position" in store.columns:
         position = store.columns["position"][draw.sample]

@@ -53,7 +53,7 @@ def interpolate_image(images: Tensor, places: Sequence[Tensor], margin_vox: int)
 
 
 def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
-    """Return float32 images (batch, channel, z, y, x) scaled about `lowest_hu`, shifted and noisy."""
+    """Scale float32 images (batch, channel, z, y, x) about `lowest_hu`, shift them, add noise."""
     if draw.scale.any() or draw.shift_hu.any():
         scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
         shift_hu = draw.shift_hu.to(hu.device).view(-1, 1, 1, 1, 1)

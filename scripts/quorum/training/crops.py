@@ -161,7 +161,7 @@ class _Cropper:
         return z * (height * width) + (y * width + x)
 
     def gather(self, array: Tensor, index: Tensor) -> Tensor:
-        """Return the values of an array (n, .., z, y, x) at a `flat_index`: (batch, .., z, y, x)."""
+        """Return an array (n, .., z, y, x) at a `flat_index`: (batch, .., z, y, x)."""
         channel_shape = array.shape[1:-3]
         num_channels = channel_shape.numel()
         channels = torch.arange(num_channels, device=self._rows.device)

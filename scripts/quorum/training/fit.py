@@ -83,7 +83,7 @@ class TrainingResult:
 def train(
     task: AnyTask,
     data: TrainingData,
-    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+    hardware: Hardware = Hardware(),
     folders: RunFolders = RunFolders(),  # noqa: B008
     *,
     trainer_type: type[Trainer] = Trainer,
@@ -161,7 +161,7 @@ def finish_training(trainer: Trainer) -> TrainingResult:
 
 
 def largest_batch_size(task: AnyTask, data: TrainingData, hardware: Hardware) -> int:
-    """Return the largest batch that fits into one device's memory beside the samples, and log it."""
+    """Return and log the largest batch that fits into one device's memory beside the samples."""
     check_size(task.settings, data.samples.shape_vox)
     set_determinism(task.settings)
     group = launch()

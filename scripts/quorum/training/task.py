@@ -205,7 +205,7 @@ class Task(Generic[BatchT, CalibrationT]):
         raise NotImplementedError
 
     def outputs_to_explain(self, scores: "pd.DataFrame") -> dict[str, int]:
-        """Return the positive samples among the rows of `score`, each with the output to explain."""
+        """Return the output to explain for each positive sample among the rows of `score`."""
         raise NotImplementedError
 
     def summarize(

@@ -1,37 +1,39 @@
 """Sites on several machines, here on loopback: who may join, and how each mix-up ends."""
 
 import json
+import os
 import socket
 import ssl
 import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
-from model_factory import make_cohort
+from model_factory import make_cohort, weights_of
 from needs import ROOT
-from serve_sites import main
 
 from quorum.core.errors import InputError
-from quorum.core.model_files import read_model
-from quorum.training.federated.link import connect
+from quorum_federated.link import connect
+from quorum_federated.steps.serve_sites import serve_sites
 
-BLOCK = {"rounds": 4, "proximal": 0.0, "in_turn": False}
-ABOUT = {"num_samples": 10, "seed": 0, "settings": {"max_steps": 8, "federated": BLOCK}}
+SCRIPTS = Path(__file__).resolve().parents[1] / "scripts"
+STRATEGY = {"name": "federated", "rounds": 4, "proximal": 0.0, "in_turn": False}
+GREETING = {"num_samples": 10, "seed": 0, "settings": {"max_steps": 8, "strategy": STRATEGY}}
 
 
 @pytest.fixture(scope="module")
 def keys(tmp_path_factory):
-    """Return a folder with certificates as in HOWTO.md, and one that site `a` has signed."""
+    """Return a folder with certificates as in README.md, and one that site `a` has signed."""
     folder = tmp_path_factory.mktemp("keys")
-    words = "openssl req -newkey ed25519 -nodes -subj /CN=any -x509 -keyout {0}.key -out {0}.pem"
+    command = "openssl req -newkey ed25519 -nodes -subj /CN=any -x509 -keyout {0}.key -out {0}.pem"
     for name in ("server", "a", "b", "stranger"):
-        subprocess.run(words.format(name).split(), cwd=folder, check=True, capture_output=True)
-    words += " -CA a.pem -CAkey a.key"
-    subprocess.run(words.format("signed").split(), cwd=folder, check=True, capture_output=True)
+        subprocess.run(command.format(name).split(), cwd=folder, check=True, capture_output=True)
+    command += " -CA a.pem -CAkey a.key"
+    subprocess.run(command.format("signed").split(), cwd=folder, check=True, capture_output=True)
     return folder
 
 
@@ -47,27 +49,31 @@ def one_more(weights):
     return weights + np.float32(1)
 
 
-def run_all(keys, trains: dict, *, minutes=1.0, **abouts) -> tuple:
+def run_all(keys, trains: dict, *, minutes=1.0, **greetings) -> tuple:
     """Return the server's record or error, and each site's final weights or error.
 
-    `trains` has what each site makes of the common weights.
+    `trains` has what each site makes of the global weights.
     """
     address = free_address()
 
     def serve():
-        flags = ["--address", address, "--certificate", str(keys / "server.pem"), "--sites"]
-        flags += [f"{keys / name}.pem=10" for name in ("a", "b")]
         out = keys / f"{address}.json"
-        main([*flags, "--minutes", str(minutes), "--out-record", str(out)])
+        serve_sites(
+            address=address,
+            certificate=keys / "server.pem",
+            sites=[f"{keys / name}.pem=10" for name in ("a", "b")],
+            minutes=minutes,
+            out_record=out,
+        )
         return json.loads(out.read_text())
 
     def take_part(name):
         link = connect(address, keys / f"{name}.pem", keys / "server.pem")
-        link.send(ABOUT | abouts.get(name, {}), np.ones(3))
+        link.send(GREETING | greetings.get(name, {}), np.ones(3))
         link.receive()
-        for _ in range(BLOCK["rounds"]):
-            link.send({}, trains[name](link.receive()[1]))
-        return link.receive()[1].tolist()
+        for _ in range(STRATEGY["rounds"]):
+            link.send({}, trains[name](link.receive().weights))
+        return link.receive().weights.tolist()
 
     def result(future):
         try:
@@ -82,21 +88,21 @@ def run_all(keys, trains: dict, *, minutes=1.0, **abouts) -> tuple:
 
 
 def test_sites_end_with_the_same_mean(keys):
-    record, sites = run_all(keys, {"a": one_more, "b": lambda one: one + np.float32(2)})
+    record, sites = run_all(keys, {"a": one_more, "b": lambda weights: weights + np.float32(2)})
     assert sites == {"a": [7.0] * 3, "b": [7.0] * 3}
     assert record["left_out"] == {}
     assert len(record["rounds"]) == 4
 
 
 @pytest.mark.parametrize(
-    ("about", "reason"),
+    ("greeting", "reason"),
     [
         ({"num_samples": 10**12}, "b has 1000000000000 training samples; expected 10, as agreed"),
-        ({"settings": {"max_steps": 9, "federated": BLOCK}}, "settings.max_steps was 8 and is 9"),
+        ({"settings": {"max_steps": 9, "strategy": STRATEGY}}, "settings.max_steps was 8 and is 9"),
     ],
 )
-def test_what_was_not_agreed_ends_the_training_on_all_sides_with_the_reason(keys, about, reason):
-    server, sites = run_all(keys, {"a": one_more, "b": one_more}, b=about)
+def test_what_was_not_agreed_ends_the_training_on_all_sides_with_the_reason(keys, greeting, reason):
+    server, sites = run_all(keys, {"a": one_more, "b": one_more}, b=greeting)
     assert reason in server
     assert sites == {"a": server, "b": server}
 
@@ -140,28 +146,42 @@ def test_a_site_refuses_another_server(keys):
 
 @pytest.mark.slow
 def test_two_machines_end_with_the_same_weights(keys, tmp_path):
-    address, started = free_address(), []
-    flags = ["--address", address, "--certificate", keys / "server.pem"]
-    flags += ["--sites", f"{keys}/a.pem=16", f"{keys}/b.pem=16"]
-    flags += ["--out-record", tmp_path / "record.json"]
-    started = [subprocess.Popen([sys.executable, ROOT / "scripts" / "serve_sites.py", *flags])]
+    def start(script, *flags):
+        packages = os.pathsep.join([str(ROOT / "scripts"), str(SCRIPTS.parent)])
+        variables = os.environ | {"PYTHONPATH": packages}
+        jobs.append(subprocess.Popen([sys.executable, SCRIPTS / script, *flags], env=variables))
+
+    jobs = []
+    address = free_address()
     try:
-        for number, name in enumerate("ab"):
+        start(
+            "serve_sites.py",
+            *("--address", address, "--certificate", keys / "server.pem"),
+            *("--sites", f"{keys}/a.pem=16", f"{keys}/b.pem=16"),
+            *("--out-record", tmp_path / "record.json"),
+        )
+        for seed, name in enumerate("ab"):
             folder = tmp_path / name
             folder.mkdir()
-            cohort = make_cohort(folder, seed=number)
-            others = {"training_samples": {"site": ["elsewhere"]}}  # as in the study on one machine
-            plan = cohort.plan("both", has_validation_fold=False, federated=BLOCK, **others)
-            words = [*cohort.train_flags(plan, folder / "run"), "--server", address]
-            words += ["--certificate", f"{keys}/{name}.pem"]
-            words += ["--server-certificate", f"{keys}/server.pem"]
-            script = ROOT / "scripts" / "train_model.py"
-            started.append(subprocess.Popen([sys.executable, script, *words]))
-        assert [process.wait(timeout=300) for process in started] == [0, 0, 0]
+            cohort = make_cohort(folder, seed=seed)
+            experiment = cohort.write_experiment(
+                strategy=STRATEGY,
+                has_validation_fold=False,
+                training_samples={"site": ["elsewhere"]},  # as in the study on one machine
+            )
+            flags = cohort.train_flags(experiment, folder / "run")
+            position = flags.index("--checkpoints")
+            del flags[position : position + 2]
+            start(
+                "join_sites.py",
+                *flags,
+                *("--server", address, "--certificate", keys / f"{name}.pem"),
+                *("--server-certificate", keys / "server.pem"),
+            )
+        assert [job.wait(timeout=300) for job in jobs] == [0, 0, 0]
     finally:
-        for process in started:
-            process.kill()
-    models = [read_model(tmp_path / name / "run" / "model.pt") for name in "ab"]
-    for name, weight in models[0]["weights"].items():
-        assert torch.equal(weight, models[1]["weights"][name]), name
+        for job in jobs:
+            job.kill()
+    weights = [weights_of(tmp_path / name / "run") for name in "ab"]
+    torch.testing.assert_close(*weights, rtol=0, atol=0)
     assert json.loads((tmp_path / "record.json").read_text())["left_out"] == {}

@@ -15,14 +15,12 @@ from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
+from quorum.prediction.loading import load_predictor_for
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.tasks.segmentation.loss import supervised_loss
-from quorum.training.added_inputs import add_clinical, add_positions
+from quorum.training.added_inputs import add_positions
 from quorum.training.batches import plain_draw
-from quorum.training.crops import check_size
-from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.precision import choose_speed
 from quorum.training.store import load_store
 from quorum.training.task import AnyTask
 from quorum_federated.strategies.private import epsilon_of
@@ -64,7 +62,6 @@ def infer_membership(
     torch.set_num_threads(threads)
     planned = Experiment.read(experiment)
     samples = open_shards(shards)
-    check_size(planned.settings, samples.shape_vox)
     add_positions(samples, planned.settings, slices)
     trained = load_models(models, planned, samples.data_kind, task="segmentation")
     split_table = read_table(splits, "splits")
@@ -82,7 +79,6 @@ def _attack(
 ) -> Row:
     run = model.run
     task = model.create_task()
-    add_clinical(samples, run.clinical)
     parts = run_samples(
         samples,
         splits,
@@ -116,9 +112,8 @@ def _central_losses(
     model: TrainedModel, task: AnyTask, samples: SampleSet, indices: Sequence[int]
 ) -> FloatArray:
     """Return the model's loss on the training crop in the middle of each sample."""
-    device = choose_device()
     settings = model.settings
-    predict = choose_speed(settings.speed, device.type).predictor(model.load_network(device))
+    predict, device = load_predictor_for(model, samples)
     start = (np.array(samples.shape_vox) - settings.train_crop_vox) // 2
     losses = []
     for index in indices:

@@ -11,9 +11,9 @@ import pytest
 import torch
 from needs import ROOT
 
-from quorum.baselines.nnunet_data import choose_nnunet_device
+from quorum.baselines.nnunet_runner import choose_nnunet_device
 from quorum.core.errors import InputError
-from quorum.jobs.steps import device_request
+from quorum.jobs import params
 from quorum.training import devices
 from quorum.training.devices import Gpu, Machine, choose_device, find_gpu_problem
 
@@ -118,17 +118,20 @@ def test_the_driver_and_torchs_complaint_about_it_are_read(tmp_path, monkeypatch
 
 
 def test_jobs_that_ask_for_a_gpu_demand_one(monkeypatch):
+    def command(**resources):
+        return params.python(wildcards=None, resources=resources, threads=1)
+
     monkeypatch.delenv("QUORUM_DEVICE", raising=False)
-    assert device_request({"gpu": 0}) == []
-    assert device_request({"gpu": 1}) == ["QUORUM_DEVICE=cuda"]
-    assert device_request({"gpu": 0, "gres": "gpu:a100:2"}) == ["QUORUM_DEVICE=cuda"]
+    assert command(gpu=0) == "python"
+    assert command(gpu=1) == "QUORUM_DEVICE=cuda python"
+    assert command(gpu=0, gres="gpu:a100:2") == "QUORUM_DEVICE=cuda python"
     monkeypatch.setenv("QUORUM_DEVICE", "cpu")
-    assert device_request({"gpu": 1}) == ["QUORUM_DEVICE=cpu"]
+    assert command(gpu=1) == "QUORUM_DEVICE=cpu python"
 
 
 @pytest.mark.slow
 def test_a_training_without_its_gpu_ends_in_one_line(cohort, tmp_path):
-    flags = cohort.train_flags(cohort.plan(), tmp_path)
+    flags = cohort.train_flags(cohort.write_experiment(), tmp_path)
     argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
     variables = os.environ | {"QUORUM_DEVICE": "cuda", "CUDA_VISIBLE_DEVICES": ""}
     result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)

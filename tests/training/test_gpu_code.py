@@ -11,12 +11,14 @@ import check_gpu
 import pytest
 import torch
 from needs import ROOT
-from task_runs import EXPERIMENTS, make_runs, run_on
-from test_network_catalogue import CROP, ENCODING, network_of
+from network_factory import network_for_crop
+from task_runs import EXPERIMENTS, do_steps, make_runs, trainer_on
 from torch.fx.experimental import _config
 
-from quorum.core.plugs import NETWORKS
-from quorum.training.batches import Steps
+from quorum.config.network import NETWORKS
+from quorum.networks import SelfSupervised
+
+CROP = (32, 64, 64)
 
 
 @pytest.fixture(scope="module")
@@ -27,39 +29,36 @@ def runs(tmp_path_factory):
 
 
 @pytest.fixture(autouse=True)
-def numbers(monkeypatch):
+def ones_for_missing_values(monkeypatch):
     """Let tensors without values have some where Python needs them, as on a GPU."""
-    for name, kind in (("__float__", float), ("__bool__", bool), ("item", float)):
-        real = getattr(torch.Tensor, name)
 
-        def answer(self, real=real, kind=kind):
-            return kind(1) if self.is_meta else real(self)
+    def with_ones(method):
+        return lambda tensor: method(torch.ones(tensor.shape) if tensor.is_meta else tensor)
 
-        monkeypatch.setattr(torch.Tensor, name, answer)
-    real = torch.Tensor.tolist
-    ones = lambda self: real(torch.ones(self.shape) if self.is_meta else self)  # noqa: E731
-    monkeypatch.setattr(torch.Tensor, "tolist", ones)
+    for name in ("__float__", "__bool__", "item", "tolist"):
+        monkeypatch.setattr(torch.Tensor, name, with_ones(getattr(torch.Tensor, name)))
     with _config.patch(meta_nonzero_assume_all_nonzero=True):
         yield
 
 
-@pytest.mark.parametrize("name", NETWORKS.files())
 @pytest.mark.slow
+@pytest.mark.parametrize("name", NETWORKS.all())
 def test_a_network_stays_on_its_device(name):
     with torch.device("meta"):
-        network, num_inputs = network_of(name)
+        network, num_inputs = network_for_crop(name, CROP)
     image = torch.zeros(2, num_inputs, *CROP, device="meta")
-    if name in ENCODING:
-        network.own_loss(image, 0.5).backward()
-    else:
-        answer = network(image)
-        (answer[0] if isinstance(answer, tuple) else answer).sum().backward()
+    if isinstance(network, SelfSupervised):
+        network.self_supervised_loss(image, 0.5).backward()
+        return
+    output = network(image)
+    if isinstance(output, tuple):
+        output = output[0]
+    output.sum().backward()
 
 
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_a_task_computes_its_loss_backward_pass_and_update_on_its_device(runs, name):
-    run = run_on("meta", *runs[name])
-    run.do_step(*Steps(run.task, run.stores[0], run.seed)[0])
+    do_steps(trainer_on("meta", *runs[name]), 1)
 
 
 @pytest.mark.slow
@@ -72,9 +71,10 @@ def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, 
 
 @pytest.mark.slow
 def test_without_a_gpu_its_check_is_one_line():
-    words = [sys.executable, ROOT / "tests" / "check_gpu.py"]
-    hidden = {**os.environ, "CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": str(ROOT / "scripts")}
-    result = subprocess.run(words, env=hidden, capture_output=True, text=True, check=False)
-    assert (result.returncode, result.stdout) == (1, "")
+    argv = [sys.executable, ROOT / "tests" / "check_gpu.py"]
+    variables = os.environ | {"CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": str(ROOT / "scripts")}
+    result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
+    assert result.returncode == 1
+    assert result.stdout == ""
     assert result.stderr.startswith("error: this machine has no GPU")
     assert len(result.stderr.splitlines()) == 1

@@ -1,0 +1,116 @@
+"""list_runs: one row per run for every method, and each experiment's mean and spread."""
+
+import json
+
+import pandas as pd
+import pytest
+from model_factory import tiny_experiment
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.steps.list_runs import list_runs
+from quorum.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
+from quorum.training.records import (
+    CalibrationSummary,
+    GitState,
+    HardwareUsage,
+    RunRecord,
+    SpeedRecord,
+    TrainingStatistics,
+)
+from quorum.training.run_spec import RunSpec
+
+CALIBRATION = NoduleCalibration(
+    temperature=1.26,
+    plain=OperatingPoint(threshold=0.5, validation_dice=0.70),
+    flipped=OperatingPoint(
+        threshold=0.4,
+        postprocess="component",
+        is_flipped=True,
+        validation_dice=0.75,
+        dice_by_postprocess={"none": 0.72, "component": 0.75},
+    ),
+)
+
+
+def make_record(name, *, fold=0, seed=0, **changes) -> RunRecord:
+    losses = {"dice": 1.0, "cross_entropy": 0.0, "focal": 0.0}
+    experiment = tiny_experiment(name, losses=losses, **changes).replace(changes={"batch_size": 2})
+    return RunRecord(
+        run=RunSpec(experiment=experiment, fold=fold, seed=seed, data_kind="phantom"),
+        training=TrainingStatistics(
+            num_parameters=9,
+            num_steps=6,
+            training_s=2.0,
+            earlier_sessions_s=2.0,
+            speed=SpeedRecord(
+                device="cpu", precision="bf16", is_channels_last=True, is_compiled=False
+            ),
+        ),
+        calibration=CALIBRATION.summary(),
+        num_patients=6,
+        duration_s=2.5,
+        hardware=HardwareUsage(
+            processor="a CPU", threads=1, cpu_s=2.0, peak_memory_mb=700, peak_memory_children_mb=300
+        ),
+        git=GitState(commit="abc", is_changed=False),
+        not_deterministic="nothing",
+        made_by={"code_digest": "0123"},
+    )
+
+
+def tables_of(folder, *records) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the tables `runs` and `run_spread` of some records."""
+    paths = [folder / f"record{number}.json" for number in range(len(records))]
+    for record, path in zip(records, paths, strict=True):
+        record.save(path)
+    list_runs(records=paths, out_runs=folder / "runs.csv", out_spread=folder / "spread.csv")
+    return read_table(folder / "runs.csv", "runs"), read_table(folder / "spread.csv", "run_spread")
+
+
+def test_a_row_holds_what_the_run_was_and_what_each_step_gained(tmp_path):
+    runs, spread = tables_of(tmp_path, make_record("a"))
+    row = runs.iloc[0]
+    assert (row["network"], row["losses"], row["precision"]) == ("unet3d", "dice:1", "bf16")
+    assert (row["duration_s"], row["total_duration_s"], row["num_gpus"]) == (2.5, 4.5, 0)
+    assert (row["peak_memory_mb"], row["peak_memory_children_mb"]) == (700, 300)
+    assert pd.isna(row["gpu_peak_memory_mb"])
+    assert row["gain_flips"] == pytest.approx(0.05)
+    assert row["gain_postprocess"] == pytest.approx(0.03)
+    assert json.loads(row["diff"]) == {"batch_size": 2}
+    assert spread["validation_dice_sd"].isna().all()
+
+
+def test_a_dice_on_training_samples_is_not_listed(tmp_path):
+    runs, _ = tables_of(tmp_path, make_record("a", has_validation_fold=False))
+    assert runs[["validation_dice", "gain_flips", "gain_postprocess"]].isna().all(axis=None)
+    assert runs["threshold"].tolist() == [0.4]
+
+
+def test_the_spread_is_over_an_experiments_runs(tmp_path):
+    worse = CalibrationSummary(validation_dice=0.65)
+    other_run = make_record("a", fold=1, seed=2).replace(calibration=worse)
+    runs, spread = tables_of(tmp_path, make_record("a"), other_run, make_record("b"))
+    assert len(runs) == 3
+    row = spread.set_index("experiment").loc["a"]
+    assert (row["num_runs"], row["num_folds"], row["num_seeds"]) == (2, 2, 2)
+    assert row["validation_dice_mean"] == pytest.approx(0.7)
+    assert row["validation_dice_sd"] == pytest.approx(0.1 / 2**0.5)
+
+
+def test_a_baseline_has_a_row_too(tmp_path):
+    record = make_record("ball", method="ball").replace(
+        training=TrainingStatistics(num_parameters=1), calibration=CalibrationSummary()
+    )
+    runs, spread = tables_of(tmp_path, record)
+    assert runs["method"].tolist() == ["ball"]
+    assert runs[["network", "validation_dice", "is_flipped"]].isna().all(axis=None)
+    assert spread["validation_dice_mean"].isna().all()
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{}"])
+def test_files_that_are_no_record(tmp_path, text):
+    path = tmp_path / "record.json"
+    path.write_text(text)
+    with pytest.raises(InputError, match=r"record\.json"):
+        list_runs(records=[path], out_runs=tmp_path / "runs.csv", out_spread=tmp_path / "s.csv")

@@ -1,0 +1,122 @@
+"""plan_experiment: an experiment is complete and valid, or nothing is trained."""
+
+import json
+import re
+
+import pytest
+import yaml
+from model_factory import TINY, tiny_experiment
+
+from quorum.config.experiment import Experiment, experiment_paths
+from quorum.config.study import StudyConfig
+from quorum.config.training import TrainingConfig
+from quorum.core.command_line import call_with_flags
+from quorum.core.errors import InputError
+from quorum.core.tables import write_table
+from quorum.steps.plan_experiment import plan_experiment
+from quorum.training.experiments import complete_experiment
+
+
+def test_the_file_holds_all_settings_and_reads_back(tmp_path):
+    out = tmp_path / "tiny.yaml"
+    given = {"name": "tiny", "consensus": 0.75, "settings": TINY, "changes": {"batch_size": 2}}
+    call_with_flags(plan_experiment, ["--experiment", json.dumps(given), "--out-experiment", out])
+    written = yaml.safe_load(out.read_text())
+    assert written == Experiment.read(out).to_dict()
+    assert written == Experiment.parse(given, "the test").to_dict()
+    assert set(written["settings"]) == set(TrainingConfig.model_fields)
+    assert written["settings"]["task"] == {"name": "segmentation", "favours_ground_glass": False}
+
+
+def test_auto_is_chosen_from_the_grid(tmp_path):
+    grid = {
+        "spacing_mm": [1.0, 1.0, 1.0],
+        "shape_vox": [1, 64, 48],
+        "median_vox": [1, 64, 48],
+        "window": [0, 255],
+    }
+    rows = [{"property": name, "values": values, "why": "a test"} for name, values in grid.items()]
+    write_table(rows, tmp_path / "grid.csv", "grid")
+    settings = TINY | {"crop_vox": "auto", "hu_window": "auto"}
+    plan_experiment(
+        experiment=Experiment(name="flat", consensus="majority", settings=settings),
+        grid=tmp_path / "grid.csv",
+        out_experiment=tmp_path / "flat.yaml",
+    )
+    chosen = Experiment.read(tmp_path / "flat.yaml").settings
+    assert chosen.crop_vox == (1, 64, 48)
+    assert chosen.hu_window == (0, 255)
+    assert chosen.network.dimensions == 2
+
+
+@pytest.mark.slow
+def test_every_experiment_of_the_repository_is_valid():
+    names = list(experiment_paths())
+    assert {"unet3d", "threshold", "ball"} <= set(names)
+    study = StudyConfig()
+    for name in names:
+        complete_experiment(study.experiment(name))
+
+
+@pytest.mark.parametrize(
+    ("changes", "message"),
+    [
+        ({"network": {"name": "unet3"}}, "'unet3d'"),
+        ({"network": {"chanels": [4, 8]}}, "'channels'"),
+        ({"task": {"name": "segmentatoin"}}, "'segmentatoin' is unknown; expected 'segmentation'"),
+        ({"task": {"name": "classification", "labels": "a"}}, "expected 'label'"),
+        ({"strategy": {"name": "nothing"}}, "the strategy 'nothing' is unknown"),
+        ({"losses": {"dise": 1.0}}, "'dice'"),
+        ({"losses": {"dice": 0.0, "cross_entropy": 0.0}}, "no loss"),
+        ({"max_step": 3}, "'max_steps'"),
+        ({"target": "majorty"}, "majority"),
+        ({"method": "baal"}, "ball"),
+        ({"optimizer": {"name": "adam"}}, "adamw"),
+        ({"crop_vox": [15, 32, 32]}, "multiples of [2, 2, 2]"),
+        ({"training_crop_vox": [16, 32, 34]}, "larger than"),
+        ({"network": {"strides": [2, 2]}}, "one stride fewer"),
+    ],
+)
+def test_what_cannot_work_is_refused_in_one_sentence(changes, message):
+    with pytest.raises(InputError, match=re.escape(message)) as caught:
+        tiny_experiment(**changes)
+    assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("network", "crop_vox", "training_crop_vox", "message"),
+    [
+        ("unet3d_maxpool", [16, 16, 16], None, "one voxel on the deepest level"),
+        ("swin_unetr", [64, 64, 64], [32, 32, 32], "one voxel on the deepest level"),
+        ("unetr", [32, 64, 80], None, "its image_vox, [32, 64, 64]"),
+        ("unetr", [32, 64, 64], [16, 64, 64], "its image_vox, [32, 64, 64]"),
+    ],
+)
+def test_crops_that_a_network_cannot_use_are_refused(network, crop_vox, training_crop_vox, message):
+    with pytest.raises(InputError, match=re.escape(message)) as caught:
+        tiny_experiment(
+            network={"name": network}, crop_vox=crop_vox, training_crop_vox=training_crop_vox
+        )
+    assert "\n" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("network", "crop_vox"),
+    [
+        ({"name": "unet3d_maxpool"}, (16, 16, 32)),
+        ({"name": "fcn"}, (32, 32, 32)),
+        ({"name": "unetr", "image_vox": [16, 32, 32]}, (16, 32, 32)),
+    ],
+)
+def test_crops_that_a_network_can_just_use_are_taken(network, crop_vox):
+    assert tiny_experiment(network=network, crop_vox=crop_vox).settings.crop_vox == crop_vox
+
+
+@pytest.mark.parametrize("content", ["", "a: [", "name: x"])
+def test_files_that_are_no_experiment(tmp_path, content):
+    path = tmp_path / "experiment.yaml"
+    path.write_text(content)
+    with pytest.raises(InputError, match=r"experiment\.yaml"):
+        Experiment.read(path)
+    with pytest.raises(InputError, match="can't be read"):
+        Experiment.read(tmp_path / "missing.yaml")

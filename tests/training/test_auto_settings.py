@@ -1,0 +1,68 @@
+"""Settings that are `auto` are chosen from the samples: crop, pooling, batch and intensities."""
+
+import numpy as np
+import pytest
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.core.paths import CONFIG
+from quorum.core.yaml_files import load_yaml
+from quorum.samples.grid import intensity_window
+from quorum.samples.sample import Sample
+from quorum.training.auto_settings import SampleStatistics, resolve_auto
+from quorum.training.experiments import complete_experiment
+
+
+@pytest.fixture
+def settings() -> TrainingConfig:
+    """The settings for a folder of images."""
+    return TrainingConfig.parse(load_yaml(CONFIG / "folder.yaml")["train_model"], "folder.yaml")
+
+
+def samples_of(spacing_mm, shape_vox, window=(0.0, 255.0)) -> SampleStatistics:
+    return SampleStatistics(shape_vox, shape_vox, spacing_mm, window)
+
+
+@pytest.mark.parametrize(
+    ("spacing_mm", "shape_vox", "crop_vox", "strides"),
+    [
+        ((1, 1, 1), (64, 128, 128), (48, 48, 48), [2, 2, 2]),
+        # Thick slices are only halved once the other axes are as coarse.
+        ((5, 0.8, 0.8), (30, 512, 512), (14, 96, 96), [[1, 2, 2], [1, 2, 2], 2]),
+        ((1, 1, 1), (1, 600, 450), (1, 256, 256), [[1, 2, 2]] * 3),
+        ((1, 1, 1), (1, 28, 28), (1, 28, 28), [[1, 2, 2], [1, 2, 2], [1, 1, 1]]),
+    ],
+)
+def test_a_crop_is_as_long_along_every_axis(settings, spacing_mm, shape_vox, crop_vox, strides):
+    experiment = Experiment(name="unet3d", consensus="majority", settings=settings)
+    chosen = complete_experiment(experiment, samples_of(spacing_mm, shape_vox)).settings
+    assert chosen.network.to_dict()["strides"] == strides
+    assert chosen.crop_vox == crop_vox
+    assert chosen.network.dimensions == (2 if shape_vox[0] == 1 else 3)
+    assert chosen.auto == ()
+
+
+@pytest.mark.parametrize(("background", "expected"), [(-900, (-900, 40)), (40, (40, 41))])
+def test_lesions_of_one_value_have_a_window(settings, background, expected):
+    mask = np.zeros((1, 8, 8, 8), np.uint8)
+    mask[:, 2:6, 2:6, 2:6] = 1
+    image = np.where(mask, 40, background).astype(np.int16)
+    window = intensity_window(Sample("a", "p", image, mask))
+    assert window == expected
+    chosen = resolve_auto(settings, samples_of((1, 1, 1), (64, 64, 64), window))
+    assert chosen.hu_window == expected
+    assert chosen.intensity.noise_hu > 0
+
+
+def test_numbers_that_somebody_set_stay(settings):
+    settings = settings.with_changes({"crop_vox": [16, 32, 32], "batch_size": 3}, "a test")
+    chosen = resolve_auto(settings, samples_of((1, 1, 1), (64, 64, 64)))
+    assert chosen.crop_vox == (16, 32, 32)
+    assert chosen.batch_size == 3
+    assert chosen.max_shift_vox == (24, 16, 16)
+
+
+def test_auto_needs_the_table_of_the_images(settings):
+    with pytest.raises(InputError, match=r"auto for .*crop_vox, "):
+        resolve_auto(settings, None)

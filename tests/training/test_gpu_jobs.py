@@ -1,0 +1,171 @@
+"""Steps on the simulated GPU: training, resuming, predicting, scoring and explaining."""
+
+import logging
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import check_gpu
+import h5py
+import numpy as np
+import pytest
+import torch
+from model_factory import history_of
+from needs import ROOT
+from simulated_gpu import simulated_gpu
+from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
+from terminations import sigterm_in_validation
+
+from quorum.config.evaluation import ExplanationConfig
+from quorum.core.errors import Preempted
+from quorum.training.hardware import Hardware
+from quorum.training.workers import map_in_workers
+
+LOADINGS = ("memory", "workers")
+
+
+def assert_same_losses(out: Path, expected_out: Path) -> None:
+    expected = history_of(expected_out)["loss"].tolist()
+    assert history_of(out)["loss"].tolist() == pytest.approx(expected, rel=1e-3)
+
+
+def make_on_gpu(_) -> torch.Tensor:
+    """Return a tensor on the simulated GPU."""
+    return torch.ones(2, device="meta")
+
+
+def test_the_simulation_computes_and_keeps_cudas_rules():
+    with simulated_gpu() as gpu:
+        values = torch.tensor([1.0, 2.0], device=gpu)
+        assert (values * values).cpu().tolist() == [1.0, 4.0]
+        with pytest.raises(RuntimeError, match="same device"):
+            values + torch.ones(2)
+        with pytest.raises(RuntimeError, match="same device"):
+            torch.ones(2)[values.long() - 1]
+        with pytest.raises(TypeError, match="to numpy"):
+            np.asarray(values)
+        with pytest.raises(RuntimeError, match="forked subprocess"):
+            next(map_in_workers(make_on_gpu, [0], num_workers=1))
+
+
+@pytest.fixture(scope="module")
+def experiment(cohort) -> Path:
+    return cohort.write_experiment()
+
+
+@pytest.fixture(scope="module")
+def cpu_run(cohort, experiment, tmp_path_factory) -> Path:
+    """The folder of a run that was trained on the CPU."""
+    folder = tmp_path_factory.mktemp("cpu")
+    cohort.train(experiment, folder)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def cpu_predictions(cohort, experiment, cpu_run) -> Path:
+    cohort.predict(experiment, cpu_run)
+    return cpu_run / "predictions.h5"
+
+
+@pytest.mark.parametrize(("gpu_mb", "loading"), [(16_000, "memory"), (1, "workers")])
+def test_a_gpu_trains_and_predicts_like_the_cpu(
+    cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog, gpu_mb, loading
+):
+    caplog.set_level(logging.INFO)
+    with simulated_gpu(gpu_mb):
+        cohort.train(experiment, tmp_path)
+        cohort.predict(experiment, tmp_path)
+    assert "device: cuda (simulated GPU" in caplog.text
+    assert f"loading: {loading}" in caplog.text
+    assert_same_losses(tmp_path, cpu_run)
+    with h5py.File(tmp_path / "predictions.h5") as gpu, h5py.File(cpu_predictions) as cpu:
+        np.testing.assert_allclose(gpu["probability"][()], cpu["probability"][()], atol=0.02)
+
+
+@pytest.mark.slow
+def test_a_whole_job_streams_its_samples_to_the_gpu(cohort, experiment, cpu_run, tmp_path):
+    flags = [*cohort.train_flags(experiment, tmp_path), "--loading", "workers"]
+    argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
+    variables = os.environ | {"QUORUM_DEVICE": "cuda", "PYTHONPATH": str(ROOT / "tests/gpu_site")}
+    result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
+    assert "device: cuda (simulated GPU" in result.stderr
+    assert_same_losses(tmp_path, cpu_run)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("loading", LOADINGS)
+def test_a_job_that_is_ended_resumes_on_the_gpu(
+    cohort, experiment, cpu_run, tmp_path, caplog, loading
+):
+    caplog.set_level(logging.INFO)
+    hardware = Hardware(loading=loading)
+    with simulated_gpu():
+        with sigterm_in_validation(1), pytest.raises(Preempted):
+            cohort.train(experiment, tmp_path, hardware=hardware)
+        cohort.train(experiment, tmp_path, hardware=hardware)
+    assert "resuming after step 3" in caplog.text
+    assert_same_losses(tmp_path, cpu_run)
+
+
+@pytest.mark.slow
+def test_a_run_is_explained_on_a_machine_with_a_gpu(
+    cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog
+):
+    from quorum.steps.explain_predictions import explain_predictions
+
+    caplog.set_level(logging.INFO)
+    predictions = Path(shutil.copy(cpu_predictions, tmp_path))
+    with h5py.File(predictions, "r+") as file:
+        file.attrs["threshold"] = 0.0  # so short a training may segment nothing
+    with simulated_gpu():
+        explain_predictions(
+            experiment=experiment,
+            model=cpu_run / "model.pt",
+            predictions=predictions,
+            splits=cohort.splits,
+            shards=cohort.shards,
+            out_maps=tmp_path / "maps.h5",
+            out_sanity=tmp_path / "sanity.csv",
+            out_tests=tmp_path / "tests.csv",
+            out_evidence=tmp_path / "evidence.csv",
+            config=ExplanationConfig(num_nodules=1, methods=["grad_cam"], patch_vox=(8, 8, 8)),
+        )
+    assert "maps themselves are computed on the CPU" in caplog.text
+    with h5py.File(tmp_path / "maps.h5") as file:
+        assert len(file["map"]) == 1
+
+
+@pytest.fixture(scope="module")
+def runs(tmp_path_factory) -> dict[str, dict]:
+    """Every task with a few samples, by how they are loaded."""
+    settings = SHORT | {"speed": {"precision": "fp32"}}
+    return {
+        "memory": make_runs(tmp_path_factory.mktemp("memory"), **settings),
+        "workers": make_runs(tmp_path_factory.mktemp("workers"), is_streamed=True, **settings),
+    }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", EXPERIMENTS)
+def test_a_task_trains_resumes_and_scores_in_memory_and_streamed(runs, name, tmp_path):
+    losses = {}
+    for loading in LOADINGS:
+        task, store = runs[loading][name]
+        if "features" not in name:  # probes need all patients
+            store = store.part(0, 4)
+        with simulated_gpu() as gpu:
+            losses[loading], scores = train_resume_score(gpu.type, task, store, tmp_path / loading)
+        assert len(scores) > 0
+    assert len(losses["memory"]) == 2
+    assert losses["workers"] == pytest.approx(losses["memory"], rel=1e-4)
+
+
+@pytest.mark.slow
+def test_the_check_for_gpus_compares_streamed_samples(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("task_runs.EXPERIMENTS", {"classification": "suspicion"})
+    with simulated_gpu() as gpu:
+        assert check_gpu.check_streaming(gpu.type, tmp_path) == []
+    assert capsys.readouterr().out.count("streamed") == 1

@@ -1,0 +1,229 @@
+"""A run that is told to end, or killed, resumes exactly; and only from its own checkpoints."""
+
+import os
+import random
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import h5py
+import pytest
+from model_factory import ROOT, assert_same_run, history_of
+from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
+from terminations import sigterm_in_validation
+
+from quorum.core.command_line import EXIT_PREEMPTED
+from quorum.core.errors import InputError, Preempted
+from quorum.training import fit
+from quorum.training.checkpoints import list_checkpoints
+from quorum.training.model_files import load_model
+from quorum.training.records import load_record
+
+NUM_KILLS = 8
+
+
+def preempt(cohort, experiment: Path, out: Path, *, in_validation: int = 1) -> Path:
+    """Train until a SIGTERM in the n-th validation; return the folder of the checkpoints."""
+    with sigterm_in_validation(in_validation), pytest.raises(Preempted):
+        cohort.train(experiment, out)
+    return next((out / "checkpoints").iterdir())
+
+
+def step_of(checkpoint: Path) -> int:
+    return int(checkpoint.name[4:12])
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_sigterm_within_a_validation(cohort, tmp_path, number):
+    experiment = cohort.write_experiment(validate_every_steps=2, patience_validations=5)
+    cohort.train(experiment, tmp_path / "calm")
+    folder = preempt(cohort, experiment, tmp_path / "ended", in_validation=number)
+    assert step_of(list_checkpoints(folder)[0]) == 2 * number
+    cohort.train(experiment, tmp_path / "ended")
+    assert_same_run(tmp_path / "calm", tmp_path / "ended")
+
+
+def test_the_validation_that_is_made_up_for_may_be_the_last(cohort, tmp_path):
+    experiment = cohort.write_experiment(
+        max_steps=50,
+        validate_every_steps=2,
+        patience_validations=1,
+        optimizer={"learning_rate": 1e-12},
+    )
+    preempt(cohort, experiment, tmp_path, in_validation=2)
+    cohort.train(experiment, tmp_path)
+    assert len(history_of(tmp_path)) == 4
+
+
+def test_a_run_goes_on_from_the_folder_that_is_named(cohort, tmp_path, caplog):
+    experiment = cohort.write_experiment("resumed")
+    elsewhere = tmp_path / "elsewhere"
+    shutil.move(preempt(cohort, experiment, tmp_path / "first"), elsewhere)
+    out = tmp_path / "second"
+
+    another = cohort.write_experiment("another", max_steps=7)
+    with pytest.raises(InputError, match=r"another run: .*\.name was resumed and is another"):
+        cohort.train(another, tmp_path / "other", resume=elsewhere)
+    empty = tmp_path / "empty"
+    shutil.copytree(elsewhere, empty, ignore=shutil.ignore_patterns("step*.pt"))
+    with pytest.raises(InputError, match="empty has no valid checkpoint"):
+        cohort.train(experiment, out, resume=empty)
+
+    caplog.set_level("INFO")
+    cohort.train(experiment, out, resume=elsewhere)
+    assert "resuming after step 3" in caplog.text
+    record = load_record(out / "record.json")
+    earlier_s = record.training.earlier_sessions_s
+    assert earlier_s > 0
+    assert record.total_duration_s == pytest.approx(record.duration_s + earlier_s)
+    assert len(history_of(out)) == 6
+    assert not elsewhere.exists()
+    assert not (out / "checkpoints").exists()
+
+
+@pytest.mark.parametrize("what", ["code", "data"])
+def test_other_code_or_data_is_another_run(cohort, tmp_path, monkeypatch, what):
+    experiment = cohort.write_experiment()
+    folder = preempt(cohort, experiment, tmp_path)
+    shards = list(cohort.shards)
+    if what == "code":
+        monkeypatch.setattr(fit, "code_digest", lambda *_: "another")
+    else:
+        shards[0] = shutil.copyfile(shards[0], tmp_path / "shard00.h5")
+        with h5py.File(shards[0], "r+") as file:
+            file["sha256"][...] = file["sha256"][...] + 1
+    with pytest.raises(InputError, match=f"another run: .*{what} was"):
+        cohort.train(experiment, tmp_path / "second", shards=shards, resume=folder)
+    model = cohort.train(experiment, tmp_path / "second", shards=shards)
+    assert model.is_file(), "without --resume it is a run of its own"
+
+
+def start_job(flags: list[str], log: Path) -> subprocess.Popen:
+    """Start train_model in its own process group and folder, in a shell as its rule does."""
+    command = shlex.join([sys.executable, str(ROOT / "scripts" / "train_model.py"), *flags])
+    working_folder = log.with_suffix(".cwd")
+    working_folder.mkdir(parents=True)
+    return subprocess.Popen(
+        ["bash", "-c", f"set -euo pipefail; trap '' TERM; {command} 2>&1 | tee {log}"],
+        stdout=subprocess.DEVNULL,
+        env=os.environ | {"OMP_NUM_THREADS": "1"},
+        cwd=working_folder,
+        start_new_session=True,
+    )
+
+
+def wait_for_step(out: Path, step: int, job: subprocess.Popen) -> None:
+    """Wait for a checkpoint of at least this step."""
+    deadline_s = time.monotonic() + 120
+    while time.monotonic() < deadline_s and job.poll() is None:
+        if any(step_of(path) >= step for path in out.glob("checkpoints/*/step*.pt")):
+            return
+        time.sleep(0.005)
+    raise AssertionError(f"no checkpoint of step {step}; the job ended with {job.poll()}")
+
+
+def run_interrupted(flags: list[str], out: Path, signals_by_step: dict[int, int]) -> list[int]:
+    """Start a job again after each signal, and at last let it finish; return the exit codes."""
+    codes = []
+    for number, step in enumerate([*signals_by_step, None]):
+        log = out / f"job{number}.log"
+        job = start_job(flags, log)
+        if step is not None:
+            wait_for_step(out, step, job)
+            os.killpg(job.pid, signals_by_step[step])
+        codes.append(job.wait(timeout=180))
+        assert not any(log.with_suffix(".cwd").iterdir()), "something was left in the cwd"
+    return codes
+
+
+@pytest.mark.slow
+def test_worker_processes_outlive_the_signal_to_the_jobs_group(cohort, tmp_path):
+    experiment = cohort.write_experiment(max_steps=200, checkpoint_every_steps=3)
+    flags = [*cohort.train_flags(experiment, tmp_path), "--loading", "workers"]
+    assert run_interrupted(flags, tmp_path, {6: signal.SIGTERM}) == [EXIT_PREEMPTED, 0]
+    assert "ended by SIGTERM" in (tmp_path / "job0.log").read_text()
+    assert "resuming after step" in (tmp_path / "job1.log").read_text()
+
+
+@pytest.mark.slow
+def test_a_run_killed_at_random_moments_is_the_undisturbed_one(cohort, tmp_path):
+    seed = int(os.environ.get("QUORUM_KILL_SEED", time.time_ns() % 10**6))
+    print(f"QUORUM_KILL_SEED={seed}")
+    rng = random.Random(seed)
+    experiment = cohort.write_experiment(
+        max_steps=300,
+        validate_every_steps=50,
+        checkpoint_every_steps=7,
+        intensity={"max_shift_hu": 50.0, "max_scale": 0.1, "noise_hu": 20.0},
+        elastic={"max_displacement_vox": 2.0, "grid_vox": 8},
+    )
+    calm = tmp_path / "calm"
+    assert run_interrupted(cohort.train_flags(experiment, calm), calm, {}) == [0]
+
+    killed = tmp_path / "killed"
+    flags = [*cohort.train_flags(experiment, killed), "--out-tensorboard", str(killed / "board")]
+    for number in range(NUM_KILLS):
+        job = start_job(flags, killed / f"job{number}.log")
+        # Every second kill comes while it starts, which takes seconds, the others in training.
+        if number % 2:
+            wait_for_step(killed, 14 * number, job)
+            time.sleep(rng.uniform(0, 1))
+        else:
+            time.sleep(rng.uniform(0, 10))
+        os.killpg(job.pid, signal.SIGKILL)
+        job.wait(timeout=60)
+    assert start_job(flags, killed / "last.log").wait(timeout=600) == 0
+    assert "resuming after step" in "".join(log.read_text() for log in killed.glob("*.log"))
+    assert_same_run(calm, killed)
+
+
+@pytest.mark.slow
+def test_two_processes_killed_and_told_to_end_are_the_undisturbed_ones(cohort, tmp_path):
+    experiment = cohort.write_experiment(
+        max_steps=160, validate_every_steps=40, checkpoint_every_steps=3
+    )
+    calm = tmp_path / "calm"
+    flags = [*cohort.train_flags(experiment, calm), "--devices", "2"]
+    assert run_interrupted(flags, calm, {}) == [0]
+    killed = tmp_path / "killed"
+    flags = [*cohort.train_flags(experiment, killed), "--devices", "2"]
+    codes = run_interrupted(flags, killed, {20: signal.SIGKILL, 60: signal.SIGTERM})
+    assert codes == [-signal.SIGKILL, EXIT_PREEMPTED, 0]
+    assert_same_run(calm, killed)
+
+
+@pytest.mark.slow
+def test_a_run_killed_and_resumed_is_the_undisturbed_one(cohort, tmp_path):
+    experiment = cohort.write_experiment(
+        max_steps=100, validate_every_steps=25, checkpoint_every_steps=3
+    )
+    calm = tmp_path / "calm"
+    cohort.train(experiment, calm)
+    killed = tmp_path / "killed"
+    flags = [*cohort.train_flags(experiment, killed), "--out-tensorboard", str(killed / "board")]
+    codes = run_interrupted(flags, killed, {9: signal.SIGKILL, 30: signal.SIGTERM})
+    assert codes == [-signal.SIGKILL, EXIT_PREEMPTED, 0]
+    assert "resuming after step" in (killed / "job1.log").read_text()
+    assert "resuming after step" in (killed / "job2.log").read_text()
+
+    assert_same_run(calm, killed)
+    history = history_of(killed)
+    assert history["step"].tolist() == list(range(1, 101))
+    assert history["validation_dice"].count() == 4
+    assert load_model(killed / "model.pt").calibration == load_model(calm / "model.pt").calibration
+    digests = {load_record(out / "record.json").training.data_sha256 for out in (calm, killed)}
+    assert len(digests) == 1
+    assert not (killed / "checkpoints").exists()
+
+    # The files' names don't say on which machine they were written.
+    assert [path.name for path in (killed / "board").iterdir()] == ["events.out.tfevents.0"]
+    # They contain each step once, whatever was written before the kills.
+    board = EventAccumulator(str(killed / "board"), size_guidance={"scalars": 0}).Reload()
+    losses = board.Scalars("loss")
+    assert [event.step for event in losses] == list(range(1, 101))
+    assert [event.value for event in losses] == pytest.approx(history["loss"].tolist())
+    assert [event.step for event in board.Scalars("validation_dice")] == [25, 50, 75, 100]

@@ -1,0 +1,223 @@
+"""Samples in memory and streamed: the same batches, the same digest, and errors that name them."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+import h5py
+import numpy as np
+import pytest
+import torch
+from model_factory import ROOT, SHAPE, assert_same_run, tiny_task
+from shard_factory import make_shard
+
+from quorum.core.errors import InputError
+from quorum.samples.shards import open_shards
+from quorum.training import memory, processes
+from quorum.training import store as store_module
+from quorum.training.batches import Steps
+from quorum.training.hardware import Hardware
+from quorum.training.records import load_record
+from quorum.training.store import (
+    StreamedStore,
+    copy_to_local_disk,
+    fits_memory,
+    load_store,
+    store_digest,
+)
+
+STREAMING = Hardware(loading="workers")
+
+
+def test_streamed_cubes_give_the_very_same_run(cohort, tmp_path):
+    experiment = cohort.write_experiment(max_steps=4, accumulate_batches=2, target="staple")
+    digests = set()
+    for loading in ("memory", "workers"):
+        cohort.train(experiment, tmp_path / loading, hardware=Hardware(loading=loading))
+        digests.add(load_record(tmp_path / loading / "record.json").training.data_sha256)
+    assert_same_run(tmp_path / "memory", tmp_path / "workers")
+    assert len(digests) == 1
+
+
+@pytest.mark.slow
+def test_workers_that_are_spawned_as_on_macos_give_the_same_run(cohort, tmp_path, monkeypatch):
+    experiment = cohort.write_experiment(max_steps=4)
+    for method in ("fork", "spawn"):
+        monkeypatch.setattr(processes, "START_METHOD", method)
+        cohort.train(experiment, tmp_path / method, hardware=STREAMING)
+    assert_same_run(tmp_path / "fork", tmp_path / "spawn")
+
+
+@pytest.mark.parametrize("displacement_vox", [0.0, 3.5])
+def test_streamed_batches_equal_those_in_memory_and_read_only_crops(cohort, displacement_vox):
+    cubes = open_shards(cohort.shards)
+    indices = [3, 1, 8, 20]
+    elastic = {"max_displacement_vox": displacement_vox, "grid_vox": 8}
+    task = tiny_task(elastic=elastic, max_hidden_end_slices=4, flip_axes=["z", "x"])
+    in_memory = Steps(task, load_store(cubes, indices), seed=0)
+    streamed = StreamedStore(cubes, indices)
+    assert len(Steps(task, streamed, seed=0, first=2)) == 4
+
+    for number in range(6):
+        step = Steps(task, streamed, seed=0, first=number)[0]
+        ((store, draw),) = step.draws
+        assert step.number == number
+        assert max(store.arrays["image"].shape[2:]) <= 32 + 2 * np.ceil(displacement_vox)
+        expected = task.make_batch(*in_memory[number].draws[0])
+        torch.testing.assert_close(task.make_batch(store, draw), expected, rtol=0, atol=0)
+    assert "arrays" not in vars(streamed)
+
+
+def test_parts_of_a_streamed_store_keep_changed_arrays(cohort):
+    store = StreamedStore(open_shards(cohort.shards), [0, 1])
+    store.arrays["image"] = torch.zeros_like(store.arrays["image"])
+    assert not store.part(1, 2).arrays["image"].any()
+
+
+def test_a_run_knows_its_data_without_reading_them(cohort, tmp_path):
+    cubes = open_shards(cohort.shards)
+    other_cubes = open_shards(make_shard(tmp_path / "other.h5", 12, shape=SHAPE))
+    streamed = StreamedStore(cubes, [0, 1])
+    with_other_images = StreamedStore(other_cubes, [0, 1])
+    in_other_order = StreamedStore(cubes, [1, 0])
+    digests = {store_digest(store) for store in (streamed, with_other_images, in_other_order)}
+    assert len(digests) == 3
+    assert store_digest(streamed) == store_digest(load_store(cubes, [0, 1]))
+    assert "arrays" not in vars(streamed)
+
+
+@pytest.mark.parametrize("workers", [0, 1])
+def test_a_damaged_cube_is_named_by_worker_processes_too(cohort, tmp_path, monkeypatch, workers):
+    bad = tmp_path / "bad.h5"
+    shutil.copyfile(cohort.shards[0], bad)
+    with h5py.File(bad) as file:
+        offset = file["image"].id.get_chunk_info(3).byte_offset
+    with bad.open("r+b") as file:
+        file.seek(offset)
+        file.write(b"\xff" * 64)
+    monkeypatch.setattr(store_module, "_MIN_SAMPLES_FOR_WORKERS", 1)
+    with pytest.raises(InputError, match=r"bad\.h5"):
+        load_store(open_shards(bad), range(6), workers=workers)
+
+
+def test_a_cube_that_breaks_while_it_is_streamed_stays_one_sentence(cohort, tmp_path, monkeypatch):
+    def fail(*_):
+        raise InputError("the shard bad.h5 is damaged", "a whole shard", "make it again")
+
+    monkeypatch.setattr(StreamedStore, "read_boxes", fail)
+    with pytest.raises(InputError, match=r"^the shard bad\.h5 is damaged; expected a whole shard"):
+        cohort.train(cohort.write_experiment(), tmp_path, hardware=STREAMING)
+
+
+def test_processes_that_read_side_by_side_read_the_same(cohort, monkeypatch):
+    cubes = open_shards(cohort.shards)
+    indices = [5, 2, 17, 9]
+    alone = load_store(cubes, indices, arrays=("readers", "staple"))
+    monkeypatch.setattr(store_module, "_MIN_SAMPLES_FOR_WORKERS", 1)
+    together = load_store(cubes, indices, arrays=("readers", "staple"), workers=2)
+    torch.testing.assert_close(together.arrays, alone.arrays, rtol=0, atol=0)
+
+
+def test_what_fits_into_memory(monkeypatch):
+    assert fits_memory(100, (40, 80, 80), device="cpu", memory_mb=3000)
+    assert not fits_memory(897, (40, 80, 80), device="cpu", memory_mb=2000)
+    # On a GPU: 897 cubes with masks take 1.6 GB, and may use half of the free memory.
+    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (3000 * 10**6, 0))
+    assert not fits_memory(897, (40, 80, 80), device="cuda")
+    monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (4000 * 10**6, 0))
+    assert fits_memory(897, (40, 80, 80), device="cuda")
+
+
+@pytest.mark.parametrize(
+    ("gpu_mb", "job_mb", "num_processes", "fits"),
+    [
+        (80_000, 3_500, 1, False),
+        (80_000, 64_000, 1, True),
+        (80_000, 64_000, 4, False),
+        (16_000, 64_000, 1, False),
+    ],
+)
+def test_samples_must_fit_both_the_job_and_the_gpu(
+    monkeypatch, gpu_mb, job_mb, num_processes, fits
+):
+    memories = {
+        "cpu": memory.DeviceMemory(500_000, 500_000),
+        "cuda": memory.DeviceMemory(gpu_mb, gpu_mb),
+    }
+    monkeypatch.setattr(memory, "device_memory", memories.get)
+    limits = {"device": "cuda", "memory_mb": job_mb, "num_processes": num_processes}
+    # These scans take 14 GB.
+    assert fits_memory(500, (160, 160, 160), **limits) is fits
+
+
+@pytest.fixture
+def local_disk(tmp_path, monkeypatch, caplog) -> Path:
+    """A node's local folder, as $TMPDIR."""
+    caplog.set_level("INFO", logger="quorum")
+    folder = tmp_path / "node"
+    folder.mkdir()
+    monkeypatch.setenv("TMPDIR", str(folder))
+    return folder
+
+
+def test_local_copies_hold_the_same_and_go_at_the_end(cohort, local_disk, monkeypatch, caplog):
+    at_exit = []
+
+    def register(function, *args, **kwargs):
+        at_exit.append(lambda: function(*args, **kwargs))
+
+    monkeypatch.setattr(store_module.atexit, "register", register)
+    cubes = open_shards(cohort.shards)
+    copies = copy_to_local_disk(cubes)
+    assert len(copies.paths) == len(cohort.shards)
+    assert all(path.startswith(str(local_disk)) for path in copies.paths)
+    for index in (0, len(cubes) - 1):
+        np.testing.assert_array_equal(copies.image(index), cubes.image(index))
+        np.testing.assert_array_equal(copies.readers(index), cubes.readers(index))
+    assert cubes.paths == [str(path) for path in cohort.shards]
+    (message,) = caplog.messages
+    assert message.startswith("2 shards, ")
+    (clean_up,) = at_exit
+    clean_up()
+    assert list(local_disk.iterdir()) == []
+
+
+def test_nothing_is_copied_without_a_folder_of_the_nodes_own(cohort, monkeypatch, tmp_path):
+    cubes = open_shards(cohort.shards)
+    for value in ("/tmp", "/tmp/", str(tmp_path / "missing")):
+        monkeypatch.setenv("TMPDIR", value)
+        assert copy_to_local_disk(cubes) is cubes
+    monkeypatch.delenv("TMPDIR")
+    assert copy_to_local_disk(cubes) is cubes
+
+
+def test_a_full_disk_is_left_alone(cohort, local_disk, monkeypatch, caplog):
+    cubes = open_shards(cohort.shards)
+    size = sum(path.stat().st_size for path in cohort.shards)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=size * 1.05))
+    assert copy_to_local_disk(cubes) is cubes
+    assert list(local_disk.iterdir()) == []
+    assert "are free in" in caplog.text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["node", "a_path_too_long_for_a_socket_" * 4])
+def test_a_training_that_streams_reads_the_copies_and_leaves_none(cohort, tmp_path, name):
+    node = tmp_path / name
+    node.mkdir()
+    flags = cohort.train_flags(cohort.write_experiment(max_steps=1), tmp_path / "run")
+    result = subprocess.run(
+        [sys.executable, ROOT / "scripts" / "train_model.py", *flags, "--loading", "workers"],
+        env=os.environ | {"TMPDIR": str(node)},
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=300,
+    )
+    assert result.returncode == 0, result.stderr
+    assert f"copied to {node}" in result.stderr
+    assert (tmp_path / "run" / "model.pt").is_file()
+    assert not list(node.glob("quorum_shards_*"))

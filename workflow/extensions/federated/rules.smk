@@ -1,0 +1,48 @@
+from quorum_federated.strategies.private import epsilon_of
+
+
+rule infer_membership:
+    """Try to tell from a model which patients it was trained on."""
+    input:
+        experiment=rules.plan_experiment.output.experiment,
+        models=models_of,
+        splits=rules.split_patients.output.splits,
+        slices=position_slices,
+        shards=SHARD_FILES,
+    output:
+        membership="<results>/infer_membership/{experiment}.csv",
+    log:
+        "<logs>/infer_membership/{experiment}.log",
+    benchmark:
+        "<benchmarks>/infer_membership/{experiment}.tsv"
+    conda:
+        "../../../envs/quorum.yaml"
+    threads: num_threads
+    resources:
+        mem_mb=per_attempt(3000),
+        runtime=per_attempt(60),
+        gpu=0,
+    params:
+        script=script("infer_membership", Path(workflow.snakefile).parent),
+        code=code_digest("quorum_federated.steps.infer_membership"),
+        optional=optional_inputs("slices"),
+        plugins=plugins_code,
+        python=python,
+        flags=as_flags(CONFIG.compare_experiments),
+    shell:
+        "{params.python} {params.script:q}"
+        " --experiment {input.experiment:q}"
+        " --models {input.models:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-membership {output.membership:q}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+# If one network is trained privately, all are attacked, to show what privacy buys.
+if any(epsilon_of(settings_of(name)) for name in SEGMENTATIONS):
+    ATTACKED = [name for name in SEGMENTATIONS if settings_of(name).method == "network"]
+    REPORT_TABLES += expand("<results>/infer_membership/{experiment}.csv", experiment=ATTACKED)
