@@ -1,5 +1,5 @@
 # Suspicion of malignancy on the real nodule volumes in $QUORUM_REAL_DATA: classic networks from LeNet to
-# EfficientNet, weights pretrained on photographs, and prototypes. One fold each.
+# EfficientNet, and weights pretrained on photographs. One fold each.
 #   make run ARGS="--configfile config/suspicion.yaml"
 pathvars:
   results: results/studies/suspicion
@@ -26,5 +26,5 @@ split_patients:
 train_model:
   max_hidden_end_slices: 2
 
-experiments: [suspicion, suspicion_prototypes, suspicion_networks, suspicion_imagenet]
+experiments: [suspicion, suspicion_networks, suspicion_imagenet]
 run_folds: [0]

@@ -2,30 +2,30 @@
 # alone (replaces `old` by `new` in a file) and runs the tests that should catch it.
 
 # Annotations and cohort
-- name: Outlines are transposed (rows and columns swapped)
+- name: Contours are transposed (rows and columns swapped)
   file: scripts/quorum/datasets/lidc/xml_parser.py
-  old: .upper() != "FALSE", rows, columns)
-  new: .upper() != "FALSE", columns, rows)
-  tests: [tests/unit/test_read_xml.py::test_outlines_are_rows_and_columns_as_they_stand]
+  old: is_inclusion, tuple(rows), tuple(columns))
+  new: is_inclusion, tuple(columns), tuple(rows))
+  tests: [tests/steps/test_read_xml.py::test_contours_are_rows_and_columns_as_they_stand]
 
 - name: One reader is counted twice in the same nodule
   file: scripts/quorum/datasets/lidc/reader_grouping.py
-  old: if len(set(sessions)) < len(sessions) or is_apart
-  new: if is_apart
-  tests: [tests/unit/test_reader_grouping.py::test_pieces_are_not_joined_when_most_others_see_two]
+  old: 'if has_reader_twice or is_forbidden:'
+  new: 'if is_forbidden:'
+  tests: [tests/datasets/test_reader_grouping.py::test_pieces_are_not_joined_when_most_others_see_two]
 
 - name: Nodules with exactly the smallest number of readers are dropped from the cohort
   file: scripts/quorum/cohort/criteria.py
-  old: '"num_annotations", operator.ge'
-  new: '"num_annotations", operator.gt'
+  old: '>= config.min_annotations'
+  new: '> config.min_annotations'
   tests:
-    - tests/unit/test_select_nodules.py::test_the_default_keeps_897_and_says_where_the_others_went
+    - tests/steps/test_select_nodules.py::test_the_default_keeps_897_and_says_where_the_others_went
 
 - name: Malignancy labels are inverted, suspicious nodules are called unsuspicious
   file: scripts/quorum/datasets/lidc/ratings.py
-  old: SUSPICIOUS if value > MIDDLE else UNSUSPICIOUS
-  new: SUSPICIOUS if value < MIDDLE else UNSUSPICIOUS
-  tests: [tests/unit/test_label_malignancy.py::test_rules]
+  old: SUSPICIOUS if average > MIDDLE else UNSUSPICIOUS
+  new: SUSPICIOUS if average < MIDDLE else UNSUSPICIOUS
+  tests: [tests/steps/test_label_malignancy.py::test_rules]
 
 # Images
 - name: A series whose slices are seen from above is stacked upside down
@@ -88,29 +88,29 @@
 
 - name: The number of shards changes the order of nodules, and with it the trained model
   file: scripts/quorum/cohort/split.py
-  old: 'return sorted(chosen, key=lambda k: str(samples.sample_id[k]))'
-  new: return chosen
+  old: 'return sorted(indices, key=lambda k: str(samples.sample_id[k]))'
+  new: return indices
   tests: [tests/cohort/test_run_parts.py::test_the_order_of_shards_changes_no_order_of_samples]
 
 - name: Two scans of one patient land in different folds
-  file: scripts/split_patients.py
-  old: counts = strata.groupby(samples["patient_id"].to_numpy(dtype=object)).sum()
-  new: counts = strata.groupby(samples["series_uid"].to_numpy(dtype=object)).sum()
-  tests: [tests/unit/test_split_patients.py::test_patients_with_two_scans_are_in_one_part]
+  file: scripts/quorum/cohort/stratification.py
+  old: indicators.groupby(samples["patient_id"].to_numpy(dtype=object))
+  new: indicators.groupby(samples["images"].str[0].to_numpy(dtype=object))
+  tests: [tests/steps/test_split_patients.py::test_patients_with_two_scans_are_in_one_part]
 
 - name: The validation fold is trained on as well
   file: scripts/quorum/cohort/split.py
-  old: '"train": [f"fold{k}" for k in range(num_folds) if k not in held_out],'
-  new: '"train": [f"fold{k}" for k in range(num_folds) if k != fold],'
+  old: 'for k in range(num_folds) if k not in held_out]'
+  new: 'for k in range(num_folds) if k != fold]'
   tests:
     - tests/cohort/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
-  file: scripts/score_predictions.py
-  old: 'if run["part"] == TEST:'
-  new: 'if run["part"] == TEST and args.frozen_plan:'
+  file: scripts/quorum/steps/score_predictions.py
+  old: 'if run.part == TEST_PART:'
+  new: 'if run.part == TEST_PART and frozen_plan:'
   tests:
-    - tests/unit/test_score_predictions.py::test_the_test_part_needs_a_frozen_plan_and_each_look_is_logged
+    - tests/steps/test_score_predictions.py::test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged
 
 # Batches and losses
 - name: Augmentation flips the image and leaves the mask as it is
@@ -197,21 +197,21 @@
 
 - name: HD95 is too low, the better of its two directions is reported
   file: scripts/quorum/evaluation/measures.py
-  old: return max(np.percentile(distances, PERCENTILE) for distances in pair.distances_mm)
-  new: return min(np.percentile(distances, PERCENTILE) for distances in pair.distances_mm)
-  tests: [tests/unit/test_measures.py::test_distances_are_monais]
+  old: return max(float(np.percentile(distances, PERCENTILE)) for distances in pair.distances_mm)
+  new: return min(float(np.percentile(distances, PERCENTILE)) for distances in pair.distances_mm)
+  tests: [tests/evaluation/test_measures.py::test_distances_are_monais]
 
 - name: A model that finds nothing gets a better mean distance
   file: scripts/quorum/evaluation/measures.py
-  old: 'one = farthest_mm if self.empty == FARTHEST else self.empty'
-  new: 'one = NAN if self.empty == FARTHEST else self.empty'
-  tests: [tests/unit/test_score_predictions.py::test_an_empty_mask_costs_the_cubes_diagonal]
+  old: return penalty_mm
+  new: return np.nan
+  tests: [tests/evaluation/test_scores.py::test_an_empty_mask_costs_the_cubes_diagonal]
 
 - name: Confidence intervals are too narrow, nodules are resampled instead of patients
   file: scripts/quorum/core/bootstrap.py
-  old: interval(terms, patients, lambda
-  new: interval(terms, range(len(values)), lambda
-  tests: [tests/unit/test_compare_experiments.py::test_whole_patients_are_resampled]
+  old: interval(terms, known_patients, lambda
+  new: interval(terms, range(len(terms)), lambda
+  tests: [tests/core/test_bootstrap.py::test_whole_patients_are_resampled]
 
 # Report and exports
 - name: The report of a phantom run doesn't say that its images are simulated

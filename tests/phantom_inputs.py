@@ -84,7 +84,7 @@ def _reader_contours(scan: dict, nodule: dict, seed: int) -> list[Contour]:
 
 
 def _lumpy_section(nodule: dict, height: float, pixel_mm: float, rng) -> np.ndarray:
-    """Return rows and columns around an asymmetric section; `height` is -1 at the bottom, 1 on top."""
+    """Return rows and columns around an asymmetric section, at a height from -1 to 1."""
     angle = np.linspace(0, 2 * np.pi, 72, endpoint=False)
     shape = 1 + 0.28 * np.cos(angle - 0.7 - height) + 0.15 * np.cos(2 * angle + 1.1)
     # Narrower at the top than at the bottom, and tilted.

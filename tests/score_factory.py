@@ -1,50 +1,40 @@
 """Tables of scores with known differences, for tests that compare experiments.
 
-from score_factory import make_scores
-scores = make_scores("unet3d", nodules=4, lift=0.1)   # two nodules per patient, four readers
+scores = make_scores("unet3d", nodules=4, lift=0.1)  # two nodules per patient, four readers
 """
+
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import yaml
+
+from quorum.core.paths import CONFIG
+from quorum.core.tables import write_table
+from quorum.steps.freeze_plan import freeze_plan
+
+ANALYSIS_PLAN = CONFIG / "analysis_plan.yaml"
+
+_RUN_COLUMNS = ["experiment", "fold", "seed", "part", "data_kind"]
 
 
-def make_scores(experiment="unet3d", seed=0, fold=0, nodules=4, lift=0.1):
+def make_scores(experiment="unet3d", seed=0, fold=0, nodules=4, lift=0.1) -> pd.DataFrame:
     """Return scores in which the model is better than the left-out reader by `lift` everywhere."""
-    rows = []
-    for number in range(nodules):
-        base = 0.7 + 0.02 * (number % 4)
-        shared = {
-            "sample_id": f"nodule{fold}{number}",
-            "patient_id": f"patient{fold}{number // 2}",
-            "structure": "nodule",
-        }
-
-        def add(subject, reference, dice, offset=0.0, shared=shared):
-            rows.append(
-                {
-                    **shared,
-                    "subject": subject,
-                    "reference": reference,
-                    "dice": dice,
-                    "iou": dice / (2 - dice),
-                    "offset_mm": offset,
-                }
-            )
-
-        add("model", "consensus", base + 0.15)
-        add("model", "consensus", base - 0.1, 8.0)
-        for k in range(1, 5):
-            add("model", f"others{k}", base + lift + 0.01 * k)
-            add(f"reader{k}", f"others{k}", base + 0.01 * k)
-            add("model", f"reader{k}", base)
-        for a, b in ((1, 2), (1, 3), (2, 3)):
-            add(f"reader{a}", f"reader{b}", base - 0.05)
-    return pd.DataFrame(rows).assign(
+    tables = [
+        _dice_table(0.7 + 0.02 * (number % 4), lift).assign(
+            sample_id=f"nodule{fold}{number}", patient_id=f"patient{fold}{number // 2}"
+        )
+        for number in range(nodules)
+    ]
+    scores = pd.concat(tables, ignore_index=True)
+    return scores.assign(
         experiment=experiment,
         fold=fold,
         seed=seed,
         part=f"fold{fold}",
         data_kind="cut_out",
+        structure="nodule",
+        iou=scores["dice"] / (2 - scores["dice"]),
         is_hit=True,
         hd95_mm=1.5,
         hd95_pooled_mm=1.4,
@@ -64,22 +54,74 @@ def make_scores(experiment="unet3d", seed=0, fold=0, nodules=4, lift=0.1):
     )
 
 
-def make_nodules(scores):
-    """Return distributions that match these scores."""
-    key = ["experiment", "fold", "seed", "part", "sample_id", "patient_id", "structure"]
-    key.append("data_kind")
-    return scores[[*key, "is_truncated"]].drop_duplicates().assign(
-        band_mm=5.0, num_band_voxels=100, brier_band=0.02, bias_band=0.01,
-        sample_source="threshold", num_samples=1, num_readers=4, ged_squared=0.4,
-        ged_squared_distinct=np.nan, samples_diversity=np.nan, readers_diversity=0.35,
-        staple_dice_vote=0.9, staple_voxels_different=0, model_dice_staple=0.8,
+def make_distributions(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return a table `distributions` that matches these scores."""
+    samples = scores[[*_RUN_COLUMNS, "sample_id", "patient_id", "structure", "is_truncated"]]
+    return samples.drop_duplicates().assign(
+        band_mm=5.0,
+        num_band_voxels=100,
+        brier_band=0.02,
+        bias_band=0.01,
+        sample_source="threshold",
+        num_samples=1,
+        num_readers=4,
+        ged_squared=0.4,
+        ged_squared_distinct=np.nan,
+        samples_diversity=np.nan,
+        readers_diversity=0.35,
+        staple_dice_vote=0.9,
+        staple_voxels_different=0,
+        model_dice_staple=0.8,
         model_dice_vote=0.8,
-    )  # fmt: skip
+    )
 
 
-def make_bins(scores):
-    """Return one run's calibration bins for these scores: half of a bin's voxels are inside."""
-    first = scores.iloc[0][["experiment", "fold", "seed", "part", "data_kind"]]
-    rows = [{"bin": k, "bin_low": k / 10, "bin_high": (k + 1) / 10, "num_voxels": 10 * (k < 5),
-             "mean_probability": k / 10, "mean_share": 0.5} for k in range(10)]  # fmt: skip
-    return pd.DataFrame(rows).assign(**first)
+def make_calibration(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return one run's table `calibration`: 50 voxels, of which half of the readers chose each."""
+    bins = np.arange(10)
+    return pd.DataFrame(
+        {
+            **scores[_RUN_COLUMNS].iloc[0],
+            "bin": bins,
+            "bin_low": bins / 10,
+            "bin_high": (bins + 1) / 10,
+            "num_voxels": np.where(bins < 5, 10, 0),
+            "mean_probability": bins / 10,
+            "mean_share": 0.5,
+        }
+    )
+
+
+def write_runs(folder: Path, table: str, runs, name=None) -> list[Path]:
+    """Write one table per run, and return their paths."""
+    paths = []
+    for number, rows in enumerate(runs):
+        paths.append(folder / f"{name or table}{number}.csv")
+        write_table(rows, paths[-1], table)
+    return paths
+
+
+def changed_plan(folder: Path, **changes) -> Path:
+    """Write the analysis plan with some changes, and return its path."""
+    path = folder / "plan.yaml"
+    content = yaml.safe_load(ANALYSIS_PLAN.read_text(encoding="utf-8"))
+    path.write_text(yaml.safe_dump(content | changes), encoding="utf-8")
+    return path
+
+
+def freeze(folder: Path, plan: Path = ANALYSIS_PLAN) -> Path:
+    """Freeze an analysis plan, with `looks` in the folder as the access log; return the file."""
+    frozen = folder / "plan.json"
+    freeze_plan(analysis_plan=plan, access_log=folder / "looks", out_plan=frozen)
+    return frozen
+
+
+def _dice_table(base: float, lift: float) -> pd.DataFrame:
+    rows = [("model", "consensus", 0.0, base + 0.15), ("model", "consensus", 8.0, base - 0.1)]
+    for reader in range(1, 5):
+        rows.append(("model", f"others{reader}", 0.0, base + lift + 0.01 * reader))
+        rows.append((f"reader{reader}", f"others{reader}", 0.0, base + 0.01 * reader))
+        rows.append(("model", f"reader{reader}", 0.0, base))
+    for first, second in ((1, 2), (1, 3), (2, 3)):
+        rows.append((f"reader{first}", f"reader{second}", 0.0, base - 0.05))
+    return pd.DataFrame(rows, columns=["subject", "reference", "offset_mm", "dice"])

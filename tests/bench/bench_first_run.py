@@ -10,6 +10,7 @@ The first two need QUORUM_REAL_DATA.
 
 import os
 import shutil
+import os
 import subprocess
 import sys
 import tempfile
@@ -53,9 +54,10 @@ def main(fill, place: Path):
     """Make a folder, plan it, run it, and print the longest jobs."""
     fill(place / "own")
     flags = ["--data", place / "own", "--config", f"pathvars={{results: {place / 'results'}}}"]
-    for script in ("plan_run", "run_workflow"):
+    environment = os.environ | {"PYTHONPATH": str(ROOT / "scripts")}
+    for command in ("plan", "train"):
         start = time.perf_counter()
-        subprocess.run([sys.executable, f"scripts/{script}.py", *flags], cwd=ROOT, check=True)
+        subprocess.run([sys.executable, "-m", "quorum", command, *flags], cwd=ROOT, env=environment, check=True)
     seconds = time.perf_counter() - start
     print(job_rows(place / "results").nlargest(8, "s").to_string(index=False))
     print(f"{fill.__name__}: {seconds:.0f} s, {seconds / LIMIT_S:.2f} of {LIMIT_S} s")

@@ -25,6 +25,8 @@ sys.path[:0] = [str(SCRIPTS), str(Path(__file__).parents[1])]
 from pylidc_today import import_pylidc  # noqa: E402
 
 from quorum.core.tables import read_table, write_table  # noqa: E402
+from quorum.datasets.lidc.marks import AnnotationTables  # noqa: E402
+from quorum.datasets.lidc.pylidc_grouping import group_like_pylidc  # noqa: E402
 
 
 def clocks() -> tuple:
@@ -41,11 +43,11 @@ def since(start: tuple) -> tuple:
 
 def run_script(name: str, **flags) -> tuple:
     """Run a script with its flags; return its wall and CPU seconds."""
-    words = [sys.executable, str(SCRIPTS / f"{name}.py")]
+    command = [sys.executable, str(SCRIPTS / f"{name}.py")]
     for flag, value in flags.items():
-        words += [f"--{flag.replace('_', '-')}", str(value)]
+        command += [f"--{flag.replace('_', '-')}", str(value)]
     start = clocks()
-    subprocess.run(words, check=True, stderr=subprocess.DEVNULL)
+    subprocess.run(command, check=True, stderr=subprocess.DEVNULL)
     return since(start)
 
 
@@ -70,7 +72,7 @@ def make_tables(folder: Path, num_scans: int) -> dict:
     chosen = set(series["series_uid"].iloc[::step][:num_scans])
     for name, path in paths.items():
         frame = read_table(path, name)
-        write_table(frame[frame["series_uid"].isin(chosen)], path, name, {})
+        write_table(frame[frame["series_uid"].isin(chosen)], path, name)
     return paths
 
 
@@ -80,18 +82,16 @@ def pylidc_groups(series_uids: list) -> dict:
     groups = {}
     for uid in series_uids:
         scan = pylidc.query(pylidc.Scan).filter(pylidc.Scan.series_instance_uid == uid).one()
-        found = scan.cluster_annotations(verbose=False)
-        groups[uid] = {frozenset(str(mark.id) for mark in group) for group in found}
+        clusters = scan.cluster_annotations(verbose=False)
+        groups[uid] = {frozenset(str(mark.id) for mark in group) for group in clusters}
     return groups
 
 
 def our_groups(paths: dict) -> dict:
     """Return our groups by series, as sets of annotation ids, including reading the tables."""
-    from group_annotations import group_all
-
     tables = {name: read_table(path, name) for name, path in paths.items()}
     annotations = tables["annotations"]
-    labels, _ = group_all(annotations, tables["contours"], tables["slices"], tables["series"])
+    labels = group_like_pylidc(AnnotationTables(**tables)).labels
     groups = {uid: set() for uid in tables["series"]["series_uid"]}
     for (uid, _label), ids in annotations.groupby(["series_uid", labels])["annotation_id"]:
         groups[uid].add(frozenset(ids))

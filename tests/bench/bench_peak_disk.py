@@ -1,6 +1,6 @@
-"""Benchmark of a streamed run's peak disk space, compared with its plan and budget; not tested.
+"""Benchmark of a streamed run's peak disk space, compared with its estimate and budget; not tested.
 
-Synthetic series (slabs around the outlines, full-size plain slices) are stored under the index's
+Synthetic series (slabs around the contours, full-size plain slices) are stored under the index's
 keys on a local S3 server; the run downloads, checks and cuts them shard by shard, as with
 config/lidc.yaml. A thread sums the bytes of images and cubes about twenty times per second.
 Run it with: python tests/bench/bench_peak_disk.py
@@ -8,7 +8,6 @@ Run it with: python tests/bench/bench_peak_disk.py
 
 import argparse
 import os
-import subprocess
 import sys
 import tempfile
 import threading
@@ -17,14 +16,14 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
-import pandas as pd  # noqa: E402
 import stand_ins  # noqa: E402
 from annotation_factory import real_tables  # noqa: E402
 from s3_server import s3_server  # noqa: E402
-from workflow_copy import copy_project  # noqa: E402
+from workflow_copy import copy_project, quorum  # noqa: E402
 
 from quorum.core.tables import read_table  # noqa: E402
-from quorum.sources.disk_space import disk_plan  # noqa: E402
+from quorum.samples.listing import read_listing  # noqa: E402
+from quorum.sources.disk_space import estimate_disk  # noqa: E402
 
 CONFIG = """\
 source: {{kind: idc, endpoint: "{endpoint}", index: {index}, concurrent_shards: {at_once},
@@ -36,31 +35,26 @@ plan_shards: {{num_shards: {shards}}}
 
 def run(project: Path, *targets):
     """Build targets as `make run` does."""
-    path = f"{os.path.dirname(sys.executable)}{os.pathsep}{os.environ['PATH']}"
-    words = [sys.executable, "scripts/run_workflow.py", *targets]
-    result = subprocess.run(
-        [*words, "--configfile", "config/streamed.yaml"],
-        cwd=project, env={**os.environ, "PATH": path}, capture_output=True, text=True, check=False,
-    )  # fmt: skip
+    result = quorum(project, "train", *targets, "--configfile", "config/streamed.yaml")
     if result.returncode:
-        raise SystemExit(result.stdout[-3000:] + result.stderr[-3000:])
+        raise SystemExit(result.stdout[-3000:])
 
 
-def taken(results: Path) -> tuple:
+def disk_use(results: Path) -> tuple:
     """Return the bytes of images and of cubes, and the number of shards with images."""
     images = cubes = 0
     shards = set()
     for folder, _, names in os.walk(results):
-        place = Path(folder).relative_to(results).parts
+        parts = Path(folder).relative_to(results).parts
         for name in names:
             try:
                 size = os.stat(os.path.join(folder, name)).st_size
             except FileNotFoundError:
                 continue
-            if place[:1] == (".partial",) or place[:1] == ("download_images",):
+            if parts[:1] == (".partial",) or parts[:1] == ("download_images",):
                 images += size
-                shards |= {part for part in place if part.startswith("shard")}
-            elif place[:1] == ("make_samples",):
+                shards |= {part for part in parts if part.startswith("shard")}
+            elif parts[:1] == ("make_samples",):
                 cubes += size
     return images, cubes, len(shards)
 
@@ -68,7 +62,7 @@ def taken(results: Path) -> tuple:
 def watch(results: Path, is_over: threading.Event, seen: list):
     """Record the disk use until the run has ended."""
     while not is_over.wait(0.05):
-        seen.append(taken(results))
+        seen.append(disk_use(results))
 
 
 def main():
@@ -86,9 +80,11 @@ def main():
         config = project / "config" / "streamed.yaml"
         config.write_text(CONFIG.format(endpoint=endpoint, index="null", budget="null", **values))
         run(project, "results/plan_shards/shards.csv")
-        tables, results = real_tables(), project / "results"
-        plans = [pd.read_csv(path) for path in results.glob("plan_shards/shard[0-9]*.csv")]
-        uids = set(pd.concat(plans)["series_uid"])
+        tables = real_tables()
+        results = project / "results"
+        uids = set()
+        for path in results.glob("plan_shards/shard[0-9]*.parquet"):
+            uids.update(sample.series_uids[0] for sample in read_listing(path))
         series = read_table(tables["series"], "series")
         folders = stand_ins.draw(folder / "drawn", series[series["series_uid"].isin(uids)], tables)
         stand_ins.write_index(folder / "index.parquet", folders)
@@ -98,11 +94,12 @@ def main():
             CONFIG.format(endpoint=endpoint, index=index, budget=args.budget_gb, **values)
         )
         run(project, "results/plan_shards/shards.csv")
-        plan = disk_plan(
+        estimate = estimate_disk(
             read_table(results / "plan_shards" / "shards.csv", "shard_plan"),
             concurrent=args.at_once,
         )
-        is_over, seen = threading.Event(), []
+        is_over = threading.Event()
+        seen = []
         watcher = threading.Thread(target=watch, args=(results, is_over, seen))
         watcher.start()
         shards = [f"results/make_samples/shard{k:02d}.h5" for k in range(args.shards)]
@@ -111,12 +108,18 @@ def main():
         watcher.join()
         images, cubes, count = (max(column) for column in zip(*seen, strict=True))
         peak = max(a + b for a, b, _ in seen)
-        print(f"{plan['num_series']} series of {plan['fetched_gb'] * 1e3:.0f} MB in {args.shards} "
-              f"shards, {args.at_once} at once; {len(seen)} looks")  # fmt: skip
-        print(f"planned peak {plan['peak_gb'] * 1e3:.0f} MB, budget {args.budget_gb * 1e3:.0f} MB")
-        print(f"seen: {peak / 1e6:.0f} MB (images {images / 1e6:.0f} MB of {count} shards, "
-              f"cubes {cubes / 1e6:.0f} MB); left at the end {taken(results)[0] / 1e6:.0f} MB of "
-              "images")  # fmt: skip
+        print(
+            f"{estimate.num_series} series of {estimate.fetched_gb * 1e3:.0f} MB in {args.shards} "
+            f"shards, {args.at_once} at once; {len(seen)} measurements"
+        )
+        print(
+            f"estimated peak {estimate.peak_gb * 1e3:.0f} MB, budget {args.budget_gb * 1e3:.0f} MB"
+        )
+        print(
+            f"seen: {peak / 1e6:.0f} MB (images {images / 1e6:.0f} MB of {count} shards, "
+            f"cubes {cubes / 1e6:.0f} MB); left at the end {disk_use(results)[0] / 1e6:.0f} MB of "
+            "images"
+        )
 
 
 if __name__ == "__main__":

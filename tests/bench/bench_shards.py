@@ -10,7 +10,6 @@ Blosc2 (Zstandard, as in nnU-Net) takes a third of the time for a file of the sa
 """
 
 import statistics
-import sys
 import tempfile
 import time
 from pathlib import Path
@@ -18,64 +17,72 @@ from pathlib import Path
 import h5py
 import numpy as np
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts"))
+from quorum.images.geometry import Geometry
+from quorum.samples.sample import Sample
+from quorum.samples.shard_writer import ShardWriter
+from quorum.samples.shards import open_shards
 
-from quorum.images.geometry import Geometry  # noqa: E402
-from quorum.samples.sample import Sample  # noqa: E402
-from quorum.samples.shard_writer import ShardWriter  # noqa: E402
-from quorum.samples.shards import open_shards  # noqa: E402
+SHAPE = (300, 512, 512)
+CROP_SIDE = 128
+NUM_CROPS = 20
 
-SHAPE, SIDE, ROUNDS = (300, 512, 512), 128, 20
+
+def main():
+    """Write the image in each way, read crops, and print the comparison."""
+    image = make_image()
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "shard.h5")
+        with ShardWriter(path, spacing_mm=(1, 1, 1)) as writer:
+            writer.add(Sample("ct", "ct", image[None], geometry=Geometry.regular(SHAPE, (1, 1, 1))))
+        samples = open_shards(path)
+        shard_ms = time_crops(lambda start, stop: samples.crop("image", 0, start, stop))
+        print(f"shard: {path.stat().st_size / 1e6:.0f} MB, {shard_ms:.0f} ms per crop")
+
+        for name, options in other_layouts().items():
+            path = Path(folder, "other.h5")
+            other_ms = time_layout(path, image, options)
+            size_mb = path.stat().st_size / 1e6
+            print(f"{name}: {size_mb:.0f} MB, {other_ms:.0f} ms, {other_ms / shard_ms:.2f} times")
 
 
 def make_image() -> np.ndarray:
     """Return a body of 40 HU with lungs of -850 HU, and the noise of a CT: int16 (z, y, x)."""
-    z, y, x = (np.linspace(-1, 1, side, dtype=np.float32) for side in SHAPE)
-    away = (y[:, None] / 0.7) ** 2 + (x / 0.9) ** 2
-    lungs = (z[:, None, None] / 0.9) ** 2 + (y[:, None] / 0.5) ** 2 + (abs(x) - 0.4) ** 2 / 0.1
-    image = np.where(away < 1, np.where(lungs < 1, -850, 40), -1000)
+    z, y, x = np.ix_(*(np.linspace(-1, 1, side, dtype=np.float32) for side in SHAPE))
+    is_body = (y / 0.7) ** 2 + (x / 0.9) ** 2 < 1
+    is_lung = (z / 0.9) ** 2 + (y / 0.5) ** 2 + (abs(x) - 0.4) ** 2 / 0.1 < 1
+    image = np.where(is_body, np.where(is_lung, -850, 40), -1000)
     noise = np.random.default_rng(0).normal(0, 12, SHAPE).astype(np.float32)
     return (image + noise).astype(np.int16)
 
 
-def crop_ms(read) -> float:
-    """Return the median processor time of `read(start, stop)` for random crops."""
-    random, seconds = np.random.default_rng(0), []
-    for _ in range(ROUNDS):
-        start = random.integers(0, np.subtract(SHAPE, SIDE))
-        before = time.process_time()
-        read(start, start + SIDE)
-        seconds.append(time.process_time() - before)
-    return statistics.median(seconds) * 1e3
-
-
-def main():
-    """Write the image in each way, read crops, print the comparison."""
-    image, about = make_image(), {"spacing_mm": (1, 1, 1), "made_by": {}}
-    others = {"one chunk": {"chunks": SHAPE, "compression": "gzip", "shuffle": True}}
+def other_layouts() -> dict[str, dict]:
+    """Return the options of `create_dataset` to compare with, by name."""
+    layouts = {"one chunk": {"chunks": SHAPE, "compression": "gzip", "shuffle": True}}
     try:
-        import hdf5plugin
-
-        blosc = hdf5plugin.Blosc2(cname="zstd", clevel=5, filters=hdf5plugin.Blosc2.SHUFFLE)
-        others["Blosc2"] = {"chunks": (24, 24, 24), **blosc}
+        from hdf5plugin import Blosc2
     except ImportError:
         print("Blosc2 is left out, because hdf5plugin isn't installed")
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, "image.h5")
-        with ShardWriter(path, about) as writer:
-            geometry = Geometry.regular(SHAPE, (1, 1, 1))
-            writer.add(Sample("ct", "ct", image[None], geometry=geometry))
-        samples = open_shards(path)
-        shard_ms = crop_ms(lambda *box: samples.crop("image", 0, *box))
-        print(f"shard: {path.stat().st_size / 1e6:.0f} MB, {shard_ms:.0f} ms per crop")
-        for name, options in others.items():
-            path = Path(folder, "other.h5")
-            with h5py.File(path, "w") as file:
-                data = file.create_dataset("image", data=image, **options)
-                found_ms = crop_ms(lambda a, b, data=data: data[*map(slice, a, b)])
-            size_mb = path.stat().st_size / 1e6
-            print(f"{name}: {size_mb:.0f} MB, {found_ms:.0f} ms, {found_ms / shard_ms:.2f} times")
+        return layouts
+    blosc = Blosc2(cname="zstd", clevel=5, filters=Blosc2.SHUFFLE)
+    return layouts | {"Blosc2": {"chunks": (24, 24, 24), **blosc}}
+
+
+def time_layout(path, image, options) -> float:
+    with h5py.File(path, "w") as file:
+        dataset = file.create_dataset("image", data=image, **options)
+        return time_crops(lambda start, stop: dataset[*map(slice, start, stop)])
+
+
+def time_crops(read) -> float:
+    """Return the median processor time of `read(start, stop)` for random crops [ms]."""
+    rng = np.random.default_rng(0)
+    seconds = []
+    for _ in range(NUM_CROPS):
+        start = rng.integers(0, np.subtract(SHAPE, CROP_SIDE))
+        before = time.process_time()
+        read(start, start + CROP_SIDE)
+        seconds.append(time.process_time() - before)
+    return statistics.median(seconds) * 1e3
 
 
 if __name__ == "__main__":

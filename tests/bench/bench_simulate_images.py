@@ -14,10 +14,11 @@ import numpy as np
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
 
-import simulate_images  # noqa: E402
 from phantom_inputs import write_inputs  # noqa: E402
 
+from quorum.config.samples import SimulationConfig  # noqa: E402
 from quorum.core.tables import read_table  # noqa: E402
+from quorum.steps.simulate_images import simulate_images  # noqa: E402
 
 NUM_SERIES = 8
 TARGET_S = 2.0
@@ -25,10 +26,10 @@ TARGET_S = 2.0
 
 def main():
     """Simulate one shard and print the time per 40 slices."""
-    place = {"row": 300, "column": 140, "z_mm": -200.0, "radius_mm": 8.0}
+    nodule = {"row": 300, "column": 140, "z_mm": -200.0, "radius_mm": 8.0}
     scan = {"z_mm": np.arange(-350, -50, 1.1), "pixel_mm": 0.7, "thickness_mm": 1.25}
     scans = [
-        {**scan, "patient_id": f"LIDC-IDRI-{k + 1:04d}", "nodules": [place]}
+        {**scan, "patient_id": f"LIDC-IDRI-{k + 1:04d}", "nodules": [nodule]}
         for k in range(NUM_SERIES)
     ]
     with tempfile.TemporaryDirectory() as name:
@@ -36,10 +37,8 @@ def main():
         paths = write_inputs(folder, scans)
         files = folder / "files.csv"
         start = time.process_time()
-        simulate_images.main(
-            [f"--{flag}={path}" for flag, path in paths.items()]
-            + ["--noise-hu=25", "--seed=0", f"--out-folder={folder / 'dicom'}"]
-            + [f"--out-files={files}"]
+        simulate_images(
+            **paths, out_folder=folder / "dicom", out_files=files, config=SimulationConfig()
         )
         seconds = time.process_time() - start
         num_slices = len(read_table(files, "files"))

@@ -7,13 +7,13 @@ import zipfile
 
 import pytest
 import xml_factory
-from annotation_factory import SERIES, cube_outlines, ring
+from annotation_factory import SERIES, cube_contours, ring
 from xml_factory import message, nodule, roi, session, small_nodule, write_folder, write_zip
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 
-BLOCK = cube_outlines(20, 100, 150, 4)
+BLOCK = cube_contours(20, 100, 150, 4)
 GOOD = message([session([nodule("a", BLOCK)])])
 BOMB = (
     '<?xml version="1.0"?><!DOCTYPE l [<!ENTITY a "aaaaaaaaaa"><!ENTITY b "&a;&a;&a;&a;&a;">]>'
@@ -22,17 +22,17 @@ BOMB = (
 OUTSIDE = '<!DOCTYPE l SYSTEM "file:///etc/passwd"><LidcReadMessage/>'
 
 
-def refused(tmp_path, files, words: str):
+def refused(tmp_path, files, expected: str):
     """Reading ends with a one-line error, and nothing is written."""
     xml = write_folder(tmp_path / "xml", files) if isinstance(files, dict) else files
-    with pytest.raises(InputError, match=words) as caught:
+    with pytest.raises(InputError, match=expected) as caught:
         xml_factory.read(tmp_path / "out", xml)
     assert "\n" not in str(caught.value)
     assert not (tmp_path / "out" / "annotations.csv").exists()
 
 
-def remarks_of(tmp_path, files: dict) -> dict:
-    """Return {(level, reason, is_used): rows} and the tables, if reading continues."""
+def remarks_of(tmp_path, files: dict) -> tuple:
+    """Return the remarks' counts by (level, reason, is_used), the annotations, and all paths."""
     paths = xml_factory.read(tmp_path / "out", write_folder(tmp_path / "xml", files))
     remarks = read_table(paths["remarks"], "xml_remarks")
     counts = remarks.groupby(["level", "reason", "is_used"]).size().to_dict()
@@ -163,12 +163,12 @@ def test_a_rating_out_of_range_is_kept_and_flagged(tmp_path):
 
 
 def test_one_and_two_points(tmp_path):
-    outlines = [
+    contours = [
         *BLOCK,
         (BLOCK[-1][0] + 2.0, [100], [150]),
         (BLOCK[-1][0] + 4.0, [100, 101], [150, 150]),
     ]
-    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", outlines)))
+    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", contours)))
     assert counts == {
         ("outline", "outline_of_one_point", False): 1,
         ("outline", "outline_of_two_points", True): 1,
@@ -186,18 +186,20 @@ def test_a_single_point_with_ratings_is_a_small_nodule(tmp_path):
     assert points[["kind", "row", "column"]].to_numpy().tolist() == [["small_nodule", 5, 6]]
 
 
-def test_an_outline_that_crosses_itself_is_kept_and_counted(tmp_path):
-    outlines = [(-60.0, [100, 110, 100, 110], [100, 110, 110, 100])]
-    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", outlines)))
+def test_a_contour_that_crosses_itself_is_kept_and_counted(tmp_path):
+    contours = [(-60.0, [100, 110, 100, 110], [100, 110, 110, 100])]
+    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", contours)))
     assert counts == {("outline", "outline_crosses_itself", True): 1}
     assert annotations["volume_mm3"].tolist()[0] > 0
 
 
 def test_the_same_mark_twice(tmp_path):
     marks = reading(
-        nodule("a", BLOCK), nodule("b", BLOCK),
-        small_nodule("c", -60.0, 5, 6), small_nodule("d", -60.0, 5, 6),
-    )  # fmt: skip
+        nodule("a", BLOCK),
+        nodule("b", BLOCK),
+        small_nodule("c", -60.0, 5, 6),
+        small_nodule("d", -60.0, 5, 6),
+    )
     counts, annotations, paths = remarks_of(tmp_path, marks)
     assert counts == {("mark", "same_mark_twice", False): 2}
     assert annotations["mark_id"].tolist() == ["a"]
@@ -205,8 +207,8 @@ def test_the_same_mark_twice(tmp_path):
 
 
 def test_z_on_no_slice(tmp_path):
-    outlines = [*BLOCK, (-59.0, *ring(100, 150, 4))]  # slices have even z
-    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", outlines)))
+    contours = [*BLOCK, (-59.0, *ring(100, 150, 4))]  # slices have even z
+    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", contours)))
     assert counts == {("outline", "z_on_no_slice", False): 1}
     assert annotations["num_contours"].tolist() == [len(BLOCK)]
     marks = reading(nodule("a", BLOCK), nodule("b", [(-59.0, *ring(100, 150, 4))]))
@@ -216,7 +218,7 @@ def test_z_on_no_slice(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("outline", "reason"),
+    ("contour", "reason"),
     [
         (roi("high", [1, 2, 3], [1, 2, 3]), "coordinate_is_no_number"),
         (roi("nan", [1, 2, 3], [1, 2, 3]), "coordinate_is_no_number"),
@@ -227,8 +229,8 @@ def test_z_on_no_slice(tmp_path):
         (roi(-60.0, [1] * 5000, [2] * 5000), "too_many_points"),
     ],
 )
-def test_an_outline_that_cant_be_used_is_counted(tmp_path, outline, reason):
-    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", [*BLOCK, outline])))
+def test_a_contour_that_cant_be_used_is_counted(tmp_path, contour, reason):
+    counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", [*BLOCK, contour])))
     assert counts == {("outline", reason, False): 1}
     assert annotations["num_contours"].tolist() == [len(BLOCK)]
 

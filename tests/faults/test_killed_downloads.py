@@ -5,7 +5,6 @@ whose job continues, or a job. The next run is started as by `make run`.
 """
 
 import contextlib
-import os
 import random
 import shutil
 import signal
@@ -13,6 +12,8 @@ import subprocess
 import sys
 import threading
 import time
+from pathlib import Path
+from typing import NamedTuple
 
 import h5py
 import numpy as np
@@ -21,19 +22,27 @@ import pytest
 import stand_ins
 from annotation_factory import real_tables
 from s3_server import s3_server
-from workflow_copy import copy_project
+from workflow_copy import copy_project, environment_of
 
 from quorum.core.tables import read_table
 
 # One patient per shard, with thin slabs.
 PATIENTS = ["LIDC-IDRI-0037", "LIDC-IDRI-0504", "LIDC-IDRI-0507"]
 TARGETS = [f"results/make_samples/shard0{number}.h5" for number in range(3)]
-MADE = ("download_images", "check_images", "make_samples")
+SHARD_RULES = ("download_images", "check_images", "make_samples")
 CONFIG = """\
 source: {{kind: idc, endpoint: "{endpoint}", index: "{index}", concurrent_shards: 1}}
 select_nodules: {{num_patients: null, patients: {patients}}}
 plan_shards: {{num_shards: 3}}
 """
+
+
+class FinishedRun(NamedTuple):
+    project: Path
+    duration_s: float
+    cubes: dict
+    names: set
+    shards_on_disk: list[int]
 
 
 @pytest.fixture(scope="module")
@@ -51,14 +60,16 @@ def finished(tmp_path_factory):
         text = CONFIG.format(endpoint=endpoint, index=folder / "index.parquet", patients=PATIENTS)
         (project / "config" / "three.yaml").write_text(text)
         finish(project, ["results/plan_shards/shards.csv"])
-        begun, on_disk, is_over = time.monotonic(), [], threading.Event()
+        started = time.monotonic()
+        on_disk = []
+        is_over = threading.Event()
         watcher = threading.Thread(target=watch_shards, args=(project, on_disk, is_over))
         watcher.start()
         finish(project)
-        seconds = time.monotonic() - begun
+        seconds = time.monotonic() - started
         is_over.set()
         watcher.join()
-        yield project, seconds, cubes_of(project), names_in(project), on_disk
+        yield FinishedRun(project, seconds, cubes_of(project), names_in(project), on_disk)
 
 
 def watch_shards(project, on_disk: list, is_over: threading.Event):
@@ -72,11 +83,10 @@ def watch_shards(project, on_disk: list, is_over: threading.Event):
 
 def start(project, targets=TARGETS) -> subprocess.Popen:
     """Start the same command as `make run`."""
-    path = f"{os.path.dirname(sys.executable)}{os.pathsep}{os.environ['PATH']}"
     return subprocess.Popen(
-        [sys.executable, "scripts/run_workflow.py", *targets, "--configfile", "config/three.yaml"],
+        [sys.executable, "-m", "quorum", "train", *targets, "--configfile", "config/three.yaml"],
         cwd=project,
-        env={**os.environ, "PATH": path, "OMP_NUM_THREADS": "1"},
+        env=environment_of({"PYTHONPATH": str(project / "scripts")}),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -91,19 +101,19 @@ def finish(project, targets=TARGETS) -> str:
     return output
 
 
-def kill_something(process, choose: random.Random) -> str:
+def kill_something(process, generator: random.Random) -> str:
     """Kill Snakemake or one of its jobs, whichever is running; return what was killed."""
     victims = []
     with contextlib.suppress(psutil.Error):
         for child in psutil.Process(process.pid).children(recursive=True):
-            words = child.cmdline()
-            if "snakemake" in words[:3]:
+            argv = child.cmdline()
+            if "snakemake" in argv[:3]:
                 victims.append(("snakemake", child))
-            elif len(words) > 1 and words[1].startswith("scripts/"):
-                victims.append((words[1], child))
+            elif len(argv) > 1 and argv[1].startswith("scripts/"):
+                victims.append((argv[1], child))
     if not victims:
         return ""
-    name, victim = choose.choice(victims)
+    name, victim = generator.choice(victims)
     with contextlib.suppress(psutil.Error):
         victim.send_signal(signal.SIGKILL)
         return name
@@ -112,12 +122,12 @@ def kill_something(process, choose: random.Random) -> str:
 
 def cubes_of(project) -> dict:
     """Return all arrays of the three shards, by shard and name."""
-    found = {}
+    cubes = {}
     for target in TARGETS:
         with h5py.File(project / target) as shard:
             for name, data in shard.items():
-                found[target, name] = data[()]
-    return found
+                cubes[target, name] = data[()]
+    return cubes
 
 
 def names_in(project) -> set:
@@ -129,31 +139,32 @@ def names_in(project) -> set:
 
 def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
     """Kill runs at random times; after every third, let one finish, and compare."""
-    project, seconds, cubes, names, _ = finished
-    copy, choose, killed = folder / "project", random.Random(seed), []
-    shutil.copytree(project, copy, symlinks=True)
-    fresh(copy)
+    copy = folder / "project"
+    generator = random.Random(seed)
+    killed = []
+    shutil.copytree(finished.project, copy, symlinks=True)
+    remove_shards(copy)
     while len(killed) < num_kills:
         process = start(copy)
-        time.sleep(choose.uniform(0.1, 0.9) * seconds)
-        if name := kill_something(process, choose):
+        time.sleep(generator.uniform(0.1, 0.9) * finished.duration_s)
+        if name := kill_something(process, generator):
             killed.append(name)
         process.communicate(timeout=600)
         if not name or len(killed) % 3 == 0 or len(killed) == num_kills:
             output = finish(copy)
-            assert names_in(copy) == names, f"{killed}\n{output[-4000:]}"
-            found = cubes_of(copy)
-            assert found.keys() == cubes.keys()
-            for key, values in cubes.items():
+            assert names_in(copy) == finished.names, f"{killed}\n{output[-4000:]}"
+            cubes = cubes_of(copy)
+            assert cubes.keys() == finished.cubes.keys()
+            for key, values in finished.cubes.items():
                 equal_nan = values.dtype.kind == "f"
-                assert np.array_equal(found[key], values, equal_nan=equal_nan), (key, killed)
-            fresh(copy)
+                assert np.array_equal(cubes[key], values, equal_nan=equal_nan), (key, killed)
+            remove_shards(copy)
     print(f"{num_kills} kills: {killed}")
 
 
-def fresh(copy):
+def remove_shards(copy):
     """Remove everything made for the three shards."""
-    for name in MADE:
+    for name in SHARD_RULES:
         shutil.rmtree(copy / "results" / name)
 
 
@@ -164,17 +175,16 @@ def test_random_kills_end_with_the_same_cubes(finished, tmp_path):
 
 @pytest.mark.slow
 def test_the_images_are_gone_and_the_bound_was_kept(finished):
-    project, _, _, _, on_disk = finished
-    assert not list((project / "results").rglob("*.dcm"))
-    assert max(on_disk) == 1
+    assert not list((finished.project / "results").rglob("*.dcm"))
+    assert max(finished.shards_on_disk) == 1
 
 
 @pytest.mark.slow
-def test_a_plan_made_again_with_the_same_shards_fetches_none_of_them(finished, tmp_path):
+def test_a_new_estimate_for_the_same_shards_fetches_none_of_them(finished, tmp_path):
     """Peak disk space is an input of every download, but doesn't trigger one."""
-    shutil.copytree(finished[0], tmp_path / "project", symlinks=True)
-    plan = tmp_path / "project" / "results" / "plan_shards" / "shards.csv"
-    before = plan.stat().st_mtime_ns
+    shutil.copytree(finished.project, tmp_path / "project", symlinks=True)
+    estimate = tmp_path / "project" / "results" / "plan_shards" / "shards.csv"
+    before = estimate.stat().st_mtime_ns
     output = finish(tmp_path / "project", [*TARGETS, "--forcerun", "plan_shards"])
-    assert plan.stat().st_mtime_ns > before
+    assert estimate.stat().st_mtime_ns > before
     assert "rule download_images:" not in output

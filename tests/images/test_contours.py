@@ -132,7 +132,7 @@ def test_a_lacking_annotation_is_named():
         contours_by_annotation(contours, ["7", "8"])
 
 
-@pytest.annotation.slow
+@pytest.mark.slow
 def test_masks_equal_pylidcs_boolean_mask():
     pylidc = import_pylidc()
     tables = real_tables()
@@ -155,7 +155,7 @@ def test_masks_equal_pylidcs_boolean_mask():
     assert num_exclusions > 5
 
 
-@pytest.annotation.slow
+@pytest.mark.slow
 def test_every_real_volumes_mask_is_the_union_of_its_readers(real_data):
     import SimpleITK as sitk
 

@@ -23,19 +23,18 @@ def box_geometry(shape, spacing, first=(0.0, 0.0, 0.0)):
     return Geometry(tuple(axes), np.zeros(3), np.eye(3))
 
 
-def nothing(hu):
+def no_padding(hu):
     return np.zeros(hu.shape, bool)
 
 
-@settings(deadline=None)
 @given(
     st.lists(st.floats(0.3, 6), min_size=1, max_size=12),
     st.lists(st.floats(-20, 80), min_size=1, max_size=9),
     st.floats(0.4, 3),
 )
-def test_weights_are_positive_and_add_up_to_one(steps, places, spacing_mm):
+def test_weights_are_positive_and_add_up_to_one(steps, positions, spacing_mm):
     axis = Axis.uneven(np.cumsum([0.0, *steps]))
-    weights = axis_weights(axis, places, spacing_mm)
+    weights = axis_weights(axis, positions, spacing_mm)
     assert (weights >= 0).all()
     assert weights.sum(axis=1) == pytest.approx(1)
 
@@ -61,13 +60,12 @@ def test_nothing_is_blended_across_a_hole():
     assert np.array_equal(weights, [[0, 0, 1, 0, 0], [0, 0, 0, 1, 0]])
 
 
-@settings(deadline=None)
 @given(st.integers(-1400, 3000), st.tuples(*[st.floats(0.45, 3)] * 3))
 def test_a_constant_stays_constant(value, spacing):
     geometry = box_geometry((9, 9, 9), spacing)
     grid = cube_geometry(geometry, geometry.index_to_lps((4, 4, 4)), shape=(6,) * 3, spacing_mm=1.0)
     hu = np.full(geometry.shape, float(value))
-    image, _ = resample_image(hu, nothing(hu), geometry, grid)
+    image, _ = resample_image(hu, no_padding(hu), geometry, grid)
     assert (image == value).all()
 
 
@@ -76,7 +74,7 @@ def test_coinciding_points_are_the_source_itself():
     hu = generator.integers(-1000, 3000, (8, 9, 10)).astype(np.float32)
     geometry = box_geometry(hu.shape, (1.0, 1.0, 1.0))
     grid = cube_geometry(geometry, (4.5, 4.0, 3.5), shape=hu.shape, spacing_mm=1.0)
-    image, coverage = resample_image(hu, nothing(hu), geometry, grid)
+    image, coverage = resample_image(hu, no_padding(hu), geometry, grid)
     assert np.array_equal(image, hu)
     assert coverage.all()
 
@@ -85,7 +83,7 @@ def test_every_other_point_of_a_coarser_series_is_the_source_itself():
     hu = np.random.default_rng(1).integers(-1000, 3000, (4, 5, 6)).astype(float)
     geometry = box_geometry(hu.shape, (2.0, 2.0, 2.0))
     grid = box_geometry((7, 9, 11), (1.0, 1.0, 1.0))
-    image, _ = resample_image(hu, nothing(hu), geometry, grid)
+    image, _ = resample_image(hu, no_padding(hu), geometry, grid)
     assert np.array_equal(image[::2, ::2, ::2], hu)
 
 
@@ -93,7 +91,7 @@ def test_downsampling_does_not_alias():
     stripes = np.tile([-1000.0, 1000.0], (8, 8, 16))  # one pixel wide, 0.5 mm
     geometry = box_geometry(stripes.shape, (1.0, 1.0, 0.5))
     grid = box_geometry((8, 8, 14), (1.0, 1.0, 1.0), first=(0, 0, 0.75))
-    image, _ = resample_image(stripes, nothing(stripes), geometry, grid)
+    image, _ = resample_image(stripes, no_padding(stripes), geometry, grid)
     assert np.abs(image).max() <= 1
 
 
@@ -114,7 +112,7 @@ def test_uncovered_voxels_hold_the_nearest_covered_value():
     hu = np.arange(4 * 3 * 3, dtype=float).reshape(4, 3, 3)
     geometry = box_geometry(hu.shape, (1.0, 1.0, 1.0))
     grid = box_geometry((8, 3, 3), (1.0, 1.0, 1.0), first=(-2, 0, 0))
-    image, coverage = resample_image(hu, nothing(hu), geometry, grid)
+    image, coverage = resample_image(hu, no_padding(hu), geometry, grid)
     assert coverage[:, 0, 0].tolist() == [0, 0, 1, 1, 1, 1, 0, 0]
     assert np.array_equal(image[:3], hu[[0, 0, 0]])
     assert np.array_equal(image[5:], hu[[3, 3, 3]])
@@ -124,7 +122,7 @@ def test_a_slice_covers_half_its_spacing_to_both_sides():
     hu = np.zeros((2, 4, 4))
     geometry = box_geometry(hu.shape, (5.0, 1.0, 1.0))
     grid = box_geometry((12, 4, 4), (1.0, 1.0, 1.0), first=(-3.5, 0, 0))
-    _, coverage = resample_image(hu, nothing(hu), geometry, grid)
+    _, coverage = resample_image(hu, no_padding(hu), geometry, grid)
     # From -2.5 to 7.5 mm: voxels at -2.5 (its lower end) to 6.5.
     assert coverage[:, 0, 0].tolist() == [0] + [1] * 10 + [0]
 
@@ -132,13 +130,13 @@ def test_a_slice_covers_half_its_spacing_to_both_sides():
 def test_an_image_without_geometry_is_refused():
     hu = np.zeros((2, 2, 2))
     with pytest.raises(InputError, match="geometry"):
-        resample_image(hu, nothing(hu), None, box_geometry((2, 2, 2), (1, 1, 1)))
+        resample_image(hu, no_padding(hu), None, box_geometry((2, 2, 2), (1, 1, 1)))
 
 
 def ball_mask(geometry, radius_mm):
-    places = np.meshgrid(*[axis.centers_mm for axis in geometry.axes], indexing="ij")
+    positions = np.meshgrid(*[axis.centers_mm for axis in geometry.axes], indexing="ij")
     middle = [axis.centers_mm.mean() for axis in geometry.axes]
-    return sum((p - m) ** 2 for p, m in zip(places, middle, strict=True)) <= radius_mm**2
+    return sum((p - m) ** 2 for p, m in zip(positions, middle, strict=True)) <= radius_mm**2
 
 
 @settings(deadline=None, max_examples=25)
@@ -154,18 +152,20 @@ def test_a_mask_keeps_its_volume(spacing, radius_mm, phase):
     mask = ball_mask(geometry, radius_mm)
     lengths = [int(axis.centers_mm[-1]) for axis in geometry.axes]
     grid = box_geometry(lengths, (1.0, 1.0, 1.0), first=phase)
-    found = resample_mask(mask, geometry, grid).sum()
-    assert abs(found - mask.sum() * spacing_z * spacing_xy**2) <= max(0.5 + 1e-6, 1 - found)
+    num_voxels = resample_mask(mask, geometry, grid).sum()
+    assert abs(num_voxels - mask.sum() * spacing_z * spacing_xy**2) <= max(
+        0.5 + 1e-6, 1 - num_voxels
+    )
 
 
 def test_a_sphere_stays_a_sphere():
     geometry = box_geometry((60, 60, 60), (0.5, 0.5, 0.5))
     mask = ball_mask(geometry, 10)
     grid = box_geometry((30, 30, 30), (1.0, 1.0, 1.0), first=(0, 0, 0))
-    found = resample_mask(mask, geometry, grid)
-    assert found.sum() == pytest.approx(4 / 3 * np.pi * 1000, rel=0.01)
-    places = np.argwhere(found) - 14.75
-    assert np.linalg.norm(places, axis=1).max() <= 10.6
+    resampled = resample_mask(mask, geometry, grid)
+    assert resampled.sum() == pytest.approx(4 / 3 * np.pi * 1000, rel=0.01)
+    positions = np.argwhere(resampled) - 14.75
+    assert np.linalg.norm(positions, axis=1).max() <= 10.6
 
 
 def test_one_voxel_never_vanishes():
@@ -196,31 +196,35 @@ def grid_bias() -> pd.DataFrame:
     assert len(nodules) == 897
     series = read_table(paths["series"], "series").set_index("series_uid")
     slices = read_table(paths["slices"], "slices")
-    z_of = {uid: np.unique(part.to_numpy()) for uid, part in slices.groupby("series_uid")["z_mm"]}
+    z_by_series = {
+        uid: np.unique(part.to_numpy()) for uid, part in slices.groupby("series_uid")["z_mm"]
+    }
     contours = read_table(paths["contours"], "contours")
-    outlines = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
+    by_annotation = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
     rows = []
     for nodule in nodules.itertuples():
-        z_mm, pixel_mm = z_of[nodule.series_uid], series["pixel_spacing_mm"][nodule.series_uid]
+        z_mm = z_by_series[nodule.series_uid]
+        pixel_mm = series["pixel_spacing_mm"][nodule.series_uid]
         plane = Axis.regular(512, float(pixel_mm))
         geometry = Geometry(
             (Axis.uneven(z_mm - z_mm[0]), plane, plane), np.array([0, 0, z_mm[0]]), np.eye(3)
         )
         raster = Raster(geometry)
         native = rasterize_readers(
-            [outlines[name] for name in nodule.annotation_ids], raster, margin_mm=1.0
+            [by_annotation[name] for name in nodule.annotation_ids], raster, margin_mm=1.0
         )
         center = raster.center_lps_mm(
             nodule.center_row_px, nodule.center_column_px, nodule.center_z_mm
         )
         cube = cube_geometry(geometry, center, shape=(40, 80, 80), spacing_mm=1.0)
         readers, _ = resample_readers(native, cube)
-        volumes = {f"reader{k + 1}": (v, (readers >> k & 1).sum()) for k, v in
-                   enumerate(native.volumes_mm3())}  # fmt: skip
-        volumes["consensus"] = (native.consensus_mm3(), level_mask(readers, 4, 0.5).sum())
-        for subject, (before, after) in volumes.items():
-            rows.append((nodule.sample_id, subject, nodule.diameter_mm, before, after))
-    names = ["sample_id", "subject", "diameter_mm", "native_mm3", "grid_mm3"]
+        nodule_columns = (nodule.sample_id, nodule.diameter_mm)
+        for reader, native_mm3 in enumerate(native.volumes_mm3()):
+            grid_mm3 = (readers >> reader & 1).sum()
+            rows.append((*nodule_columns, f"reader{reader + 1}", native_mm3, grid_mm3))
+        grid_mm3 = level_mask(readers, 4, 0.5).sum()
+        rows.append((*nodule_columns, "consensus", native.consensus_mm3(), grid_mm3))
+    names = ["sample_id", "diameter_mm", "subject", "native_mm3", "grid_mm3"]
     return pd.DataFrame(rows, columns=names)
 
 

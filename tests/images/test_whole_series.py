@@ -1,7 +1,6 @@
 """Whole DICOM series: a ball of known size stays round and in its place, with its masks."""
 
 import numpy as np
-import pandas as pd
 import pytest
 from dicom_factory import edit, write_series
 from image_folders import make_seg
@@ -11,55 +10,66 @@ from quorum.export.dicom_seg import headers_of, on_stored_slices
 from quorum.export.dicom_seg import make_seg as make_nodule_seg
 from quorum.export.masks import Subject
 from quorum.images.contours import Contour
-from quorum.images.dicom_headers import header_rows
+from quorum.images.dicom_headers import header_table
+from quorum.images.dicom_masks import MaskSource, read_masks
 from quorum.images.scans import ScanIndex
-from quorum.images.whole_series import draw_masks, even_geometry, read_series, to_axial
+from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, read_series
 from quorum.samples.reader_masks import rasterize_readers
 from quorum.sources.local_files import read_index
 
-CENTER, RADIUS_MM = np.array([3.0, -12.0, 25.0]), 8.0
-SPACING, ROWS, COLUMNS = (0.9, 0.7), 48, 56
+CENTER = np.array([3.0, -12.0, 25.0])
+RADIUS_MM = 8.0
+SPACING = (0.9, 0.7)
+ROWS = 48
+COLUMNS = 56
 UID = "1.2.826.0.1.3680043.8.498.7"
-AXIAL, SAGITTAL = (1, 0, 0, 0, 1, 0), (0, 1, 0, 0, 0, -1)
+AXIAL = (1, 0, 0, 0, 1, 0)
+SAGITTAL = (0, 1, 0, 0, 0, -1)
 
 
-def write_ball(folder, orientation=AXIAL, step=(0, 0, 1.5), num_slices=31, first=None, **changes):
+def write_ball(folder, orientation=AXIAL, step=(0, 0, 1.5), num_slices=31, **changes):
     """Write a series that shows the ball; return its files and the ball on each slice."""
     right, down = np.reshape(orientation, (2, 3)).astype(float)
     rows, columns = np.mgrid[:ROWS, :COLUMNS]
     in_plane = rows[..., None] * SPACING[0] * down + columns[..., None] * SPACING[1] * right
     middle = in_plane[ROWS // 2, COLUMNS // 2]
     step = np.array(step, float)
-    first = CENTER - middle - step * (num_slices // 2) if first is None else np.array(first, float)
-    firsts = [first + k * step for k in range(num_slices)]
-    masks = [np.linalg.norm(one + in_plane - CENTER, axis=-1) <= RADIUS_MM for one in firsts]
+    first = CENTER - middle - step * (num_slices // 2)
+    corners = [first + k * step for k in range(num_slices)]
+    masks = [np.linalg.norm(corner + in_plane - CENTER, axis=-1) <= RADIUS_MM for corner in corners]
     paths = write_series(
-        folder, np.arange(num_slices), [(mask * 100).astype(np.int16) for mask in masks],
-        SeriesInstanceUID=UID, FrameOfReferenceUID="1.2.4", PixelSpacing=list(SPACING),
-        ImageOrientationPatient=[round(float(v), 9) for v in orientation], RescaleIntercept=0,
+        folder,
+        np.arange(num_slices),
+        [(mask * 100).astype(np.int16) for mask in masks],
+        SeriesInstanceUID=UID,
+        FrameOfReferenceUID="1.2.4",
+        PixelSpacing=list(SPACING),
+        ImageOrientationPatient=[round(float(v), 9) for v in orientation],
+        RescaleIntercept=0,
         **changes,
-    )  # fmt: skip
-    for path, position in zip(paths, firsts, strict=True):
+    )
+    for path, position in zip(paths, corners, strict=True):
         edit(path, ImagePositionPatient=[round(float(v), 9) for v in position])
     return paths, np.array(masks)
 
 
 def open_images(folder) -> ScanIndex:
     """Return the images of a folder, without tables."""
-    return ScanIndex(files=read_index(folder)[0], root=folder)
+    return ScanIndex(files=read_index(folder).files, root=folder)
 
 
 def check_ball(mask, geometry):
     """Assert that a mask (z, y, x) is the ball: in its place, of its size, and round."""
-    geometry, mask = to_axial(geometry, mask)
+    mask = axial_array(mask, geometry)
+    geometry = axial_geometry(geometry)
     index = np.argwhere(mask)
-    found = np.array([geometry.index_to_lps(one) for one in index])
+    points = np.array([geometry.index_to_lps(voxel_index) for voxel_index in index])
     voxel = np.array(geometry.spacing_mm)[::-1]
-    assert (np.abs(found.mean(axis=0) - CENTER) < voxel / 2).all()
+    assert (np.abs(points.mean(axis=0) - CENTER) < voxel / 2).all()
     volume = 4 / 3 * np.pi * RADIUS_MM**3
-    assert len(found) * voxel.prod() == pytest.approx(volume, rel=0.04)
+    assert len(points) * voxel.prod() == pytest.approx(volume, rel=0.04)
     # A ball's standard deviation is the same in every direction.
-    assert np.sqrt(np.linalg.eigvalsh(np.cov(found.T))) == pytest.approx(
+    assert np.sqrt(np.linalg.eigvalsh(np.cov(points.T))) == pytest.approx(
         RADIUS_MM / np.sqrt(5), rel=0.05
     )
 
@@ -85,9 +95,9 @@ def test_a_ball_stays_round_and_in_its_place_with_its_masks(tmp_path, orientatio
     scan = open_images(tmp_path).scan(UID)
     values, coverage, geometry = read_series(scan)
     check_ball((values >= 50) & coverage, geometry)
-    (drawn,) = draw_masks(scan, [(tmp_path / "ball.seg", "lesion", 0, 2)], 1)
-    assert set(np.unique(drawn)) == {0, 4}
-    check_ball(drawn > 0, geometry)
+    (readers,) = read_masks(scan, [MaskSource(tmp_path / "ball.seg", "lesion", 0, 2)], 1)
+    assert set(np.unique(readers)) == {0, 4}
+    check_ball(readers > 0, geometry)
 
 
 def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path):
@@ -95,26 +105,32 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
     scan = open_images(tmp_path).scan(UID)
     values, coverage, _ = read_series(scan)
     box = (slice(8, 24), slice(2, None), slice(3, None))
-    found = ((values >= 50) & coverage)[box][None]
-    stored = on_stored_slices(found, [own.start for own in box], scan)[0]
+    mask = ((values >= 50) & coverage)[box][None]
+    stored = on_stored_slices(mask, [side.start for side in box], scan)[0]
     assert stored.shape == masks[box[0]].shape
     assert (stored != masks[box[0]]).sum() < 0.05 * masks.sum()
-    headers = pd.DataFrame(header_rows(scan.rows.to_dict("records"), scan.root))
-    seg = make_nodule_seg(headers_of(headers, UID)[box[0]], stored[None], [Subject("a", "a")],
-                          sample_id="ball", number=1)  # fmt: skip
+    headers = header_table(scan.rows, scan.root)
+    seg = make_nodule_seg(
+        headers_of(headers, UID)[box[0]],
+        stored[None],
+        [Subject("a", "a")],
+        sample_id="ball",
+        number=1,
+    )
     seg.save_as(tmp_path / "ball.seg")
-    (drawn,) = draw_masks(scan, [(tmp_path / "ball.seg", "a", 0, 0)], 1)
-    check_ball(drawn > 0, even_geometry(scan))
+    (readers,) = read_masks(scan, [MaskSource(tmp_path / "ball.seg", "a", 0, 0)], 1)
+    check_ball(readers > 0, even_geometry(scan))
 
 
-def test_outlines_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):
+def test_contours_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):
     """As LIDC-IDRI's readers draw them: by slice, row and column, around the ball."""
     _, masks = write_ball(tmp_path, tilted(20))
-    scan, outlines = open_images(tmp_path).scan(UID), []
+    scan = open_images(tmp_path).scan(UID)
+    contours = []
     for mask, position in zip(masks, scan.rows["position_lps_mm"], strict=True):
         if mask.any():
-            (contour,) = find_contours(np.pad(mask, 1).astype(float), 0.01)
-            rows, columns = np.rint(contour[:-1].T - 1).astype(int)
-            outlines.append(Contour(position[2], True, rows, columns))
-    native = rasterize_readers([outlines], scan.raster, margin_mm=2.0)
+            (line,) = find_contours(np.pad(mask, 1).astype(float), 0.01)
+            rows, columns = np.rint(line[:-1].T - 1).astype(int)
+            contours.append(Contour(position[2], True, rows, columns))
+    native = rasterize_readers([contours], scan.raster, margin_mm=2.0)
     check_ball(native.readers > 0, native.geometry)

@@ -1,4 +1,4 @@
-"""Estimates for a run: jobs from a dry run's table, hours and gigabytes of any source."""
+"""Estimates for a run: jobs from a dry run's table, and the hours and gigabytes of any source."""
 
 import re
 import subprocess
@@ -6,19 +6,29 @@ from collections import Counter
 
 import numpy as np
 import pandas as pd
-import plan_run
 import pytest
 from image_folders import write
 from image_tables import fill_rows
-from plan_run import PHANTOM_MB, PREDICTION_MB, estimate, job_seconds, print_plan, work_of_step
 
-from quorum.core.config import ROOT, experiment_settings
+from quorum.cli.workflow import plan
+from quorum.config.study import StudyConfig
 from quorum.core.tables import write_table
-from quorum.jobs.flags import read_config, with_data
-from quorum.samples.listing import write_rows
+from quorum.jobs import estimate
+from quorum.jobs.estimate import (
+    PHANTOM_SERIES_MB,
+    PREDICTION_MB,
+    Estimate,
+    count_jobs,
+    measure_workload,
+    seconds_per_item,
+    work_per_step,
+)
+from quorum.jobs.launch import SnakemakeCall
+from quorum.samples.listing import write_listing
+from quorum.samples.sample import ListedSample
 from quorum.sources.disk_space import CUBE_MB
 
-TABLE = """\
+JOB_TABLE = """\
 Building DAG of jobs...
 Job stats:
 job                count
@@ -31,145 +41,152 @@ all                    1
 total                 13
 
 """
-COUNTS = Counter(list_series=1, check_images=3, make_samples=3, train_model=5)
+NO_FLAGS = SnakemakeCall(())
+
+
+@pytest.fixture(autouse=True)
+def empty_working_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
 
 
 @pytest.fixture
 def dry_run(monkeypatch):
-    """Replace the dry run by this output."""
+    """Replace the dry run by its output."""
 
-    def answer(text, status=0):
-        done = subprocess.CompletedProcess([], status, text, "")
-        monkeypatch.setattr(plan_run.subprocess, "run", lambda *words, **more: done)
+    def answer(text, exit_status=0):
+        finished = subprocess.CompletedProcess([], exit_status, text, "")
+        monkeypatch.setattr(estimate.subprocess, "run", lambda *args, **kwargs: finished)
 
     return answer
 
 
+def load(*settings, study=None, data=None):
+    flags = ["--config", *settings] if settings else []
+    return SnakemakeCall.build(flags, study=study, data=data).load_study()
+
+
 def test_jobs_are_counted_from_a_dry_run(dry_run):
-    dry_run(TABLE)
-    assert plan_run.count_jobs([]) == COUNTS
+    dry_run(JOB_TABLE)
+    expected = Counter(list_series=1, check_images=3, make_samples=3, train_model=5)
+    assert count_jobs(NO_FLAGS) == expected
     dry_run("Nothing to be done\n")
-    assert plan_run.count_jobs([]) == Counter()
+    assert count_jobs(NO_FLAGS) == Counter()
 
 
 def test_a_dry_run_that_fails_is_one_sentence(dry_run):
     dry_run("Building DAG of jobs...\nerror: no such key\n", 1)
     with pytest.raises(SystemExit, match=r"^error: no such key$"):
-        plan_run.count_jobs(["--config", "a=1"])
+        count_jobs(NO_FLAGS)
 
 
-def test_a_job_costs_its_items():
+def test_an_item_costs_the_most_that_was_measured():
     rows = [
-        ("make_samples", "nodule", "phantom", 0.1),
-        ("make_samples", "nodule", "cut_out", 0.05),
-        ("train_model", "step", "phantom", 0.3),
-        ("train_model", "job", "phantom", 5),
+        ("make_samples", "nodule", "phantom", 0.1, 0.06),
+        ("make_samples", "nodule", "cut_out", 0.05, 0.2),
+        ("train_model", "step", "phantom", 0.3, 0.2),
+        ("train_model", "job", "phantom", 5, 5),
     ]
-    costs = pd.DataFrame(rows, columns=["rule", "item", "data_kind", "cpu_s_per_item"])
-    costs["wall_s_per_item"] = [0.06, 0.2, 0.2, 5]  # counts where it is more than the CPU time
-    assert job_seconds("train_model", costs, {"train_model": 10}) == pytest.approx(3)
-    assert job_seconds("make_samples", costs, {"make_samples": 28}) == pytest.approx(5.6)
-    assert job_seconds("write_report", costs, {}) == 0.0
+    columns = ["rule", "item", "data_kind", "cpu_s_per_item", "wall_s_per_item"]
+    costs = pd.DataFrame(rows, columns=columns)
+    assert seconds_per_item("train_model", costs) == 0.3
+    assert seconds_per_item("make_samples", costs) == 0.2
+    assert seconds_per_item("write_report", costs) == 0.0
 
 
 def test_a_step_costs_in_proportion_to_its_multiplications():
-    defaults = read_config([])["train_model"]
-    base = defaults | {"network": {**defaults["network"], "channels": [8, 16, 32, 64]}}
-    double = base | {"batch_size": 2 * base["batch_size"]}
-    wide = base | {"network": {**base["network"], "channels": [16, 32, 64, 128]}}
-    assert work_of_step(double) == 2 * work_of_step(base)
-    assert work_of_step(wide) == 4 * work_of_step(base)
+    base = StudyConfig().train_model
+    double = base.replace(batch_size=2 * base.batch_size)
+    wide = base.replace(network=base.network.replace(channels=(16, 32, 64, 128)))
+    assert work_per_step(double) == 2 * work_per_step(base)
+    assert work_per_step(wide) == 4 * work_per_step(base)
 
 
-@pytest.fixture
-def planned(tmp_path):
-    """Return the configuration of a file, or a folder of images, with results of its own."""
-
-    def config(*flags, **changes):
-        found = read_config([str(flag) for flag in flags])
-        found["pathvars"]["results"] = str(tmp_path / "results")
-        return found | changes
-
-    return config
+def test_a_run_like_the_measured_one_costs_what_that_one_did():
+    study = load("experiments=[unet3d]")
+    steps = study.experiment("unet3d").settings.max_steps
+    assert measure_workload(study, Counter()).items_per_job["train_model"] == pytest.approx(steps)
 
 
-def test_a_run_like_the_measured_one_costs_what_that_one_did(planned):
-    config = planned(experiments=["unet3d"])
-    steps = experiment_settings(config, "unet3d")["max_steps"]
-    assert estimate(config, Counter())[0]["train_model"] == pytest.approx(steps)
+def test_baselines_lower_the_mean_training_but_not_the_longest():
+    workload = measure_workload(load("experiments=[ball, unet3d]"), Counter())
+    assert workload.longest_training_steps == 2 * workload.items_per_job["train_model"]
 
 
-def test_the_whole_collection(planned):
+def test_the_whole_collection():
     """897 nodules in 559 of 1018 series, which have 128.4 GB; 2 of 32 shards at once."""
-    config = planned("--configfile", ROOT / "config" / "lidc.yaml")
-    config["source"]["concurrent_shards"] = 2
-    items, peak_gb = estimate(config, Counter(predict_samples=5))
-    assert items["make_samples"] * 32 == pytest.approx(897)
-    assert items["predict_samples"] * 5 == pytest.approx(897)
-    num_clicks = len(config["predict_samples"]["click_offsets_mm"])
+    study = load(study="lidc")
+    workload = measure_workload(study, Counter(predict_samples=5))
+    assert workload.items_per_job["make_samples"] * 32 == pytest.approx(897)
+    assert workload.items_per_job["predict_samples"] * 5 == pytest.approx(897)
+    num_clicks = len(study.config.predict_samples.click_offsets_mm)
     samples_gb = 897 * (CUBE_MB + num_clicks * PREDICTION_MB) / 1e3
-    assert peak_gb == pytest.approx(128.4 * 559 / 1018 * 2 / 32 + samples_gb)
+    assert workload.peak_disk_gb == pytest.approx(128.4 * 559 / 1018 * 2 / 32 + samples_gb)
 
 
-def test_phantoms_have_fewer_slices_and_own_files_are_already_there(planned, tmp_path):
-    config = planned()
-    phantoms_gb = estimate(config, Counter())[1]
-    config["source"] |= {"kind": "local", "root": str(tmp_path)}
-    patients = config["select_nodules"]["num_patients"]
-    assert phantoms_gb - estimate(config, Counter())[1] == pytest.approx(
-        patients * PHANTOM_MB / 1e3
-    )
+def test_phantoms_take_disk_space_and_local_files_are_already_there(tmp_path):
+    phantoms = load()
+    local_files = load(f"source={{kind: local, root: {tmp_path}}}")
+    phantoms_gb = measure_workload(phantoms, Counter()).peak_disk_gb
+    local_gb = measure_workload(local_files, Counter()).peak_disk_gb
+    num_patients = phantoms.config.select_nodules.num_patients
+    assert phantoms_gb - local_gb == pytest.approx(num_patients * PHANTOM_SERIES_MB / 1e3)
 
 
-def test_a_download_that_was_never_listed(planned):
-    """The register knows the number of series; half of them are outlines."""
-    config = planned("--configfile", ROOT / "config" / "lung_tumours.yaml")
-    items, peak_gb = estimate(config, Counter())
-    assert 100 < items["check_images"] * config["plan_shards"]["num_shards"] < 1000
-    assert 5 < peak_gb < 100
+def test_a_download_that_was_never_listed():
+    """The catalogue knows the number of series; half of them are masks."""
+    study = load(study="lung_tumours")
+    workload = measure_workload(study, Counter())
+    assert 100 < workload.items_per_job["check_images"] * study.config.plan_shards.num_shards < 1000
+    assert 5 < workload.peak_disk_gb < 100
 
 
 @pytest.mark.parametrize(
     ("shape", "suffix", "cubes"), [((60, 160, 160), ".nii.gz", 1.2), ((64, 64), ".png", 0.1)]
 )
-def test_own_images_count_by_their_size(planned, tmp_path, shape, suffix, cubes):
+def test_a_users_images_count_by_their_size(tmp_path, shape, suffix, cubes):
     """Whole volumes of six times a cube's voxels, each a fifth of the work, and photographs."""
     for name in ("ill", "well"):
         for number in range(3):
-            path = tmp_path / "own" / name / f"{name}{number}{suffix}"
+            path = tmp_path / "images" / name / f"{name}{number}{suffix}"
             write(path, np.full(shape, number, np.uint8), (1.0, 1.0, 1.0))
-    config = planned(*with_data([], tmp_path / "own"))
-    shards = config["plan_shards"]["num_shards"]
-    items, _ = estimate(config, Counter())
-    assert items["make_samples"] * shards == pytest.approx(6 * cubes)
+    study = load(data=tmp_path / "images")
+    items = measure_workload(study, Counter()).items_per_job
+    assert items["make_samples"] * study.config.plan_shards.num_shards == pytest.approx(6 * cubes)
 
 
-def test_the_list_of_samples_counts_if_there_is_one(planned, tmp_path):
-    config = planned("--configfile", ROOT / "config" / "lidc.yaml")
-    rows = [{"sample_id": f"s{k}", "patient_id": "p", "images": ["1.2"]} for k in range(10)]
-    write_rows(rows, tmp_path / "results" / "list_samples" / "samples.parquet", {})
-    items, _ = estimate(config, Counter())
+def test_the_list_of_samples_counts_if_there_is_one():
+    study = load(study="lidc")
+    samples = [ListedSample(f"s{number}", "p", series_uids=("1.2",)) for number in range(10)]
+    write_listing(samples, study.config.results / "list_samples" / "samples.parquet")
+    items = measure_workload(study, Counter()).items_per_job
     assert items["make_samples"] * 32 == pytest.approx(10)
     assert items["check_images"] * 32 == pytest.approx(1)
 
 
-def test_the_printed_plan(capsys):
+def test_the_printed_estimate():
     """Six trainings of half an hour and a report of 6 minutes."""
-    counts = Counter(make_samples=3, train_model=6, write_report=1)
-    print_plan(counts, {"make_samples": 0.0, "train_model": 1800.0, "write_report": 360.0}, 8.0)
-    lines = [" ".join(line.split()) for line in capsys.readouterr().out.splitlines()]
+    num_jobs = Counter(make_samples=3, train_model=6, write_report=1)
+    mean_job_s = {"make_samples": 0.0, "train_model": 1800.0, "write_report": 360.0}
+    printed = Estimate(num_jobs, mean_job_s, longest_training_s=1800, peak_disk_gb=8).lines()
+    lines = [" ".join(line.split()) for line in printed]
     assert "train_model 6 jobs 1800 s per job" in lines
     assert "CPU hours 0.10, and 3.0 of training and prediction" in lines
+    assert "GPU hours not known: all times here are those of CPUs" in lines
     assert "peak disk 8.0 GB" in lines
     assert "with 1 nodes 3.1 h (one job per node, no queueing)" in lines
     assert "with 10 nodes 0.6 h (one job per node, no queueing)" in lines
 
 
-def test_whole_scans_are_downloaded_over_one_line_and_scored(capsys, monkeypatch, dry_run):
+def test_no_number_of_nodes_shortens_the_longest_training():
+    num_jobs = Counter(train_model=3)
+    run = Estimate(num_jobs, {"train_model": 3600.0}, longest_training_s=3 * 3600, peak_disk_gb=0)
+    assert run.total_hours(100) == 3
+
+
+def test_whole_scans_are_downloaded_over_one_line_and_scored(capsys, dry_run):
     """128.4 GB take 28.5 hours at 10 Mbit/s, on any number of nodes."""
-    monkeypatch.chdir(ROOT)
     dry_run("Job stats:\ndownload_images 32\nscore_experiment 1\n")
-    plan_run.main(["--line-mbit", "10", "--configfile", "config/lidc_scans.yaml"])
+    plan(study="lidc_scans", line_mbit=10)
     printed = " ".join(capsys.readouterr().out.split())
     scoring, total = re.search(r"CPU hours ([\d.]+).*with 100 nodes ([\d.]+) h", printed).groups()
     assert 0.5 < float(scoring) < 10, "seconds for each of 1018 scans"
@@ -178,16 +195,17 @@ def test_whole_scans_are_downloaded_over_one_line_and_scored(capsys, monkeypatch
     assert "not measured" not in printed
 
 
-def test_rules_without_a_measurement_are_named(tmp_path, capsys, monkeypatch, dry_run):
-    monkeypatch.chdir(ROOT)
-    dry_run(TABLE.replace("list_series ", "train_nnunet"))
-    row = {"rule": "train_model", "item": "step", "data_kind": "phantom"}
-    rows = [row, {"rule": "make_samples"}, {"rule": "check_images"}]
-    write_table(fill_rows("costs", rows), tmp_path / "costs.csv", "costs", {})
-    plan_run.main(["--costs", str(tmp_path / "costs.csv")])
+def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
+    dry_run(JOB_TABLE.replace("list_series ", "train_nnunet"))
+    rows = [
+        {"rule": "train_model", "item": "step", "data_kind": "phantom"},
+        {"rule": "make_samples"},
+        {"rule": "check_images"},
+    ]
+    write_table(fill_rows("costs", rows), tmp_path / "costs.csv", "costs")
+    plan(costs=tmp_path / "costs.csv")
     assert "not measured     train_nnunet: counted as 0 s" in capsys.readouterr().out
 
 
-def test_a_run_with_nothing_to_do_has_a_plan_too(capsys):
-    print_plan(Counter(), {}, 0.0)
-    assert "with   1 nodes   0.0 h" in capsys.readouterr().out
+def test_a_run_with_nothing_to_do_takes_no_time():
+    assert Estimate(Counter(), {}, longest_training_s=0, peak_disk_gb=0).total_hours(1) == 0

@@ -7,13 +7,14 @@ from pathlib import Path
 
 import pytest
 from needs import quick_only
-from plan_run import count_jobs
 from slurm_runs import PROFILE, fresh_project, submit
 from workflow.conftest import project  # noqa: F401
 from workflow_copy import ROOT, snakemake
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.jobs.estimate import count_jobs
+from quorum.jobs.launch import SnakemakeCall
 
 
 def read_local_rules() -> set:
@@ -30,7 +31,7 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch): 
     monkeypatch.chdir(project)
     config = "source={kind: local, root: " + str(tmp_path) + "}"
     flags = ["--workflow-profile", PROFILE, "--configfile", "config/lidc.yaml", "--config"]
-    counts = count_jobs([*flags, config, "experiments=[unet3d]", "seeds=[0]"])
+    counts = count_jobs(SnakemakeCall.build([*flags, config, "experiments=[unet3d]", "seeds=[0]"]))
     assert counts["make_samples"] == 32
     assert counts["train_model"] == 5
     grouped = set(load_yaml(ROOT / PROFILE / "config.yaml")["groups"])
@@ -45,7 +46,7 @@ def test_a_shards_rules_are_one_group():
 
 
 @pytest.mark.parametrize(
-    ("flags", "words"),
+    ("flags", "expected"),
     quick_only(
         [
             (["train_model:gpu=4"], "--devices 4 --nodes 1"),
@@ -59,12 +60,12 @@ def test_a_shards_rules_are_one_group():
         (["train_model:gpu=4"], "--devices 4 --nodes 1"),
     ),
 )
-def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, words):  # noqa: F811
+def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):  # noqa: F811
     target = "results/train_model/unet3d/fold0_seed0/model.pt"
     base = ("-n", "--printshellcmds", "--workflow-profile", PROFILE, target)
     result = snakemake(project, *base, "--set-resources", *flags)
     assert result.returncode == 0, result.stdout
-    assert words in result.stdout
+    assert expected in result.stdout
     demands_gpu = "QUORUM_DEVICE=cuda" in result.stdout
     assert demands_gpu == flags[-1].endswith(("gpu=4", "gpu:a100:2"))
     is_spread = "srun --nodes=2 --ntasks-per-node=4" in result.stdout
@@ -75,9 +76,9 @@ def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, words):  #
 def resources() -> dict:
     """Resources requested by each rule of the default run, from a dry run on a cluster."""
     result = snakemake(ROOT, "-n", "--forceall", "--executor", "slurm", "--jobs", "1")
-    found = re.findall(r"^rule (\w+):.*?^    resources: (.*?)$", result.stdout, re.M | re.S)
-    pairs = {rule: re.findall(r"(\w+)=(\d+)", text) for rule, text in found}
-    return {rule: {name: int(value) for name, value in found} for rule, found in pairs.items()}
+    blocks = re.findall(r"^rule (\w+):.*?^    resources: (.*?)$", result.stdout, re.M | re.S)
+    pairs = {rule: re.findall(r"(\w+)=(\d+)", text) for rule, text in blocks}
+    return {rule: {name: int(value) for name, value in asked} for rule, asked in pairs.items()}
 
 
 def test_the_profiles_name_the_rules_that_can_use_a_gpu(resources):
@@ -106,7 +107,7 @@ def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):  # no
     """Otherwise, `make plan` would count 0 s for it."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
-    assert set(count_jobs([])) <= set(measured["rule"])
+    assert set(count_jobs(SnakemakeCall(()))) <= set(measured["rule"])
 
 
 @pytest.mark.slow

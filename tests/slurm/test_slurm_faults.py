@@ -3,7 +3,6 @@
 import contextlib
 import re
 import shutil
-import sys
 
 import pytest
 from slurm_cluster import MEMORY_MB, wait_for
@@ -27,7 +26,7 @@ from slurm_runs import (
     wait_until_idle,
 )
 from workflow.conftest import project, tiny_copy, tiny_run  # noqa: F401
-from workflow_copy import call
+from workflow_copy import quorum
 
 pytestmark = pytest.mark.slow
 
@@ -135,12 +134,12 @@ def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
     with submitting(untrained, TRAINED, *training(1000000)) as process:
         wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
-        status = call(untrained, sys.executable, "scripts/show_status.py").stdout
+        status = quorum(untrained, "status").stdout
         assert "(train_model unet3d_0_0)\n" in status
         assert "in SLURM's queue: 0 of 1 submitted jobs\n" in status
         assert "failed" not in status
         assert "lost" not in status
-        second = call(untrained, sys.executable, "scripts/run_workflow.py")
+        second = quorum(untrained, "train")
         assert second.returncode != 0
         assert f"another run is active in {untrained} (process {process.pid})" in second.stdout
         interrupt(process)
@@ -180,7 +179,7 @@ def test_what_slurm_can_never_run_is_refused_before_the_first_job(
     reason,
 ):
     folder = fresh_project(tmp_path / "project")
-    result = call(folder, sys.executable, "scripts/run_workflow.py", *submit_words()[1:], *flags)
+    result = quorum(folder, "train", *submit_words()[1:], *flags)
     assert result.returncode != 0
     last = result.stdout.splitlines()[-1]
     assert last.startswith("error: SLURM can't run "), result.stdout[-3000:]

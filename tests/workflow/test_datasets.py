@@ -14,7 +14,6 @@ from s3_server import put_series, s3_server
 from workflow_copy import FEW_STEPS, change, failed_logs, planned_jobs, snakemake
 
 from quorum.core.tables import read_table, read_tables
-from quorum.samples.series_masks import grid_of
 from quorum.samples.shards import open_shards
 
 BUCKET = "another-bucket"
@@ -125,7 +124,7 @@ def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_pa
     assert not list(results.glob("download_images/**/*.dcm"))
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
     ((box,),) = samples.nodules
-    center = grid_of(samples, 0).index_to_lps((box[:3] + box[3:] - 1) / 2)
+    center = samples.geometry(0).index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
 
 

@@ -1,14 +1,12 @@
 """Folders of your own images, from `make run DATA=...` to the report; HOWTO.md has nnU-Net's."""
 
-import sys
-
 import numpy as np
 import pytest
 import yaml
 from dicom_factory import write_series
 from image_folders import make_seg, write
 from needs import ROOT, require
-from workflow_copy import FEW_STEPS, TINY, call, change, failed_logs
+from workflow_copy import FEW_STEPS, TINY, change, failed_logs, quorum
 
 from quorum.core.tables import read_table
 
@@ -68,8 +66,8 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     change(project / "config" / "experiments" / "classes.yaml", FEW_STEPS)
-    words = ("scripts/run_workflow.py", "--data", tmp_path / "mine", "--cores", "2")
-    result = call(project, sys.executable, *words)
+    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
+    result = quorum(project, *words)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     assert result.stdout.splitlines()[-1].endswith("results/studies/mine/write_report/index.html")
@@ -103,8 +101,8 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     small |= {"predict_samples": {"flips": False}}
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
-    words = ("scripts/run_workflow.py", "--data", tmp_path / "mine", "--cores", "2")
-    result = call(project, sys.executable, *words, "--config", "train_nnunet={schedules: [small]}")
+    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
+    result = quorum(project, *words, "--config", "train_nnunet={schedules: [small]}")
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     assert set(read_table(results / "split_patients/splits.csv", "splits")["part"]) == {
@@ -132,9 +130,9 @@ def test_encoders_learn_from_any_folder(few, has_classes, project, tmp_path):
         change(project / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)
     fewer = {"sweep": {"training_patients": [0.5]}}
     change(project / "config" / "experiments" / f"{few}.yaml", fewer)
-    words = ("scripts/run_workflow.py", "--data", tmp_path / "mine", "--cores", "2")
+    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
     chosen = f"experiments=[{','.join(names)}]"
-    result = call(project, sys.executable, *words, "--config", chosen)
+    result = quorum(project, *words, "--config", chosen)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     card = (results / "export_encoder/encoder.md").read_text()

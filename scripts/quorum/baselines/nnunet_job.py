@@ -176,7 +176,7 @@ def _predict(trainer: Trainer, job: Job) -> None:
 def _without_background(softmax: FloatArray) -> FloatArray:
     """Return the structures' probabilities, such that a threshold gives nnU-Net's own mask.
 
-    nnU-Net chooses the most probable class. If its probability is below the threshold, it is raised.
+    nnU-Net chooses the most probable class. Its probability is raised to the threshold.
     """
     is_chosen = softmax.argmax(0) == np.arange(len(softmax))[:, None, None, None]
     return np.where(is_chosen, np.maximum(softmax, _THRESHOLD), softmax)[1:]

@@ -1,4 +1,4 @@
-"""The command `quorum`. Each subcommand is a typed function, whose flags follow from its signature."""
+"""The command `quorum`. Each subcommand is a typed function; its flags follow from its signature."""
 
 import argparse
 import importlib
@@ -135,7 +135,7 @@ def _show_overview(argv: list[str]) -> None:
     parser = argparse.ArgumentParser(
         prog="quorum",
         usage="quorum COMMAND [--help] ...",
-        description="From readers' marks on medical images to trained, evaluated, explained models.",
+        description="From readers' marks on medical images to trained and evaluated models.",
         epilog="\n".join(["commands:", *listing]),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )

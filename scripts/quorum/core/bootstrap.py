@@ -178,9 +178,9 @@ def significant_signs(differences: Sequence[Difference]) -> list[int | None]:
     from statsmodels.stats.multitest import multipletests
 
     p_values = np.array([difference.p_value for difference in differences], float)
-    tested = np.flatnonzero(np.isfinite(p_values))
+    tested = np.flatnonzero(np.isfinite(p_values)).tolist()
     signs: list[int | None] = [None] * len(differences)
-    if len(tested):
+    if tested:
         rejections = multipletests(p_values[tested], SIGNIFICANCE_LEVEL, method="holm")[0]
         for index, is_significant in zip(tested, rejections, strict=True):
             signs[index] = int(np.sign(differences[index].value)) if is_significant else 0
@@ -215,7 +215,9 @@ def weighted_auc(
 
     num_won = sum_over_pairs(is_counted * (outcomes + 1) / 2)
     num_pairs = sum_over_pairs(is_counted)
-    return np.divide(num_won, num_pairs, out=np.full(len(weights), np.nan), where=num_pairs > 0)
+    areas = np.full(len(weights), np.nan)
+    np.divide(num_won, num_pairs, out=areas, where=num_pairs > 0)
+    return areas
 
 
 def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:

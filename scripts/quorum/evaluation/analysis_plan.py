@@ -7,13 +7,13 @@ lost when Snakemake removes a job's outputs.
 import datetime
 import hashlib
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Annotated, Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
-from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
+from pydantic import AfterValidator, Field, NonNegativeInt
 
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.code_digest import code_digest
@@ -129,7 +129,7 @@ class FrozenPlan(Settings):
     """Its digest."""
     frozen_utc: str
     """When it was frozen, ISO 8601."""
-    made_by: dict[str, JsonValue] = {}
+    made_by: Mapping[str, object] = Field(default_factory=dict)
     """The step's provenance."""
 
     def save(self, path: Path) -> None:

@@ -72,7 +72,8 @@ class GridMask:
         """The centre of mass along z, y, x, from the array's first voxel."""
         profiles = [self.mask.sum(axis=other_axes) for other_axes in ((1, 2), (0, 2), (0, 1))]
         center_vox = [profile @ np.arange(len(profile)) / self.num_voxels for profile in profiles]
-        return np.array(center_vox) * self.spacing_mm
+        center_mm: FloatArray = np.array(center_vox) * self.spacing_mm
+        return center_mm
 
     @functools.cached_property
     def surface(self) -> BoolArray:

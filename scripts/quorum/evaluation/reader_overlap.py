@@ -27,7 +27,7 @@ class DrawnNodule:
     """The series' spacing along z, y, x."""
 
     def rasterize(self) -> tuple[BoolArray, FloatArray]:
-        """Return the masks in the box around all contours, (readers, z, y, x), and its slices' z."""
+        """Return the masks (readers, z, y, x) in the box around all contours, and each z."""
         all_contours = [contour for contours in self.readers for contour in contours]
         box = contour_box(all_contours, self.slice_z_mm)
         masks = [annotation_mask(contours, self.slice_z_mm, box) for contours in self.readers]

@@ -16,7 +16,7 @@ from scipy.ndimage import affine_transform
 from quorum import __version__
 from quorum.core.errors import InputError
 from quorum.export.masks import Subject
-from quorum.images.dicom_headers import header_rows
+from quorum.images.dicom_headers import header_table
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.samples.reader_masks import paste
 from quorum.samples.series_masks import join_boxes, to_series
@@ -95,7 +95,7 @@ def write_findings(findings: list, scan, folder: Path):
         placed[name] = *join_boxes(masks), scan
         tight = {"volume_mm3": row["tight_volume_mm3"], "long_axis_mm": row["tight_long_axis_mm"]}
         rows[name] = [row, tight]
-    headers = pd.DataFrame(header_rows(scan.rows.to_dict("records"), scan.root))
+    headers = header_table(scan.rows, scan.root)
     headers["slice_index"] = np.arange(len(headers))
     mark = "PHANTOM " if first["data_kind"] == "phantom" else ""
     run = f"{first['experiment']} fold {first['fold']} seed {first['seed']}"

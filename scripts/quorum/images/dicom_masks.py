@@ -9,7 +9,7 @@ import numpy as np
 import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike
 from pydicom.dataset import Dataset
-from pydicom.pixels import iter_pixels
+from pydicom.pixels.utils import iter_pixels
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
 from quorum.core.errors import Dropped

@@ -6,11 +6,11 @@ JPEG, and pyjpegls has no wheels for Python 3.14. The names `DECODER_DEPENDENCIE
 """
 
 import math
+from typing import Any
 
 import numpy as np
 from pydicom import uid
-from pydicom.pixels import get_decoder
-from pydicom.pixels.decoders.base import DecodeRunner
+from pydicom.pixels.decoders.base import DecodeRunner, get_decoder
 
 _LABEL = "imagecodecs"
 _END_OF_IMAGE = b"\xff\xd9"  # ITU-T T.81, table B.1
@@ -58,7 +58,8 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
         raise ValueError("the frame is cut short: it has no end-of-image marker")
     # With a buffer of the header's size, a codestream can't claim more memory than that.
     shape = (runner.rows, runner.columns, runner.samples_per_pixel)
-    buffer = bytearray(2 * math.prod(shape))
+    # imagecodecs takes any buffer, although its types name only arrays.
+    buffer: Any = bytearray(2 * math.prod(shape))
     if runner.transfer_syntax in uid.JPEGLSTransferSyntaxes:
         pixels = imagecodecs.jpegls_decode(encoded, out=buffer)
     else:

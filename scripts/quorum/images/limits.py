@@ -74,7 +74,7 @@ class BadFile(Exception):
 @contextlib.contextmanager
 def unreadable(*more_errors: type[Exception]) -> Iterator[None]:
     """Turn `PARSE_ERRORS`, and any more errors, into a `BadFile`."""
-    errors = (*PARSE_ERRORS, *more_errors)
+    errors: tuple[type[Exception], ...] = (*PARSE_ERRORS, *more_errors)
     try:
         yield
     except errors as error:

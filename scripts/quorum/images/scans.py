@@ -63,7 +63,8 @@ class Raster:
         """Return by how many rows and columns slices at these positions are shifted: (.., 2)."""
         down_and_right = self.geometry.direction[:, 1::-1]
         shift_px_per_mm = np.array(self.lean) @ down_and_right / self.geometry.spacing_mm[1:]
-        return np.multiply.outer(np.asarray(positions_mm, float), shift_px_per_mm)
+        shifts_px: FloatArray = np.multiply.outer(np.asarray(positions_mm, float), shift_px_per_mm)
+        return shifts_px
 
     def part(self, axis_z: Axis, row_range: Range, column_range: Range) -> Geometry:
         """Return the geometry of these slices, and of ranges of the full series' pixels."""

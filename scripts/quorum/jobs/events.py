@@ -138,6 +138,6 @@ class _EventWriter(logging.Handler):
         self._write(JobsCounted(num_jobs=Counter(job.rule.name for job in jobs)))
 
     def _write(self, event: Event) -> None:
-        # One system call, so that a reader never sees half a line. A full disk isn't ours to report.
+        # One system call, so that a reader never sees half a line. Jobs report a full disk.
         with contextlib.suppress(OSError):
             os.write(self._descriptor, f"{event.model_dump_json()}\n".encode())

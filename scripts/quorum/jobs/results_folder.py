@@ -21,7 +21,7 @@ class _Owner(BaseModel):
     patient: str | None = None
     """How patients were found in the names of a user's images."""
     number: str | None = None
-    """Random. A file in `.snakemake` is named after it, which shows that the two belong together."""
+    """Random. A file in `.snakemake` is named after it, to show that they belong together."""
 
     def source(self) -> dict[str, str | None]:
         return {"kind": self.kind, "root": self.root, "volumes": self.volumes}

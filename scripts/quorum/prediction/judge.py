@@ -9,7 +9,7 @@ from torch import Tensor
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.prediction.predict import ready_network
+from quorum.prediction.loading import load_predictor
 from quorum.samples.shards import SampleSet
 from quorum.tasks.rating.ordinal import moments
 from quorum.tasks.rating.task import with_mask_channel
@@ -35,10 +35,10 @@ class RatingJudge:
     """Predicts the readers' mean ratings of nodules, with a model of the task `rating`."""
 
     def __init__(self, model: TrainedModel) -> None:
-        self._predict, self._device = ready_network(model)
+        self._predict, self._device = load_predictor(model)
 
     def __call__(self, image: Tensor, mask: Tensor) -> FloatArray:
-        """Return the ratings (n, 9) of images from -1 to 1 and their masks, each (n, 1, z, y, x)."""
+        """Return the ratings (n, 9) of images from -1 to 1 and masks, each (n, 1, z, y, x)."""
         inputs = with_mask_channel(image, mask).to(self._device)
         with torch.inference_mode():
             return moments(torch.sigmoid(self._predict(inputs)).cpu()).mean

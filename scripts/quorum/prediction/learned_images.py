@@ -1,47 +1,95 @@
-"""What a network learned, as images: its first layer's weights, and images that it draws."""
+"""What a network has learned, as images: its first layer's weights, and images that it generates."""
+
+import math
+from typing import Protocol, runtime_checkable
 
 import numpy as np
+import pandas as pd
 import torch
 
-from quorum.prediction.predict import fitted_network
+from quorum.core.arrays import FloatArray
+from quorum.core.tables import Row
+from quorum.networks import GeneratesImages
+from quorum.training.model_files import TrainedModel
 
-NUM_UNITS = 64
+_MAX_UNITS = 64
 # ASSUME: kernels of 3 x 3 pixels are too small to be looked at (choice).
-MIN_SIDE_PX = 5
-NUM_IMAGES = 32
+_MIN_SIDE_PX = 5
+_NUM_GENERATED_IMAGES = 32
 
 
-def learned_tables(model: dict) -> dict:
-    """Return the rows of first_layer and drawn_images by name, where the network has any."""
-    run, tables = {key: model[key] for key in ("experiment", "data_kind")}, {}
-    for unit, one in enumerate(kernels(model)[:NUM_UNITS]):
-        row = {"unit": unit, "weights": one.ravel().round(5).tolist()}
-        size = {"num_rows": one.shape[0], "num_columns": one.shape[1]}
-        tables.setdefault("first_layer", []).append(run | row | size)
-    network = fitted_network(model)
-    if hasattr(network, "draw_images") and model["settings"]["crop_vox"][0] == 1:
-        with torch.inference_mode():
-            images = network.draw_images(NUM_IMAGES)
-        for number, one in enumerate(images):
-            pixels = one.reshape(model["num_channels"], -1).mean(0).double().numpy()
-            row = {"subject": "generated", "number": number, "pixels": pixels.round(4).tolist()}
-            size = dict.fromkeys(("num_rows", "num_columns"), round(len(pixels) ** 0.5))
-            tables.setdefault("drawn_images", []).append(run | row | size)
-    return tables
+@runtime_checkable
+class _HasGrid(Protocol):
+    """The settings of a network whose dense layers see `grid` pixels along each axis."""
+
+    grid: int
 
 
-def kernels(model: dict) -> np.ndarray:
-    """Return the first layer's weights, (unit, y, x); empty if they would show nothing.
+def learned_tables(model: TrainedModel) -> dict[str, pd.DataFrame]:
+    """Return the tables `first_layer` and `drawn_images` by name, as far as the network has any."""
+    rows_by_table = {
+        "first_layer": _first_layer_rows(model),
+        "drawn_images": _generated_image_rows(model),
+    }
+    run_columns = {"experiment": model.run.experiment.name, "data_kind": model.run.data_kind}
+    return {
+        name: pd.DataFrame(rows).assign(**run_columns)
+        for name, rows in rows_by_table.items()
+        if rows
+    }
+
+
+def first_layer_kernels(model: TrainedModel) -> FloatArray:
+    """Return the first layer's weights, (unit, y, x); no unit if they would show nothing.
 
     Dense layers on pixels see the whole image, convolutions a few pixels. Channels are averaged,
     and of kernels in 3D, the middle slice is returned.
     """
-    grid, num_channels = model["settings"]["network"].get("grid"), model["num_channels"]
-    layers = (one for one in model.get("weights", {}).values() if one.ndim > 1)
-    found = np.asarray(next(layers, np.zeros((0, 0))), np.float32)
-    if grid and found.ndim == 2 and found.shape[1] == num_channels * grid**2:
-        found = found.reshape(len(found), num_channels, grid, grid)
-    if found.ndim < 4 or found.shape[-1] < MIN_SIDE_PX:
+    layers = (weight for weight in model.weights.values() if weight.ndim > 1)
+    weights = np.asarray(next(layers, np.zeros((0, 0))), np.float32)
+    network = model.settings.network
+    if weights.ndim == 2 and isinstance(network, _HasGrid):
+        image_shape = (model.run.num_channels, network.grid, network.grid)
+        if weights.shape[1] == math.prod(image_shape):
+            weights = weights.reshape(len(weights), *image_shape)
+    if weights.ndim < 4 or weights.shape[-1] < _MIN_SIDE_PX:
         return np.zeros((0, 1, 1))
-    found = found.mean(1)
-    return found[:, found.shape[1] // 2] if found.ndim == 4 else found
+
+    kernels: FloatArray = weights.mean(1)
+    is_3d = kernels.ndim == 4
+    return kernels[:, kernels.shape[1] // 2] if is_3d else kernels
+
+
+def _first_layer_rows(model: TrainedModel) -> list[Row]:
+    return [
+        {
+            "unit": unit,
+            "weights": kernel.ravel().round(5).tolist(),
+            "num_rows": kernel.shape[0],
+            "num_columns": kernel.shape[1],
+        }
+        for unit, kernel in enumerate(first_layer_kernels(model)[:_MAX_UNITS])
+    ]
+
+
+def _generated_image_rows(model: TrainedModel) -> list[Row]:
+    network = model.load_network()
+    is_2d = model.settings.crop_vox[0] == 1
+    if not is_2d or not isinstance(network, GeneratesImages):
+        return []
+    with torch.inference_mode():
+        images = network.generate_images(_NUM_GENERATED_IMAGES)
+
+    rows: list[Row] = []
+    for number, image in enumerate(images):
+        pixels = image.reshape(model.run.num_channels, -1).mean(0).double().numpy()
+        side_px = math.isqrt(len(pixels))
+        row: Row = {
+            "subject": "generated",
+            "number": number,
+            "pixels": pixels.round(4).tolist(),
+            "num_rows": side_px,
+            "num_columns": side_px,
+        }
+        rows.append(row)
+    return rows

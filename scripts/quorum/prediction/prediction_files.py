@@ -1,198 +1,327 @@
-"""Prediction files: what one run outlined in each sample, on the samples' grid, in HDF5.
+"""Prediction files: the masks that one run predicted for each sample, on its grid, in HDF5.
 
-Attributes: schema `quorum-predictions`, schema_version, experiment, fold, seed, part, data_kind,
-shape_vox, threshold (probability; one number, or one per structure) and postprocess (already
-applied; see tasks/segmentation/postprocessing.py), both chosen on the validation fold, method,
-made_by (JSON).
+The file's attributes are `schema` (quorum-predictions), `schema_version`, `shape_vox` and those of
+`PredictionAttributes`.
 
-A sample has one outline per structure and click: nodules have several clicks at different distances
-from a reader's centre, whole images have none.
+A sample has one mask per structure and click. Nodules have several clicks at different distances
+from a reader's centre; whole images have none.
 
     sample_id      text     (n,)
-    structure      text     (outlines,)             what it outlines
-    offsets_mm     float64  (outlines,)             distance of the click from a reader's centre
-    click_zyx_vox  float64  (n, outlines, 3)        in voxels of the sample; nan without a click
-    inside_crop    int16    (n, outlines, 6)        z0 y0 x0 z1 y1 x1: the model's input, half-open
-    probability    float16  (n, outlines, z, y, x)  0 outside the crop; the mask is where it is at
-                                                    least the threshold
-    masks          uint8    (n, outlines, z, y, b)  instead of probabilities, if these would be too
-                                                    large: 8 voxels a byte along x (numpy.packbits)
-    samples        uint8    (n, samples, z, y, x)   only for probabilistic models: sampled masks,
-                                                    0 or 1, from the first click
+    structure      text     (masks,)             what each mask shows
+    offsets_mm     float64  (masks,)             distance of the click from a reader's centre
+    click_zyx_vox  float64  (n, masks, 3)        in voxels of the sample; nan without a click
+    inside_crop    int16    (n, masks, 6)        z0 y0 x0 z1 y1 x1: the model's input, half-open
+    probability    float16  (n, masks, z, y, x)  0 outside the crop; the mask is where it is at
+                                                 least the threshold
+    masks          uint8    (n, masks, z, y, b)  instead of probabilities, if these would be too
+                                                 large: 8 voxels a byte along x (numpy.packbits)
+    samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
+                                                 0 or 1, from the first click
 
-An ensemble's file is `ensemble.h5`: part `test`, fold and seed -1; additional attributes are
-num_members, seeds (int64) and analysis_plan_sha256, the digest of the frozen plan.
+An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed are -1.
 """
 
 import json
 import math
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
+from pathlib import Path
+from typing import Any, NotRequired, Self, TypeAlias, TypedDict
 
 import h5py
 import numpy as np
+from numpy.typing import ArrayLike, DTypeLike, NDArray
 
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError, reading
 from quorum.core.hdf5 import open_hdf5
+from quorum.core.tables import Row
 from quorum.samples.reader_masks import paste
-from quorum.samples.shards import NODULE
+from quorum.samples.shards import NODULE, SampleSet
 
-SCHEMA, SCHEMA_VERSION = "quorum-predictions", 2
-RUN = ("experiment", "fold", "seed", "part", "data_kind")
-ATTRIBUTES = (*RUN, "threshold", "postprocess", "method", "made_by")
-ALL = slice(None)  # of a sample's outlines
-AGAIN = "run the rule predict_samples again"
+SCHEMA = "quorum-predictions"
+SCHEMA_VERSION = 2
+
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
-SMALLEST = 1e-3
+MIN_STORED_PROBABILITY = 1e-3
 # ASSUME: probabilities are kept for up to 4 million voxels a sample, 8 MB (choice).
-MOST_VOXELS = 1 << 22
+MAX_PROBABILITY_VOX = 1 << 22
+
+MaskIndex: TypeAlias = int | np.integer[Any] | slice | list[int] | IntArray
+"""Some of a sample's masks. As in NumPy, a single number drops the axis."""
+
+_ALL_MASKS = slice(None)
+_PREDICT_AGAIN = "run the rule predict_samples again"
 
 
-class PredictionsWriter(h5py.File):
-    """Writes the samples of one run in order, to a temporary path; use it as a context manager.
+class PredictionAttributes(TypedDict):
+    """What a file says of the run that made it."""
 
-    It needs all of ATTRIBUTES; made_by is a dict, and postprocess can be omitted for `none`.
-    `offsets_mm` are those of the clicks for each structure; whole images have none. `num_samples`
-    is how many masks the model samples per nodule; 0 for deterministic models.
+    experiment: str
+    fold: int
+    seed: int
+    part: str
+    """The part of the split that was predicted, such as `fold0`."""
+    data_kind: str
+    method: str
+    """`network`, or the name of a baseline."""
+    made_by: Mapping[str, object]
+    """The step's provenance; it is stored as JSON."""
+    threshold: float | FloatArray
+    """The lowest probability inside a mask: one number, or one per structure."""
+    postprocess: NotRequired[str]
+    """The steps that have been applied, as in `tasks.segmentation.postprocessing`, or `none`."""
+    num_members: NotRequired[int]
+    """The number of runs in an ensemble."""
+    seeds: NotRequired[IntArray]
+    """Their seeds."""
+    analysis_plan_sha256: NotRequired[str]
+    """The digest of the frozen plan under which the test set was predicted."""
+
+
+class PredictionsWriter:
+    """Writes the predictions of one run. Use it as a context manager, inside `write_whole`.
+
+    Args:
+        path: The file.
+        attributes: The run, and its threshold.
+        sample_id: The samples, in the order of their rows.
+        cube_vox: Their size along z, y, x.
+        structures: What is segmented in each.
+        offsets_mm: Those of the clicks for each structure; the default suits whole images.
+        num_samples: How many masks the model samples per nodule; 0 for deterministic models.
+
+    Raises:
+        ValueError: If an attribute is missing.
     """
 
-    def __init__(self, path, attributes: dict, *, sample_id, cube_vox, structures=(NODULE,),
-                 offsets_mm=(0.0,), num_samples=0):  # fmt: skip
-        attributes = {"postprocess": "none", **attributes}
-        if sorted(attributes) != sorted(ATTRIBUTES):
-            raise ValueError(f"attributes {sorted(attributes)} are not {sorted(ATTRIBUTES)}")
-        super().__init__(path, "w", libver=("earliest", "v110"))
-        self.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION)
+    def __init__(
+        self,
+        path: str | Path,
+        attributes: PredictionAttributes,
+        *,
+        sample_id: Sequence[str],
+        cube_vox: Sequence[int],
+        structures: Sequence[str] = (NODULE,),
+        offsets_mm: Sequence[float] = (0.0,),
+        num_samples: int = 0,
+    ) -> None:
+        if missing := PredictionAttributes.__required_keys__ - attributes.keys():
+            raise ValueError(f"the attributes {sorted(missing)} are missing")
+        num_masks = len(structures) * len(offsets_mm)
+        self._sample_id = sample_id
+        self._shape_vox = tuple(cube_vox)
+        self._thresholds = np.broadcast_to(attributes["threshold"], num_masks)
+
+        self._file = h5py.File(path, "w", libver=("earliest", "v110"))
+        self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=cube_vox)
         made_by = json.dumps(attributes["made_by"], sort_keys=True)
-        self.attrs.update(attributes | {"made_by": made_by, "shape_vox": cube_vox})
-        self["sample_id"] = np.array(sample_id, h5py.string_dtype("utf-8"))
-        pairs = [(name, offset) for name in structures for offset in offsets_mm]
-        self["structure"] = np.array([pair[0] for pair in pairs], h5py.string_dtype("utf-8"))
-        self["offsets_mm"] = np.array([pair[1] for pair in pairs], np.float64)
-        size, (*plane, width) = (len(sample_id), len(pairs)), cube_vox
-        self.create_dataset("click_zyx_vox", (*size, 3), np.float64, fillvalue=np.nan)
-        self.create_dataset("inside_crop", (*size, 6), np.int16)
-        if len(pairs) * math.prod(cube_vox) <= MOST_VOXELS:
-            self.make_arrays("probability", (*size, *cube_vox), np.float16)
-        else:
-            self.make_arrays("masks", (*size, *plane, -(-width // 8)), np.uint8)
-        if num_samples:
-            self.make_arrays("samples", (len(sample_id), num_samples, *cube_vox), np.uint8)
+        self._file.attrs.update({"postprocess": "none", **attributes, "made_by": made_by})
 
-    def make_arrays(self, name: str, shape: tuple, dtype):
-        """Create an empty dataset with one chunk per array (z, y, x)."""
-        packed = {"compression": "gzip", "compression_opts": 1, "shuffle": True}
-        self.create_dataset(name, shape, dtype, chunks=(1, 1, *shape[2:]), **packed)
+        text = h5py.string_dtype("utf-8")
+        self._file["sample_id"] = np.array(sample_id, text)
+        self._file["structure"] = np.array(structures, text).repeat(len(offsets_mm))
+        self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(structures))
+        self._create_datasets(len(sample_id), num_masks, num_samples)
 
-    def put_samples(self, row: int, box, masks):
-        """Store a nodule's sampled masks: bool (samples, z, y, x) for the model's input."""
-        shape = self["samples"].shape[1:]
-        self["samples"][row] = paste(masks, (0, *box[:3]), shape)
+    def __enter__(self) -> Self:
+        return self
 
-    def put(self, row: int, column: int, *, click, box, probability):
-        """Store one sample (row) and outline (column); InputError unless it is a probability.
+    def __exit__(self, *exception: object) -> None:
+        self._file.close()
 
-        `box`, (6,), is the model's input, and `probability`, (z, y, x), is for that box.
+    def put(
+        self, row: int, column: int, *, click: ArrayLike, box: ArrayLike, probability: FloatArray
+    ) -> None:
+        """Store one mask of one sample.
+
+        Args:
+            row: The sample.
+            column: The mask: all clicks of the first structure, then those of the next.
+            click: (z, y, x) [voxels]; nan without one.
+            box: The model's input, z0 y0 x0 z1 y1 x1.
+            probability: Inside that box, (z, y, x).
+
+        Raises:
+            InputError: If it isn't a probability.
         """
-        whose = f"the model's output for {self['sample_id'].asstr()[row]}"
-        check_probability(probability, whose)
-        share = np.where(probability < SMALLEST, 0, probability).astype(np.float16)
-        shape = self.attrs["shape_vox"]
-        if "masks" in self:
-            least = np.broadcast_to(self.attrs["threshold"], len(self["structure"]))
-            mask = paste(share >= least[column], box[:3], shape)
-            self["masks"][row, column] = np.packbits(mask, axis=-1)
+        _check_probability(probability, f"the model's output for {self._sample_id[row]}")
+        stored = np.where(probability < MIN_STORED_PROBABILITY, 0, probability).astype(np.float16)
+        start = np.asarray(box)[:3]
+        if "masks" in self._file:
+            mask = paste(stored >= self._thresholds[column], start, self._shape_vox)
+            self._file["masks"][row, column] = np.packbits(mask, axis=-1)
         else:
-            self["probability"][row, column] = paste(share, box[:3], shape)
-        self["click_zyx_vox"][row, column] = click
-        self["inside_crop"][row, column] = box
+            self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
+        self._file["click_zyx_vox"][row, column] = click
+        self._file["inside_crop"][row, column] = box
 
+    def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
+        """Store a nodule's sampled masks, (draws, z, y, x), which lie inside a box as for `put`."""
+        dataset = self._file["samples"]
+        dataset[row] = paste(masks, (0, *np.asarray(box)[:3]), dataset.shape[1:])
 
-def open_predictions(path):
-    """Return one run's predictions, open for reading; see `open_hdf5`."""
-    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="predict_samples")
+    def _create_datasets(self, num_rows: int, num_masks: int, num_sampled_masks: int) -> None:
+        rows = (num_rows, num_masks)
+        self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
+        self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
+        if num_masks * math.prod(self._shape_vox) <= MAX_PROBABILITY_VOX:
+            self._create_volumes("probability", (*rows, *self._shape_vox), np.float16)
+        else:
+            depth, height, width = self._shape_vox
+            self._create_volumes("masks", (*rows, depth, height, math.ceil(width / 8)), np.uint8)
+        if num_sampled_masks:
+            shape = (num_rows, num_sampled_masks, *self._shape_vox)
+            self._create_volumes("samples", shape, np.uint8)
 
-
-def check_probability(values, whose: str):
-    """Raise an InputError unless all values are numbers from 0 to 1."""
-    if not 0 <= values.min() <= values.max() <= 1:  # nan is neither
-        raise InputError(
-            f"{whose} is not a probability (nan or outside 0 to 1)",
-            "numbers from 0 to 1 in every voxel",
-            "train and predict the run again; its history.csv shows whether it diverged",
+    def _create_volumes(self, name: str, shape: tuple[int, ...], dtype: DTypeLike) -> None:
+        self._file.create_dataset(
+            name,
+            shape,
+            dtype,
+            chunks=(1, 1, *shape[2:]),
+            compression="gzip",
+            compression_opts=1,
+            shuffle=True,
         )
 
 
 class Predictions:
-    """A run's file of predictions, read one sample at a time."""
+    """A run's file of predictions, read one sample at a time.
 
-    def __init__(self, path):
+    Attributes:
+        attributes: All HDF5 attributes. `experiment`, `fold`, `seed`, `part`, `data_kind` and
+            `method` are also attributes of this object.
+        arrays: The names of the file's datasets.
+        sample_id: The predicted samples.
+        row_of: Each sample's row, by its name.
+        structure: What each of a sample's masks shows: str (masks,).
+        offsets_mm: The distance of each mask's click from the centre: (masks,).
+        thresholds: The lowest probability inside each mask: (masks,).
+        central: For each structure, the mask whose click is nearest to the centre.
+
+    Raises:
+        InputError: If the file is damaged.
+    """
+
+    def __init__(self, path: str | Path) -> None:
         self.path = str(path)
-        with self.readable(), open_predictions(path) as file:
-            self.attributes, self.arrays = dict(file.attrs), set(file)
-            self.sample_id = file["sample_id"].asstr()[()].tolist()
-            self.structure, self.offsets_mm = file["structure"].asstr()[()], file["offsets_mm"][()]
+        with self._reading(), open_predictions(path) as file:
+            self.attributes: dict[str, Any] = dict(file.attrs)
+            self.arrays: set[str] = set(file)
+            self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
+            self.structure: Array = file["structure"].asstr()[()]
+            self.offsets_mm: FloatArray = file["offsets_mm"][()]
+            self.experiment = str(self.attributes["experiment"])
+            self.fold = int(self.attributes["fold"])
+            self.seed = int(self.attributes["seed"])
+            self.part = str(self.attributes["part"])
+            self.data_kind = str(self.attributes["data_kind"])
+            self.method = str(self.attributes["method"])
+            threshold = self.attributes["threshold"]
         self.row_of = {name: row for row, name in enumerate(self.sample_id)}
-        self.run = {name: self.attributes[name] for name in RUN}
-        self.experiment, self.fold, self.seed, self.part, self.data_kind = self.run.values()
-        self.method = self.attributes["method"]
-        self.thresholds = np.broadcast_to(self.attributes["threshold"], self.offsets_mm.shape)
-        # One outline per structure: that of the click nearest to the centre.
-        self.central = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
-        # Of several structures, only the masks are shown.
-        self.shows_probability = "probability" in self.arrays and len(self.central) == 1
+        self.thresholds: FloatArray = np.broadcast_to(threshold, self.offsets_mm.shape)
+        self.central: IntArray = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
 
-    def readable(self):
-        """Turn errors while reading the file into an InputError that names it."""
-        return reading(self.path, "a complete file of predictions", AGAIN, (OSError, KeyError))
+    @property
+    def run(self) -> Row:
+        """The columns that name the run in a table."""
+        return {
+            "experiment": self.experiment,
+            "fold": self.fold,
+            "seed": self.seed,
+            "part": self.part,
+            "data_kind": self.data_kind,
+        }
 
-    def read(self, name: str, sample_id: str, outlines=ALL) -> np.ndarray:
-        """Return a sample's part of a dataset."""
-        with self.readable(), open_predictions(self.path) as file:
-            return file[name][self.row_of[sample_id], outlines]
+    @property
+    def shows_probability(self) -> bool:
+        """Whether pictures can show the probability. Of several structures, they show the masks."""
+        return "probability" in self.arrays and len(self.central) == 1
 
-    def probability(self, sample_id: str, outlines=ALL) -> np.ndarray:
-        """Return a sample's probabilities: float32 (outlines, z, y, x)."""
-        values = self.read("probability", sample_id, outlines).astype(np.float32)
-        check_probability(values, f"the prediction of {sample_id} in {self.path}")
+    def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:
+        """Return a sample's part of a dataset, as it is stored."""
+        with self._reading(), open_predictions(self.path) as file:
+            values: Array = file[name][self.row_of[sample_id], which]
         return values
 
-    def masks(self, sample_id: str, outlines=ALL) -> np.ndarray:
-        """Return a sample's masks: bool (outlines, z, y, x)."""
-        if "masks" in self.arrays:
-            packed, width = self.read("masks", sample_id, outlines), self.attributes["shape_vox"][2]
-            return np.unpackbits(packed, axis=-1, count=width).astype(bool)
-        return self.probability(sample_id, outlines) >= self.thresholds[outlines, None, None, None]
+    def probability(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> FloatArray:
+        """Return a sample's probabilities: float32 (masks, z, y, x)."""
+        probability = self.read("probability", sample_id, which).astype(np.float32)
+        _check_probability(probability, f"the prediction of {sample_id} in {self.path}")
+        return probability
 
-    def indices_in(self, samples) -> list:
+    def masks(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> BoolArray:
+        """Return a sample's masks: (masks, z, y, x)."""
+        if "masks" in self.arrays:
+            packed = self.read("masks", sample_id, which)
+            width = self.attributes["shape_vox"][2]
+            return np.unpackbits(packed, axis=-1, count=width).astype(bool)
+        return self.probability(sample_id, which) >= self.thresholds[which, None, None, None]
+
+    def indices_in(self, samples: SampleSet) -> list[int]:
         """Return each predicted sample's index in the shards.
 
-        Predictions of another cohort, kind of data or grid are refused, as are duplicates.
+        Raises:
+            InputError: If the predictions are of another cohort, kind of data or grid, or have a
+                sample twice.
         """
-        foreign = [name for name in self.sample_id if name not in samples.index_of]
-        num_twice = len(self.sample_id) - len(set(self.sample_id))
-        if foreign or num_twice or self.data_kind != samples.data_kind:
+        num_foreign = sum(name not in samples.index_of for name in self.sample_id)
+        num_repeated = len(self.sample_id) - len(self.row_of)
+        if num_foreign or num_repeated or self.data_kind != samples.data_kind:
             raise InputError(
-                f"{self.path} contains {len(foreign)} samples that are in no shard and "
-                f"{num_twice} twice ({self.data_kind} predictions, {samples.data_kind} shards)",
+                f"{self.path} contains {num_foreign} samples that are in no shard and "
+                f"{num_repeated} twice ({self.data_kind} predictions, {samples.data_kind} shards)",
                 "predictions of the same cohort and source",
-                AGAIN,
+                _PREDICT_AGAIN,
             )
-        shape = tuple(self.attributes["shape_vox"].tolist())
-        if shape != samples.shape_vox:
-            what = f"the predictions' samples are {shape}, but the shards' {samples.shape_vox}"
-            raise InputError(what, "predictions on the shards' own grid", AGAIN)
+        shape_vox = tuple(self.attributes["shape_vox"].tolist())
+        if shape_vox != samples.shape_vox:
+            raise InputError(
+                f"the predictions' samples are {shape_vox}, but the shards' {samples.shape_vox}",
+                "predictions on the shards' own grid",
+                _PREDICT_AGAIN,
+            )
         return [samples.index_of[name] for name in self.sample_id]
 
+    def _reading(self) -> AbstractContextManager[None]:
+        expected = "a complete file of predictions"
+        return reading(self.path, expected, _PREDICT_AGAIN, (OSError, KeyError))
 
-def read_outlines(paths, fold: int, names: list) -> np.ndarray:
-    """Return a run's masks for samples of its held-out fold: uint8 (n, 1, z, y, x), first click.
 
-    The predictions are of one experiment; if several have the same fold, the first one is used.
+def open_predictions(path: str | Path) -> h5py.File:
+    """Open one run's predictions for reading, as `open_hdf5` does."""
+    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="predict_samples")
+
+
+def read_fold_masks(
+    paths: Sequence[str | Path], fold: int, sample_ids: Sequence[str]
+) -> NDArray[np.uint8]:
+    """Return the masks of a held-out fold's samples, from the first click: (n, 1, z, y, x).
+
+    Args:
+        paths: The predictions of one experiment. Of several for the fold, the first is used.
+        fold: The fold.
+        sample_ids: Some of its samples.
+
+    Raises:
+        InputError: If no file has these samples.
     """
     for run in map(Predictions, paths):
-        if run.fold == fold and set(names) <= set(run.sample_id):
-            return np.stack([run.masks(name, [0]) for name in names]).astype(np.uint8)
+        if run.fold == fold and set(sample_ids) <= set(run.sample_id):
+            return np.stack([run.masks(name, [0]) for name in sample_ids]).astype(np.uint8)
     raise InputError(
         f"none of the predictions {', '.join(map(str, paths))} contains the samples of fold {fold}",
         "predictions of a run with the same held-out fold and split",
         "make them with predict_samples",
     )
+
+
+def _check_probability(values: FloatArray, label: str) -> None:
+    # Every comparison with nan is false.
+    if not 0 <= values.min() <= values.max() <= 1:
+        raise InputError(
+            f"{label} is not a probability (nan or outside 0 to 1)",
+            "numbers from 0 to 1 in every voxel",
+            "train and predict the run again; its history.csv shows whether it diverged",
+        )

@@ -18,13 +18,15 @@ import sys
 from pathlib import Path
 
 from quorum.core.files import sha256_file, sha256_text
-from quorum.core.plugs import Plugs
+from quorum.core.paths import WORKFLOW
+from quorum.core.registry import Registry
 
-WORKFLOW = Path(__file__).resolve().parents[3] / "workflow"
-LOOK, TEMPLATES, PAGE = WORKFLOW / "report", WORKFLOW / "handover", WORKFLOW / "page"
+REPORT_TEMPLATES = WORKFLOW / "report"
+CARD_TEMPLATES = WORKFLOW / "handover"
+PAGE = WORKFLOW / "page"
 
-SECTIONS = Plugs("section", "report/sections", "section")
-HEADLINES = Plugs("headline", "tasks/headlines", "headline")
+SECTIONS = Registry("section", "report.sections")
+SUMMARIES = Registry("summary", "report.summaries")
 
 CARDS = ("model_card", "data_card", "methods")
 CHECKLISTS = ("claim", "tripod_ai", "dome")

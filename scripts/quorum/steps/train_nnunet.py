@@ -38,7 +38,7 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
 from quorum.images.geometry import Geometry
-from quorum.prediction.prediction_files import PredictionsWriter
+from quorum.prediction.prediction_files import PredictionAttributes, PredictionsWriter
 from quorum.samples.clicks import click_points, crop_starts
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.training.checkpoints import make_folder
@@ -201,7 +201,7 @@ class _Targets:
     def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
         """Write what nnU-Net predicted for `images` on the samples' grids."""
         samples = self.inputs.samples
-        attributes = {
+        attributes: PredictionAttributes = {
             "experiment": experiment,
             "fold": fold,
             "seed": _SEED,

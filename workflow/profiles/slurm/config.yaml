@@ -15,7 +15,7 @@ default-resources:
 # Rules that can use a GPU.
 set-resources:
   # Training: partition and GPUs. For a cluster without GPUs: `gpu: 0` and a CPU partition.
-  train_model:
+  train_model: &training
     slurm_partition: gpu
     gpu: 1
     # The GPU model, if a partition has several (`scontrol show node`, Gres=gpu:MODEL:N).
@@ -29,7 +29,7 @@ set-resources:
     # tasks: 8
     # tasks_per_gpu: 1
   # Prediction: minutes on one GPU, with the same options.
-  predict_samples:
+  predict_samples: &prediction
     slurm_partition: gpu
     gpu: 1
   # The same for other tasks than segmentation: a detector needs hours of CPU for 1,000 scans.
@@ -40,6 +40,10 @@ set-resources:
   train_nnunet:
     slurm_partition: gpu
     gpu: 1
+  # The same rules in a study that this one `needs`.
+  needed_train_model: *training
+  needed_predict_samples: *prediction
+  needed_score_experiment: *prediction
 
 # CPU cores per training, for the processes that stream samples if they don't fit into memory.
 set-threads:

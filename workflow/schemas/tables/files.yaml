@@ -1,6 +1,6 @@
 table: files
 made_by: simulate_images or find_images
-meaning: "one row per image file: a DICOM slice, a volume, or a mask with outlines of a series"
+meaning: "one row per image file: a DICOM slice, a volume, or masks of a series"
 columns:
   - images_uid
   - series_uid
@@ -23,4 +23,4 @@ columns:
   - {name: study_uid, dtype: string, unit: null, nullable: true, meaning: StudyInstanceUID}
   - {name: study_date, dtype: string, unit: null, nullable: true, meaning: "StudyDate, YYYYMMDD"}
   - {name: description, dtype: string, unit: null, nullable: true, meaning: SeriesDescription}
-  - {name: structures, dtype: string, unit: null, nullable: true, meaning: "masks: names of the outlined structures, a JSON list"}
+  - {name: structures, dtype: string, unit: null, nullable: true, meaning: "masks: names of the segmented structures, a JSON list"}

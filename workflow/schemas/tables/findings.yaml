@@ -8,7 +8,7 @@ columns:
   - {name: data_kind, nullable: true, meaning: "phantom, scan or cut_out; missing if there are no files"}
   - {name: decision, dtype: string, unit: null, nullable: false, meaning: "accepted; partial: used, although slices are missing; repaired: used, with slices left out or gaps uncovered; excluded: not used; not selected: a local series that wasn't checked, because none of its nodules was selected"}
   - {name: reason, dtype: string, unit: null, nullable: true, meaning: "why it was excluded, how it was repaired, or other remarks"}
-  - {name: uncovered_nodules, dtype: strings, unit: null, nullable: true, meaning: "ids of nodules whose outlines lie outside the image data, so no cube can be made"}
+  - {name: uncovered_nodules, dtype: strings, unit: null, nullable: true, meaning: "ids of nodules whose contours lie outside the image data, so no cube can be made"}
   - {name: num_files, dtype: integer, unit: null, nullable: false, meaning: files found}
   - {name: num_expected, dtype: integer, unit: null, nullable: true, meaning: "files in the public index; missing for volumes, and for phantoms, which only cover a slab"}
   - {name: num_slices, dtype: integer, unit: null, nullable: true, meaning: "slices used, one per position; for volumes, the sum"}

@@ -206,7 +206,7 @@ def reproduce_publications(
 
 
 def compare_counts(candidates: Sequence[Count], published: Publication) -> list[Count]:
-    """Return the published count, then the candidates with their differences and the nearest one."""
+    """Return the published count, then each candidate with its difference from it."""
     distances = []
     compared = []
     for count in candidates:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
 
-from pydantic import NonNegativeInt, PositiveFloat
+from pydantic import Field, NonNegativeInt, PositiveFloat
 
 from quorum.config.source import DATASETS
 from quorum.core.errors import check_name
@@ -64,10 +64,10 @@ class PastedNodulesConfig(LidcScansConfig):
     Their lungs are rotated, stretched, made denser and given thicker slices. They hold more
     nodules, among them what the cut-outs lack: masses, also at the wall, and large ground glass.
     """
-    known: dict[str, tuple[Ball, ...]] = {}
+    known: dict[str, tuple[Ball, ...]] = Field(default_factory=dict)
     """The nodules of scans that come without any, by patient: x, y, z (LPS) and diameter [mm]."""
-    unsure: dict[str, tuple[Ball, ...]] = {}
-    """Spots that may be nodules, like `known`. Training ignores them; a detection there is false."""
+    unsure: dict[str, tuple[Ball, ...]] = Field(default_factory=dict)
+    """Possible nodules, like `known`. Training ignores them; a detection there is false."""
     generated: str | None = None
     """Folder of generated nodules, to see what they are worth; empty for none.
 

@@ -54,7 +54,7 @@ class Patch(NamedTuple):
 
 
 class _CutOut(NamedTuple):
-    """A nodule on its own grid: `tissue` as in `Patch`, and the distance from the readers' union."""
+    """A nodule on its own grid: `tissue` as in `Patch`, and the distance from its masks."""
 
     tissue: FloatArray
     distance_mm: FloatArray

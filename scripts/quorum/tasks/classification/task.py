@@ -14,7 +14,7 @@ from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
 
 from quorum.core.arrays import FloatArray
 from quorum.core.bootstrap import weighted_auc
-from quorum.core.tables import column_names
+from quorum.core.table_schemas import column_names
 from quorum.samples.shards import SampleSet
 from quorum.tasks.classification import Cost, Label, measures
 from quorum.tasks.classification.calibration import (
@@ -53,7 +53,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     """One logit per class, or a single one for two classes. Maps are averaged over the crop."""
 
     arrays = ("image", "coverage")
-    columns = ("target",)
+    columns: tuple[str, ...] = ("target",)
 
     def __init__(self, run: RunSpec, label: Label, cost: Cost = "cross_entropy") -> None:
         super().__init__(run)
@@ -151,7 +151,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         logits = self.predict_logits(predict, stores.validation)
         probabilities = self.probabilities(logits, class_weights)
         target = stores.validation.columns["target"].numpy()
-        thresholds = list(map(choose_threshold, probabilities.T, target.T))
+        thresholds = tuple(map(choose_threshold, probabilities.T, target.T))
 
         baselines = []
         if "diameter_mm" in stores.train.columns:
@@ -162,7 +162,9 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
                 validation_target=target,
             )
         return ClassificationCalibration(
-            class_weights=class_weights.tolist(), thresholds=thresholds, diameter=baselines
+            class_weights=tuple(class_weights.tolist()),
+            thresholds=thresholds,
+            diameter=tuple(baselines),
         )
 
     def score(

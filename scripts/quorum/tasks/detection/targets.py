@@ -60,7 +60,7 @@ def heat_maps(boxes: Tensor, crop_vox: Sequence[int]) -> Tensor:
 
 def _gaussian(center: Tensor, twice_variance: Tensor, crop_vox: Sequence[int]) -> Tensor:
     """Return a Gaussian of height 1, as the product of one along each axis: (z, y, x)."""
-    profiles = []
+    profiles: list[Tensor] = []
     for side, coordinate in zip(crop_vox, center, strict=True):
         exponent = -((torch.arange(side) - coordinate) ** 2) / twice_variance
         profiles.append(exponent.clamp(min=_MIN_EXPONENT).exp())

@@ -136,7 +136,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         return DetectionBatch(crops.inputs, heat, crops.is_valid[:, None], boxes)
 
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
-        """Return the focal loss plus the second stage's cross-entropy, or the network's own loss."""
+        """Return the focal loss plus the second stage's cross-entropy, or the network's own."""
         if isinstance(trainer.network, HasDetectionLoss):
             with trainer.speed.autocast():
                 inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
@@ -182,7 +182,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
     def score(
         self, predict: Predict, store: Store, calibration: DetectionCalibration
     ) -> pd.DataFrame:
-        """Return one row per nodule, and per candidate of the network, its first stage and blobs."""
+        """Return one row per nodule, and per candidate of network, first stage and baseline."""
         rows = self.detect(predict, store, is_final=True)
         stages = _stage_columns(rows)
         candidates = rows[rows["subject"] == "network"]
@@ -234,13 +234,13 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         spacing_mm = self.run.spacing_zyx_mm
         whole = crop_batch(scan, plain_draw([0], [[0, 0, 0]]), scan.shape_vox, self.settings)
         lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
-        box = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(spacing_mm)))
-        corner = np.array([side.start for side in box])
+        z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(spacing_mm)))
+        corner = np.array([z.start, y.start, x.start])
 
         divisor = self.settings.network.crop_divisors()[0]
         flip_axes = self.settings.flip_axes if is_final else ()
-        maps = stage_maps(predict, whole.inputs[..., *box], divisor, flip_axes)
-        peaks = find_peaks(maps, lungs[box])
+        maps = stage_maps(predict, whole.inputs[:, :, z, y, x], divisor, flip_axes)
+        peaks = find_peaks(maps, lungs[z, y, x])
         network_rows = self._rows_at(scan, peaks.centers_vox + corner, "network")
         network_rows["probability"] = peaks.stage_probabilities[:, -1]
         for stage, probabilities in enumerate(peaks.stage_probabilities.T):
@@ -248,8 +248,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         if not is_final:
             return [network_rows]
 
-        image_hu = scan.arrays["image"][0, 0][box].cpu().numpy()
-        blobs = find_peaks(blob_map(image_hu, spacing_mm)[None], lungs[box])
+        image_hu = scan.arrays["image"][0, 0, z, y, x].cpu().numpy()
+        blobs = find_peaks(blob_map(image_hu, spacing_mm)[None], lungs[z, y, x])
         blob_rows = self._rows_at(scan, blobs.centers_vox + corner, "blobs")
         blob_rows["probability"] = blobs.stage_probabilities[:, 0]
         return [network_rows, blob_rows]

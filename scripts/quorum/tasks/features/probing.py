@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple
 import numpy as np
 import pandas as pd
 import torch
+from pydantic import Field
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
@@ -19,7 +20,8 @@ from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.bootstrap import Bootstrap, Difference, Estimate, split_repeats
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.core.tables import Row, column_names
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import Row
 from quorum.networks import SelfSupervised
 from quorum.samples.shards import SampleSet
 from quorum.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED, LabelBudget
@@ -71,7 +73,7 @@ class ProbeCalibration(Calibration):
 
     probes: tuple[Probe, ...] = ()
     """Empty if no sample has a label."""
-    untrained: dict[str, Tensor] = {}
+    untrained: dict[str, Tensor] = Field(default_factory=dict)
     """The state of the untrained network whose features were probed."""
 
 
@@ -179,7 +181,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
             for draw in range(num_draws):
                 turns = order[has_label, draw]
                 probes += self._fit_probes(features, labels, turns, probe=probe, draw=draw)
-        return ProbeCalibration(probes=probes, untrained=untrained.state_dict())
+        return ProbeCalibration(probes=tuple(probes), untrained=untrained.state_dict())
 
     def untrained_network(self, store: Store) -> nn.Module:
         """Return the network before training, with the batch statistics of a store's images."""
@@ -260,7 +262,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         self,
         features: Mapping[str, FloatArray],
         labels: Array,
-        turns: FloatArray,
+        turns: Array,
         *,
         probe: int,
         draw: int,

@@ -85,7 +85,7 @@ class FeaturesTask(ProbingTask):
 
 
 def _class_numbers(outputs: FloatArray) -> IntArray:
-    """Return the class of targets or logits (n, outputs); a single output stands for two classes."""
+    """Return the class of targets or logits (n, outputs); one output stands for two classes."""
     if outputs.shape[1] > 1:
         return np.asarray(outputs.argmax(1))
     return (outputs[:, 0] > 0).astype(int)

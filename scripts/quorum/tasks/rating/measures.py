@@ -160,9 +160,7 @@ def similar_volume_pairs(volume_mm3: FloatArray, is_suspicious: BoolArray) -> Bo
     return (ratios <= _MAX_VOLUME_RATIO) & (ratios >= 1 / _MAX_VOLUME_RATIO)
 
 
-def _measure_run(
-    scores: pd.DataFrame, is_suspicion: bool, bootstrap: Bootstrap
-) -> list[_Measure]:
+def _measure_run(scores: pd.DataFrame, is_suspicion: bool, bootstrap: Bootstrap) -> list[_Measure]:
     weights = bootstrap.weights(scores["patient_id"])
     results = _agreement_with_readers(scores, weights)
     if is_suspicion:

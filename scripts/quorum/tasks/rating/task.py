@@ -104,7 +104,9 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         ratings = stores.train.columns["ratings"]
         volume_mm3 = stores.train.columns["consensus_native_mm3"]
         known = KnownNodules(
-            sample_id=stores.train.sample_id, ratings=ratings.float(), volume_mm3=volume_mm3.float()
+            sample_id=tuple(stores.train.sample_id),
+            ratings=ratings.float(),
+            volume_mm3=volume_mm3.float(),
         )
         concept_weights = fit_concepts(ratings.numpy(), volume_mm3.numpy())
         return RatingCalibration(concept_weights=concept_weights, known=known)
@@ -171,5 +173,5 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
 
 
 def with_mask_channel(image: Tensor, mask: Tensor) -> Tensor:
-    """Return a rating network's inputs: the image, then the mask (batch, 1, z, y, x) as -1 and 1."""
+    """Return a rating network's inputs: the image, then the mask (n, 1, z, y, x) as -1 and 1."""
     return torch.cat([image, mask.float() * 2 - 1], 1)

@@ -1,7 +1,7 @@
 """What each step after the network gains, on nodules that weren't used to choose the steps.
 
 Temperature, flips, threshold and post-processing are chosen on the validation fold. Here, on the
-held-out fold, each step in turn is removed, or added if it wasn't chosen. All others stay as chosen.
+held-out fold, each step in turn is removed, or added if it wasn't chosen. The others stay.
 """
 
 from collections.abc import Sequence

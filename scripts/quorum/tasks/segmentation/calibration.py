@@ -35,7 +35,7 @@ class OperatingPoint(Calibration):
     """Whether the probability is averaged over flips."""
     validation_dice: float = float("nan")
     """Mean Dice on the validation fold."""
-    dice_by_postprocess: dict[str, float] = {}
+    dice_by_postprocess: dict[str, float] = Field(default_factory=dict)
     """The same for every choice of post-processing, each at its best threshold."""
 
 
@@ -48,7 +48,7 @@ class NoduleCalibration(Calibration):
     """The best operating point without flips."""
     flipped: OperatingPoint | None = None
     """The best one with flips; empty if the network wasn't trained with any."""
-    cross_entropy_by_temperature: dict[str, float] = {}
+    cross_entropy_by_temperature: dict[str, float] = Field(default_factory=dict)
     """The cross-entropy on the validation fold at each temperature that was tried."""
 
     def operating_point(self, allow_flips: bool = True) -> OperatingPoint:
@@ -89,8 +89,9 @@ class WholeImageCalibration(Calibration):
 
     def summary(self) -> CalibrationSummary:
         """Return the Dice and the thresholds."""
-        details = {"thresholds": list(self.thresholds)}
-        return CalibrationSummary(validation_dice=self.validation_dice, details=details)
+        return CalibrationSummary(
+            validation_dice=self.validation_dice, details={"thresholds": list(self.thresholds)}
+        )
 
 
 def calibrate_nodules(
@@ -138,13 +139,13 @@ def calibrate_whole_images(
     dice = whole_images.validation_dice(predict, store, run, thresholds)
     best = dice.nanmean(0).nan_to_num().max(1)
     return WholeImageCalibration(
-        thresholds=[thresholds[index] for index in best.indices.tolist()],
+        thresholds=tuple(thresholds[index] for index in best.indices.tolist()),
         validation_dice=float(best.values.mean()),
     )
 
 
 def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
-    """Return whether the nodules' Dice is lower by at most two standard errors of the difference."""
+    """Return whether a Dice is lower by at most two standard errors of the mean difference."""
     losses = best_dice - dice
     losses = losses[~losses.isnan()]
     if not len(losses):

@@ -69,12 +69,12 @@ class PredictedCrops:
 
 
 def to_probability(logits: Tensor, temperature: float = 1.0) -> Tensor:
-    """Return the probability (batch, z, y, x) of logits (batch, heads, z, y, x): the heads' mean."""
+    """Return the heads' mean probability (batch, z, y, x) of logits (batch, heads, z, y, x)."""
     return torch.sigmoid(logits.float() / temperature).mean(1)
 
 
 def flip_sets(axes: Collection[str]) -> Tensor:
-    """Return every combination of flips along some of z, y and x: bool (2 ** axes, 3), none first."""
+    """Return all combinations of flips along some of z, y and x, none first: bool (flips, 3)."""
     options = [(False, True) if axis in axes else (False,) for axis in "zyx"]
     return torch.tensor(list(itertools.product(*options)))
 
@@ -134,7 +134,7 @@ def predict_center_crops(
     flip: Sequence[bool] = (False, False, False),
 ) -> Iterator[PredictedCrops]:
     """Yield all nodules of a store in batches. If the network sees them flipped, they flip back."""
-    window = _center_window(store.shape_vox, run.settings.crop_vox)
+    z, y, x = _center_window(store.shape_vox, run.settings.crop_vox)
     image_axes = _flipped_axes(flip, first_axis=1)
     logit_axes = _flipped_axes(flip, first_axis=2)
     for part, inputs, _, is_covered in center_crops(store, run.settings, flip=flip):
@@ -146,8 +146,8 @@ def predict_center_crops(
             logits=logits,
             image=inputs[:, 0].flip(image_axes).cpu(),
             is_covered=is_covered.flip(image_axes).cpu(),
-            consensus=consensus[:, 0][..., *window],
-            references=references[..., *window],
+            consensus=consensus[:, 0, z, y, x],
+            references=references[:, :, z, y, x],
             reference_sizes=_count_voxels(references),
         )
 

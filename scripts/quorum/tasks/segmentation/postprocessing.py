@@ -52,7 +52,7 @@ def threshold_mask(probability: FloatArray, threshold: float) -> BoolArray:
     """
     peak = probability.max(initial=0)
     if MIN_PEAK_PROBABILITY <= peak < threshold:
-        return np.greater_equal(probability, peak / 2)
+        threshold = peak / 2
     return probability >= threshold
 
 

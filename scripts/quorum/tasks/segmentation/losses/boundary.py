@@ -50,4 +50,4 @@ def signed_distance(mask: "BoolArray", covered: "BoolArray") -> "FloatArray":
     outside = ndimage.distance_transform_edt(~mask)
     inside = ndimage.distance_transform_edt(mask | ~covered)
     # The mask's outermost voxels are on the boundary and get 0, the next ones -1.
-    return np.where(mask, 1 - inside, outside).astype(np.float32)
+    return np.asarray(np.where(mask, 1 - inside, outside), np.float32)

@@ -1,4 +1,4 @@
-"""Generate nodules from a description: what radiologists would say of one, in a given piece of lung.
+"""Generate a nodule in a given piece of lung, from what radiologists would say of it.
 
 The network learns to move from noise to the image along straight lines (rectified flow), in a ball
 that the nodule's diameter defines. The image around the ball is given.
@@ -184,7 +184,9 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         """Keep a thumbnail of each training nodule."""
         batches = center_crops(stores.train, self.settings)
         known = torch.cat([thumbnails(batch.inputs.cpu()) for batch in batches])
-        return GenerationCalibration(sample_id=stores.train.sample_id, thumbnails=known.half())
+        return GenerationCalibration(
+            sample_id=tuple(stores.train.sample_id), thumbnails=known.half()
+        )
 
     def load_judges(self, samples: SampleSet, judges: Sequence[Path], rater: Path | None) -> None:
         """Load the rating model that held out the same fold, if the experiment names a judge."""

@@ -17,7 +17,7 @@ from torch import Tensor
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
 from quorum.prediction.judge import load_judge
-from quorum.prediction.predict import ready_network
+from quorum.prediction.loading import load_predictor
 from quorum.samples.shards import SampleSet
 from quorum.tasks.detection.task import DETECTION_COLUMNS
 from quorum.tasks.segmentation.whole_images import foreground_voxels
@@ -113,7 +113,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         model = load_judge(judges, self.run, task="detection", equal_settings=("hu_window",))
         detection = model.create_task()
         detection.select(samples, list(range(len(samples))), "the samples")
-        predict, _ = ready_network(model)
+        predict = load_predictor(model).predict
         self.detect = functools.partial(detection.score, predict, calibration=model.calibration)
         if rater is not None:
             self.rater = SuspicionRater(rater, samples.data_kind)

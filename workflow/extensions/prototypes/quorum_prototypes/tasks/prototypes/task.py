@@ -127,7 +127,7 @@ class PrototypesTask(ClassificationTask):
         network.last.weight.copy_(torch.from_numpy(fit_last_layer(similarities, target)))
         return PrototypesCalibration(
             **dict(self.calibrate(predict, stores)),
-            prototypes=[train.sample_id[sample] for sample in nearest.tolist()],
+            prototypes=tuple(train.sample_id[sample] for sample in nearest.tolist()),
         )
 
     def _gather_evidence(self, network: XProtoNet, store: Store) -> tuple[Tensor, Tensor]:

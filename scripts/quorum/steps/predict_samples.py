@@ -1,0 +1,197 @@
+"""The step of the rule predict_samples."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import torch
+
+from quorum.cohort.split import TEST_PART, fold_name, samples_of
+from quorum.config.evaluation import PredictionConfig
+from quorum.config.experiment import Experiment
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import current_provenance, step
+from quorum.core.run_files import ENSEMBLE
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan
+from quorum.prediction.loading import load_predictor_for
+from quorum.prediction.predict import (
+    MaskSampler,
+    NoduleSegmenter,
+    WholeImageSegmenter,
+    num_sampled_masks,
+)
+from quorum.prediction.prediction_files import PredictionAttributes, PredictionsWriter
+from quorum.samples.shards import NODULE, SampleSet, open_shards
+from quorum.tasks.segmentation.ablation import GAIN_COLUMNS, clinical_gains, measure_gains
+from quorum.tasks.segmentation.calibration import NoduleCalibration
+from quorum.training.ablation import leave_inputs_out
+from quorum.training.added_inputs import add_positions
+from quorum.training.model_files import TrainedModel, load_models
+from quorum.training.store import StreamedStore, load_store
+
+
+@step
+def predict_samples(
+    *,
+    experiment: Path,
+    models: list[Path],
+    splits: Path,
+    shards: list[Path],
+    slices: Path | None = None,
+    frozen_plan: Path | None = None,
+    out_predictions: Path,
+    out_gains: Path | None = None,
+    config: PredictionConfig,
+    threads: int = 1,
+) -> None:
+    """Segment a run's held-out fold, or the test set with the ensemble of an experiment's runs.
+
+    Nodules are segmented from a click: the centre of one reader's mask, shifted by each offset in
+    a random direction. A network sees the crop around the click, kept within the stored cube. Its
+    logits are divided by the temperature. The probabilities are averaged over the flips of
+    training, if that helped on the validation fold, and then post-processed as chosen there. A
+    baseline predicts 0 or 1.
+
+    In whole images, a network sees overlapping crops, and each structure has its own threshold.
+
+    An ensemble averages the probabilities and the thresholds of its runs. It applies a step of
+    post-processing if more than half of the runs chose it.
+
+    Source: test-time flips, Krizhevsky 2012 (doi 10.1145/3065386); ensembles, Lakshminarayanan 2017
+    (arXiv 1612.01474).
+
+    Args:
+        experiment: The file of plan_experiment.
+        models: The `model.pt` of one of its runs; for the test set, of all of them.
+        splits: Table `splits`.
+        shards: The samples, from make_samples.
+        slices: Table `slices`; only needed if the position is an input.
+        frozen_plan: The analysis plan of freeze_plan. With it, the test set is predicted.
+        out_predictions: HDF5 file to write; `quorum.prediction.prediction_files` has its layout.
+        out_gains: Table `gains` to write: what each step after the network, and each clinical
+            input, adds on the held-out fold. It is empty for baselines and for the test set.
+        config: The clicks and flips.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If the models aren't different runs of the experiment on this kind of images,
+            or if several are given without a frozen plan.
+    """
+    torch.set_num_threads(threads)
+    frozen = read_frozen_plan(frozen_plan) if frozen_plan else None
+    if len(models) > 1 and not frozen:
+        raise InputError(
+            f"{len(models)} runs would predict a fold that some of them were trained on",
+            "one run, which predicts its held-out fold",
+            "pass one model, or --frozen-plan to predict the test set",
+        )
+    planned = Experiment.read(experiment)
+    samples = open_shards(shards)
+    trained = load_models(models, planned, samples.data_kind, "segmentation")
+    add_positions(samples, planned.settings, slices)
+
+    first = trained[0]
+    part = TEST_PART if frozen else fold_name(first.run.fold)
+    in_part = samples_of(samples, read_table(splits, "splits"), [part])
+    indices = first.create_task().select(samples, in_part, part)
+
+    segmenter = _make_segmenter(trained, samples, config)
+    attributes = _file_attributes(trained, segmenter, samples.data_kind, part, frozen)
+    LOG.info("%s: threshold %s, postprocess %s", part, segmenter.threshold, segmenter.postprocess)
+    is_whole = isinstance(segmenter, WholeImageSegmenter)
+    num_draws = 0 if frozen or is_whole else num_sampled_masks(first)
+    sampler = MaskSampler(first, samples, config.seed) if num_draws else None
+    with (
+        write_whole(out_predictions) as temporary,
+        PredictionsWriter(
+            temporary,
+            attributes,
+            sample_id=samples.sample_id[indices].tolist(),
+            cube_vox=samples.shape_vox,
+            structures=first.run.structures or (NODULE,),
+            offsets_mm=(0.0,) if is_whole else config.click_offsets_mm,
+            num_samples=num_draws,
+        ) as writer,
+    ):
+        for row, index in enumerate(progress(indices, "samples")):
+            for column, (click, box, probability) in enumerate(segmenter.segment(index)):
+                writer.put(row, column, click=click, box=box, probability=probability)
+                if sampler and column == 0:
+                    writer.put_samples(row, box, sampler.sample(index, box))
+
+    if out_gains:
+        gains = held_out_gains(first, samples, [] if frozen else indices, allow_flips=config.flips)
+        gains = gains.assign(
+            experiment=planned.name,
+            data_kind=samples.data_kind,
+            fold=attributes["fold"],
+            seed=attributes["seed"],
+        )
+        write_table(gains, out_gains, "gains")
+    dropped = {"without masks, or in another part": len(samples) - len(indices)}
+    log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(indices))
+
+
+def held_out_gains(
+    model: TrainedModel, samples: SampleSet, indices: list[int], *, allow_flips: bool
+) -> pd.DataFrame:
+    """Return `GAIN_COLUMNS` for each step and input that can be left out.
+
+    Truncated nodules don't count.
+    """
+    gains = pd.DataFrame(columns=GAIN_COLUMNS)
+    if "is_truncated" in samples.columns:
+        indices = [index for index in indices if not samples.columns["is_truncated"][index]]
+    if model.is_baseline or not indices:
+        return gains
+
+    task = model.create_task()
+    predict, device = load_predictor_for(model, samples)
+    open_store = StreamedStore if model.run.structures else load_store
+    store = open_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
+    if not model.run.structures:
+        calibration = model.calibration_as(NoduleCalibration)
+        gains = measure_gains(predict, store, model.run, calibration, allow_flips=allow_flips)
+    if model.settings.clinical:
+        measures = leave_inputs_out(task, predict, store)
+        gains = pd.concat([gains, clinical_gains(measures, len(store))])
+    return gains
+
+
+def _make_segmenter(
+    models: Sequence[TrainedModel], samples: SampleSet, config: PredictionConfig
+) -> NoduleSegmenter | WholeImageSegmenter:
+    if models[0].run.structures:
+        networks = [load_predictor_for(model, samples) for model in models]
+        return WholeImageSegmenter(models, networks, samples)
+    return NoduleSegmenter(models, samples, config)
+
+
+def _file_attributes(
+    models: Sequence[TrainedModel],
+    segmenter: NoduleSegmenter | WholeImageSegmenter,
+    data_kind: str,
+    part: str,
+    frozen: FrozenPlan | None,
+) -> PredictionAttributes:
+    run = models[0].run
+    attributes = PredictionAttributes(
+        experiment=run.experiment.name,
+        fold=ENSEMBLE if frozen else run.fold,
+        seed=ENSEMBLE if frozen else run.seed,
+        part=part,
+        data_kind=data_kind,
+        method=run.settings.method,
+        made_by=current_provenance(),
+        threshold=segmenter.threshold,
+        postprocess=segmenter.postprocess,
+    )
+    if frozen:
+        attributes["num_members"] = len(models)
+        attributes["seeds"] = np.array(sorted({model.run.seed for model in models}), np.int64)
+        attributes["analysis_plan_sha256"] = frozen.plan_sha256
+    return attributes

@@ -1,0 +1,163 @@
+"""Baselines: known answers on balls, boxes and thresholds."""
+
+import dataclasses
+
+import numpy as np
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from quorum.baselines.rules import (
+    FACTORS,
+    THRESHOLDS_HU,
+    Ball,
+    CoverageEllipsoid,
+    Threshold,
+    TrainingCase,
+    apply_baseline,
+    ellipsoid_dice,
+    fit_axes,
+    fit_baseline,
+)
+from quorum.core.errors import InputError
+from quorum.samples.consensus import dice
+
+SHAPE = (20, 40, 40)
+CENTER = np.array([9.5, 19.5, 19.5])
+# The coefficients of an ellipsoid whose axes are the box's sides.
+WHOLE_BOX = np.vstack([np.zeros(3), np.eye(3)])
+
+
+def ball_mask(radius_vox):
+    """Return a ball at the centre."""
+    offsets = np.indices(SHAPE) - CENTER[:, None, None, None]
+    return (offsets**2).sum(0) <= radius_vox**2
+
+
+def make_case(radius=6.0, click=CENTER, box=((0, 0, 0), SHAPE), image=None):
+    """Return a bright ball in dark lung."""
+    reference = ball_mask(radius)
+    if image is None:
+        image = np.where(reference, -100, -800).astype(np.int16)
+    box = np.array(box, int)
+    coverage = np.zeros(SHAPE, bool)
+    coverage[tuple(map(slice, *box))] = True
+    return TrainingCase(image, coverage, box, click, CENTER, 2 * radius, reference=reference)
+
+
+def test_a_ball_has_its_volume_and_its_dice_is_known():
+    ball = Ball(diameter_mm=12).segment(make_case())
+    assert ball.sum() == pytest.approx(4 / 3 * np.pi * 6**3, rel=0.03)
+    numbers = fit_baseline("ball", [make_case(5), make_case(6), make_case(9)])
+    assert numbers["diameter_mm"] == 12
+    assert dice(apply_baseline("ball", numbers, make_case(6)), make_case(6).reference) == 1
+
+
+def test_the_oracle_is_told_the_answer():
+    for radius in (4, 7):
+        case = make_case(radius)
+        assert dice(apply_baseline("ball_oracle", {}, case), case.reference) == 1
+
+
+def test_a_threshold_is_fitted_and_takes_the_component_at_the_click():
+    cases = [make_case(5), make_case(6), make_case(7)]
+    numbers = fit_baseline("threshold", cases)
+    assert -800 < numbers["threshold_hu"] <= -100
+    assert numbers["training_dice"] > 0.9
+    other = make_case(6)
+    other.image[:3, :3, :3] = 0  # a second bright object, far from the click
+    mask = apply_baseline("threshold", {"threshold_hu": -400, "radius_mm": 30}, other)
+    assert np.array_equal(mask, other.reference)
+
+
+def test_a_click_beside_the_nodule_finds_it_within_3_mm():
+    rule = Threshold(threshold_hu=-400, radius_mm=30)
+    near = make_case(6, click=CENTER + np.array([0, 8, 0]))
+    assert np.array_equal(rule.segment(near), near.reference)
+    far = make_case(6, click=CENTER + np.array([0, 10.5, 0]))
+    assert not rule.segment(far).any()
+
+
+def test_the_radius_bounds_the_component():
+    rule = Threshold(threshold_hu=-400, radius_mm=5)
+    assert np.array_equal(rule.segment(make_case(8)), ball_mask(5))
+
+
+def test_an_ellipsoid_touches_its_box():
+    rule = CoverageEllipsoid(axes=WHOLE_BOX.tolist(), factor=1, threshold_hu=-1000)
+    voxels = np.argwhere(rule.segment(make_case(box=((4, 10, 5), (16, 30, 35)))))
+    assert voxels.min(0).tolist() == [4, 10, 5]
+    assert voxels.max(0).tolist() == [15, 29, 34]
+    assert len(voxels) == pytest.approx(np.pi / 6 * 12 * 20 * 30, rel=0.03)
+
+
+def boxed(radius, margin, image=None):
+    """Return a ball in a box that ends with it in z and a margin farther out in y and x."""
+    reach = np.array([radius, radius + margin, radius + margin])
+    return make_case(radius, box=(CENTER + 0.5 - reach, CENTER + 0.5 + reach), image=image)
+
+
+def test_axes_follow_what_the_sides_give_away():
+    cases = [boxed(radius, margin) for radius in (4.0, 5.0, 6.0, 7.0) for margin in (6.0, 8.0)]
+    coefficients = fit_axes(cases)
+    for case in cases:
+        sides = np.append(1.0, case.box[1] - case.box[0])
+        assert sides @ coefficients == pytest.approx([case.diameter_mm] * 3, abs=0.6)
+    numbers = fit_baseline("coverage_ellipsoid", cases)
+    assert numbers["training_dice"] > 0.9
+
+
+def test_the_ellipsoid_looks_at_no_hu_and_the_threshold_does():
+    noise = np.random.default_rng(0).integers(-1000, 400, SHAPE).astype(np.int16)
+    plain = boxed(6.0, 7.0)
+    noisy = boxed(6.0, 7.0, image=noise)
+    numbers = fit_baseline("coverage_ellipsoid", [plain])
+    assert numbers["training_dice"] > 0.9
+    masks = [apply_baseline("coverage_ellipsoid", numbers, case) for case in (plain, noisy)]
+    assert np.array_equal(*masks)
+    both = fit_baseline("coverage_threshold", [plain])
+    assert both["training_dice"] == 1
+    assert not np.array_equal(
+        apply_baseline("coverage_threshold", both, plain),
+        apply_baseline("coverage_threshold", both, noisy),
+    )
+
+
+@given(st.integers(0, 1000))
+def test_the_table_of_dice_is_that_of_the_masks(seed):
+    generator = np.random.default_rng(seed)
+    image = generator.integers(-1000, 400, SHAPE).astype(np.int16)
+    case = make_case(6, box=((3, 10, 10), (17, 30, 28)), image=image)
+    case = dataclasses.replace(case, reference=case.reference & case.coverage)
+    table = ellipsoid_dice(case, WHOLE_BOX, np.array(THRESHOLDS_HU))
+    row = generator.integers(len(FACTORS))
+    column = generator.integers(len(THRESHOLDS_HU))
+    numbers = {
+        "axes": WHOLE_BOX.tolist(),
+        "factor": FACTORS[row],
+        "threshold_hu": THRESHOLDS_HU[column],
+    }
+    mask = apply_baseline("coverage_threshold", numbers, case)
+    assert table[row, column] == pytest.approx(dice(mask, case.reference))
+
+
+@pytest.mark.parametrize(
+    ("method", "numbers"),
+    [
+        ("threshold", {"threshold_hu": -400, "radius_mm": 30}),
+        ("ball", {"diameter_mm": 12}),
+        ("ball_oracle", {}),
+        ("coverage_threshold", {"axes": WHOLE_BOX.tolist(), "factor": 1, "threshold_hu": -400}),
+    ],
+)
+def test_nothing_is_drawn_where_nothing_is_covered(method, numbers):
+    mask = apply_baseline(method, numbers, make_case(6, box=((0, 0, 0), (20, 20, 40))))
+    assert mask.any()
+    assert not mask[:, 20:].any()
+
+
+def test_the_numbers_of_another_baseline_are_refused():
+    with pytest.raises(
+        InputError, match="the baseline threshold has the unknown key 'diameter_mm'"
+    ):
+        apply_baseline("threshold", {"diameter_mm": 12}, make_case())

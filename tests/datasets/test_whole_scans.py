@@ -1,0 +1,211 @@
+"""The data sets of whole lungs with nodules to detect: phantoms, real scans and pasted nodules."""
+
+import pkgutil
+import shutil
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+import pytest
+from dicom_factory import write_series
+
+from quorum.config.source import DATASETS
+from quorum.core.errors import Dropped, InputError
+from quorum.datasets.lidc_scans import ScanRecipe
+from quorum.datasets.lidc_scans.labels import listed_nodules
+from quorum.datasets.lidc_scans.scans import read_lung_scan
+from quorum.datasets.pasted_nodules.donors import choose_donors
+from quorum.images.geometry import Geometry
+from quorum.images.scans import ScanIndex
+from quorum.samples.context import ReadContext
+from quorum.samples.sample import ListedSample
+
+# The centre of annotation 84 in pylidc, the only nodule of LIDC-IDRI-0001.
+OWN_NODULE_LPS_MM = (55.5, 85.6, -116.25)
+VOXEL_MM3 = 8
+
+
+def data_set(kind, root, **settings):
+    return DATASETS.parse({"kind": kind, "root": str(root), **settings})
+
+
+def pasted_nodules(real_data, lungs="lidc-dicom/*1", **settings):
+    volumes = "lidc-vois/volumes.csv"
+    return data_set("pasted_nodules", real_data, volumes=volumes, lungs=lungs, **settings)
+
+
+def read(source, listed):
+    return source.read_sample(listed, ReadContext())
+
+
+def center_voxel(box) -> tuple:
+    return tuple(box.reshape(2, 3).mean(axis=0).astype(int))
+
+
+def voxel_at(sample, lps_mm) -> tuple:
+    return tuple(sample.geometry.lps_to_index(lps_mm).round().astype(int))
+
+
+def test_a_phantom_has_lungs_and_nodules_where_it_says():
+    source = DATASETS.parse({"kind": "phantom_lungs", "num_scans": 1, "num_nodules": 4})
+    (listed,) = source.list_samples({})
+    phantom = read(source, listed)
+    image = phantom.image[0]
+    lungs = phantom.readers[0] > 0
+    assert source.measure(listed).shape_vox == image.shape
+    assert 3e6 < lungs.sum() * VOXEL_MM3 < 9e6
+    assert len(phantom.labels["nodules"]) > 0
+    for box in phantom.labels["nodules"]:
+        assert lungs[center_voxel(box)]
+        assert image[center_voxel(box)] > np.median(image[lungs]) + 150
+
+
+@pytest.mark.slow
+def test_a_scan_of_lidc_that_can_not_be_used_is_dropped_with_its_reason(tmp_path):
+    write_series(tmp_path / "scan", [0.0, 1.0, 5.0, 6.0])
+    source = data_set("lidc_scans", tmp_path)
+    (listed,) = source.list_samples({})
+    with pytest.raises(Dropped, match="no usable scan"):
+        source.measure(listed)
+    with pytest.raises(Dropped, match="no usable scan"):
+        read(source, listed)
+
+
+def test_a_downloaded_scan_that_check_images_excluded_stays_out(tmp_path):
+    """Only that step knows the configured limits, and how many slices the index lists."""
+    finding = {"series_uid": "1.2", "decision": "excluded", "reason": "incomplete: 4 of 9 files"}
+    images = ScanIndex(findings=pd.DataFrame([finding | {"uncovered_nodules": []}]))
+    listed = ListedSample("1.2", "patient", ScanRecipe(tmp_path / "1.2"))
+    with pytest.raises(Dropped) as dropped:
+        data_set("lidc_scans", tmp_path).read_sample(listed, ReadContext(images))
+    assert dropped.value.detail == finding["reason"]
+
+
+def test_luna16s_subsets_are_folds_only_if_all_ten_are_there(tmp_path):
+    for number in range(10):
+        (tmp_path / f"subset{number}" / f"scan{number}").mkdir(parents=True)
+    all_ten = data_set("lidc_scans", tmp_path, lungs="*/*").list_samples({})
+    assert [scan.published_part for scan in all_ten] == [f"fold{k}" for k in range(10)]
+    two = data_set("lidc_scans", tmp_path, lungs="subset[01]/*").list_samples({})
+    assert [scan.published_part for scan in two] == [None, None]
+
+
+@pytest.mark.slow
+def test_a_whole_scan_of_lidc_has_luna16s_nodule(real_data):
+    source = data_set("lidc_scans", real_data / "lidc-dicom", lungs="LIDC-IDRI-0001")
+    (listed,) = source.list_samples({})
+    sample = read(source, listed)
+    luna16 = pd.read_csv(real_data / "luna16" / "annotations.csv", index_col="seriesuid")
+    ((*expected_center, diameter_mm),) = luna16.filter(regex="720603192$", axis=0).to_numpy()
+
+    (box,) = sample.labels["nodules"]
+    center = sample.geometry.index_to_lps((box[:3] + box[3:] - 1) / 2)
+    assert np.abs(center - expected_center).max() < 0.5
+    assert (box[3] - box[0]) * 2 == pytest.approx(diameter_mm, rel=0.02)
+    assert sample.labels["marked_by"].tolist() == [4]
+    assert sample.labels["texture"].tolist() == [4.75]
+    assert sample.coverage[voxel_at(sample, center)]
+
+
+def test_scans_of_other_collections_bring_their_nodules_in_a_table(tmp_path):
+    for name in "ab":
+        (tmp_path / f"{name}.nii.gz").touch()
+    (tmp_path / "nodules.csv").write_text(
+        "file,x_mm,y_mm,z_mm,diameter_mm\na.nii.gz,10,20,30,8\nb.nii.gz,0,0,0,4\n"
+    )
+    grid = Geometry.regular((40, 40, 40), (2.0, 2.0, 2.0))
+    labels = listed_nodules(tmp_path / "a.nii.gz", grid)
+    assert labels.nodules.tolist() == [[13.5, 8.5, 3.5, 17.5, 12.5, 7.5]]
+    assert np.isnan(labels.marked_by).all()
+    assert not len(listed_nodules(tmp_path / "other" / "a.nii.gz", grid).nodules)
+    (tmp_path / "b.nii.gz").unlink()
+    with pytest.raises(InputError, match=r"lists b.nii.gz, which isn't beside it"):
+        listed_nodules(tmp_path / "a.nii.gz", grid)
+
+
+def test_real_nodules_are_pasted_into_real_lungs(real_data):
+    source = pasted_nodules(real_data, lungs="lidc-dicom/*")
+    listed_scan, listed_copy, *_ = source.list_samples({})
+    spot = (-70, 20, -150)
+    copy = read(source, listed_copy)
+    scan = read(source.replace(unsure={listed_scan.patient_id: [[*spot, 6]]}), listed_scan)
+    assert copy.coverage[voxel_at(scan, spot)]
+    assert not scan.coverage[voxel_at(scan, spot)], "an unsure spot isn't learned"
+    assert len(scan.labels["nodules"]) == 1, "a detection there is false"
+    assert source.measure(listed_copy) == (copy.shape_vox, copy.spacing_mm)
+    assert 3e6 < copy.readers.sum() * VOXEL_MM3 < 6e6
+
+    is_pasted = np.isnan(copy.labels["marked_by"])
+    # Some masses find no place.
+    assert source.num_nodules - 3 <= is_pasted.sum() <= source.num_nodules
+    assert is_pasted.tolist() == [True] * is_pasted.sum() + [False]
+    is_changed = copy.image[0] != scan.image[0]
+    for box in copy.labels["nodules"][is_pasted]:
+        assert is_changed[center_voxel(box)]
+        assert copy.coverage[center_voxel(box)]
+
+    own_nodule = voxel_at(copy, OWN_NODULE_LPS_MM)
+    assert scan.image[0][own_nodule] > -300
+    assert not copy.coverage[own_nodule]
+
+
+def test_an_unsure_spot_turns_with_its_lungs(real_data):
+    source = pasted_nodules(real_data, copies=0, varied=1, num_nodules=0)
+    varied = source.list_samples({})[-1]
+    plain = read(source, varied)
+    masked = read(source.replace(unsure={varied.patient_id: [[*OWN_NODULE_LPS_MM, 6]]}), varied)
+    center = masked.labels["nodules"].reshape(2, 3).mean(0)
+    assert np.argwhere(plain.coverage & ~masked.coverage).mean(0) == pytest.approx(center, abs=2)
+
+
+@pytest.mark.parametrize("key", ["known", "unsure"])
+def test_spots_of_a_mistyped_patient_are_refused(tmp_path, key):
+    (tmp_path / "patient1").mkdir()
+    source = data_set("pasted_nodules", tmp_path, **{key: {"patinet1": [[0, 0, 0, 6]]}})
+    with pytest.raises(InputError, match="'patinet1' is unknown; expected 'patient1'"):
+        source.list_samples({})
+
+
+def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(real_data, tmp_path):
+    known = min((real_data / "lidc-vois/images").glob("LIDC-IDRI-0013*"))
+    for part in ("images", "masks"):
+        (tmp_path / part).mkdir()
+        shutil.copy(known.parents[1] / part / known.name, tmp_path / part / "made.nii.gz")
+    (tmp_path / "volumes.csv").write_text(
+        "file,patient_id,texture\nimages/made.nii.gz,LIDC-IDRI-0013,3.0\n"
+    )
+    source = pasted_nodules(real_data, copies=1, generated=str(tmp_path))
+    copies = {listed.recipe.nodules_from: listed for listed in source.list_samples({})}
+
+    def donor_files(pool):
+        donors = choose_donors(source, copies[pool].recipe, np.random.default_rng(0))
+        return [donor.path for donor in donors]
+
+    assert donor_files("few") == [known]
+    assert set(donor_files("generated")) == {known, tmp_path / "images/made.nii.gz"}
+    assert len(donor_files("all")) == source.num_nodules
+    sample = read(source, copies["generated"])
+    assert sample.labels["only_trained"]
+    assert np.isnan(sample.labels["marked_by"]).sum() == 2
+
+
+@pytest.mark.parametrize(
+    ("lungs", "decoder", "num_files"),
+    [
+        ("lidc-dicom/*1", "quorum.images.dicom_pixels.read_stored", 133),
+        ("chest-ct/*0028.nii.gz", "quorum.images.volume_files.read_voxels", 1),
+    ],
+)
+@pytest.mark.slow
+def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, decoder, num_files):
+    """For the scan as it is and all its copies; in the varied one, its own nodule moves with it."""
+    spy = mock.Mock(wraps=pkgutil.resolve_name(decoder))
+    monkeypatch.setattr(decoder, spy)
+    source = pasted_nodules(real_data, lungs, copies=1, varied=1, num_nodules=2)
+    read_lung_scan.cache_clear()
+    for listed in source.list_samples({}):
+        sample = read(source, listed)
+        assert sample.labels["only_trained"] == listed.recipe.is_varied
+        assert sample.image[0][center_voxel(sample.labels["nodules"][-1])] > -100
+    paths = [call.args[0] for call in spy.call_args_list if "lidc-vois" not in str(call.args[0])]
+    assert len(paths) == len(set(paths)) == num_files

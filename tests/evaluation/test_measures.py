@@ -1,0 +1,199 @@
+"""Measures: the values that each declares, and MONAI's for random shapes."""
+
+import numpy as np
+import pytest
+import torch
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from quorum.core.paths import SCHEMAS
+from quorum.core.table_schemas import column_names
+from quorum.core.yaml_files import load_yaml
+from quorum.evaluation.measures import MEASURES, GridMask, MaskPair, Measure, surface_dice
+from quorum.evaluation.scores import score_structure
+
+SPACING_MM = (2.5, 0.7, 0.8)
+
+
+def block(shape, box) -> np.ndarray:
+    mask = np.zeros(shape, bool)
+    mask[tuple(slice(*ends) for ends in box)] = True
+    return mask
+
+
+def blobs(seed: int, shape=(9, 14, 13)) -> np.ndarray:
+    """A random, ragged, mostly connected shape that stays away from the border."""
+    from scipy.ndimage import gaussian_filter
+
+    noise = gaussian_filter(np.random.default_rng(seed).normal(size=shape), 1.2)
+    mask = noise > np.quantile(noise, 0.7)
+    mask[[0, -1]] = mask[:, [0, -1]] = mask[:, :, [0, -1]] = False
+    return mask
+
+
+def compare(a, b, spacing_mm=SPACING_MM, **options) -> dict:
+    """Return every measure of two masks."""
+    pair = MaskPair(GridMask(a, spacing_mm, **options), GridMask(b, spacing_mm, **options), 0.5)
+    return {name: measure.value(pair) for name, measure in MEASURES.items()}
+
+
+@pytest.mark.parametrize("measure", MEASURES.values(), ids=MEASURES)
+def test_a_measure_has_the_values_that_it_declares(measure):
+    cube = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 9))), (1, 1, 1))
+    half = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 6))), (1, 1, 1))
+    nothing = GridMask(np.zeros((12, 12, 12), bool), (1, 1, 1))
+    assert measure.value(MaskPair(cube, half, 0.5)) == pytest.approx(measure.example)
+    is_same = measure.value(MaskPair(half, cube, 0.5)) == pytest.approx(measure.example)
+    assert is_same == measure.is_symmetric
+    if measure.is_overlap or measure.is_distance:
+        for pair in (MaskPair(cube, nothing, 0.5), MaskPair(nothing, cube, 0.5)):
+            assert measure.value(pair, penalty_mm=99) == (99 if measure.is_distance else 0)
+        assert np.isnan(measure.value(MaskPair(nothing, nothing, 0.5), penalty_mm=99))
+
+
+def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
+    def recall(pair):
+        return np.count_nonzero(pair.subject.mask & pair.reference.mask) / pair.reference.num_voxels
+
+    measure = Measure(
+        name="recall",
+        label="recall",
+        function=recall,
+        example=1,
+        larger_is_better=True,
+        is_overlap=True,
+        is_symmetric=False,
+    )
+    monkeypatch.setitem(MEASURES, "recall", measure)
+    test_a_measure_has_the_values_that_it_declares(measure)
+    cube = block((12, 12, 12), ((3, 9), (3, 9), (3, 9)))
+    references = {"consensus": np.roll(cube, 3, axis=2)}
+    rows = score_structure({0: cube}, references, coverage=np.ones_like(cube), spacing_mm=(1, 1, 1))
+    assert rows[0]["recall"] == 0.5
+
+
+def test_every_measure_has_its_column():
+    assert list(MEASURES) == load_yaml(SCHEMAS / "columns.yaml")["measures"]
+    assert set(MEASURES) <= set(column_names("scores"))
+    assert MEASURES["hd95_mm"].unit == "mm"
+    assert MEASURES["center_distance_mm"].definition == "Distance between the centres of mass"
+
+
+def test_equal_masks_are_as_good_as_can_be():
+    mask = blobs(0)
+    scores = compare(mask, mask)
+    assert {name: scores[name] for name in MEASURES} == {
+        name: float(bool(measure.larger_is_better)) for name, measure in MEASURES.items()
+    }
+
+
+def test_a_plate_moved_along_each_axis():
+    plate = block((12, 12, 12), ((5, 6), (5, 6), (5, 6)))
+    for axis, spacing in enumerate(SPACING_MM):
+        scores = compare(plate, np.roll(plate, 2, axis=axis))
+        for name in ("hd95_mm", "assd_mm", "center_distance_mm"):
+            assert scores[name] == pytest.approx(2 * spacing)
+        assert scores["dice"] == 0
+
+
+@pytest.mark.parametrize("seed", range(25))
+def test_distances_are_monais(seed):
+    from monai.metrics import compute_average_surface_distance, compute_hausdorff_distance
+
+    a = blobs(2 * seed)
+    b = blobs(2 * seed + 1)
+    scores = compare(a, b)
+    tensors = [torch.from_numpy(mask)[None, None] for mask in (a, b)]
+    options = {"include_background": True, "spacing": SPACING_MM}
+    hd95 = compute_hausdorff_distance(*tensors, percentile=95, **options)
+    assd = compute_average_surface_distance(*tensors, symmetric=True, **options)
+    assert scores["hd95_mm"] == pytest.approx(float(hd95), rel=1e-5)
+    assert scores["assd_mm"] == pytest.approx(float(assd), rel=1e-5)
+
+
+@pytest.mark.parametrize("tolerance_mm", [0.0, 0.6, 1.0, 2.5])
+def test_surface_dice_and_overlap_are_monais(tolerance_mm):
+    from monai.metrics import compute_dice, compute_iou, compute_surface_dice
+
+    for seed in range(8):
+        a = blobs(seed)
+        b = blobs(seed + 100)
+        masks = [np.stack([~mask, mask])[None].astype(np.float32) for mask in (a, b)]
+        pair = [torch.from_numpy(mask) for mask in masks]
+        theirs = compute_surface_dice(*pair, class_thresholds=[tolerance_mm], spacing=SPACING_MM)
+        ours = surface_dice(
+            MaskPair(GridMask(a, SPACING_MM), GridMask(b, SPACING_MM)), tolerance_mm
+        )
+        assert ours == pytest.approx(float(theirs), abs=1e-6)
+        scores = compare(a, b)
+        assert scores["dice"] == pytest.approx(float(compute_dice(*pair, include_background=False)))
+        assert scores["iou"] == pytest.approx(float(compute_iou(*pair, include_background=False)))
+
+
+def test_pooled_and_directed_hd95_differ_as_their_definitions_say():
+    # A long bar's far end has no counterpart in the short one, which lies on the long one.
+    long_bar = block((3, 3, 103), ((1, 2), (1, 2), (1, 102)))
+    short_bar = block((3, 3, 103), ((1, 2), (1, 2), (1, 62)))
+    scores = compare(long_bar, short_bar, (1, 1, 1))
+    from_long = np.r_[np.zeros(61), np.arange(1, 41)]
+    from_short = np.zeros(61)
+    assert scores["hd95_mm"] == pytest.approx(np.percentile(from_long, 95))
+    assert scores["hd95_pooled_mm"] == pytest.approx(
+        np.percentile(np.r_[from_long, from_short], 95)
+    )
+
+
+def test_surface_is_monais_edge():
+    from monai.metrics.utils import get_mask_edges
+
+    a = blobs(3)
+    a[:, :2] = True  # touches the border, which counts as outside
+    edges, _ = get_mask_edges(a, a, crop=False)
+    np.testing.assert_array_equal(GridMask(a, SPACING_MM).surface, np.asarray(edges))
+
+
+@settings(deadline=None, max_examples=60)
+@given(st.integers(0, 10**6), st.integers(0, 10**6))
+def test_symmetry_bounds_and_padding(seed_a, seed_b):
+    a = blobs(seed_a)
+    b = blobs(seed_b)
+    there = compare(a, b)
+    back = compare(b, a)
+    for name, measure in MEASURES.items():
+        assert not measure.is_symmetric or there[name] == pytest.approx(back[name])
+    assert there["iou"] == pytest.approx(there["dice"] / (2 - there["dice"]))
+    assert there["hd95_mm"] >= 0
+    padded = compare(np.pad(a, 3), np.pad(b, 3))
+    assert padded == pytest.approx(there)
+
+
+def test_the_border_is_surface_unless_the_region_ends_there():
+    def surface(mask, coverage=None):
+        return GridMask(mask, SPACING_MM, coverage=coverage).surface
+
+    mask = np.ones((3, 4, 5), bool)
+    assert surface(mask).sum() == 60 - 1 * 2 * 3
+    assert surface(mask, np.ones_like(mask)).sum() == 0
+    region = block((3, 4, 5), ((0, 3), (0, 4), (0, 3)))
+    assert surface(mask, region).sum() == 0
+    thin = block((3, 4, 5), ((0, 3), (0, 4), (0, 2)))
+    expected = block((3, 4, 5), ((0, 3), (0, 4), (1, 2)))
+    np.testing.assert_array_equal(surface(thin, region), expected)
+
+
+def test_the_surface_of_a_photograph_is_a_line():
+    mask = block((1, 9, 9), ((0, 1), (2, 7), (2, 7)))
+    assert GridMask(mask, (1, 1, 1), coverage=np.ones_like(mask)).surface.sum() == 16
+
+
+def test_uneven_slices():
+    a = block((4, 3, 3), ((0, 1), (1, 2), (1, 2)))
+    b = block((4, 3, 3), ((3, 4), (1, 2), (1, 2)))
+    assert compare(a, b, slice_z_mm=np.array([0.0, 1.0, 2.0, 40.0]))["assd_mm"] == 40
+    assert compare(a, b, slice_z_mm=2.5 * np.arange(4)) == compare(a, b)
+
+
+def test_masks_without_geometry_are_refused():
+    for mask, spacing_mm in ((blobs(1)[0], SPACING_MM), (blobs(1), (1.0, 0.0, 1.0))):
+        with pytest.raises(ValueError, match=r"\(z, y, x\)"):
+            GridMask(mask, spacing_mm)

@@ -1,0 +1,157 @@
+"""Tiny trained runs of the tasks that score_experiment scores.
+
+Example:
+    runs = train_classifier(tmp_path)
+    tables = runs.score(tmp_path / "tables")  # by name
+"""
+
+import dataclasses
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+from model_factory import Cohort, make_cohort
+
+from quorum.config.evaluation import BootstrapConfig, ExplanationConfig
+from quorum.core.tables import read_table
+from quorum.prediction.prediction_files import PredictionsWriter
+from quorum.samples.shards import open_shards
+from quorum.steps.score_experiment import score_experiment
+from quorum.training.model_files import load_model
+
+CROP = (16, 24, 24)
+CLASS_MAP = {"name": "class_map", "channels": [4, 8], "strides": [2, 2], "dropout": 0.0}
+CLASSIFIER = {
+    "task": {"name": "classification", "label": "median_without_3"},
+    "network": CLASS_MAP,
+    "crop_vox": CROP,
+    "batch_size": 4,
+    "optimizer": {"learning_rate": 0.01},
+}
+RATER = {
+    "task": {"name": "rating"},
+    "network": CLASS_MAP | {"block": "plain"},
+    "crop_vox": CROP,
+    "batch_size": 4,
+    "has_validation_fold": False,
+    "flip_axes": ["x"],
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class TrainedRuns:
+    """The runs of one experiment on a cohort."""
+
+    cohort: Cohort
+    experiment: Path
+    models: list[Path]
+
+    def score(self, out: Path, **arguments) -> dict[str, pd.DataFrame]:
+        """Run the step score_experiment, with some arguments replaced; return its tables."""
+        defaults = {
+            "experiment": self.experiment,
+            "models": self.models,
+            "splits": self.cohort.splits,
+            "shards": self.cohort.shards,
+            "config": BootstrapConfig(bootstrap_resamples=100),
+        }
+        score_experiment(**defaults | arguments, out_tables=out)
+        return {path.stem: read_table(path, path.stem) for path in out.glob("*.csv")}
+
+
+def train_runs(cohort: Cohort, folder: Path, name: str, folds=(0,), **changes) -> TrainedRuns:
+    """Train a `tiny_experiment` once per fold, into `folder / "run<fold>"`."""
+    experiment = cohort.write_experiment(name, **changes)
+    models = [cohort.train(experiment, folder / f"run{fold}", fold=fold) for fold in folds]
+    return TrainedRuns(cohort, experiment, models)
+
+
+def make_sized_cohort(folder: Path) -> Cohort:
+    """Write a cohort in which each patient has a large suspicious nodule and a small one."""
+    return make_cohort(folder, radii_mm=[3.0, 7.5] * 6)
+
+
+def train_classifier(folder: Path) -> TrainedRuns:
+    """Train a classifier of suspicion on each of two folds."""
+    return train_runs(make_sized_cohort(folder), folder, "suspicion", folds=(0, 1), **CLASSIFIER)
+
+
+def train_rater(folder: Path) -> TrainedRuns:
+    """Train a rating network on each of two folds."""
+    return train_runs(make_sized_cohort(folder), folder, "rating", folds=(0, 1), **RATER)
+
+
+def assert_scored_on_held_out_folds(scores: pd.DataFrame, cohort: Cohort) -> None:
+    """Fail unless each row's patient is in the fold that its run held out."""
+    part_of = pd.read_csv(cohort.splits).set_index("patient_id")["part"]
+    assert part_of[scores["patient_id"]].tolist() == [f"fold{fold}" for fold in scores["fold"]]
+
+
+def write_first_readers_masks(cohort: Cohort, folder: Path, fold: int) -> Path:
+    """Write the predictions of a run that segments every nodule as its first reader did."""
+    samples = open_shards(cohort.shards)
+    attributes = {
+        "experiment": "unet3d",
+        "fold": fold,
+        "seed": 0,
+        "part": f"fold{fold}",
+        "data_kind": "phantom",
+        "threshold": 0.5,
+        "method": "network",
+        "made_by": {},
+    }
+    path = folder / f"fold{fold}.h5"
+    sample_ids = [str(name) for name in samples.sample_id]
+    with PredictionsWriter(
+        path, attributes, sample_id=sample_ids, offsets_mm=[0.0], cube_vox=samples.shape_vox
+    ) as writer:
+        for row in range(len(samples)):
+            mask = (samples.readers(row)[0] & 1).astype(float)
+            box = [0, 0, 0, *samples.shape_vox]
+            writer.put(row, 0, click=np.zeros(3), box=box, probability=mask)
+    return path
+
+
+def detections_of_read_scans() -> pd.DataFrame:
+    """Return a detector's scores: a candidate on each nodule of two scans that readers saw.
+
+    The first scan's nodules were seen by 4, 3, 2 and 1 readers, and the second's only one by 4.
+    """
+    nodules = pd.DataFrame(
+        {
+            "sample_id": ["a", "a", "a", "a", "b"],
+            "center_x_mm": [0.0, 50.0, 100.0, 150.0, 0.0],
+            "num_readers": [4, 3, 2, 1, 4],
+            "subject": "nodule",
+        }
+    )
+    candidates = nodules.assign(subject="network", num_readers=np.nan)
+    scores = pd.concat([nodules, candidates], ignore_index=True).assign(
+        center_y_mm=0.0, center_z_mm=0.0, diameter_mm=10.0, texture=np.nan, probability=0.9
+    )
+    return scores.assign(experiment="x", data_kind="scan", fold=0, seed=0, patient_id="p")
+
+
+def predicting_positive(model_path: Path, out: Path) -> Path:
+    """Write a copy of a classifier of two classes that calls every sample positive."""
+    model = load_model(model_path)
+    calibration = model.calibration.replace(thresholds=[0.0])
+    dataclasses.replace(model, calibration=calibration).save(out)
+    return out
+
+
+def explain(runs: TrainedRuns, model: Path, folder: Path, methods) -> None:
+    """Run the step explain_predictions on two nodules, into a folder."""
+    from quorum.steps.explain_predictions import explain_predictions
+
+    explain_predictions(
+        experiment=runs.experiment,
+        model=model,
+        splits=runs.cohort.splits,
+        shards=runs.cohort.shards,
+        config=ExplanationConfig(num_nodules=2, methods=methods, patch_vox=(8, 8, 8), seed=0),
+        out_maps=folder / "maps.h5",
+        out_sanity=folder / "sanity.csv",
+        out_tests=folder / "tests.csv",
+        out_evidence=folder / "evidence.csv",
+    )

@@ -1,0 +1,151 @@
+"""compare_experiments: paired differences, resampling by patient, one definition for all rows."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from score_factory import (
+    ANALYSIS_PLAN,
+    make_calibration,
+    make_distributions,
+    make_scores,
+    write_runs,
+)
+
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.evaluation.comparison import read_runs, require_same_cohort, sample_values
+from quorum.evaluation.measures import MEASURES
+from quorum.evaluation.summary import offset_rows, summary_rows
+from quorum.steps.compare_experiments import compare_experiments
+
+BOOTSTRAP = Bootstrap(resamples=500)
+TABLES = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "calibration")
+
+
+def by_measure(scores):
+    """Return the summary of untruncated nodules by measure and reference."""
+    distributions = make_distributions(scores)
+    values = sample_values(scores, distributions)
+    summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP))
+    return summary[summary["subset"] == "whole"].set_index(["measure", "reference"])
+
+
+def test_known_means_and_the_paired_difference():
+    table = by_measure(make_scores(nodules=20))
+    others = table.xs("others", level="reference")
+    assert others.loc["dice", "value"] == pytest.approx(0.73 + 0.1 + 0.025)
+    assert others.loc["reader_dice", "value"] == pytest.approx(0.73 + 0.025)
+    difference = others.loc["dice_difference"]
+    assert difference["value"] == pytest.approx(0.1)
+    # Every nodule has the same difference, so its interval has no width, unlike that of the Dice.
+    assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
+    assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
+    assert (difference["num_nodules"], difference["num_patients"]) == (20, 10)
+    # Every measure is paired with a reader's, against the same others.
+    for measure in MEASURES:
+        model = others.loc[measure, "value"]
+        reader = others.loc[f"reader_{measure}", "value"]
+        assert others.loc[f"{measure}_difference", "value"] == pytest.approx(model - reader)
+    assert others.loc["reader_hd95_mm", "value"] == 1.5
+    assert others.loc["absolute_volume_error_mm3", "value"] == 10
+    readers = table.xs("readers", level="reference")
+    assert {name for name in readers.index if name.startswith("reader_")} == {"reader_dice"}
+    assert readers.loc["dice_difference", "value"] == pytest.approx(0.05)
+    assert table.loc[("absolute_volume_error_mm3", "consensus"), "value"] == 10
+    assert table.loc[("dice", "consensus"), "value"] == pytest.approx(0.73 + 0.15)
+
+
+@pytest.mark.slow
+def test_seeds_are_averaged_within_nodules_and_folds_pooled():
+    parts = [make_scores(seed=0, lift=0.0), make_scores(seed=1, lift=0.2)]
+    parts.append(make_scores(fold=1, nodules=2))
+    table = by_measure(pd.concat(parts))
+    row = table.loc[("dice_difference", "others")]
+    assert row["value"] == pytest.approx(0.1)
+    assert (row["num_nodules"], row["num_patients"], row["num_runs"]) == (6, 3, 3)
+
+
+@pytest.mark.slow
+def test_a_reader_left_out_without_dice_is_left_out_on_both_sides():
+    scores = make_scores()
+    lost = (scores["sample_id"] == "nodule00") & (scores["reference"] == "others4")
+    scores.loc[lost & (scores["subject"] == "model"), "dice"] = np.nan
+    scores.loc[lost & (scores["subject"] == "reader4"), "dice"] = 0.0
+    row = by_measure(scores).loc[("dice_difference", "others")]
+    assert row["value"] == pytest.approx(0.1)
+    assert row["num_nodules"] == 4
+
+
+@pytest.mark.slow
+def test_a_missing_mask_is_a_penalty_that_is_counted_on_its_side():
+    scores = make_scores()
+    lost = (scores["sample_id"] == "nodule01") & (scores["reference"] == "others2")
+    scores.loc[lost & (scores["subject"] == "reader2"), ["is_penalized", "hd95_mm"]] = True, 97.5
+    others = by_measure(scores).xs("others", level="reference")
+    assert others.loc["hd95_mm", "num_penalized"] == 0
+    assert others.loc["reader_hd95_mm", "num_penalized"] == 1
+    assert others.loc["hd95_mm_difference", "num_penalized"] == 1
+    # One of sixteen left-out readers has 96 mm more.
+    assert others.loc["hd95_mm_difference", "value"] == pytest.approx(-96 / 16)
+    # If a distance is missing on one side because both masks are empty, both sides are left out.
+    scores.loc[lost & (scores["subject"] == "model"), "hd95_mm"] = np.nan
+    others = by_measure(scores).xs("others", level="reference")
+    assert others.loc["hd95_mm_difference", "value"] == 0
+
+
+def test_offsets():
+    table = pd.DataFrame(offset_rows(make_scores(nodules=20), BOOTSTRAP)).set_index("offset_mm")
+    assert table.loc[0, "dice"] == pytest.approx(0.88)
+    assert table.loc[8, "dice"] == pytest.approx(0.63)
+    assert table.loc[8, "low"] <= 0.63 <= table.loc[8, "high"]
+
+
+def compare(folder, runs):
+    """Run the step on the scores of some runs, and return its tables by name."""
+    compare_experiments(
+        scores=write_runs(folder, "scores", runs),
+        distributions=write_runs(folder, "distributions", map(make_distributions, runs)),
+        calibrations=write_runs(folder, "calibration", map(make_calibration, runs)),
+        analysis_plan=ANALYSIS_PLAN,
+        config=BootstrapConfig(bootstrap_resamples=200),
+        **{f"out_{name}": folder / f"{name}.csv" for name in TABLES},
+    )
+    return {name: read_table(folder / f"{name}.csv", name) for name in TABLES}
+
+
+def test_two_equal_experiments(tmp_path):
+    tables = compare(tmp_path, [make_scores("unet3d"), make_scores("ball")])
+    summary = tables["summary"]
+    assert summary["experiment"].unique().tolist() == ["unet3d", "ball"]
+    first, second = (
+        part.drop(columns="experiment").reset_index(drop=True)
+        for _, part in summary.groupby("experiment")
+    )
+    pd.testing.assert_frame_equal(first, second)
+    assert len(tables["offsets"]) == 4
+    # Two identical experiments never differ, and two patients can't show a difference.
+    assert (tables["pairs"]["difference"] == 0).all()
+    assert tables["pairs"]["p_value"].isna().all()
+    assert tables["ranks"]["rank"].eq(1.5).all()
+    pooled = tables["calibration"]
+    assert pooled.groupby("experiment")["num_voxels"].sum().tolist() == [50, 50]
+
+
+def test_scores_that_do_not_belong_together(tmp_path):
+    scores = make_scores()
+    runs = [scores, make_scores("ball", nodules=3), make_scores("ball").assign(data_kind="phantom")]
+    usual, fewer, phantom = write_runs(tmp_path, "scores", runs)
+    with pytest.raises(InputError, match="given twice"):
+        read_runs([usual, usual], "scores")
+    with pytest.raises(InputError, match="different nodules"):
+        require_same_cohort(read_runs([usual, fewer], "scores"))
+    with pytest.raises(InputError, match="cut_out and phantom"):
+        read_runs([usual, phantom], "scores")
+    with pytest.raises(InputError, match="can't be read"):
+        read_runs([tmp_path / "missing.csv"], "scores")
+    with pytest.raises(InputError, match="different runs or samples"):
+        require_same_cohort(scores, make_distributions(make_scores(seed=1)))
+    with pytest.raises(InputError, match="contains scores of the test set"):
+        compare(tmp_path, [scores.assign(part="test")])

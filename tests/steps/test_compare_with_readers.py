@@ -1,0 +1,277 @@
+"""compare_with_readers: same reference for model and reader, and a verdict only if justified."""
+
+import dataclasses
+
+import numpy as np
+import pandas as pd
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from image_tables import fill_rows
+from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
+
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.analysis_plan import (
+    AnalysisPlan,
+    FrozenPlan,
+    log_test_set_access,
+    read_frozen_plan,
+)
+from quorum.evaluation.fifth_reader import Trial, measure_endpoints, non_inferiority_p
+from quorum.evaluation.subgroups import group_rows, level_label, sample_groups, sample_results
+from quorum.steps.compare_with_readers import compare_with_readers
+
+# Of 30 patients.
+NUM_NODULES = 60
+PLAN = AnalysisPlan.read(ANALYSIS_PLAN).replace(resamples=2000)
+# The schema of each output.
+TABLES = {
+    "out_fifth_reader": "fifth_reader",
+    "out_by_group": "by_group",
+    "out_results": "sample_results",
+    "out_looks": "looks",
+}
+
+
+def samples_table(columns):
+    """Return a table `samples` with these columns; the others are invented."""
+    given = pd.DataFrame(columns)
+    table = fill_rows("samples", given.to_dict("records"))
+    return table.drop(columns="about_*").assign(**given)
+
+
+def make_runs(kind, lift, seeds=(0, 1, 2), part="fold0", experiment="unet3d"):
+    """Return scores of several seeds with a difference of `lift` to the readers."""
+    frames = [make_scores(experiment, seed=seed, nodules=NUM_NODULES, lift=lift) for seed in seeds]
+    return [frame.assign(data_kind=kind, part=part) for frame in frames]
+
+
+def make_ensemble(kind, lift, **options):
+    """Return an ensemble's scores on the test set."""
+    frame = make_runs(kind, lift, seeds=(0,), part="test", **options)[0]
+    return frame.assign(fold=-1, seed=-1)
+
+
+@pytest.fixture
+def study(tmp_path):
+    """Freeze the plan, and return a function from scores to the step's tables."""
+    frozen_plan = freeze(tmp_path)
+    access_log = tmp_path / "looks"
+
+    def run(runs, ensembles=()):
+        frozen = read_frozen_plan(frozen_plan)
+        for ensemble in ensembles:
+            experiment = ensemble["experiment"].iloc[0]
+            log_test_set_access(access_log, experiment, predictions=[frozen_plan], frozen=frozen)
+        samples = {
+            "sample_id": runs[0]["sample_id"].unique(),
+            "site": "GE",
+            "about_slice_thickness_mm": 2.5,
+            "about_malignancy_median": None,
+            "about_diameter_mm": 5.0 + np.arange(NUM_NODULES),
+        }
+        write_table(samples_table(samples), tmp_path / "samples.csv", "samples")
+        outputs = {name: tmp_path / f"{name}.csv" for name in TABLES}
+        compare_with_readers(
+            scores=write_runs(tmp_path, "scores", runs),
+            test_scores=write_runs(tmp_path, "scores", ensembles, name="ensemble"),
+            samples=tmp_path / "samples.csv",
+            frozen_plan=frozen_plan,
+            access_log=access_log,
+            **outputs,
+        )
+        return [read_table(outputs[name], table) for name, table in TABLES.items()]
+
+    return run
+
+
+def test_a_model_above_the_margin_gets_its_verdict_on_the_test_part_alone(study):
+    fifth, groups, nodules, accesses = study(make_runs("scan", 0.0), [make_ensemble("scan", 0.0)])
+    of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
+    assert of_test["verdict"].tolist() == ["not_inferior"] * 3
+    assert of_test["no_verdict_reason"].isna().all()
+    assert of_test.loc["others", "difference"] == pytest.approx(0, abs=1e-9)
+    assert of_test.loc["readers", "difference"] == pytest.approx(0.05)
+    assert of_test.loc["volume", ["reader", "difference"]].tolist() == [pytest.approx(2 / 21), 0]
+    assert of_test["num_seeds"].tolist() == [3] * 3
+    assert (of_test["num_nodules"].tolist(), len(accesses)) == ([NUM_NODULES] * 3, 1)
+    rest = fifth[fifth["part"] == "cross_validation"]
+    assert (rest["verdict"] == "none").all()
+    assert rest["no_verdict_reason"].str.contains("locked test set").all()
+    by_size = groups[(groups["group"] == "diameter_mm") & (groups["part"] == "test")]
+    assert by_size["num_nodules"].sum() == NUM_NODULES
+    assert by_size["level"].tolist() == ["below 6", "6 to 8", "8 to 15", "15 to 30", "30 or more"]
+    assert by_size["num_nodules"].tolist() == [1, 2, 7, 15, 35]
+    thick = groups[groups["group"] == "slice_thickness_mm"]
+    assert set(thick["level"]) == {"2.5 or more"}
+    assert set(groups.loc[groups["group"] == "site", "level"]) == {"GE"}
+    assert "malignancy" not in set(groups["group"])  # without ratings, no group
+    assert len(nodules) == 2 * NUM_NODULES
+
+
+@pytest.mark.parametrize(
+    ("lift", "verdict"), [(-0.02, "not_inferior"), (-0.04, "not_shown"), (0.1, "not_inferior")]
+)
+@pytest.mark.slow
+def test_the_margin_decides(study, lift, verdict):
+    # Every nodule has the same difference, so the interval has no width.
+    fifth, *_ = study(make_runs("scan", lift), [make_ensemble("scan", lift)])
+    of_test = fifth[fifth["part"] == "test"]
+    assert set(of_test["verdict"]) == {verdict}
+    row = of_test[of_test["endpoint"] == "others"].iloc[0]
+    assert row["difference"] == pytest.approx(lift)
+    assert row["is_above_margin"] == (verdict == "not_inferior")
+
+
+def test_a_good_dice_with_wrong_volumes_is_not_enough(study):
+    """The model's volume is 20 % too large; the readers' are 10 % too small."""
+    ensemble = make_ensemble("scan", 0.1)
+    is_model = ensemble["subject"] == "model"
+    ensemble.loc[is_model, ["volume_mm3", "volume_error_mm3"]] = [120.0, 20.0]
+    fifth, *_ = study(make_runs("scan", 0.1), [ensemble])
+    of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
+    assert of_test["is_above_margin"].to_dict() == {
+        "others": True,
+        "readers": True,
+        "volume": False,
+    }
+    assert of_test.loc["volume", "difference"] == pytest.approx(10 / 105 - 20 / 110)
+    assert set(of_test["verdict"]) == {"not_shown"}
+
+
+def test_only_the_first_access_by_the_network_in_the_plan_gets_a_verdict(study):
+    runs = [run for name in ("unet3d", "ball") for run in make_runs("scan", 0.1, experiment=name)]
+    tests = [make_ensemble("scan", 0.1, experiment=name) for name in ("unet3d", "ball")]
+    fifth, _, _, accesses = study(runs, tests)
+    of_test = fifth[fifth["part"] == "test"].drop_duplicates("experiment").set_index("experiment")
+    assert of_test["verdict"].to_dict() == {"unet3d": "not_inferior", "ball": "none"}
+    assert "this is access 2 to the test set" in of_test.loc["ball", "no_verdict_reason"]
+    assert accesses["is_exploratory"].tolist() == [False, True]
+
+
+@pytest.mark.parametrize("kind", ["phantom", "cut_out"])
+def test_phantoms_and_cut_outs_get_no_verdict(study, kind):
+    fifth, *_ = study(make_runs(kind, 0.1), [make_ensemble(kind, 0.1)])
+    assert (fifth["verdict"] == "none").all()
+    assert fifth["no_verdict_reason"].str.contains("phantom|cut out").all()
+    assert fifth["data_kind"].unique().tolist() == [kind]
+
+
+def test_too_few_seeds_and_an_access_that_nobody_logged(study):
+    fifth, *_ = study(make_runs("scan", 0.1, seeds=(0, 1)), [make_ensemble("scan", 0.1)])
+    of_test = fifth[fifth["part"] == "test"]
+    assert of_test["no_verdict_reason"].str.contains("2 seeds, the plan requires 3").all()
+
+    frozen = FrozenPlan(plan=PLAN, plan_sha256="a", frozen_utc="1")
+    accesses = pd.DataFrame({"plan_sha256": ["a"], "time_utc": "2", "frozen_utc": "1"})
+    accesses = accesses.assign(look=2, is_exploratory=False)
+    trial = Trial(data_kind="scan", part="test", num_seeds=3, accesses=accesses, frozen=frozen)
+    assert trial.no_verdict_reason(num_patients=30) is None
+    assert "9 patients" in trial.no_verdict_reason(num_patients=9)
+    for improper, reason in (
+        (accesses.iloc[:0], "was not logged"),
+        (accesses.assign(plan_sha256="b"), "other than the frozen one"),
+        (accesses.assign(frozen_utc="3"), "before the plan was frozen"),
+        (accesses.assign(is_exploratory=True), "exploratory: this is access 2"),
+    ):
+        assert reason in dataclasses.replace(trial, accesses=improper).no_verdict_reason(30)
+
+
+def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted():
+    scores = make_scores(nodules=6, lift=0.1)
+    scores.loc[scores["sample_id"] == "nodule00", "is_truncated"] = True
+    three = scores["sample_id"] == "nodule01"
+    scores = scores[~(three & scores["reference"].isin(["others4", "reader4"]))]
+    rows = [result.as_row() for result in measure_endpoints(scores, PLAN)]
+    assert [row["endpoint"] for row in rows] == ["others", "readers", "volume"]
+    for row in rows:
+        assert (row["num_nodules"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
+
+
+def test_failures_come_first_then_what_the_model_lost_most():
+    scores = make_scores(nodules=4)
+    is_model = scores["subject"] == "model"
+    failed = is_model & (scores["sample_id"] == "nodule03")
+    scores.loc[failed, ["is_hit", "iou", "dice"]] = [False, 0.05, 0.1]
+    worse = is_model & (scores["sample_id"] == "nodule02") & scores["reference"].str.match("others")
+    scores.loc[worse, "dice"] -= 0.3
+    results = sample_results(scores)
+    assert results["sample_id"].tolist()[:2] == ["nodule03", "nodule02"]
+    assert results["is_failure"].tolist() == [True, False, False, False]
+    assert results["difference"].iloc[2:].tolist() == pytest.approx([0.1, 0.1])
+
+
+def test_any_column_makes_groups():
+    """Own images: numbers are divided into thirds, texts by value; names make no groups."""
+    samples = {
+        "sample_id": [f"nodule0{number}" for number in range(20)],
+        "class": ["a", "b"] * 10,
+        "about_age": range(40, 60),
+        "about_ward": ["north"] * 4 + ["south"] * 16,
+        "about_file": [f"{number}.png" for number in range(20)],
+    }
+    groups = sample_groups(samples_table(samples), PLAN.groups)
+    assert groups.groupby("group")["level"].unique().map(sorted).to_dict() == {
+        "age": ["46.3 to 52.7", "52.7 or more", "below 46.3"],
+        "ward": ["north", "south"],
+        "class": ["a", "b"],
+    }
+    with_readers = make_scores(nodules=20)
+    without_readers = with_readers.query("subject == 'model' and reference == 'consensus'")
+    for scores, has_readers in ((with_readers, True), (without_readers, False)):
+        north = (
+            pd.DataFrame(group_rows(scores, groups, PLAN.bootstrap)).set_index("level").loc["north"]
+        )
+        assert (north["num_nodules"], north["consensus_dice"]) == (4, pytest.approx(0.88))
+        assert np.isfinite(north["difference"]) == has_readers
+
+
+def test_the_p_value_follows_the_margin():
+    patients = np.arange(40).repeat(2)
+    noise = np.random.default_rng(0).normal(0, 0.05, 80)
+    noise -= noise.mean()
+    bootstrap = Bootstrap(resamples=4000)
+    assert 0.4 < non_inferiority_p(noise - 0.03, patients, 0.03, bootstrap) < 0.6
+    assert non_inferiority_p(noise, patients, 0.03, bootstrap) < 0.001
+    assert non_inferiority_p(noise - 0.06, patients, 0.03, bootstrap) > 0.999
+    assert np.isnan(non_inferiority_p([0.1, 0.2], ["a", "a"], 0.03, bootstrap))
+
+
+def test_the_p_value_and_the_interval_agree():
+    """Skewed differences: a centred bootstrap would contradict the percentile interval."""
+    values = 0.02 - np.random.default_rng(1).gamma(0.5, 0.04, 12)
+    patients = np.arange(12)
+    bootstrap = Bootstrap(resamples=1999, seed=3)
+    mean = bootstrap.mean(values, patients)
+    outcomes = set()
+    for gap in (-0.004, -0.001, 0.001, 0.004):
+        margin = gap - mean.low
+        is_significant = non_inferiority_p(values, patients, margin, bootstrap) < 0.025
+        assert is_significant == (mean.low > -margin)
+        outcomes.add(is_significant)
+    assert outcomes == {True, False}
+
+
+@given(st.lists(st.floats(-5, 5), min_size=1, max_size=4, unique=True), st.floats(-6, 6))
+def test_a_value_falls_into_one_group_whose_label_holds_it(edges, value):
+    edges = sorted(round(edge, 1) for edge in edges)
+    order = int(np.digitize(value, edges))
+    assert order == sum(value >= edge for edge in edges)
+    label = level_label(edges, order)
+    assert label.startswith("below") == (value < edges[0])
+    assert label.endswith("or more") == (value >= edges[-1])
+
+
+def test_scores_of_the_wrong_part_or_cohort(study):
+    runs = make_runs("scan", 0.1)
+    with pytest.raises(InputError, match="test were given for cross_validation"):
+        study([make_ensemble("scan", 0.1)])
+    with pytest.raises(InputError, match="fold0 were given for test"):
+        study(runs, [make_runs("scan", 0.1, seeds=(4,))[0]])
+    with pytest.raises(InputError, match="none for folds"):
+        study(runs, [make_ensemble("scan", 0.1, experiment="ball")])
+    foreign = make_ensemble("scan", 0.1).replace({"sample_id": {"nodule00": "stranger"}})
+    with pytest.raises(InputError, match="1 samples outside the cohort, such as stranger"):
+        study(runs, [foreign])

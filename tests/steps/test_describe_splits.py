@@ -1,0 +1,210 @@
+"""Table 1 counts patients, series and nodules correctly; Dice per group is its nodules' mean."""
+
+import dataclasses
+import json
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+import pydicom
+import pytest
+from dicom_factory import write_series
+from image_tables import fill_rows
+from score_factory import write_runs
+
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.table_one import bin_numbers, model_dice
+from quorum.images.dicom_headers import (
+    UNKNOWN,
+    age_years,
+    header_demographics,
+    header_json,
+    read_demographics,
+)
+from quorum.steps.describe_splits import describe_splits
+
+# Patient, series, nodule, diameter [mm], Dice of seed 0 and of seed 1.
+NODULES = [
+    ("A", "1.1", "n1", 5.0, 0.6, 0.8),
+    ("A", "1.1", "n2", 6.0, 0.8, 0.8),
+    ("A", "1.2", "n3", 7.0, 0.9, 0.9),
+    ("B", "1.3", "n4", 40.0, 0.5, 0.7),
+    ("C", "1.4", "n5", 9.0, None, None),
+]
+HEADERS = {
+    "1.1": {"00100040": ["F"], "00101010": ["061Y"], "00180010": ["VISIPAQUE"]},
+    "1.2": {"00100040": ["F"], "00101010": ["061Y"]},
+    "1.3": {"00100040": ["M"]},
+}
+
+
+def header(values: dict) -> str:
+    """Return a header as DICOM JSON."""
+    return json.dumps({tag: {"vr": "LO", "Value": value} for tag, value in values.items()})
+
+
+def score_rows(seed: int) -> list:
+    """Return one run's scores, including a larger click offset, a reader and another reference."""
+    run = {"experiment": "net", "fold": 0, "seed": seed, "part": "fold0", "data_kind": "scan"}
+    comparison = {"subject": "model", "reference": "consensus", "offset_mm": 0.0}
+    rows = []
+    for patient, _, nodule, _, *dice_by_seed in NODULES:
+        counted = run | comparison | {"sample_id": nodule, "patient_id": patient}
+        rows.append(counted | {"dice": dice_by_seed[seed]})
+        for change in ({"reference": "reader1"}, {"subject": "reader1"}, {"offset_mm": 8.0}):
+            rows.append(counted | change | {"dice": 0.1})
+    return rows
+
+
+@pytest.fixture
+def inputs(tmp_path):
+    """Write the tables, and return their paths by the step's parameters."""
+    nodules = [
+        {"sample_id": nodule, "patient_id": patient, "series_uid": series, "diameter_mm": diameter}
+        for patient, series, nodule, diameter, *_ in NODULES
+    ]
+    splits = [
+        {"patient_id": "A", "part": "fold0", "num_nodules": 3},
+        {"patient_id": "B", "part": "fold1", "num_nodules": 1},
+        {"patient_id": "C", "part": "test", "num_nodules": 1},
+    ]
+    findings = [
+        {
+            "images_uid": uid,
+            "series_uid": uid,
+            "data_kind": "scan",
+            "decision": "accepted",
+            "manufacturer": "GE" if uid < "1.3" else "Siemens",
+            "slice_spacing_mm": 1.0 + number,
+            "pixel_spacing_mm": 0.7,
+        }
+        for number, uid in enumerate(["1.1", "1.2", "1.3", "1.4"])
+    ]
+    for table, rows in {"nodules": nodules, "splits": splits, "findings": findings}.items():
+        write_table(fill_rows(table, rows), tmp_path / f"{table}.csv", table)
+    headers = [{"series_uid": uid, "header": header(values)} for uid, values in HEADERS.items()]
+    pq.write_table(pa.Table.from_pylist(headers * 2), tmp_path / "headers.parquet")
+    runs = [fill_rows("scores", score_rows(seed)) for seed in (0, 1)]
+    return {
+        "nodules": tmp_path / "nodules.csv",
+        "splits": tmp_path / "splits.csv",
+        "findings": [tmp_path / "findings.csv"],
+        "headers": [tmp_path / "headers.parquet"],
+        "scores": write_runs(tmp_path, "scores", runs),
+    }
+
+
+def run(inputs, folder):
+    """Return Table 1, and the table `performance`."""
+    table1 = folder / "table1.csv"
+    performance = folder / "performance.csv"
+    describe_splits(
+        **inputs, out_table1=table1, out_performance=performance, config=BootstrapConfig()
+    )
+    return read_table(table1, "table_one"), read_table(performance, "performance")
+
+
+def test_table_1_counts_patients_series_and_nodules(inputs, tmp_path):
+    table, _ = run(inputs, tmp_path)
+    rows = table.set_index(["part", "characteristic", "level"])
+    counts = ["num_patients", "num_series", "num_nodules"]
+    assert rows.loc[("all", "size", "all"), counts].tolist() == [3, 4, 5]
+    assert rows.loc[("folds", "size", "all"), counts].tolist() == [2, 3, 4]
+    assert rows.loc[("test", "size", "all"), counts].tolist() == [1, 1, 1]
+    assert rows.loc[("all", "sex", "female"), counts].tolist() == [1, 2, 3]
+    assert rows.loc[("all", "sex", UNKNOWN), counts].tolist() == [1, 1, 1]
+    assert rows.loc[("all", "sex", "male"), "share"] == pytest.approx(1 / 3)
+    assert rows.loc[("all", "manufacturer", "GE"), counts].tolist() == [1, 2, 3]
+    assert rows.loc[("all", "kernel", UNKNOWN), "share"] == 1
+    contrast = rows.loc[("all", "contrast", "named in the header"), "share"]
+    assert contrast == pytest.approx(1 / 4)
+    assert rows.loc[("all", "contrast", "none named"), "share"] == pytest.approx(2 / 4)
+
+
+def test_table_1_gives_numbers_of_patients_series_and_nodules(inputs, tmp_path):
+    table, _ = run(inputs, tmp_path)
+    rows = table.set_index(["part", "characteristic"])
+    assert rows.loc[("all", "diameter_mm"), ["minimum", "median", "maximum"]].tolist() == [5, 7, 40]
+    assert rows.loc[("all", "slice_spacing_mm"), ["minimum", "median"]].tolist() == [1, 2.5]
+    age = rows.loc[("all", "age_years")]
+    assert (age["median"], age["share"]) == (61, pytest.approx(1 / 3))
+    assert pd.isna(rows.loc[("test", "age_years"), "median"])
+
+
+def test_dice_by_group_is_the_mean_over_nodules_of_the_mean_over_seeds(inputs, tmp_path):
+    _, table = run(inputs, tmp_path)
+    rows = table.set_index(["characteristic", "level"])
+    assert rows.loc[("all", "all"), "value"] == pytest.approx((0.7 + 0.8 + 0.9 + 0.6) / 4)
+    assert rows.loc[("all", "all"), ["num_nodules", "num_patients"]].tolist() == [4, 2]
+    assert rows.loc[("diameter_mm", "6 to < 8"), "value"] == pytest.approx(0.85)
+    assert rows.loc[("diameter_mm", "< 6"), "value"] == pytest.approx(0.7)
+    assert rows.loc[("sex", "female"), "value"] == pytest.approx(0.8)
+    assert rows.loc[("part", "fold1"), "value"] == pytest.approx(0.6)
+    empty = rows.loc[("part", "test")]
+    assert pd.isna(empty["value"])
+    assert empty["num_nodules"] == 0
+    assert pd.isna(rows.loc[("sex", "male"), "low"])  # a single patient has no interval
+
+
+def test_a_truncated_nodule_is_in_no_mean():
+    scored = {"experiment": "net", "subject": "model", "reference": "consensus", "offset_mm": 0.0}
+    rows = [
+        {**scored, "sample_id": "a", "dice": 0.8, "is_truncated": False},
+        {**scored, "sample_id": "b", "dice": 0.1, "is_truncated": True},
+    ]
+    assert model_dice(pd.DataFrame(rows))["dice"].tolist() == [0.8]
+    assert model_dice(pd.DataFrame(rows[1:])).empty
+
+
+def test_the_header_of_an_old_export_without_preamble_is_kept(tmp_path):
+    path = write_series(tmp_path, [0.0], PatientSex="F")[0]
+    bare = pydicom.Dataset(pydicom.dcmread(path))
+    pydicom.dcmwrite(path, bare, implicit_vr=True, little_endian=True)
+    assert b"DICM" not in path.read_bytes()[:132]
+    assert header_demographics(header_json(path)).sex == "female"
+
+
+def test_a_real_header_states_sex_and_age(real_data):
+    path = next((real_data / "lidc-dicom").rglob("*.dcm"))
+    demographics = header_demographics(header_json(path))
+    assert set(dataclasses.asdict(demographics)) == {"sex", "age_years", "contrast"}
+    assert demographics.contrast in ("named in the header", "none named")
+
+
+@pytest.mark.parametrize(
+    ("text", "years"),
+    [("067Y", 67), ("006M", 0.5), ("000Y", None), ("", None), (None, None), ("abc", None)],
+)
+def test_age_strings(text, years):
+    assert age_years(text) == years
+
+
+def test_a_number_on_an_edge_belongs_to_the_group_above():
+    assert bin_numbers(pd.Series([5.9, 6, 8, None]), (6, 8)).tolist() == [
+        "< 6",
+        "6 to < 8",
+        ">= 8",
+        UNKNOWN,
+    ]
+
+
+def test_no_headers_give_no_demographics(tmp_path):
+    schema = pa.schema([("series_uid", pa.string()), ("header", pa.string())])
+    pq.write_table(schema.empty_table(), tmp_path / "h.parquet")
+    assert len(read_demographics([tmp_path / "h.parquet"])) == 0
+
+
+def test_a_split_of_another_cohort_and_scores_of_another_kind_are_refused(inputs, tmp_path):
+    splits = tmp_path / "splits.csv"
+    text = splits.read_text()
+    splits.write_text("\n".join(line for line in text.splitlines() if not line.startswith("B,")))
+    with pytest.raises(InputError, match="the patient B has nodules but is not in the split"):
+        run(inputs, tmp_path)
+    splits.write_text(text)
+    scores = tmp_path / "scores1.csv"
+    scores.write_text(scores.read_text().replace(",scan,", ",phantom,"))
+    with pytest.raises(InputError, match="series and scores contain phantom and scan data"):
+        run(inputs, tmp_path)
+    assert not (tmp_path / "table1.csv").exists()

@@ -1,0 +1,87 @@
+"""Labels by suspicion of malignancy for each rule, and the table of diagnoses."""
+
+import numpy as np
+import pytest
+from annotation_factory import make_tables, real_tables
+from hypothesis import given
+from hypothesis import strategies as st
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
+from quorum.datasets.lidc.diagnoses import read_diagnoses
+from quorum.datasets.lidc.ratings import RULES
+from quorum.steps.label_malignancy import label_malignancy
+
+
+@pytest.mark.parametrize(
+    ("ratings", "expected"),
+    [
+        ([5, 4, 4, 3], ["suspicious"] * 5),
+        ([1, 2, 2, 3], ["unsuspicious"] * 5),
+        ([3, 3, 3, 3], ["dropped", "unsuspicious", "suspicious", "dropped", "dropped"]),
+        ([1, 3, 3, 4], ["dropped", "unsuspicious", "suspicious", "unsuspicious", "dropped"]),
+        ([3, 3, 3, 4], ["dropped", "unsuspicious", "suspicious", "suspicious", "suspicious"]),
+        ([2, 4], ["dropped", "unsuspicious", "suspicious", "dropped", "dropped"]),
+        ([], ["dropped"] * 5),
+    ],
+)
+def test_rules(ratings, expected):
+    labels = [decide(np.array(ratings, float)) for decide in RULES.values()]
+    assert labels == expected
+
+
+@given(st.lists(st.integers(1, 5), min_size=1, max_size=4))
+def test_mirrored_ratings_get_the_other_label(ratings):
+    other = {"suspicious": "unsuspicious", "unsuspicious": "suspicious", "dropped": "dropped"}
+    for name in ("median_without_3", "mean_without_3", "majority_of_decided"):
+        decide = RULES[name]
+        mirrored = decide(6 - np.array(ratings, float))
+        assert mirrored == other[decide(np.array(ratings, float))]
+
+
+def run(nodules, folder, diagnosis=None) -> dict:
+    schemas = {"labels": "malignancy_labels", "counts": "label_counts", "diagnoses": "diagnoses"}
+    outputs = {f"out_{name}": folder / f"{name}.csv" for name in schemas}
+    label_malignancy(nodules=nodules, diagnosis=diagnosis, **outputs)
+    return {name: read_table(folder / f"{name}.csv", schema) for name, schema in schemas.items()}
+
+
+def test_every_nodule_gets_one_label_a_rule(tmp_path):
+    tables = make_tables(tmp_path)
+    result = run(tables["nodules"], tmp_path)
+    count = len(read_table(tables["nodules"], "nodules"))
+    assert result["labels"].groupby("rule").size().tolist() == [count] * 5
+    assert result["counts"].groupby("rule")["num_nodules"].sum().tolist() == [count] * 5
+    assert len(result["diagnoses"]) == 0
+
+
+def test_the_897_and_the_157(real_data, tmp_path):
+    nodules = read_table(real_tables()["nodules"], "nodules")
+    write_table(nodules[nodules["num_annotations"] == 4], tmp_path / "four.csv", "nodules")
+    diagnosis = real_data / "lidc-xml" / "tcia-diagnosis-data-2012-04-20.xls"
+    result = run(tmp_path / "four.csv", tmp_path, diagnosis)
+
+    counts = result["counts"].set_index(["rule", "label"])["num_nodules"]
+    assert counts["median_without_3"].to_dict() == {
+        "suspicious": 340,
+        "unsuspicious": 303,
+        "dropped": 254,
+    }
+    assert counts["median_3_unsuspicious", "unsuspicious"] == 303 + 254
+    diagnoses = result["diagnoses"]
+    assert diagnoses["patient_id"].nunique() == len(diagnoses) == 157
+    assert diagnoses["diagnosis"].value_counts().to_dict() == {
+        "malignant, metastatic": 51,
+        "malignant, primary": 43,
+        "benign": 36,
+        "unknown": 27,
+    }
+
+
+def test_a_table_that_is_no_xls_is_one_sentence(tmp_path):
+    path = tmp_path / "table.xls"
+    path.write_text("patient,diagnosis\n")
+    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
+        read_diagnoses(path)
+    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
+        read_diagnoses(tmp_path / "none.xls")

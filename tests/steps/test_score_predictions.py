@@ -1,0 +1,202 @@
+"""score_predictions: a row for every nodule and pair, and no unlogged access to the test set."""
+
+import shutil
+
+import h5py
+import numpy as np
+import pandas as pd
+import pytest
+from model_factory import make_cohort
+from score_factory import changed_plan, freeze
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.analysis_plan import read_test_set_accesses
+from quorum.samples.shards import open_shards
+from quorum.steps.score_predictions import score_predictions
+
+# 2 mm in the median over folds 2 to 4, and 3 mm over all folds.
+READERS_DISTANCE_MM = {"fold0": 9, "fold1": 9, "fold2": 1, "fold3": 2, "fold4": 3, "test": 50}
+
+
+@pytest.fixture(scope="module")
+def cohort(tmp_path_factory):
+    """A cohort with the table `agreement`, and a ball as the model of fold 0."""
+    cohort = make_cohort(tmp_path_factory.mktemp("cohort"))
+    cohort.train(cohort.write_experiment("ball", method="ball_oracle"), cohort.folder)
+    cubes = open_shards(cohort.shards)
+    parts = pd.read_csv(cohort.splits).set_index("patient_id")["part"][cubes.patient_id]
+    agreement = pd.DataFrame(
+        {"sample_id": cubes.sample_id, "assd_mm": parts.map(READERS_DISTANCE_MM).values}
+    )
+    agreement = agreement.assign(
+        kind="pair", reader_a=1, reader_b=2, dice=0.8, iou=0.7, hd95_mm=3.0, is_empty_mask=False
+    )
+    write_table(agreement, cohort.folder / "agreement.csv", "agreement")
+    return cohort
+
+
+@pytest.fixture(scope="module")
+def of_fold(cohort):
+    """The predictions of fold 0."""
+    return cohort.predict(cohort.folder / "ball.yaml", cohort.folder, flips=False)
+
+
+@pytest.fixture(scope="module")
+def of_test_set(cohort):
+    """The predictions of the test set, with sampled masks, under the plan.json beside them."""
+    path = cohort.folder / "test.h5"
+    options = {"frozen_plan": freeze(cohort.folder), "out_predictions": path}
+    cohort.predict(cohort.folder / "ball.yaml", cohort.folder, flips=False, **options)
+    with h5py.File(path, "r+") as file:
+        masks = file["probability"][:, 0] >= 0.5
+        shifted = [np.roll(masks, shift, axis=-1) for shift in range(3)]
+        file["samples"] = np.stack(shifted, axis=1).astype(np.uint8)
+    return path
+
+
+@pytest.fixture
+def spoiled(of_fold, tmp_path):
+    """A copy of the predictions of fold 0, to be changed."""
+    return shutil.copy(of_fold, tmp_path / "bad.h5")
+
+
+@pytest.fixture
+def score(cohort, tmp_path):
+    """A function that runs the step on predictions, and returns the table `scores`."""
+
+    def run(predictions, consensus="majority", **options):
+        score_predictions(
+            predictions=predictions,
+            shards=cohort.shards,
+            splits=cohort.splits,
+            agreement=cohort.folder / "agreement.csv",
+            out_scores=tmp_path / "scores.csv",
+            out_distributions=tmp_path / "distributions.csv",
+            out_calibration=tmp_path / "calibration.csv",
+            consensus=consensus,
+            **options,
+        )
+        return read_table(tmp_path / "scores.csv", "scores")
+
+    return run
+
+
+def test_there_is_a_row_for_every_nodule_and_pair(score, of_fold):
+    scores = score(of_fold)
+    assert len(scores) == 4 * (10 + 14 + 1), "nodules x (model, readers, offset of 4 mm)"
+    assert scores.groupby("sample_id").size().nunique() == 1
+    model = scores[(scores["subject"] == "model") & (scores["offset_mm"] == 0)]
+    assert model[model["reference"] == "latent"]["dice"].min() > 0.7
+    readers = scores[scores["subject"] != "model"]
+    assert readers["dice"].between(0.5, 1).all()
+    assert (readers["offset_mm"] == 0).all()
+    # The tolerance is from the training patients; the scored fold would give another one.
+    assert (scores["readers_distance_mm"] == 2).all()
+    assert set(scores["part"]) == {"fold0"}
+
+
+@pytest.mark.parametrize("consensus", ["staple", 0.75, "reader2"])
+def test_other_consensus(score, of_fold, consensus):
+    model = score(of_fold, consensus).query("subject == 'model' and offset_mm == 0")
+    dice = model.pivot_table("dice", "sample_id", "reference")
+    assert dice["consensus"].gt(0).all()
+    if consensus == "reader2":
+        assert dice["consensus"].equals(dice["reader2"])
+
+
+def test_predictions_of_another_cohort_kind_or_with_nan(score, spoiled, tmp_path):
+    with h5py.File(spoiled, "r+") as file:
+        file["probability"][1, 0] = np.nan
+    with pytest.raises(InputError, match=r"is not a probability \(nan"):
+        score(spoiled)
+    with h5py.File(spoiled, "r+") as file:
+        first_id = file["sample_id"].asstr()[0]
+        file["sample_id"][0] = "feedbeef-feedbeef"
+    with pytest.raises(InputError, match="1 samples that are in no shard"):
+        score(spoiled)
+    with h5py.File(spoiled, "r+") as file:
+        file["sample_id"][0] = first_id
+        file.attrs["data_kind"] = "scan"
+    with pytest.raises(InputError, match="scan predictions, phantom shards"):
+        score(spoiled)
+    spoiled.write_bytes(spoiled.read_bytes()[:4000])
+    with pytest.raises(InputError, match=r"bad\.h5"):
+        score(spoiled)
+    assert not (tmp_path / "scores.csv").exists()
+
+
+def test_an_unknown_consensus(score, of_fold):
+    with pytest.raises(InputError, match="'majorty'"):
+        score(of_fold, "majorty")
+
+
+def test_predictions_of_another_part_or_a_nodule_twice(score, spoiled):
+    with h5py.File(spoiled, "r+") as file:
+        file.attrs["part"] = "fold1"
+    with pytest.raises(InputError, match="are for fold1 but contain the patient"):
+        score(spoiled)
+    with h5py.File(spoiled, "r+") as file:
+        file.attrs["part"] = "fold0"
+        file["sample_id"][1] = file["sample_id"][0]
+    with pytest.raises(InputError, match="1 twice"):
+        score(spoiled)
+
+
+def test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged(score, of_test_set, tmp_path):
+    frozen_plan = of_test_set.with_name("plan.json")
+    access_log = tmp_path / "looks"
+    with pytest.raises(InputError, match="without a frozen analysis plan"):
+        score(of_test_set)
+    with pytest.raises(InputError, match="without logging it"):
+        score(of_test_set, frozen_plan=frozen_plan)
+    for count in (1, 2):
+        scores = score(of_test_set, frozen_plan=frozen_plan, access_log=access_log)
+        assert len(read_test_set_accesses(access_log)) == count
+    assert set(scores["part"]) == {"test"}
+    # An ensemble's members were trained on all folds, but on no patient of the test set.
+    assert (scores["readers_distance_mm"] == 3).all()
+    distributions = read_table(tmp_path / "distributions.csv", "distributions")
+    assert set(distributions["sample_source"]) == {"samples"}
+    assert (distributions["num_samples"] == 3).all()
+    assert (distributions["samples_diversity"] > 0).all()
+    assert (distributions["ged_squared_distinct"] < distributions["ged_squared"]).all()
+
+
+def test_predictions_under_another_plan_or_none_are_refused_unseen(score, of_test_set, tmp_path):
+    access_log = tmp_path / "looks"
+    other_plan = freeze(tmp_path, changed_plan(tmp_path, margin_dice=0.05))
+    with pytest.raises(InputError, match="were made under the analysis plan"):
+        score(of_test_set, frozen_plan=other_plan, access_log=access_log)
+    bare = shutil.copy(of_test_set, tmp_path / "bare.h5")
+    with h5py.File(bare, "r+") as file:
+        del file.attrs["analysis_plan_sha256"]
+    with pytest.raises(InputError, match="made under the analysis plan none"):
+        score(bare, frozen_plan=of_test_set.with_name("plan.json"), access_log=access_log)
+    assert not list(access_log.glob("*"))
+
+
+def test_one_thresholded_mask_is_one_sample(score, of_fold, tmp_path):
+    score(of_fold)
+    distributions = read_table(tmp_path / "distributions.csv", "distributions")
+    assert set(distributions["sample_source"]) == {"threshold"}
+    assert distributions["ged_squared_distinct"].isna().all()
+    assert (distributions["readers_diversity"] > 0).all()
+    bins = read_table(tmp_path / "calibration.csv", "calibration")
+    assert bins["num_voxels"].sum() == distributions["num_band_voxels"].sum()
+    # A ball of 0 and 1 only fills the outermost bins.
+    assert bins.loc[bins["num_voxels"] > 0, "bin"].tolist() == [0, 9]
+
+
+@pytest.mark.parametrize(("shift", "axis"), [(1, 0), (4, -1)], ids=["swapped", "shifted"])
+def test_masks_of_another_nodule_or_place_score_badly(score, of_fold, spoiled, shift, axis):
+    """A negative control."""
+
+    def mean_dice(predictions):
+        return (
+            score(predictions).query("reference == 'consensus' and offset_mm == 0")["dice"].mean()
+        )
+
+    with h5py.File(spoiled, "r+") as file:
+        file["probability"][...] = np.roll(file["probability"][()], shift, axis)
+    assert mean_dice(of_fold) > mean_dice(spoiled) + 0.05

@@ -1,0 +1,200 @@
+"""score_series: same scores as for the project's lesion data, for known shapes and bad input."""
+
+import numpy as np
+import pandas as pd
+import pytest
+import SimpleITK as sitk
+from scipy.ndimage import gaussian_filter
+
+from quorum.core.errors import InputError
+from quorum.core.table_schemas import column_names
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.scores import reference_masks, score_structure
+from quorum.samples.user_masks import read_readers
+from quorum.steps.score_series import score_series
+
+SHAPE = (40, 50, 60)
+ORIGIN = np.array([-20.0, 15.0, -100.0])
+RUN = {"experiment": "unet3d", "fold": 0, "seed": 0, "series_uid": "1.2", "data_kind": "scan"}
+
+
+def ball(center, radius, shape=SHAPE):
+    """Return a ball on a grid of 1 mm."""
+    places = np.indices(shape) - np.array(center)[:, None, None, None]
+    return (places**2).sum(0) <= radius**2
+
+
+def write(path, mask, *, spacing=1.0, origin=ORIGIN, flips=(1, 1, 1)):
+    """Write a mask at its position, with some axes reversed; return its path."""
+    sides = np.array(mask.shape[::-1]) - 1
+    signs = np.array(flips[::-1])
+    array = mask[:: flips[0], :: flips[1], :: flips[2]].astype(np.uint8)
+    image = sitk.GetImageFromArray(np.ascontiguousarray(array))
+    image.SetSpacing((spacing,) * 3)
+    image.SetOrigin(np.where(signs < 0, origin + sides * spacing, origin))
+    image.SetDirection(np.diag(signs).astype(float).ravel())
+    sitk.WriteImage(image, str(path))
+    return path
+
+
+def predicted(folder, regions: dict):
+    """Write the regions of read_scan: region to (mask, click in voxels or None)."""
+    folder.mkdir()
+    rows = []
+    for name, (mask, click) in regions.items():
+        write(folder / f"{name}.mask.nii.gz", mask)
+        point = None if click is None else (ORIGIN + np.array(click[::-1])).tolist()
+        rows.append({**RUN, "region": name, "point_lps_mm": point, "num_parts": int(mask.any())})
+    write_table(pd.DataFrame(rows), folder / "regions.csv", "predicted_regions")
+    return folder
+
+
+def scores(folder, masks, **options):
+    """Run the step, and return its scores."""
+    out = folder.parent / "scores.csv"
+    score_series(predictions=folder, masks=masks, out_scores=out, **options)
+    return read_table(out, "external_scores")
+
+
+def of_model(table, reference="consensus"):
+    """Return the model's rows against one reference."""
+    return table[(table["subject"] == "model") & (table["reference"] == reference)]
+
+
+@pytest.mark.parametrize("flips", [(1, 1, 1), (-1, -1, 1), (1, 1, -1)])
+def test_a_point_has_what_score_structure_gives_whatever_the_files_axes(tmp_path, flips):
+    drawn = [ball((20, 25, 30), radius) for radius in (6, 7, 8)]
+    far = ball((8, 8, 8), 3)
+    prediction = ball((20, 26, 30), 7)
+    masks = [write(tmp_path / f"r{k}.nii.gz", m | far, flips=flips) for k, m in enumerate(drawn)]
+    table = scores(predicted(tmp_path / "p", {"point1": (prediction, (20, 25, 30))}), masks)
+    bits = sum(m.astype(np.uint8) << k for k, m in enumerate(drawn)).astype(np.uint8)
+    expected = score_structure(
+        {0.0: prediction},
+        reference_masks(bits, 3),
+        coverage=np.ones(SHAPE, bool),
+        spacing_mm=(1, 1, 1),
+    )
+    assert len(table) == len(expected)
+    for row, other in zip(table.to_dict("records"), expected, strict=True):
+        assert (row["subject"], row["reference"]) == (other["subject"], other["reference"])
+        for measure in ("dice", "iou", "hd95_mm", "assd_mm", "surface_dice_1mm", "volume_mm3"):
+            assert row[measure] == pytest.approx(other[measure])
+    assert table["num_readers"].unique() == [3]
+    assert table["lesion"].unique() == [1]
+    assert table["diameter_mm"].iloc[0] == pytest.approx(14, abs=0.3)
+    center = np.array(table["center_lps_mm"].iloc[0])
+    assert center == pytest.approx([10, 40, -80], abs=0.01)
+
+
+def test_a_scan_has_each_lesion_its_parts_and_what_touches_none(tmp_path):
+    lesions = ball((20, 25, 15), 6) | ball((20, 25, 45), 4) | ball((8, 8, 8), 3)
+    prediction = ball((20, 25, 15), 6) | ball((22, 25, 45), 4) | ball((35, 40, 8), 2)
+    mask = write(tmp_path / "mask.nrrd", lesions)
+    table = scores(predicted(tmp_path / "p", {"scan": (prediction, None)}), [mask])
+    rows = of_model(table).sort_values("lesion")
+    assert rows["lesion"].tolist() == [1, 2, 3]
+    assert rows["num_parts"].tolist() == [1, 1, 0]
+    assert set(rows["num_other_parts"]) == {1}
+    assert rows["dice"].iloc[0] == 1
+    assert 0 < rows["dice"].iloc[1] < 1
+    missed = rows.iloc[2]
+    assert (missed["dice"], missed["is_hit"], missed["is_penalized"]) == (0, False, True)
+    assert missed["hd95_mm"] == missed["penalty_mm"] == pytest.approx(np.linalg.norm(SHAPE))
+    # A single reader has no others, and no pair.
+    assert set(table["subject"]) == {"model"}
+    assert set(table["reference"]) == {"consensus", "reader1"}
+
+
+def test_the_summary_counts_lesions_found_missed_and_in_doubt(tmp_path):
+    """Four readers: two lesions that all marked, one of a single reader, and one missed."""
+    clear = ball((20, 25, 15), 6) | ball((20, 25, 45), 4) | ball((8, 8, 8), 3)
+    doubtful = ball((34, 40, 8), 3)
+    masks = [write(tmp_path / f"r{k}.nii.gz", clear | (doubtful & (k == 0))) for k in range(4)]
+    regions = {
+        "mark1": (ball((20, 25, 15), 6), (20, 25, 15)),
+        "mark2": (ball((22, 25, 45), 4), (22, 25, 45)),
+        "mark3": (doubtful, (34, 40, 8)),
+        "mark4": (ball((8, 40, 50), 3), (8, 40, 50)),
+    }
+    scores(predicted(tmp_path / "p", regions), masks, out_summary=tmp_path / "s.csv")
+    (row,) = read_table(tmp_path / "s.csv", "lesion_summary").to_dict("records")
+    counts = ("num_findings", "num_not_counted", "num_lesions", "num_found", "num_false")
+    assert [row[name] for name in counts] == [4, 1, 3, 2, 1]
+    shifted = ball((22, 25, 45), 4)
+    lesion = ball((20, 25, 45), 4)
+    iou = (shifted & lesion).sum() / (shifted | lesion).sum()
+    assert row["panoptic_quality"] == pytest.approx((1 + iou) / (2 + 0.5 + 0.5))
+    assert row["dice_of_hits"] == pytest.approx((1 + 2 * iou / (1 + iou)) / 2)
+
+
+def test_a_scan_without_any_finding_has_a_summary_too(tmp_path):
+    mask = write(tmp_path / "m.nii.gz", ball((20, 25, 15), 6))
+    folder = tmp_path / "p"
+    folder.mkdir()
+    columns = column_names("predicted_regions")
+    write_table(pd.DataFrame(columns=columns), folder / "regions.csv", "predicted_regions")
+    scores(folder, [mask], out_summary=tmp_path / "s.csv")
+    (row,) = read_table(tmp_path / "s.csv", "lesion_summary").to_dict("records")
+    assert (row["num_lesions"], row["num_found"], row["panoptic_quality"]) == (1, 0, 0)
+
+
+def test_finer_masks_keep_their_volume_and_lesions_beyond_the_region_say_so(tmp_path):
+    fine = ball((60, 60, 60), 12, (120, 120, 120))  # radius 6 mm at 0.5 mm
+    mask = write(tmp_path / "m.mha", fine, spacing=0.5)
+    folder = predicted(tmp_path / "p", {"point1": (ball((30, 30, 30), 6), (30, 30, 30))})
+    row = of_model(scores(folder, [mask])).iloc[0]
+    volume = row["volume_mm3"] - row["volume_error_mm3"]
+    assert volume == pytest.approx(fine.sum() / 8, abs=1)
+    assert row["dice"] > 0.97
+    assert not row["is_truncated"]
+    edge = write(
+        tmp_path / "e.mha",
+        ball((10, 60, 60), 12, (120, 120, 120)),
+        spacing=0.5,
+        origin=ORIGIN - [0, 0, 5],
+    )
+    row = of_model(scores(folder, [edge])).iloc[0]
+    assert row["is_truncated"]
+
+
+def test_smoothed_masks_end_at_half(tmp_path):
+    mask = 255.0 * ball((20, 25, 30), 6)
+    sharp, smooth = (write(tmp_path / f"{k}.nii.gz", gaussian_filter(mask, k)) for k in (0, 1))
+    bits, _ = read_readers([sharp, smooth])
+    assert np.count_nonzero(bits == 2) + np.count_nonzero(bits == 1) < 0.1 * np.count_nonzero(mask)
+
+
+def test_what_no_mask_covers_is_not_scored(tmp_path):
+    mask = write(tmp_path / "m.nii.gz", ball((20, 25, 30), 6)[:, :, :40])
+    folder = predicted(tmp_path / "p", {"scan": (ball((20, 25, 30), 6), None)})
+    beyond = ball((20, 25, 30), 6) | ball((20, 25, 55), 4)
+    (tmp_path / "q").mkdir()
+    wider = predicted(tmp_path / "q" / "p", {"point1": (beyond, (20, 25, 30))})
+    assert of_model(scores(folder, [mask]))["dice"].tolist() == [1]
+    assert of_model(scores(wider, [mask]))["dice"].tolist() == [1]
+
+
+def test_bad_input_is_one_sentence(tmp_path):
+    folder = predicted(tmp_path / "p", {"scan": (ball((20, 25, 30), 6), None)})
+    mask = write(tmp_path / "m.nii.gz", ball((20, 25, 30), 6))
+    other = write(tmp_path / "o.nii.gz", ball((20, 25, 30), 6), origin=ORIGIN + 1)
+    empty = write(tmp_path / "e.nii.gz", np.zeros(SHAPE))
+    (tmp_path / "t.nii.gz").write_text("no image")
+    for masks, message in (
+        ([mask, other], "all on the same grid"),
+        ([empty], "masks are empty"),
+        ([tmp_path / "t.nii.gz"], "can't be read"),
+        ([mask] * 9, "9 masks"),
+    ):
+        with pytest.raises(InputError, match=message):
+            scores(folder, masks)
+    with pytest.raises(InputError, match=r"no regions\.csv"):
+        scores(tmp_path, [mask])
+    with pytest.raises(InputError, match="consensus is staple"):
+        scores(folder, [mask], consensus="staple")
+    turned = sitk.ReadImage(mask)
+    turned.SetDirection((0.9, -0.4359, 0, 0.4359, 0.9, 0, 0, 0, 1))
+    sitk.WriteImage(turned, str(tmp_path / "turned.nrrd"))
+    with pytest.raises(InputError, match="parallel to"):
+        scores(folder, [tmp_path / "turned.nrrd"])

@@ -1,0 +1,142 @@
+"""The task classification, from training to its tables."""
+
+import dataclasses
+import shutil
+
+import h5py
+import numpy as np
+import pytest
+from model_factory import tiny_task
+from scored_runs import CLASSIFIER, assert_scored_on_held_out_folds, train_classifier, train_runs
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.samples.shards import open_shards
+from quorum.tasks.classification.calibration import choose_threshold, fit_diameter
+from quorum.training.model_files import load_model
+
+
+@pytest.fixture(scope="module")
+def runs(tmp_path_factory):
+    return train_classifier(tmp_path_factory.mktemp("classified"))
+
+
+def test_a_classifier_is_a_run_like_any_other(runs):
+    history = read_table(runs.models[0].with_name("history.csv"), "history")
+    assert history["validation_loss"].notna().tolist() == [False, False, True] * 2
+    assert history["validation_auroc"].dropna().between(0, 1).all()
+    calibration = load_model(runs.models[0], "classification").calibration
+    assert calibration.class_weights == (1.0,), "each patient has one nodule of each label"
+    assert calibration.diameter[0].slope > 0
+    with pytest.raises(InputError, match="is a model for classification"):
+        load_model(runs.models[0], "segmentation")
+
+
+@pytest.mark.slow
+def test_a_learnable_label_is_learned(runs, tmp_path):
+    train_runs(runs.cohort, tmp_path, "longer", **CLASSIFIER, max_steps=60, validate_every_steps=10)
+    history = read_table(tmp_path / "run0" / "history.csv", "history")
+    assert history["validation_auroc"].max() == 1.0
+
+
+def test_runs_are_scored_on_the_folds_that_they_held_out(runs, tmp_path):
+    tables = runs.score(tmp_path / "tables")
+    scores = tables["classifier_scores"]
+    assert_scored_on_held_out_folds(scores, runs.cohort)
+    assert len(scores) == 8
+    assert scores["probability"].between(0, 1).all()
+
+    summary = tables["classifier_summary"]
+    pooled = summary[summary["fold"].isna() & (summary["measure"] == "auroc")].set_index("subject")
+    assert pooled.index.tolist() == ["classifier", "diameter", "difference"]
+    assert pooled.loc["diameter", "value"] == 1.0, "the label of these phantoms is their diameter"
+    assert set(tables["classifier_calibration"]["subject"]) == {"classifier", "diameter"}
+
+
+def test_models_that_are_not_runs_of_the_experiment_are_refused(runs, tmp_path):
+    model = load_model(runs.models[0])
+    other_runs = {
+        "trained for the experiment other": model.run.replace(
+            experiment=model.run.experiment.replace(name="other")
+        ),
+        "was trained on scan data, but these are phantom": model.run.replace(data_kind="scan"),
+    }
+    for message, run in other_runs.items():
+        dataclasses.replace(model, run=run).save(tmp_path / "other.pt")
+        with pytest.raises(InputError, match=message):
+            runs.score(tmp_path / "tables", models=[tmp_path / "other.pt"])
+    with pytest.raises(InputError, match="given twice"):
+        runs.score(tmp_path / "tables", models=[runs.models[0]] * 2)
+
+
+@pytest.mark.parametrize(
+    ("label", "message"),
+    [
+        ("median_without_3", "fold1 has 12 samples with a label, all of one class"),
+        ("median", "the label 'median' is unknown; expected 'median_without_3'"),
+    ],
+)
+def test_a_fold_of_one_class_and_an_unknown_label_are_refused(runs, label, message):
+    samples = open_shards(runs.cohort.shards)
+    large = np.flatnonzero(samples.columns["diameter_mm"] > 10).tolist()
+    task = tiny_task(task={"name": "classification", "label": label})
+    with pytest.raises(InputError, match=message):
+        task.select(samples, large, "fold1")
+
+
+def classify_invented_columns(cohort, folder, label):
+    """Add three columns to a copy of the cohort; train and score a classifier of some of them."""
+    numbers = np.arange(24)
+    columns = {
+        "class": np.array(["small", "middle", "large"] * 8, dtype=h5py.string_dtype()),
+        "is_odd": numbers % 2.0,
+        "is_old": (numbers > 9).astype(float),
+    }
+    shards = [folder / path.name for path in cohort.shards]
+    for number, shard in enumerate(shards):
+        shutil.copy(cohort.shards[number], shard)
+        with h5py.File(shard, "a") as file:
+            for name, values in columns.items():
+                file[name] = values[numbers // 12 == number]
+    cohort = dataclasses.replace(cohort, folder=folder, shards=shards)
+    changes = CLASSIFIER | {"task": {"name": "classification", "label": label}}
+    return train_runs(cohort, folder, "invented", folds=(0, 1), **changes).score(folder / "tables")
+
+
+def test_three_classes_exclude_each_other(runs, tmp_path):
+    tables = classify_invented_columns(runs.cohort, tmp_path, "class")
+    scores = tables["classifier_scores"]
+    by_sample = scores.groupby("sample_id")[["probability", "is_called", "is_true"]].sum()
+    np.testing.assert_allclose(by_sample.astype(float), 1, atol=1e-6)
+    summary = tables["classifier_summary"]
+    assert set(summary["class"]) == {"all", "small", "middle", "large"}
+    is_right = scores.loc[scores["is_called"], "is_true"]
+    assert summary["value"].iloc[0] == pytest.approx(is_right.mean())
+    assert tables["classifier_confusion"]["num_scores"].sum() == 8
+
+
+def test_several_labels_do_not_exclude_each_other(runs, tmp_path):
+    tables = classify_invented_columns(runs.cohort, tmp_path, ["is_odd", "is_old"])
+    assert tables["classifier_scores"].groupby("sample_id")["is_true"].sum().max() == 2
+    assert "not is_odd" in set(tables["classifier_confusion"]["class_true"])
+
+
+def test_the_diameter_alone_is_a_rising_probability():
+    diameter_mm = np.array([4.0, 6, 8, 10, 12, 14])
+    target = np.array([[0], [0], [1], [0], [1], [1]])
+    (baseline,) = fit_diameter(diameter_mm, diameter_mm, target, target)
+    probabilities = baseline.probability(diameter_mm)
+    assert (np.diff(probabilities) > 0).all()
+    assert probabilities.mean() == pytest.approx(0.5, abs=1e-3), "a fit keeps the mean"
+
+
+@pytest.mark.parametrize(
+    ("probabilities", "labels", "expected"),
+    [
+        ([0.1, 0.2, 0.8, 0.9], [0, 0, 1, 1], 0.5),
+        ([0.1, 0.2, 0.3, 0.4], [0, 1, 1, 1], 0.15),
+        ([0.6, 0.7], [0, 0], 1.0),
+    ],
+)
+def test_the_threshold_has_the_highest_accuracy(probabilities, labels, expected):
+    assert choose_threshold(np.array(probabilities), np.array(labels)) == pytest.approx(expected)

@@ -1,0 +1,132 @@
+"""A classifier's measures, on scores with known results."""
+
+import numpy as np
+import pandas as pd
+import pytest
+from sklearn.metrics import average_precision_score
+
+from quorum.tasks.classification.measures import (
+    calibration_bins,
+    calibration_error,
+    confusion_matrix,
+    measure_class,
+    summarize,
+)
+
+
+def make_scores(probability, *, labels=(0, 0, 1, 1), diameter=(0.1, 0.2, 0.3, 0.4), fold=0, seed=0):
+    """Return the table classifier_scores for invented nodules, two per patient."""
+    return pd.DataFrame(
+        {
+            "class": "suspicious",
+            "fold": fold,
+            "seed": seed,
+            "sample_id": [f"n{number}" for number in range(len(labels))],
+            "patient_id": [f"p{number // 2}" for number in range(len(labels))],
+            "is_true": np.array(labels) == 1,
+            "probability": list(probability),
+            "is_called": np.array(probability) >= 0.5,
+            "diameter_probability": list(diameter),
+            "diameter_called": np.array(diameter) >= 0.5,
+        }
+    )
+
+
+def auroc_row(scores, fold=None):
+    """Return the summary's only row for the classifier's AUROC: of all runs, or of one fold."""
+    summary = summarize(scores, resamples=50, seed=0)
+    rows = summary.query("subject == 'classifier' and measure == 'auroc'")
+    rows = rows[rows["fold"].isna()] if fold is None else rows[rows["fold"] == fold]
+    assert len(rows) == 1
+    return rows.iloc[0]
+
+
+def test_measures_of_a_known_case_and_of_nodules_drawn_twice():
+    is_true = np.array([False, False, True, True])
+    probability = np.array([0.1, 0.6, 0.4, 0.9])
+    is_called = probability >= 0.5
+    weights = np.array([[1, 1, 1, 1], [1, 2, 1, 1]])
+    measures = measure_class(is_true, probability, is_called, weights)
+    assert measures["auroc"][0] == pytest.approx(0.75)
+    assert measures["average_precision"][0] == pytest.approx((1 + 2 / 3) / 2)
+    assert measures["accuracy"][0] == pytest.approx(0.5)
+    assert measures["brier"][0] == pytest.approx((0.01 + 0.36 + 0.36 + 0.01) / 4)
+    assert np.isnan(measures.pop("calibration_error")).all(), "no bin has two nodules"
+
+    rows = [0, 1, 1, 2, 3]
+    repeated = measure_class(is_true[rows], probability[rows], is_called[rows], np.ones((1, 5)))
+    for name, values in measures.items():
+        assert values[1] == pytest.approx(repeated[name][0]), name
+
+
+@pytest.mark.parametrize("shift", [0.0, 0.2])
+def test_few_samples_alone_are_no_error_of_calibration(shift):
+    """The mean gap over bins would be 0.1 for exact probabilities."""
+    generator = np.random.default_rng(0)
+    errors = []
+    for _ in range(200):
+        probability = generator.uniform(0.1, 0.8, 60)
+        errors.append(calibration_error(generator.random(60) < probability + shift, probability))
+    assert np.median(errors) == pytest.approx(shift, abs=0.03)
+
+
+def test_the_average_precision_is_that_of_scikit_learn():
+    generator = np.random.default_rng(0)
+    is_true = generator.random(50) < 0.4
+    probability = generator.integers(0, 9, 50) / 9
+    weights = generator.integers(0, 3, (3, 50))
+    precisions = measure_class(is_true, probability, is_true, weights)["average_precision"]
+    expected = [average_precision_score(is_true, probability, sample_weight=row) for row in weights]
+    np.testing.assert_allclose(precisions, expected)
+
+
+@pytest.mark.parametrize(("num_patients", "has_interval"), [(10, True), (2, False)])
+def test_the_difference_is_paired_and_its_interval_needs_enough_patients(num_patients, has_interval):
+    probability = [0.1, 0.2, 0.3, 0.4] * (num_patients // 2)
+    labels = [0, 0, 1, 1] * (num_patients // 2)
+    scores = make_scores(probability, labels=labels, diameter=probability)
+    summary = summarize(scores, resamples=50, seed=0)
+    differences = summary[(summary["subject"] == "difference") & summary["fold"].isna()]
+    assert (differences["value"] == 0).all(), "both predict the same"
+    differences = differences[differences["measure"] != "calibration_error"]
+    assert (differences["low"].notna() == has_interval).all()
+
+
+def test_a_single_run_has_a_row_without_an_interval():
+    scores = make_scores([0.1, 0.2, 0.3, 0.4])
+    assert auroc_row(scores)["value"] == 1.0
+    single = auroc_row(scores, fold=0)
+    assert single["value"] == 1.0
+    assert np.isnan(single["low"])
+    assert single["num_true"] == 2
+
+
+def test_seeds_are_averaged_and_folds_pooled():
+    good = make_scores([0.1, 0.2, 0.8, 0.9])
+    bad = make_scores([0.9, 0.8, 0.2, 0.1], seed=1)
+    row = auroc_row(pd.concat([good, bad]))
+    assert row["value"] == pytest.approx(0.5)
+    assert row["num_samples"] == 4
+
+
+def test_on_the_test_set_the_models_of_all_folds_are_averaged():
+    """Each ranks every sample right; their probabilities can't be compared with each other."""
+    low = make_scores([0.1, 0.2, 0.3, 0.4])
+    high = make_scores([0.6, 0.7, 0.8, 0.9], fold=1)
+    row = auroc_row(pd.concat([low, high]))
+    assert (row["value"], row["num_samples"], row["num_true"]) == (1, 4, 2)
+
+
+def test_a_class_without_samples_has_no_figure():
+    summary = summarize(make_scores([0.1, 0.2, 0.3, 0.4], labels=[0] * 4), resamples=50, seed=0)
+    assert set(summary["num_true"]) == {0}
+    assert summary["value"].isna().all()
+
+
+def test_a_probability_means_a_share_and_a_call_is_counted():
+    scores = make_scores([0.1, 0.1, 0.1, 0.9])
+    lowest, highest = calibration_bins(scores).iloc[:2].to_dict("records")
+    assert lowest["share_true"] == pytest.approx(1 / 3)
+    assert (lowest["num_scores"], highest["num_scores"]) == (3, 1)
+    matrix = confusion_matrix(scores, is_exclusive=False).set_index(["class_true", "class_called"])
+    assert matrix.loc[("suspicious", "not suspicious"), "num_scores"] == 1

@@ -1,0 +1,105 @@
+"""The task detection, from training to its tables."""
+
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from model_factory import tiny_task
+from scored_runs import detections_of_read_scans
+from task_runs import make_scans, trainer_on
+
+from quorum.core.tables import check_table
+from quorum.tasks.detection.measures import COORDINATES_MM, as_luna16, summarize
+
+CENTRE_MAP = {"name": "centre_map", "channels": [8, 8], "second_channels": [8, 8]}
+RETINANET = {"name": "retinanet", "channels": [8, 16, 16], "width": 16}
+
+
+@pytest.mark.parametrize(
+    ("network", "num_steps", "learning_rate"),
+    [(CENTRE_MAP, 40, 0.02), pytest.param(RETINANET, 80, 0.005, marks=pytest.mark.slow)],
+    ids=["centre_map", "retinanet"],
+)
+def test_a_detector_learns_to_find_balls_and_its_tables_say_so(network, num_steps, learning_rate):
+    store = make_scans(12)
+    task = tiny_task(
+        task={"name": "detection"},
+        network=network,
+        max_steps=num_steps,
+        validate_every_steps=num_steps,
+        crop_vox=[16, 16, 16],
+        flip_axes=["z", "y", "x"],
+        batch_size=6,
+        ema_decay=0.0,
+        optimizer={"learning_rate": learning_rate},
+    )
+    boxes = store.columns["nodules"].numpy()
+    samples = SimpleNamespace(columns={"nodules": boxes}, spacing_zyx_mm=(2.0, 2.0, 2.0))
+    assert task.select(samples, [0, 1], "fold0") == [0, 1]
+
+    trainer = trainer_on("cpu", task, store)
+    trainer.fit()
+    initial_weights = dict(task.build_network(0).named_parameters())
+    for name, weight in trainer.network.named_parameters():
+        assert not torch.equal(weight, initial_weights[name]), f"{name} must learn"
+    assert trainer.state.history[-1]["validation_cpm"] > 0.9
+
+    predict = trainer.speed.predictor(trainer.average.module)
+    scores = task.score(predict, store, task.calibrate(predict, trainer.stores))
+    scores = scores.assign(
+        experiment="x", fold=0, seed=0, data_kind="phantom", patient_id=scores["sample_id"]
+    )
+    tables = task.summarize(scores, resamples=20, seed=0)
+    for name, table in tables.items():
+        check_table(table, name, name)
+    nodules = tables["detections"].query("subject == 'nodule'")
+    assert (nodules["outcome"] == "found").mean() > 0.9
+    center_zyx_mm = (boxes[0, 0, :3] + boxes[0, 0, 3:] - 1) / 2 * 2
+    expected_mm = center_zyx_mm[::-1] + np.array([-40, -30, 100])
+    np.testing.assert_allclose(nodules.iloc[0][COORDINATES_MM].astype(float), expected_mm)
+
+
+def test_pasted_nodules_count_also_in_a_table_that_was_read():
+    """There, a missing number of readers is neither below three nor not below it."""
+    scores = pd.DataFrame({"num_readers": [None, 2, 4]}, dtype="Int64")
+    tables = as_luna16(scores.assign(sample_id="a", subject="nodule"), "network")
+    assert list(tables.nodules.index) == [0, 2]
+    assert list(tables.excluded.index) == [1]
+
+
+def test_radiologists_stand_beside_the_curve_and_doubtful_nodules_do_not_count():
+    tables = summarize(detections_of_read_scans(), resamples=10, seed=0)
+    for name, table in tables.items():
+        check_table(table, name, name)
+    outcomes = tables["detections"].groupby("outcome").size().to_dict()
+    assert outcomes == {"found": 3, "hit": 3, "not_counted": 4}
+    assert tables["detection_froc"]["sensitivity"].tolist() == [1.0] * 7
+    beside = tables["detection_readers"].set_index("subject")
+    # Of 4 x 2 + 4 + 2 nodules that two others saw, the readers who were left out saw 4 x 2 + 3.
+    assert beside.loc["reader", "sensitivity"] == pytest.approx(11 / 14)
+    assert beside.loc["reader", "false_positives_per_scan"] == 1 / 8
+    assert beside.loc["network", "sensitivity"].tolist() == [1.0] * 7
+
+
+def test_on_the_test_set_every_fold_has_its_own_scan():
+    """Each of five folds' models finds the first of two nodules; one of them, a false one too."""
+    rows = [(4, "network", 90.0, 0.9)]
+    for fold in range(5):
+        rows += [(fold, "nodule", 0.0, None), (fold, "nodule", 50.0, None)]
+        rows += [(fold, "network", 0.0, 0.8)]
+    scores = pd.DataFrame(rows, columns=["fold", "subject", "center_x_mm", "probability"])
+    scores = scores.assign(experiment="x", data_kind="scan", seed=0, sample_id="a", patient_id="p")
+    scores = scores.assign(
+        center_y_mm=0.0, center_z_mm=0.0, num_readers=4, diameter_mm=7.0, texture=np.nan
+    )
+    tables = summarize(scores, resamples=0, seed=0)
+
+    curve = tables["detection_froc"].set_index("false_positives_per_scan")
+    # Of ten nodules in five scans, with 0.2 false positives per scan.
+    assert curve["sensitivity"].loc[0.25:].tolist() == [0.5] * 6
+    assert curve.loc[1.0, ["num_scans", "num_nodules"]].tolist() == [1, 2]
+    (group,) = tables["detection_groups"].itertuples()
+    assert (group.num_nodules, group.sensitivity) == (2, 0.5)
+    assert len(tables["submission"]) == 1

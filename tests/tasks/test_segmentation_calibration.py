@@ -1,0 +1,178 @@
+"""What the validation fold chooses: temperature, threshold, flips and post-processing."""
+
+import numpy as np
+import pytest
+import torch
+from model_factory import made_store, tiny_run_spec, tiny_settings
+
+from quorum.samples.consensus import leave_one_out_mask
+from quorum.tasks.segmentation.calibration import TEMPERATURES, calibrate_nodules
+from quorum.tasks.segmentation.nodules import crop_probability, flip_sets, predict_center_crops
+from quorum.tasks.segmentation.postprocessing import postprocess_probability
+
+CUBE = (20, 40, 40)
+
+
+def calibrate(predict, store, thresholds=(0.5,), flip_axes=(), **changes):
+    run = tiny_run_spec(flip_axes=flip_axes, **changes)
+    return calibrate_nodules(predict, store, run, thresholds)
+
+
+def see_brightness(inputs):
+    return 5 * inputs
+
+
+def centred_nodules(count):
+    masks = np.zeros((count, *CUBE), bool)
+    masks[:, 7:13, 17:23, 17:23] = True
+    return masks
+
+
+def test_flips_are_turned_back():
+    flips = flip_sets(["y", "x"])
+    assert flips.tolist() == [
+        [False, False, False],
+        [False, False, True],
+        [False, True, False],
+        [False, True, True],
+    ]
+    hu = np.random.default_rng(0).integers(-900, 300, (1, *CUBE))
+    store = made_store(np.zeros_like(hu), hu)
+    echo = torch.nn.Identity()
+    options = {"starts": [[1, 2, 3], [4, 8, 8]], "settings": tiny_settings()}
+
+    plain, image = crop_probability(echo, store, flips=flips[:1], **options)
+    averaged, same_image = crop_probability(echo, store, flips=flips, **options)
+    assert torch.allclose(plain, averaged, atol=1e-6)
+    assert torch.equal(image, same_image)
+    assert torch.allclose(torch.sigmoid(image), plain, atol=1e-6)
+    softer, _ = crop_probability(echo, store, flips=flips, temperature=2.0, **options)
+    assert torch.allclose(softer, torch.sigmoid(image / 2), atol=1e-6)
+    first_crop = torch.from_numpy((hu[0, 1:17, 2:34, 3:35] + 1000) / 700 - 1).float()
+    assert torch.allclose(plain[0], torch.sigmoid(first_crop), atol=1e-6)
+
+
+@pytest.mark.parametrize("wanted", ["none", "component", "holes", "component+holes"])
+def test_post_processing_is_chosen_where_it_helps(wanted):
+    truth = centred_nodules(1)
+    if "component" not in wanted:
+        # The reference has two parts, so removing one would cost Dice.
+        truth[0, 14:17, 18:22, 18:22] = True
+    if "holes" not in wanted:
+        truth[0, 10, 20, 20] = False  # a real hole
+    bright = truth.copy()
+    if "component" in wanted:
+        bright[0, 3:6, 8:11, 8:11] = True
+    if "holes" in wanted:
+        bright[0, 9:11, 19:21, 19:21] = False
+
+    calibration = calibrate(see_brightness, made_store(truth, bright), (0.4, 0.5), flip_axes=["x"])
+    assert calibration.temperature in TEMPERATURES
+    for point in (calibration.plain, calibration.flipped):
+        assert point.postprocess == wanted
+        assert point.validation_dice == 1
+        assert min(point.dice_by_postprocess.values()) < 1
+    assert not calibration.operating_point().is_flipped, "flips without benefit aren't used"
+
+
+def test_the_random_field_is_chosen_where_it_helps():
+    """The network is wrong at scattered voxels of an image without noise."""
+    truth = np.zeros((6, *CUBE), bool)
+    truth[:, 6:14, 14:26, 14:26] = True
+    is_wrong = torch.from_numpy(np.random.default_rng(0).random((16, 32, 32)) < 0.1)
+
+    def predict(inputs):
+        return torch.where(is_wrong, -1.0, 1.0) * inputs
+
+    point = calibrate(predict, made_store(truth, truth), postprocess=["crf", "component"]).plain
+    dice = point.dice_by_postprocess
+    assert set(dice) == {"none", "crf", "component", "crf+component"}
+    assert point.postprocess == "crf+component"
+    assert dice["crf"] > dice["component"] + 0.02
+
+    # Predictions use the same steps.
+    mask = truth[0, 2:18, 4:36, 4:36]
+    image = np.where(mask, np.float32(1), np.float32(-1))
+    probability = torch.sigmoid(predict(torch.from_numpy(image))).numpy()
+    refined = postprocess_probability(
+        probability, image, choice="crf", threshold=0.5, point=(8, 16, 16)
+    )
+    assert ((refined >= 0.5) == mask).mean() > 0.99 > ((probability >= 0.5) == mask).mean()
+
+
+@pytest.mark.parametrize(
+    ("num_worse", "wanted"),
+    [pytest.param(1, "component", id="one nodule"), pytest.param(4, "none", id="every nodule")],
+)
+def test_post_processing_is_not_chosen_by_one_nodule(num_worse, wanted):
+    """The component step costs Dice in some of four nodules; if only in one, that is chance."""
+    truth = centred_nodules(4)
+    for number in range(num_worse):
+        truth[number, 14:17, 18:22, 18 : 21 + number] = True
+    point = calibrate(see_brightness, made_store(truth, truth)).plain
+    assert point.dice_by_postprocess["none"] == 1
+    assert point.dice_by_postprocess["component"] < 1
+    assert point.postprocess == wanted
+    assert point.validation_dice == point.dice_by_postprocess[wanted]
+
+
+def test_a_fold_whose_masks_are_empty_has_a_calibration_all_the_same():
+    empty = np.zeros((2, *CUBE), bool)
+    assert calibrate(see_brightness, made_store(empty, empty)).plain.postprocess == "component"
+
+
+def test_the_others_are_the_majorities_without_each_reader():
+    generator = np.random.default_rng(2)
+    readers = generator.integers(0, 16, (3, *CUBE), dtype=np.uint8)
+    readers[1] &= 0b111
+    readers[2] &= 0b1
+    is_covered = generator.random(readers.shape) < 0.9
+    counts = [4, 3, 1]
+    store = made_store(readers, readers > 7, counts, is_covered)
+    run = tiny_run_spec(crop_vox=CUBE)
+    (batch,) = predict_center_crops(see_brightness, store, run, against="others")
+
+    references = batch.references.numpy()
+    assert references.shape == (3, 4, *CUBE)
+    for row, count in enumerate(counts[:2]):
+        for reader in range(count):
+            others = leave_one_out_mask(readers[row], count, reader) & is_covered[row]
+            assert np.array_equal(references[row, reader], others)
+    assert not references[1, 3].any()
+    assert np.array_equal(references[2, 0], batch.consensus[2])
+    assert not references[2, 1:].any()
+
+
+def test_the_threshold_is_chosen_for_what_the_mask_is_compared_with():
+    """One of three readers drew a wide mask; without a narrow one, it is half of the others'."""
+    readers = np.zeros((1, *CUBE), np.uint8)
+    readers[0, 4:16, 12:28, 12:28] = 0b001
+    readers[0, 7:13, 17:23, 17:23] = 0b111
+    is_narrow = readers == 0b111
+    is_wide = readers > 0
+    store = made_store(readers, np.select([is_narrow, is_wide], [400, -200], -1000), 3)
+
+    def point_against(reference):
+        options = {"consensus": 1.0, "chosen_against": reference}
+        return calibrate(lambda inputs: 3 * inputs, store, (0.4, 0.7), **options).plain
+
+    against_consensus = point_against("consensus")
+    assert against_consensus.threshold == 0.7
+    assert against_consensus.validation_dice == 1
+    against_others = point_against("others")
+    assert against_others.threshold == 0.4
+    wide_with_narrow = 2 * is_narrow.sum() / (is_narrow.sum() + is_wide.sum())
+    assert against_others.validation_dice == pytest.approx((2 + wide_with_narrow) / 3)
+
+
+def test_the_temperature_undoes_what_is_too_sure():
+    truth = centred_nodules(1)
+    bright = truth ^ (np.random.default_rng(1).random(truth.shape) < 0.1)
+    store = made_store(truth, bright)
+    # One voxel in ten is wrong, so the right logit is log(0.9 / 0.1) = 2.2.
+    assert calibrate(lambda inputs: 2.2 * inputs, store).temperature == 1.0
+    too_sure = calibrate(lambda inputs: 6 * inputs, store)
+    assert too_sure.temperature == 2.51
+    entropies = too_sure.cross_entropy_by_temperature
+    assert entropies["2.51"] < entropies["1.0"]
+    assert too_sure.flipped is None

@@ -1,0 +1,88 @@
+"""The effect of flips, threshold, temperature and post-processing on unseen nodules."""
+
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from model_factory import made_store, tiny_run_spec
+
+from quorum.tasks.segmentation.ablation import measure_gains
+from quorum.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
+
+
+def gains_by_step(store, predict, temperature=1.0, **choices):
+    """Return the gains of a model that has chosen the threshold 0.5, `component`, and no flips."""
+    chosen = OperatingPoint(threshold=0.5, postprocess="component").replace(**choices)
+    calibration = NoduleCalibration(
+        temperature=temperature,
+        plain=chosen.replace(is_flipped=False, validation_dice=0.5),
+        flipped=chosen.replace(validation_dice=0.6) if chosen.is_flipped else None,
+    )
+    return measure_gains(predict, store, tiny_run_spec(), calibration).set_index("step")
+
+
+def see_brightness(inputs):
+    return 5 * inputs
+
+
+@pytest.fixture
+def nodules():
+    """Two nodules; near the second one is another bright object of the same size, off centre."""
+    truth = np.zeros((2, 20, 40, 40), bool)
+    truth[:, 8:12, 18:22, 18:22] = True
+    bright = truth.copy()
+    bright[1, 8:12, 18:22, 28:32] = True
+    return made_store(truth, bright)
+
+
+def test_a_step_that_helps_one_nodule_of_two_gains_half_of_what_it_gives(nodules):
+    gains = gains_by_step(nodules, see_brightness)
+    assert list(gains.index) == ["temperature", "flips", "threshold", "component", "holes"]
+    row = gains.loc["component"]
+    assert row["is_chosen"]
+    assert row["with_step"] == pytest.approx(1)
+    # Two objects of one size, one of them the nodule, have a Dice of 2/3.
+    assert row["without_step"] == pytest.approx((1 + 2 / 3) / 2)
+    assert row["gain"] == pytest.approx(1 / 6)
+    assert (row["num_nodules"], row["num_better"], row["num_worse"]) == (2, 1, 0)
+    for step in ("flips", "holes", "threshold"):
+        assert gains.loc[step, "gain"] == 0
+        assert gains.loc[step, "is_chosen"] == (step == "threshold")
+    assert set(gains["compared_with"].drop("temperature")) == {"consensus"}
+
+
+def test_a_step_that_was_not_chosen_is_put_in(nodules):
+    row = gains_by_step(nodules, see_brightness, postprocess="none").loc["component"]
+    assert not row["is_chosen"]
+    assert row["gain"] == pytest.approx(1 / 6)
+
+
+def test_a_threshold_may_lose(nodules):
+    """Dark voxels have a probability near one half, so a lower threshold includes everything."""
+    gains = gains_by_step(nodules, lambda inputs: inputs.clamp(min=-0.1), threshold=0.45)
+    assert gains.loc["threshold", "gain"] < 0
+    assert gains.loc["threshold", "num_worse"] == 2
+
+
+def test_flips_take_away_what_one_pass_alone_sees(nodules):
+    artefact = torch.zeros(16, 32, 32)
+    artefact[8, 16, 2] = 30.0  # always at this position of the network's input
+
+    def predict(inputs):
+        return see_brightness(inputs) + artefact
+
+    row = gains_by_step(nodules, predict, is_flipped=True, postprocess="none").loc["flips"]
+    assert row["is_chosen"]
+    assert row["gain"] > 0
+    assert row["num_better"] == 2
+
+
+def test_the_temperature_is_measured_by_the_cross_entropy(nodules):
+    row = gains_by_step(nodules, lambda inputs: -6 * inputs, temperature=3.0).loc["temperature"]
+    assert row["measure"] == "cross_entropy"
+    assert row["is_chosen"]
+    # Every voxel is wrong by a logit of 6, or of 2 after dividing by the temperature.
+    assert row["without_step"] == pytest.approx(np.log1p(np.exp(6)), rel=0.02)
+    assert row["with_step"] == pytest.approx(np.log1p(np.exp(2)), rel=0.02)
+    assert row["gain"] == pytest.approx(row["without_step"] - row["with_step"])
+    assert pd.isna(row["num_better"])

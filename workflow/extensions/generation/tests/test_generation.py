@@ -1,0 +1,140 @@
+"""Nodules that are generated from a description: by rectified flow, and by a GAN."""
+
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+import SimpleITK as sitk
+import torch
+from model_factory import make_cohort, tiny_task
+from scored_runs import CROP, RATER, train_runs
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.images.image_files import read_image
+from quorum_generation.steps.paint_nodules import paint_nodules
+from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
+from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks
+
+GENERATOR = {
+    "network": {"name": "painter", "channels": [8, 16]},
+    "crop_vox": CROP,
+    "batch_size": 4,
+    "has_validation_fold": False,
+    "max_shift_vox": [0, 0, 0],
+}
+
+
+@pytest.fixture(scope="module")
+def cohort(tmp_path_factory):
+    """Small and large nodules."""
+    return make_cohort(tmp_path_factory.mktemp("painted"), radii_mm=[3.0, 5.5] * 6)
+
+
+@pytest.fixture(scope="module")
+def flow_tables(cohort, tmp_path_factory):
+    """The tables of a rectified flow that has trained long enough to paint."""
+    folder = tmp_path_factory.mktemp("flow")
+    runs = train_runs(
+        cohort,
+        folder,
+        "flow",
+        task={"name": "generation", "num_steps": 8},
+        max_steps=200,
+        validate_every_steps=200,
+        checkpoint_every_steps=200,
+        optimizer={"learning_rate": 0.005},
+        **GENERATOR,
+    )
+    return runs.score(folder / "tables")
+
+
+@pytest.fixture(scope="module")
+def gan(cohort, tmp_path_factory):
+    """A barely trained GAN: its runs, its tables with `painted_volumes`, and 30 of its volumes."""
+    folder = tmp_path_factory.mktemp("gan")
+    runs = train_runs(cohort, folder, "gan", task={"name": "adversarial"}, **GENERATOR)
+    volumes = folder / "volumes"
+    paint_nodules(model=runs.models[0], shards=cohort.shards, count=30, out_volumes=volumes)
+    tables = runs.score(folder / "tables")
+    tables["painted_volumes"] = read_table(volumes / "volumes.csv", "painted_volumes")
+    return SimpleNamespace(runs=runs, tables=tables, volumes=volumes)
+
+
+@pytest.mark.slow
+def test_a_generated_nodule_has_the_diameter_that_was_asked_for(flow_tables):
+    generated = flow_tables["generated_nodules"].query("subject == 'generated'")
+    asked_mm = np.stack(generated["said"])[:, 0]
+    measured_mm = np.stack(generated["found"])[:, 0]
+    assert abs(measured_mm - asked_mm).max() < 4, (asked_mm, measured_mm)
+    assert measured_mm[asked_mm > 9].min() > measured_mm[asked_mm < 9].max()
+
+
+@pytest.mark.slow
+def test_a_gan_is_scored_like_a_flow(gan):
+    assert set(gan.tables["generated_nodules"]["subject"]) == {"real", "generated"}
+    assert set(gan.tables["generated_summary"]["word"]) == {"diameter_mm"}, "there was no judge"
+
+
+@pytest.mark.slow
+def test_a_judge_of_the_same_fold_reads_the_ratings_back(gan, cohort, tmp_path):
+    other_fold, same_fold = train_runs(cohort, tmp_path, "rating", folds=(1, 0), **RATER).models
+    tables = gan.runs.score(tmp_path / "tables", judges=[other_fold, same_fold])
+    assert set(tables["generated_summary"]["word"]) == set(ATTRIBUTES)
+    with pytest.raises(InputError, match="no judge has the held-out fold 0"):
+        gan.runs.score(tmp_path / "refused", judges=[other_fold])
+
+
+@pytest.mark.slow
+def test_volumes_come_from_training_patients_and_say_that_they_are_generated(gan):
+    volumes = gan.tables["painted_volumes"]
+    assert len(volumes) == 30, "of the eight patients' 16 nodules, all but two are painted twice"
+    assert not set(volumes["patient_id"]) & set(gan.tables["generated_nodules"]["patient_id"])
+    for row in volumes.dropna(subset="file").itertuples():
+        assert "GENERATED" in sitk.ReadImage(gan.volumes / row.file).GetMetaData("descrip")
+        mask, _ = read_image(gan.volumes / row.file.replace("images", "masks"))
+        assert mask.sum() == pytest.approx(np.pi / 6 * row.diameter_mm**3)
+
+
+def report_section(tables):
+    from quorum.report.inputs import Inputs
+    from quorum.report.sections.generated import section
+
+    return section(Inputs(settings={}, tables=tables))
+
+
+@pytest.mark.slow
+def test_the_report_says_that_a_generated_nodule_is_no_patients(flow_tables):
+    assert "not a patient" in report_section(flow_tables).values["pictures"][1]["picture"]
+
+
+@pytest.mark.slow
+def test_the_report_counts_the_volumes_and_names_what_is_not_read_back(gan):
+    summary = pd.DataFrame({"word": ["texture", "margin", "lobulation"], "low": [0.2, -0.1, 0.0]})
+    summary = summary.assign(subject="generated", experiment="gan")
+    section = report_section(gan.tables | {"generated_summary": summary})
+    assert list(section.values["unread"].values()) == ["margin, lobulation"]
+    row = section.tables[-1].rows[0]
+    num_files = gan.tables["painted_volumes"]["file"].notna().sum()
+    assert (row["painted"], row["kept"]) == (30, num_files)
+
+
+def test_a_generator_needs_voxels_of_a_millimetre():
+    task = tiny_task(task={"name": "generation"})
+    with pytest.raises(InputError, match="voxels of 2 mm"):
+        task.select(SimpleNamespace(spacing_mm=2.0), [0], "fold0")
+
+
+def test_a_mirrored_copy_is_found():
+    known = torch.rand((5, 1, 16, 16, 16), generator=torch.Generator().manual_seed(0))
+    nearest = nearest_neighbours(thumbnails(known[3:4].flip(2, 4)), thumbnails(known))
+    assert int(nearest.position) == 3
+    assert float(nearest.correlation) == pytest.approx(1)
+
+
+def test_only_a_ball_around_the_nodule_is_painted():
+    descriptions = torch.tensor([[5.0, 3, 3, 3, 3, 3], [30.0, 3, 3, 3, 3, 3]])
+    small, large = ball_masks(descriptions, (32, 32, 32)).sum((1, 2, 3, 4)).tolist()
+    assert small == pytest.approx(4 / 3 * np.pi * 6.25**3, rel=0.05)
+    assert large < 32**3, "some of the image stays"

@@ -1,0 +1,92 @@
+"""XProtoNet, from training to its explanation: a prediction is a sum over training nodules."""
+
+import numpy as np
+import pytest
+import torch
+from model_factory import tiny_task
+from scored_runs import CROP, explain, make_sized_cohort, predicting_positive, train_runs
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.training.model_files import load_model
+from quorum_prototypes.tasks.prototypes.task import fit_last_layer, nearest_samples
+
+XPROTONET = {
+    "name": "xprotonet",
+    "channels": [4, 8],
+    "strides": [2, 2],
+    "num_prototypes": 2,
+    "width": 8,
+}
+
+
+@pytest.fixture(scope="module")
+def runs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("prototypes")
+    return train_runs(
+        make_sized_cohort(folder),
+        folder,
+        "prototypes",
+        task={"name": "prototypes", "label": "median_without_3"},
+        network=XPROTONET,
+        crop_vox=CROP,
+        batch_size=8,
+        max_steps=12,
+        validate_every_steps=6,
+        optimizer={"learning_rate": 0.01},
+    )
+
+
+def test_no_patient_stands_twice_for_a_class():
+    similarities = torch.tensor([[0.9, 0.8, 0.9, 0.0], [0.5, 0.7, 0.0, 0.0], [0.1, 0.2, 0.3, 0.4]])
+    target = torch.tensor([[0.0], [0.0], [1.0]])
+    assert nearest_samples(similarities, target, torch.tensor([7, 8, 7])).tolist() == [0, 1, 2, 2]
+    assert nearest_samples(similarities, target, torch.tensor([7, 7, 7])).tolist() == [0, 0, 2, 2]
+
+
+def test_similarity_to_a_class_never_speaks_against_it():
+    negatives = [[0.9, 0.1, 0.1, 0.9], [0.8, 0.2, 0.2, 0.8]]
+    positives = [[0.1, 0.9, 0.9, 0.1]] * 2
+    target = torch.tensor([[0.0], [0.0], [1.0], [1.0]])
+    weights = fit_last_layer(torch.tensor(negatives + positives), target)
+    assert weights[[1, 3]] == pytest.approx(0), "these two are found in the other class"
+    assert weights[0] < -0.3
+    assert weights[2] > 0.3
+
+
+def test_a_run_is_scored_like_any_classifier(runs, tmp_path):
+    scores = runs.score(tmp_path / "tables")["classifier_scores"]
+    assert scores["probability"].between(0, 1).all()
+
+
+def test_the_logit_is_the_weighted_sum_of_the_similarities(runs):
+    model = load_model(runs.models[0], "prototypes")
+    assert len(set(model.calibration.prototypes[:2])) == 2
+    network = model.load_network()
+    images = torch.randn(3, 1, *CROP)
+    with torch.no_grad():
+        evidence = network.evidence(images)
+        rest = network(images)[:, 0] - (evidence.similarities * network.last.weight[0]).sum(1)
+    assert evidence.maps.shape == (3, 4, 4, 6, 6)
+    assert rest.abs().max() < 1e-5
+
+
+def test_an_explanation_lists_each_prototypes_contribution(runs, tmp_path):
+    from quorum.prediction.explanation_files import Explanations
+    from quorum.report.sections.explanations import prototype_tables
+
+    model = predicting_positive(runs.models[0], tmp_path / "model.pt")
+    explain(runs, model, tmp_path, methods=("prototypes", "cam"))
+    assert Explanations(tmp_path / "maps.h5").methods == ["prototypes"]
+    assert len(read_table(tmp_path / "tests.csv", "explanation_tests")) == 2 * 5
+
+    evidence = read_table(tmp_path / "evidence.csv", "prototype_evidence")
+    assert set(evidence["training_sample_id"]) == set(load_model(model).calibration.prototypes)
+    products = evidence["similarity"] * evidence["weight"]
+    assert np.allclose(products, evidence["contribution"], atol=1e-6)
+    assert [len(table.rows) for table in prototype_tables(evidence)] == [4, 8]
+
+
+def test_another_network_has_no_prototypes():
+    with pytest.raises(InputError, match="unet3d has no prototypes; expected xprotonet"):
+        tiny_task(task={"name": "prototypes"})
