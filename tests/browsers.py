@@ -1,4 +1,6 @@
-"""The page that reads scans, in the system's Chromium and Firefox."""
+"""Drive the system's Chromium and Firefox, for tests of the report and of the page for scans."""
+
+from __future__ import annotations
 
 import contextlib
 import json
@@ -6,76 +8,145 @@ import re
 import shutil
 import subprocess
 import tempfile
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from needs import require
 
-PATIENCE_S = 900
-HAS_ENDED = "['done', 'failed'].includes(document.body.dataset.state)"
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser, ConsoleMessage, Page
+    from websockets.sync.client import ClientConnection
+
+Row: TypeAlias = dict[str, Any]
+"""A finding in `window.quorum.findings`."""
+
+READING_TIMEOUT_S = 900
+ACTION_TIMEOUT_MS = 120_000
+_HAS_ENDED = "['done', 'failed'].includes(document.body.dataset.state)"
+
+
+@dataclass
+class BrowserLog:
+    """What happened in a tab."""
+
+    requests: list[str] = field(default_factory=list)
+    exceptions: list[str] = field(default_factory=list)
+    """Those that no script caught."""
+    problems: list[str] = field(default_factory=list)
+    """The exceptions, the console's errors and warnings, and failed requests."""
+
+    @classmethod
+    def of(cls, page: Page) -> BrowserLog:
+        """Return a log that records a tab from now on."""
+        log = cls()
+        page.context.on("request", lambda request: log.requests.append(request.url))
+        page.on("pageerror", lambda error: log.exceptions.append(error.stack or error.message))
+        page.on("pageerror", lambda error: log.problems.append(error.message))
+        page.on("requestfailed", lambda request: log.problems.append(request.url))
+        page.on("console", lambda message: log._record_console(message))
+        return log
+
+    def _record_console(self, message: ConsoleMessage) -> None:
+        if message.type in ("error", "warning"):
+            self.problems.append(message.text)
 
 
 @contextlib.contextmanager
-def chromium_page():
-    """Yield a tab with a touch screen; it collects its `requests` and its scripts' `errors`."""
+def chromium(*flags: str) -> Iterator[Browser]:
+    """Yield the system's Chromium, started with some command-line flags."""
     from playwright.sync_api import sync_playwright
 
     program = shutil.which("chromium")
-    require(bool(program), "Chromium is missing (apt-get install chromium)")
+    require(program is not None, "Chromium is missing (apt-get install chromium)")
     with sync_playwright() as playwright:
-        flags = ["--enable-unsafe-webgpu"]
         browser = playwright.chromium.launch(executable_path=program, args=flags)
-        page = browser.new_page(has_touch=True, viewport={"width": 1400, "height": 1000})
-        page.set_default_timeout(120_000)
-        page.requests, page.errors = [], []
-        page.context.on("request", lambda request: page.requests.append(request.url))
-        page.on("pageerror", lambda error: page.errors.append(error.stack))
-        page.on("dialog", lambda dialog: dialog.accept())
-        yield page
+        yield browser
         browser.close()
 
 
-def wait_until_read(page) -> list:
-    """Return the findings once they are there; a failure's words are in #status."""
-    page.wait_for_function(HAS_ENDED, polling=100, timeout=1000 * PATIENCE_S)
+@contextlib.contextmanager
+def chromium_page() -> Iterator[Page]:
+    """Yield a tab with a touch screen and WebGPU, which confirms every question."""
+    with chromium("--enable-unsafe-webgpu") as browser:
+        page = browser.new_page(has_touch=True, viewport={"width": 1400, "height": 1000})
+        page.set_default_timeout(ACTION_TIMEOUT_MS)
+        page.on("dialog", lambda dialog: dialog.accept())
+        yield page
+
+
+def listed_findings(page: Page) -> list[Row]:
+    """Return the findings that the page lists now."""
     return page.evaluate("window.quorum.findings")
 
 
-def read(page, files, field="#files") -> list:
-    """Return the findings in some files."""
+def wait_for_findings(page: Page) -> list[Row]:
+    """Return the findings once the scan is read. After a failure, #status has the message."""
+    page.wait_for_function(_HAS_ENDED, polling=100, timeout=1000 * READING_TIMEOUT_S)
+    return listed_findings(page)
+
+
+def read_in_chromium(
+    page: Page, files: Path | Sequence[Path], file_input: str = "#files"
+) -> list[Row]:
+    """Choose files on the page, and return their findings."""
     page.evaluate("document.body.dataset.state = 'ready'")
-    page.set_input_files(field, files)
-    return wait_until_read(page)
+    page.set_input_files(file_input, files)
+    return wait_for_findings(page)
+
+
+class FirefoxPage:
+    """A tab of Firefox, driven by WebDriver BiDi: Playwright can only drive its own build."""
+
+    def __init__(self, connection: ClientConnection, url: str) -> None:
+        self._connection = connection
+        self._send("session.new", capabilities={})
+        self._tab = self._send("browsingContext.create", type="tab")["context"]
+        self._send("browsingContext.navigate", context=self._tab, url=url, wait="complete")
+
+    def read(self, files: Sequence[Path]) -> list[Row]:
+        """Choose files on the page, and return their findings."""
+        file_input = self._evaluate("document.querySelector('#files')")
+        self._send(
+            "input.setFiles",
+            context=self._tab,
+            element={"sharedId": file_input["sharedId"]},
+            files=[str(path) for path in files],
+        )
+        self._evaluate(f"new Promise((done) => setInterval(() => {_HAS_ENDED} && done(), 100))")
+        return json.loads(self._evaluate("JSON.stringify(window.quorum.findings)")["value"])
+
+    def _evaluate(self, expression: str) -> dict[str, Any]:
+        reply = self._send(
+            "script.evaluate",
+            expression=expression,
+            target={"context": self._tab},
+            awaitPromise=True,
+        )
+        return reply["result"]
+
+    def _send(self, method: str, **params: object) -> dict[str, Any]:
+        self._connection.send(json.dumps({"id": 1, "method": method, "params": params}))
+        return json.loads(self._connection.recv(READING_TIMEOUT_S))["result"]
 
 
 @contextlib.contextmanager
-def firefox_page(url: str):
-    """Yield a function from files to findings, by WebDriver BiDi; Playwright can't drive it."""
+def firefox_page(url: str) -> Iterator[FirefoxPage]:
+    """Yield a page in the system's Firefox."""
     from websockets.sync.client import connect
 
     program = shutil.which("firefox-esr") or shutil.which("firefox")
-    require(bool(program), "Firefox is missing (apt-get install firefox-esr)")
-
-    def ask(method, **params):
-        line.send(json.dumps({"id": 1, "method": method, "params": params}))
-        return json.loads(line.recv(PATIENCE_S))["result"]
-
-    def evaluate(code):
-        return ask("script.evaluate", expression=code, target=tab, awaitPromise=True)["result"]
-
-    def read_there(files) -> list:
-        field = {"sharedId": evaluate("document.querySelector('#files')")["sharedId"]}
-        ask("input.setFiles", **tab, element=field, files=[str(path) for path in files])
-        evaluate(f"new Promise((end) => setInterval(() => {HAS_ENDED} && end(), 100))")
-        return json.loads(evaluate("JSON.stringify(window.quorum.findings)")["value"])
-
+    require(program is not None, "Firefox is missing (apt-get install firefox-esr)")
     with contextlib.ExitStack() as stack:
         profile = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
-        words = [program, "--headless", "--profile", profile, "--remote-debugging-port", "0"]
-        streams = {"stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE, "text": True}
-        firefox = stack.enter_context(subprocess.Popen(words, **streams))
+        command = [program, "--headless", "--profile", profile, "--remote-debugging-port", "0"]
+        firefox = stack.enter_context(
+            subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        )
         stack.callback(firefox.terminate)
-        address = next(found[0] for told in firefox.stderr if (found := re.search(r"ws:\S+", told)))
-        line = stack.enter_context(connect(f"{address}/session", proxy=None, ping_interval=None))
-        ask("session.new", capabilities={})
-        tab = {"context": ask("browsingContext.create", type="tab")["context"]}
-        ask("browsingContext.navigate", **tab, url=url, wait="complete")
-        yield read_there
+        # Firefox prints the address once it listens.
+        matches = (re.search(r"ws:\S+", line) for line in firefox.stderr)
+        address = next(match[0] for match in matches if match)
+        connection = connect(f"{address}/session", proxy=None, ping_interval=None)
+        yield FirefoxPage(stack.enter_context(connection), url)

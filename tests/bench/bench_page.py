@@ -20,7 +20,7 @@ import psutil
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests"))
 
-from browsers import chromium_page, firefox_page, read  # noqa: E402
+from browsers import chromium_page, firefox_page, read_in_chromium  # noqa: E402
 
 # Removes the chosen finding and outlines it again: seconds until it is drawn, and rated.
 CLICK = """async () => {
@@ -74,12 +74,12 @@ def main(scan: Path, folder: Path):
     with chromium_page() as page:
         with measured("Chromium", 40, 2):
             page.goto(index.as_uri())
-            assert read(page, files), page.text_content("#status")
+            assert read_in_chromium(page, files), page.text_content("#status")
         drawn, rated = zip(*(page.evaluate(CLICK) for _ in range(5)), strict=True)
         show("  a click, to its outline", statistics.median(drawn), 0.3, "s")
         print(f"  to the final outline with ratings: {statistics.median(rated):.2f} s")
-    with firefox_page(index.as_uri()) as read_there, measured("Firefox", 40, 2):
-        assert read_there(files)
+    with firefox_page(index.as_uri()) as firefox, measured("Firefox", 40, 2):
+        assert firefox.read(files)
 
 
 if __name__ == "__main__":

@@ -1,10 +1,12 @@
-"""The page that reads chest CTs in a browser: the same findings as read_scan, and no connection."""
+"""The page that reads scans in a browser: the same findings as read_scan, and no connection."""
 
 import base64
 import shutil
 import subprocess
 import sys
 import zipfile
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
@@ -13,303 +15,409 @@ import pytest
 import read_scan
 import segment_images
 import write_page
-from browsers import chromium_page, firefox_page, read, wait_until_read
+from browsers import (
+    BrowserLog,
+    Row,
+    chromium_page,
+    firefox_page,
+    listed_findings,
+    read_in_chromium,
+    wait_for_findings,
+)
 from dicom_factory import write_series
 from image_folders import write
 from needs import require
+from numpy.typing import NDArray
+from playwright.sync_api import Page
 from scipy.special import logit
 from workflow_copy import FEW_STEPS, call, change, copy_project, failed_logs
 
 from quorum.core.errors import InputError
 from quorum.core.model_files import READER, read_model, write_model
 from quorum.core.tables import read_table
-from quorum.datasets import folder
+from quorum.datasets import folder as folder_source
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image, write_volume
 from quorum.sources.archives import is_archive, unpack
 
-SHAPE, SPACING_MM = (64, 80, 100), (3.0, 2.5, 2.5)
-# Centres (z, y, x) and diameters of the balls in the lungs, in mm.
-BALLS_MM = (((90, 90, 60), 14), ((110, 110, 190), 20))
+SHAPE = (64, 80, 100)
+SPACING_MM = (3.0, 2.5, 2.5)
+VOXEL_MM3 = np.prod(SPACING_MM)
+NODULE_CENTERS_ZYX_MM = ((90, 90, 60), (110, 110, 190))
+NODULE_DIAMETERS_MM = (14, 20)
+NUM_RATINGS = 9
+MAX_PAGE_BYTES = 40e6
+REAL_SCANS = (
+    "lidc-dicom/LIDC-IDRI-0001",
+    "lidc-dicom/LIDC-IDRI-0002.tar.xz",
+    "qin-lung-ct/QIN-LSC-0064.tar.xz",
+    "chest-ct/QIN-LSC-0028.nii.gz",
+    "chest-ct/QIN-LUNG-01-0007.nii.gz",
+    "chest-ct/LCTSC-Test-S1-101.nii.gz",
+)
 
 
-def chest() -> np.ndarray:
-    """Return a body with two lungs that contain balls: int16 (z, y, x) [HU]."""
-    places = np.indices(SHAPE) * np.reshape(SPACING_MM, (3, 1, 1, 1))
+def ellipsoid(center_mm: Sequence[float], radii_mm: Sequence[float]) -> NDArray[np.bool_]:
+    """Return a mask on the chest's grid; centre and radii are z, y, x."""
+    positions_mm = np.moveaxis(np.indices(SHAPE), 0, -1) * SPACING_MM
+    return (((positions_mm - center_mm) / radii_mm) ** 2).sum(axis=-1) <= 1
 
-    def inside(center, radii):
-        shifts = (places - np.reshape(center, (3, 1, 1, 1))) / np.reshape(radii, (3, 1, 1, 1))
-        return (shifts**2).sum(0) <= 1
 
-    hu = np.where(inside((95, 100, 125), (1000, 85, 115)), 40, -1000)
-    for x in (70, 180):
-        hu[inside((95, 100, x), (80, 60, 42))] = -850
-    for center, diameter in BALLS_MM:
-        hu[inside(center, [diameter / 2] * 3)] = 30
+def make_chest() -> NDArray[np.int16]:
+    """Return a body with two lungs and a ball in each: (z, y, x) in HU."""
+    hu = np.full(SHAPE, -1000)
+    hu[ellipsoid((95, 100, 125), (1000, 85, 115))] = 40
+    for x_mm in (70, 180):
+        hu[ellipsoid((95, 100, x_mm), (80, 60, 42))] = -850
+    for center_mm, diameter_mm in zip(NODULE_CENTERS_ZYX_MM, NODULE_DIAMETERS_MM, strict=True):
+        hu[ellipsoid(center_mm, [diameter_mm / 2] * 3)] = 30
     noise = np.random.default_rng(0).normal(0, 20, SHAPE)
     return (hu + noise).round().astype(np.int16)
 
 
-@pytest.fixture(scope="module")
-def scan(tmp_path_factory):
-    """The chest as a file."""
-    path = tmp_path_factory.mktemp("chest") / "chest.nii.gz"
-    write_volume(path, chest(), Geometry.regular(SHAPE, SPACING_MM, (-120, -95, 40)), "")
-    return path
+def make_mr_case(shape: Sequence[int], seed: int) -> tuple[NDArray[np.float32], NDArray[np.uint8]]:
+    """Return an image with two boxes of different brightness, and its label map."""
+    labels = np.zeros(shape, np.uint8)
+    labels[3:11, 4:14, 4 + seed : 14 + seed] = 1
+    labels[5:13, 18:28, 12:24] = 2
+    image = np.random.default_rng(seed).normal(0.3 * labels, 0.03)
+    return image.astype(np.float32), labels
 
 
-@pytest.fixture(scope="module")
-def index(tmp_path_factory):
-    """The page's file."""
-    out = tmp_path_factory.mktemp("page") / "out"
-    write_page.main(["--out-folder", str(out)])
-    assert sum(path.stat().st_size for path in out.iterdir()) < 40e6
-    return out / "index.html"
+def make_page(out_folder: Path, models: Path | None = None) -> Path:
+    """Run write_page, and return the page's file."""
+    model_flags = ["--models", str(models)] if models else []
+    write_page.main([*model_flags, "--out-folder", str(out_folder)])
+    return out_folder / "index.html"
 
 
-@pytest.fixture(scope="module")
-def tab():
-    with chromium_page() as page:
-        yield page
+def read_in_python(image: Path, out_folder: Path, models: Path | None = None) -> Path:
+    """Run read_scan, and return the folder that it wrote."""
+    flags = ["--image", str(image), "--out-folder", str(out_folder), "--threads", "1"]
+    model_flags = ["--models", str(models)] if models else []
+    read_scan.main([*flags, *model_flags])
+    return out_folder
 
 
-@pytest.fixture
-def page(tab, index):
-    """The page in Chromium, opened from the disk. Nothing may leave it, and no script may fail."""
-    if tab.url != index.as_uri():
-        go_to(tab, index.as_uri())
-    yield tab
-    assert [url for url in tab.requests if not url.startswith(("file:", "blob:", "data:"))] == []
-    assert tab.errors == []
+def train_on(dataset: Path, num_steps: int) -> Path:
+    """Run `make run DATA=dataset`, and return the folder of its results."""
+    project = copy_project(dataset.parent / "project")
+    training = FEW_STEPS | {"max_steps": num_steps, "validate_every_steps": num_steps}
+    change(project / "config" / "folder.yaml", {"train_model": training})
+    result = call(project, sys.executable, "scripts/run_workflow.py", "--data", dataset)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    return project / "results" / "studies" / dataset.name
 
 
-@pytest.fixture(scope="module")
-def in_python(scan):
-    """The folder that read_scan writes for the chest."""
-    return read_in_python(scan, scan.parent)
+def read_only_sample(dataset: Path):
+    """Return the sample in a folder, as the pipeline reads it."""
+    source = {**folder_source.KEYS, "root": str(dataset)}
+    (row,) = folder_source.list_samples(source).to_dict("records")
+    return folder_source.read_sample(source, row)
 
 
-@pytest.fixture
-def report(page, in_python):
-    """read_scan's report, which shows the first finding in the middle of each plane."""
-    go_to(page, (in_python / "report.html").as_uri())
-    wait_until_read(page)
-    return page
-
-
-def go_to(page, url: str):
+def load(page: Page, url: str) -> None:
+    """Load a page anew, even if the tab shows it already."""
     page.goto("about:blank")
     page.goto(url)
 
 
-def read_in_python(image, place):
-    flags = ["--image", image, "--out-folder", place / "read", "--results", place, "--threads", 1]
-    read_scan.main([str(word) for word in flags])
-    return place / "read"
-
-
-def after(page, action, words: str) -> list:
-    """Return the findings once the page has answered an action with these words."""
+def findings_after(page: Page, action: Callable[[], object], status: str) -> list[Row]:
+    """Do something, and return the findings once the page answers with a status."""
     page.evaluate("document.querySelector('#status').textContent = ''")
     action()
-    page.locator("#status", has_text=words).wait_for(timeout=60_000)
-    return page.evaluate("window.quorum.findings")
+    page.locator("#status", has_text=status).wait_for()
+    return listed_findings(page)
 
 
-def save(page, reader: str, place):
-    """Save as this reader and unpack the archive into a folder; return the archive."""
+def press(page: Page, key: str, status: str) -> list[Row]:
+    """Press a key in the viewer, and return the findings once the page answers with a status."""
+    return findings_after(page, lambda: page.press("#scan", key), status)
+
+
+def undo(page: Page) -> list[Row]:
+    return press(page, "Control+z", "Undone")
+
+
+def save_and_unpack(page: Page, reader: str, dataset: Path) -> Path:
+    """Save under a reader's name, unpack the archive into a folder, and return the archive."""
     page.fill("#reader", reader)
     with page.expect_download() as download:
         page.click("#save")
-    archive = place.parent / download.value.suggested_filename
+    archive = dataset.parent / download.value.suggested_filename
     download.value.save_as(archive)
     with zipfile.ZipFile(archive) as files:
-        files.extractall(place)
+        files.extractall(dataset)
     return archive
 
 
-def samples_in(place) -> list:
-    source = {**folder.KEYS, "root": str(place)}
-    return [folder.read_sample(source, r) for r in folder.list_samples(source).to_dict("records")]
+def total_volume_mm3(findings: Sequence[Row]) -> float:
+    return sum(finding["volume_mm3"] for finding in findings)
 
 
-def assert_same(found: list, path):
-    """Assert that a page lists the findings of a table."""
-    table = pd.read_csv(path, dtype={"lung_rads": str})
-    assert len(found) == len(table) > 0
-    for one, other in zip(found, table.to_dict("records"), strict=True):
-        center = [float(value) for value in other["center_lps_mm"].split()]
-        assert np.linalg.norm(np.subtract(one["center_lps_mm"], center)) < 1
-        assert one["probability"] == pytest.approx(other["probability"], abs=0.02)
+def assert_same_findings(findings: Sequence[Row], csv_path: Path) -> None:
+    """Assert that the page's findings are those of a table."""
+    expected_rows = pd.read_csv(csv_path, dtype={"lung_rads": str}).to_dict("records")
+    assert len(findings) == len(expected_rows) > 0
+    for actual, expected in zip(findings, expected_rows, strict=True):
+        expected_center = [float(mm) for mm in expected["center_lps_mm"].split()]
+        assert np.linalg.norm(np.subtract(actual["center_lps_mm"], expected_center)) < 1
+        assert actual["probability"] == pytest.approx(expected["probability"], abs=0.02)
         # Near 1, a probability hides even a large error.
-        assert logit(one["probability"]) == pytest.approx(logit(other["probability"]), abs=0.1)
-        assert (one["side"], one["is_outlined"]) == (other["side"], other["is_outlined"])
-        if one["is_outlined"]:
-            for name in ("volume_mm3", "tight_volume_mm3", "diameter_mm"):
-                assert one[name] == pytest.approx(other[name], rel=0.03), name
-            ratings = {name: other[name] for name in other if name.startswith("rating_")}
-            assert len(ratings) == 2 * 9
-            assert {name: one[name] for name in ratings} == pytest.approx(ratings, abs=0.05)
-            assert one["lung_rads_rule"] == other["lung_rads_rule"]
+        expected_logit = logit(expected["probability"])
+        assert logit(actual["probability"]) == pytest.approx(expected_logit, abs=0.1)
+        assert actual["side"] == expected["side"]
+        assert actual["is_outlined"] == expected["is_outlined"]
+        if actual["is_outlined"]:
+            assert_same_nodule(actual, expected)
 
 
-def test_a_dropped_scan_gives_what_read_scan_gives(page, scan, in_python):
-    drop = """(text) => {
+def assert_same_nodule(actual: Row, expected: Row) -> None:
+    for column in ("volume_mm3", "tight_volume_mm3", "diameter_mm"):
+        assert actual[column] == pytest.approx(expected[column], rel=0.03), column
+    means_and_spreads = [column for column in expected if column.startswith("rating_")]
+    assert len(means_and_spreads) == 2 * NUM_RATINGS
+    for column in means_and_spreads:
+        assert actual[column] == pytest.approx(expected[column], abs=0.05), column
+    assert actual["lung_rads_rule"] == expected["lung_rads_rule"]
+
+
+@pytest.fixture(scope="module")
+def chest_file(tmp_path_factory) -> Path:
+    path = tmp_path_factory.mktemp("chest") / "chest.nii.gz"
+    write_volume(path, make_chest(), Geometry.regular(SHAPE, SPACING_MM, (-120, -95, 40)), "")
+    return path
+
+
+@pytest.fixture(scope="module")
+def python_results(chest_file) -> Path:
+    """The folder that read_scan writes for the chest."""
+    return read_in_python(chest_file, chest_file.parent / "read")
+
+
+@pytest.fixture(scope="module")
+def page_file(tmp_path_factory) -> Path:
+    """The page with the pretrained models."""
+    return make_page(tmp_path_factory.mktemp("page") / "out")
+
+
+@pytest.fixture(scope="module")
+def tab() -> Iterator[tuple[Page, BrowserLog]]:
+    with chromium_page() as page:
+        yield page, BrowserLog.of(page)
+
+
+@pytest.fixture
+def page(tab, page_file) -> Iterator[Page]:
+    """The page in Chromium, opened from the disk. Nothing may leave it, and no script may fail."""
+    page, log = tab
+    if page.url != page_file.as_uri():
+        load(page, page_file.as_uri())
+    yield page
+    assert [url for url in log.requests if not url.startswith(("file:", "blob:", "data:"))] == []
+    assert log.exceptions == []
+
+
+@pytest.fixture
+def report(page, python_results) -> Page:
+    """read_scan's report, which shows the first finding in the middle of each plane."""
+    load(page, (python_results / "report.html").as_uri())
+    wait_for_findings(page)
+    return page
+
+
+def test_the_page_is_small_enough_to_pass_on(page_file):
+    assert sum(path.stat().st_size for path in page_file.parent.iterdir()) < MAX_PAGE_BYTES
+
+
+def test_a_dropped_scan_gives_what_read_scan_gives(page, chest_file, python_results):
+    drop_file = """(base64) => {
+        const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
         const dataTransfer = new DataTransfer();
-        dataTransfer.items.add(new File([Uint8Array.from(atob(text), (c) => c.charCodeAt(0))],
-                                        "chest.nii.gz"));
+        dataTransfer.items.add(new File([bytes], "chest.nii.gz"));
         document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true }));
     }"""
-    page.evaluate(drop, base64.b64encode(scan.read_bytes()).decode())
-    found = wait_until_read(page)
-    assert_same(found, in_python / "findings.csv")
-    assert sorted(one["diameter_mm"] for one in found) == pytest.approx([14, 20], abs=2.5)
+    page.evaluate(drop_file, base64.b64encode(chest_file.read_bytes()).decode())
+    findings = wait_for_findings(page)
+
+    assert_same_findings(findings, python_results / "findings.csv")
+    diameters_mm = sorted(finding["diameter_mm"] for finding in findings)
+    assert diameters_mm == pytest.approx(NODULE_DIAMETERS_MM, abs=2.5)
     assert "Thick slices, 3 mm apart" in page.text_content("#limits")
-    listed = page.get_by_role("list", name="Findings").get_by_role("button", pressed=True)
-    assert f"lung, {found[0]['diameter_mm']:.1f} mm" in listed.text_content()
+    selected = page.get_by_role("list", name="Findings").get_by_role("button", pressed=True)
+    assert f"lung, {findings[0]['diameter_mm']:.1f} mm" in selected.text_content()
 
 
-def test_the_policy_forbids_connections(page):
-    blocked = page.evaluate("""new Promise((resolve) => {
+def test_the_security_policy_forbids_connections(page):
+    violated_directive = page.evaluate("""new Promise((resolve) => {
         document.onsecuritypolicyviolation = (event) => resolve(event.effectiveDirective);
         fetch("http://127.0.0.1:8/").catch(() => setTimeout(resolve, 1000));
     })""")
-    assert blocked == "connect-src"
+    assert violated_directive == "connect-src"
+
+
+def assert_refused(page: Page, path: Path, message: str) -> None:
+    assert read_in_chromium(page, path) == []
+    assert page.get_attribute("body", "data-state") == "failed"
+    assert message in page.text_content("#status")
 
 
 @pytest.mark.parametrize(
-    ("name", "words"),
+    ("name", "message"),
     [
         ("broken.nii.gz", "broken.nii.gz is incomplete or damaged"),
         ("broken.zip", "not a complete zip archive"),
         ("broken.dcm", "no complete CT series in broken.dcm"),
-        ("photograph.png", "no complete CT series in photograph.png"),
-        ("belly.nii", "no lungs were found"),
-        ("head.nii", "no lungs were found"),
     ],
 )
-def test_what_is_no_chest_is_one_line(page, tmp_path, name, words):
+def test_a_damaged_file_is_refused(page, tmp_path, name, message):
     path = tmp_path / name
     path.write_bytes(b"\x1f\x8b no image")
-    if name == "photograph.png":
-        write(path, chest()[30] > 0)
-    elif name.endswith(".nii"):  # a head has some air too
-        write(path, chest().clip(-1000 * (name == "head.nii")), (1.0, 1.0, 1.0))
-    assert read(page, path) == []
-    assert page.get_attribute("body", "data-state") == "failed"
-    assert words in page.text_content("#status")
+    assert_refused(page, path, message)
 
 
-@pytest.mark.slow
-def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
-    """Their rows and columns run backwards, as in twelve of LIDC-IDRI's series."""
-    about = {"StudyInstanceUID": "1.2.3", "FrameOfReferenceUID": "1.2.4", "RescaleIntercept": 0}
-    about |= {"PixelSpacing": [2.5, 2.5], "ImageOrientationPatient": [-1, 0, 0, 0, -1, 0]}
-    paths = write_series(tmp_path / "ct", range(0, 3 * SHAPE[0], 3), chest(), **about)
-    found = read(page, paths)
-    save(page, "Zoë", tmp_path / "set")
-    (seg,) = (tmp_path / "set" / "findings_Zoë").glob("*.seg.dcm")
-    assert pydicom.dcmread(seg).StudyInstanceUID == "1.2.3"
-    shutil.copy(seg, tmp_path / "ct")
-    for place in ("ct", "set"):
-        (sample,) = samples_in(tmp_path / place)
-        inside = sample.readers.any(0)
-        volume_mm3 = inside.sum() * np.prod(SPACING_MM)
-        assert volume_mm3 == pytest.approx(sum(one["volume_mm3"] for one in found), rel=0.02)
-        assert np.median(sample.image[0][inside]) > -100
-    require(bool(shutil.which("dciodvfy")), "dciodvfy is missing (apt-get install dicom3tools)")
-    told = subprocess.run(["dciodvfy", seg], capture_output=True, text=True).stderr
-    assert [line for line in told.splitlines() if line.startswith("Error")] == []
+def test_a_photograph_is_refused(page, tmp_path):
+    path = tmp_path / "photograph.png"
+    write(path, make_chest()[30] > 0)
+    assert_refused(page, path, "no complete CT series in photograph.png")
 
 
-@pytest.mark.slow
-def test_in_the_report_a_finding_is_removed_outlined_again_and_brought_back(report, in_python):
-    found = report.evaluate("window.quorum.findings")
-    assert_same(found, in_python / "findings.csv")
-    scan = report.locator("#scan")
-    report.select_option("#plane", "axial")
-    ways = [("move", lambda: scan.press("Enter")), ("move", scan.dblclick), ("add", scan.tap)]
-    for tool, click in ways:
-        report.select_option("#tool", tool)
-        assert len(after(report, lambda: scan.press("Delete"), "Removed")) == len(found) - 1
-        added = after(report, click, "Outlined")[-1]
-        assert added["volume_mm3"] == pytest.approx(found[0]["volume_mm3"], rel=0.1)
-        assert added["texture"] == "solid"
-    assert report.is_visible("#outdated")
-    for _ in range(2 * len(ways)):
-        back = after(report, lambda: scan.press("Control+z"), "Undone")
-    assert back == found
-    assert len(after(report, lambda: report.click("#redo"), "Redone")) == len(found) - 1
-
-
-@pytest.mark.slow
-def test_brush_and_eraser_work_in_three_planes(report):
-    first, scan = report.evaluate("window.quorum.findings[0]"), report.locator("#scan")
-    scan.scroll_into_view_if_needed()
-
-    def stroke():
-        box = scan.bounding_box()
-        x, y = box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
-        report.mouse.move(x, y)
-        report.mouse.down()
-        report.mouse.move(x + 150, y - 150, steps=3)
-        report.mouse.up()
-
-    # To the right and up is, in LPS: left and forward, left and to the head, back and to the head.
-    for plane, way in enumerate([(1, -1, 0), (1, 0, 1), (0, 1, 1)]):
-        report.select_option("#plane", ("axial", "coronal", "sagittal")[plane])
-        report.select_option("#tool", "brush")
-        more = after(report, stroke, "Corrected")[0]
-        moved = np.subtract(more["center_lps_mm"], first["center_lps_mm"])
-        assert moved @ way / np.linalg.norm(moved) / 2**0.5 > 0.85
-        report.select_option("#tool", "eraser")
-        less = after(report, stroke, "Corrected")[0]
-        assert less["volume_mm3"] < first["volume_mm3"] < more["volume_mm3"]
-        for _ in range(2):
-            after(report, lambda: scan.press("Control+z"), "Undone")
-    for touch in (scan.tap, lambda: scan.press("Space")):
-        assert after(report, touch, "Corrected")[0]["volume_mm3"] < first["volume_mm3"]
-        after(report, lambda: scan.press("Control+z"), "Undone")
-
-
-@pytest.mark.slow
-def test_two_peoples_corrections_are_two_readers_and_a_session_goes_on(report, index, tmp_path):
-    found = report.evaluate("window.quorum.findings")
-    archive = save(report, "Müller", tmp_path / "set")
-    assert_same(found, tmp_path / "set" / "findings_Müller" / "chest.csv")
-    go_to(report, index.as_uri())
-    assert read(report, archive) == found
-    after(report, lambda: report.click("#remove"), "Removed")
-    save(report, "Möller", tmp_path / "set")
-    (sample,) = samples_in(tmp_path / "set")
-    assert sample.shape_vox == SHAPE
-    volumes_mm3 = [(sample.readers >> k & 1).sum() * np.prod(SPACING_MM) for k in range(2)]
-    expected = [sum(one["volume_mm3"] for one in kept) for kept in (found[1:], found)]
-    assert volumes_mm3 == pytest.approx(expected, rel=0.02)
+@pytest.mark.parametrize("lowest_hu", [0, -1000], ids=["belly", "head with some air"])
+def test_a_ct_without_lungs_is_refused(page, tmp_path, lowest_hu):
+    path = tmp_path / "no_chest.nii"
+    write(path, make_chest().clip(min=lowest_hu), (1.0, 1.0, 1.0))
+    assert_refused(page, path, "no lungs were found")
 
 
 def test_results_without_a_network_are_refused(tmp_path):
     with pytest.raises(InputError, match="holds no network"):
-        write_page.main(["--models", str(tmp_path), "--out-folder", str(tmp_path / "page")])
-
-
-def train_on(place, steps: int):
-    """Return the results of `make run DATA=place`."""
-    project = copy_project(place.parent / "project")
-    few = FEW_STEPS | dict.fromkeys(("max_steps", "validate_every_steps"), steps)
-    change(project / "config" / "folder.yaml", {"train_model": few})
-    result = call(project, sys.executable, "scripts/run_workflow.py", "--data", place)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    return project / "results" / "studies" / place.name
+        make_page(tmp_path / "page", models=tmp_path)
 
 
 @pytest.mark.slow
-def test_saved_scans_train_a_network_that_starts_from_the_reader(page, scan, tmp_path):
+def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
+    series = tmp_path / "series"
+    dataset = tmp_path / "dataset"
+    paths = write_series(
+        series,
+        range(0, 3 * SHAPE[0], 3),
+        make_chest(),
+        StudyInstanceUID="1.2.3",
+        FrameOfReferenceUID="1.2.4",
+        RescaleIntercept=0,
+        PixelSpacing=[2.5, 2.5],
+        # Rows and columns run backwards, as in twelve of LIDC-IDRI's series.
+        ImageOrientationPatient=[-1, 0, 0, 0, -1, 0],
+    )
+    findings = read_in_chromium(page, paths)
+    save_and_unpack(page, "Zoë", dataset)
+    (segmentation,) = (dataset / "findings_Zoë").glob("*.seg.dcm")
+    assert pydicom.dcmread(segmentation).StudyInstanceUID == "1.2.3"
+
+    # The pipeline finds the nodules both in the DICOM SEG and in the NIfTI mask.
+    shutil.copy(segmentation, series)
+    for folder in (series, dataset):
+        sample = read_only_sample(folder)
+        mask = sample.readers.any(axis=0)
+        assert mask.sum() * VOXEL_MM3 == pytest.approx(total_volume_mm3(findings), rel=0.02)
+        assert np.median(sample.image[0][mask]) > -100
+
+    require(bool(shutil.which("dciodvfy")), "dciodvfy is missing (apt-get install dicom3tools)")
+    validation = subprocess.run(["dciodvfy", segmentation], capture_output=True, text=True)
+    assert [line for line in validation.stderr.splitlines() if line.startswith("Error")] == []
+
+
+@pytest.mark.slow
+def test_in_the_report_a_finding_is_removed_segmented_again_and_restored(report, python_results):
+    original = listed_findings(report)
+    assert_same_findings(original, python_results / "findings.csv")
+    canvas = report.locator("#scan")
+    report.select_option("#plane", "axial")
+    ways_to_add = [
+        ("move", lambda: canvas.press("Enter")),
+        ("move", canvas.dblclick),
+        ("add", canvas.tap),
+    ]
+    for tool, add in ways_to_add:
+        report.select_option("#tool", tool)
+        assert len(press(report, "Delete", "Removed")) == len(original) - 1
+        added = findings_after(report, add, "Outlined")[-1]
+        assert added["volume_mm3"] == pytest.approx(original[0]["volume_mm3"], rel=0.1)
+        assert added["texture"] == "solid"
+    assert report.is_visible("#outdated")
+
+    for _ in range(2 * len(ways_to_add)):
+        undo(report)
+    assert listed_findings(report) == original
+    redone = findings_after(report, lambda: report.click("#redo"), "Redone")
+    assert len(redone) == len(original) - 1
+
+
+@pytest.mark.slow
+def test_brush_and_eraser_work_in_three_planes(report):
+    original = listed_findings(report)[0]
+    canvas = report.locator("#scan")
+    canvas.scroll_into_view_if_needed()
+
+    def drag_right_and_up() -> None:
+        box = canvas.bounding_box()
+        center_x = box["x"] + box["width"] / 2
+        center_y = box["y"] + box["height"] / 2
+        report.mouse.move(center_x, center_y)
+        report.mouse.down()
+        report.mouse.move(center_x + 150, center_y - 150, steps=3)
+        report.mouse.up()
+
+    right_and_up_lps = {"axial": (1, -1, 0), "coronal": (1, 0, 1), "sagittal": (0, 1, 1)}
+    for plane, direction in right_and_up_lps.items():
+        report.select_option("#plane", plane)
+        report.select_option("#tool", "brush")
+        painted = findings_after(report, drag_right_and_up, "Corrected")[0]
+        shift = np.subtract(painted["center_lps_mm"], original["center_lps_mm"])
+        cosine = shift @ direction / (np.linalg.norm(shift) * np.linalg.norm(direction))
+        assert cosine > 0.85
+
+        report.select_option("#tool", "eraser")
+        erased = findings_after(report, drag_right_and_up, "Corrected")[0]
+        assert erased["volume_mm3"] < original["volume_mm3"] < painted["volume_mm3"]
+        undo(report)
+        undo(report)
+
+    for erase_at_center in (canvas.tap, lambda: canvas.press("Space")):
+        erased = findings_after(report, erase_at_center, "Corrected")[0]
+        assert erased["volume_mm3"] < original["volume_mm3"]
+        undo(report)
+
+
+@pytest.mark.slow
+def test_a_saved_reading_is_resumed_and_two_people_are_two_readers(report, page_file, tmp_path):
+    dataset = tmp_path / "dataset"
+    findings = listed_findings(report)
+    archive = save_and_unpack(report, "Müller", dataset)
+    assert_same_findings(findings, dataset / "findings_Müller" / "chest.csv")
+
+    load(report, page_file.as_uri())
+    assert read_in_chromium(report, archive) == findings
+    findings_after(report, lambda: report.click("#remove"), "Removed")
+    save_and_unpack(report, "Möller", dataset)
+
+    # Readers are bits, in the order of their names.
+    sample = read_only_sample(dataset)
+    assert sample.shape_vox == SHAPE
+    for bit, kept in enumerate([findings[1:], findings]):
+        mask = (sample.readers >> bit) & 1
+        assert mask.sum() * VOXEL_MM3 == pytest.approx(total_volume_mm3(kept), rel=0.02)
+
+
+@pytest.mark.slow
+def test_saved_scans_fine_tune_the_pretrained_model(page, chest_file, tmp_path):
+    dataset = tmp_path / "dataset"
     for name in ("a", "b"):
-        read(page, shutil.copy(scan, tmp_path / f"{name}.nii.gz"))
+        read_in_chromium(page, shutil.copy(chest_file, tmp_path / f"{name}.nii.gz"))
         for reader in ("ann", "bob"):
-            save(page, reader, tmp_path / "set")
-    results = train_on(tmp_path / "set", 40)
+            save_and_unpack(page, reader, dataset)
+    results = train_on(dataset, num_steps=40)
+
     log = (results / "logs/train_model/from_reader/fold0_seed0.log").read_text()
     assert "weights in reader" in log
     scores = read_table(results / "score_predictions/from_reader/fold0_seed0.csv", "scores")
@@ -318,57 +426,62 @@ def test_saved_scans_train_a_network_that_starts_from_the_reader(page, scan, tmp
 
 
 @pytest.mark.slow
-def test_a_page_with_an_own_network_for_mr_gives_what_segment_images_gives(page, tmp_path):
-    def case(shape, seed):
-        mask = np.zeros(shape, np.uint8)
-        mask[3:11, 4:14, 4 + seed : 14 + seed], mask[5:13, 18:28, 12:24] = 1, 2
-        return np.random.default_rng(seed).normal(0.3 * mask, 0.03).astype(np.float32), mask
+def test_a_page_with_a_users_network_for_mr_gives_what_segment_images_gives(page, tmp_path):
+    for seed in range(5):
+        image, labels = make_mr_case((16, 32, 32), seed)
+        write(tmp_path / "mr" / "images" / f"{seed}.nii.gz", image, (1.0, 1.0, 2.0))
+        write(tmp_path / "mr" / "masks" / f"{seed}.nii.gz", labels, (1.0, 1.0, 2.0))
+    results = train_on(tmp_path / "mr", num_steps=60)
+    (model,) = results.rglob("model.pt")
+    new_image = tmp_path / "new" / "new.nii.gz"
+    image, _ = make_mr_case((14, 40, 44), seed=3)
+    write(new_image, image, (1.1, 1.1, 1.8), (5.0, -7.0, 30.0))
 
-    for k in range(5):
-        for name, values in zip(("images", "masks"), case((16, 32, 32), k), strict=True):
-            write(tmp_path / "mr" / name / f"{k}.nii.gz", values, (1.0, 1.0, 2.0))
-    (model,) = train_on(tmp_path / "mr", 60).rglob("model.pt")
-    new = tmp_path / "new" / "new.nii.gz"
-    write(new, case((14, 40, 44), 3)[0], (1.1, 1.1, 1.8), (5.0, -7.0, 30.0))
-    flags = ["--models", model, "--images", new.parent, "--out-folder", tmp_path / "masks"]
-    segment_images.main([str(word) for word in flags])
-    write_page.main(["--models", str(model.parents[3]), "--out-folder", str(tmp_path / "page")])
-    go_to(page, (tmp_path / "page" / "index.html").as_uri())
-    assert [one["structure"] for one in read(page, new)] == ["label 1", "label 2"]
-    save(page, "me", tmp_path / "set")
-    ours, theirs = (read_image(tmp_path / one / new.name)[0] for one in ("set/masks_me", "masks"))
-    assert set(np.unique(theirs)) == {0, 1, 2}
-    assert np.count_nonzero(ours != theirs) <= 0.01 * np.count_nonzero(theirs)
+    flags = ["--models", model, "--images", new_image.parent, "--out-folder", tmp_path / "masks"]
+    segment_images.main([str(flag) for flag in flags])
+    python_labels = read_image(tmp_path / "masks" / new_image.name)[0]
+    assert set(np.unique(python_labels)) == {0, 1, 2}
 
-
-@pytest.mark.slow
-def test_firefox_finds_the_same(index, scan, in_python):
-    with firefox_page(index.as_uri()) as read_there:
-        assert_same(read_there([scan]), in_python / "findings.csv")
+    load(page, make_page(tmp_path / "page", models=results).as_uri())
+    findings = read_in_chromium(page, new_image)
+    assert [finding["structure"] for finding in findings] == ["label 1", "label 2"]
+    save_and_unpack(page, "me", tmp_path / "dataset")
+    page_labels = read_image(tmp_path / "dataset" / "masks_me" / new_image.name)[0]
+    num_different = np.count_nonzero(page_labels != python_labels)
+    assert num_different <= 0.01 * np.count_nonzero(python_labels)
 
 
 @pytest.mark.slow
-def test_webgpu_finds_the_same(page, scan, tmp_path):
-    """Without a graphics card, Chromium runs the shaders slowly: one pass over few voxels."""
-    model = read_model(READER / "detection.pt", "detection")
-    model["settings"]["flip_axes"], model["spacing_mm"] = [], [4.0] * 3
-    write_model(tmp_path / "model.pt", model)
-    write_page.main(["--models", str(tmp_path), "--out-folder", str(tmp_path / "page")])
-    go_to(page, f"{(tmp_path / 'page' / 'index.html').as_uri()}#gpu")
-    assert_same(read(page, scan), read_in_python(scan, tmp_path) / "findings.csv")
+def test_firefox_finds_the_same(page_file, chest_file, python_results):
+    with firefox_page(page_file.as_uri()) as firefox:
+        assert_same_findings(firefox.read([chest_file]), python_results / "findings.csv")
+
+
+@pytest.mark.slow
+def test_webgpu_finds_the_same(page, chest_file, tmp_path):
+    # Without a GPU, Chromium runs the shaders slowly: so one pass, over few voxels.
+    detector = read_model(READER / "detection.pt", "detection")
+    detector["settings"]["flip_axes"] = []
+    detector["spacing_mm"] = [4.0, 4.0, 4.0]
+    write_model(tmp_path / "model.pt", detector)
+
+    load(page, make_page(tmp_path / "page", models=tmp_path).as_uri() + "#gpu")
+    findings = read_in_chromium(page, chest_file)
+    results = read_in_python(chest_file, tmp_path / "read", models=tmp_path)
+    assert_same_findings(findings, results / "findings.csv")
     assert page.get_attribute("body", "data-device") == "gpu"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [
-    "lidc-dicom/LIDC-IDRI-0001", "lidc-dicom/LIDC-IDRI-0002.tar.xz",
-    "qin-lung-ct/QIN-LSC-0064.tar.xz", "chest-ct/QIN-LSC-0028.nii.gz",
-    "chest-ct/QIN-LUNG-01-0007.nii.gz", "chest-ct/LCTSC-Test-S1-101.nii.gz",
-])  # fmt: skip
+@pytest.mark.parametrize("name", REAL_SCANS)
 def test_a_real_scan_gives_what_read_scan_gives(page, real_data, tmp_path, name):
+    """Between them, the scans arrive in all three ways: as a zip, a folder and a NIfTI file."""
     path = real_data / name
     if path.is_dir():
-        found = read(page, shutil.make_archive(tmp_path / "series", "zip", path))
+        archive = Path(shutil.make_archive(str(tmp_path / "series"), "zip", path))
+        findings = read_in_chromium(page, archive)
+    elif is_archive(path):
+        findings = read_in_chromium(page, unpack(path), "#folder")
     else:
-        found = read(page, unpack(path), "#folder") if is_archive(path) else read(page, path)
-    assert_same(found, read_in_python(path, tmp_path) / "findings.csv")
+        findings = read_in_chromium(page, path)
+    assert_same_findings(findings, read_in_python(path, tmp_path / "read") / "findings.csv")

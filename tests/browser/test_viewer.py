@@ -1,14 +1,18 @@
 """The 3D viewer in a real browser, opened from the disk: what it draws, and its controls."""
 
 import io
-import json
-import shutil
+import re
+from collections.abc import Iterator
+from pathlib import Path
 
 import numpy as np
 import pytest
 import write_report
+from browsers import ACTION_TIMEOUT_MS, BrowserLog, chromium
 from needs import require
+from numpy.typing import NDArray
 from PIL import Image
+from playwright.sync_api import Page
 from report_inputs import make_inputs, save
 
 from quorum.prediction.explanation_files import write_explanations
@@ -16,19 +20,20 @@ from quorum.report import NIIVUE
 from quorum.samples.shards import open_shards
 
 pytestmark = pytest.mark.slow  # WebGL without a graphics card
-BROWSER = "/usr/bin/chromium"
-# Rendered on the CPU, because the test machine has no graphics card.
-ARGUMENTS = [
-    "--no-sandbox", "--disable-dev-shm-usage", "--ignore-gpu-blocklist",
-    "--use-angle=swiftshader", "--enable-unsafe-swiftshader",
-]  # fmt: skip
+SOFTWARE_WEBGL = (
+    "--ignore-gpu-blocklist",
+    "--use-angle=swiftshader",
+    "--enable-unsafe-swiftshader",
+)
 SCREEN = {"width": 1100, "height": 640}
-PATIENCE_MS = 120_000
-COLOURED = 35  # between the largest and the smallest channel; the image itself is grey
+MIN_COLOUR_SPREAD = 35
+"""Between a coloured pixel's largest and smallest channel. The image itself is grey."""
+RED = 0
+BLUE = 2
 
 
 @pytest.fixture(scope="module")
-def report(tmp_path_factory):
+def report(tmp_path_factory) -> Path:
     """A report on 4 phantoms, 3 of which open in the viewer; the first one has explanations."""
     require(NIIVUE.is_file(), "NiiVue is not installed (make viewer)")
     folder = tmp_path_factory.mktemp("viewer")
@@ -39,84 +44,76 @@ def report(tmp_path_factory):
     run = {"experiment": "unet3d", "fold": 0, "seed": 0, "data_kind": "phantom"}
     maps = folder / "maps.h5"
     write_explanations(
-        maps, run | {"methods": ["grad_cam"], "made_by": {}},
-        sample_id=list(cubes.sample_id), found={"map": values, "random": values * 0},
-    )  # fmt: skip
+        maps,
+        run | {"methods": ["grad_cam"], "made_by": {}},
+        sample_id=list(cubes.sample_id),
+        found={"map": values, "random": values * 0},
+    )
     rows = [
         run | {"sample_id": name, "method": "grad_cam", "randomised_share": 1.0, "spearman": 0.1}
         for name in cubes.sample_id
     ]
     sanity = save(folder, "sanity", rows, "explanation_sanity")
-    place = flags.index("--tables") + 1
-    write_report.main([
-        *flags[:place], sanity, *flags[place:], "--viewer", str(NIIVUE),
-        "--max-viewer-nodules", "3", "--explanations", str(maps),
-        "--out-report", str(folder / "report"),
-    ])  # fmt: skip
+    flags.insert(flags.index("--tables") + 1, sanity)
+    flags += ["--viewer", str(NIIVUE), "--max-viewer-nodules", "3", "--explanations", str(maps)]
+    write_report.main([*flags, "--out-report", str(folder / "report")])
     return folder / "report"
 
 
 @pytest.fixture(scope="module")
-def page(report):
-    """The page of images with the first sample's viewer open; errors fail the last test."""
-    require(shutil.which(BROWSER) is not None, f"{BROWSER} is missing (apt-get install chromium)")
-    sync_api = pytest.importorskip("playwright.sync_api")
-    with sync_api.sync_playwright() as playwright:
-        chromium = playwright.chromium.launch(executable_path=BROWSER, args=ARGUMENTS)
-        page = chromium.new_context(viewport=SCREEN, offline=True).new_page()
-        page.set_default_timeout(PATIENCE_MS)
-        complaints = page.complaints = []
-        page.on(
-            "console",
-            lambda message: (
-                complaints.append(message.text) if message.type in ("error", "warning") else None
-            ),
-        )
-        page.on("pageerror", lambda error: complaints.append(str(error)))
-        page.on("requestfailed", lambda request: complaints.append(request.url))
+def tab(report) -> Iterator[tuple[Page, BrowserLog]]:
+    """The page of samples, with the first one open in the viewer. The tests share it, in order."""
+    with chromium(*SOFTWARE_WEBGL) as browser:
+        page = browser.new_page(viewport=SCREEN, offline=True)
+        page.set_default_timeout(ACTION_TIMEOUT_MS)
+        log = BrowserLog.of(page)
         page.goto((report / "samples.html").as_uri())
         page.locator("#gallery-cards [data-cube]").first.click()
         page.wait_for_selector("dialog.viewer[data-shown]")
-        yield page
-        chromium.close()
+        yield page, log
 
 
-def drawn(page) -> np.ndarray:
-    """Return the canvas as displayed: int (rows, columns, 3)."""
-    picture = page.locator("dialog.viewer canvas").screenshot(timeout=PATIENCE_MS)
-    return np.asarray(Image.open(io.BytesIO(picture)).convert("RGB")).astype(int)
+@pytest.fixture
+def page(tab) -> Page:
+    page, _ = tab
+    return page
 
 
-def num_coloured(pixels) -> int:
-    """Return the number of pixels that are not grey."""
-    return int((np.ptp(pixels, axis=2) > COLOURED).sum())
+def screenshot(page: Page) -> NDArray[np.int64]:
+    """Return the viewer's canvas: (rows, columns, RGB)."""
+    png = page.locator("dialog.viewer canvas").screenshot()
+    return np.asarray(Image.open(io.BytesIO(png)).convert("RGB")).astype(np.int64)
 
 
-def switch(page, label: str, is_on: bool):
-    """Set a checkbox of the viewer."""
-    box = page.locator("dialog.viewer").get_by_label(label, exact=True)
-    box.set_checked(is_on)
+def coloured_pixels(pixels: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Return the pixels that aren't grey: (pixels, RGB)."""
+    return pixels[np.ptp(pixels, axis=2) > MIN_COLOUR_SPREAD]
 
 
-def outlines_off(page):
-    """Hide all outlines."""
-    for box in page.locator("dialog.viewer fieldset:has-text('outlines') input").all():
-        box.set_checked(False)
+def num_coloured(pixels: NDArray[np.int64]) -> int:
+    return len(coloured_pixels(pixels))
+
+
+def set_checkbox(page: Page, label: str, is_checked: bool) -> None:
+    page.locator("dialog.viewer").get_by_label(label, exact=True).set_checked(is_checked)
+
+
+def hide_contours(page: Page) -> None:
+    for checkbox in page.locator("dialog.viewer fieldset:has-text('outlines') input").all():
+        checkbox.set_checked(False)
 
 
 def test_three_planes_and_the_volume_are_drawn(page):
-    pixels = drawn(page)
-    rows, columns = pixels.shape[0] // 2, pixels.shape[1] // 2
-    for part in (
-        pixels[:rows, :columns], pixels[:rows, columns:],
-        pixels[rows:, :columns], pixels[rows:, columns:],
-    ):  # fmt: skip
+    pixels = screenshot(page)
+    halves = np.array_split(pixels, 2, axis=0)
+    quarters = [quarter for half in halves for quarter in np.array_split(half, 2, axis=1)]
+    for quarter in quarters:
         # Each quarter shows lung, the brighter nodule in it, and the outlines' colours.
-        assert np.ptp(part.mean(axis=2)) > 60
-        assert num_coloured(part) > 20
+        assert np.ptp(quarter.mean(axis=2)) > 60
+        assert num_coloured(quarter) > 20
 
 
-def test_a_phantom_is_called_one_however_far_a_phone_is_scrolled(page):
+def test_the_phantom_warning_stays_visible_on_a_scrolled_phone(page):
     page.set_viewport_size({"width": 390, "height": 700})
     viewer = page.locator("dialog.viewer")
     viewer.evaluate("e => e.scrollTo(0, e.scrollHeight)")
@@ -124,76 +121,74 @@ def test_a_phantom_is_called_one_however_far_a_phone_is_scrolled(page):
     page.set_viewport_size(SCREEN)
 
 
-def test_outlines_switch_off_and_on(page):
+def test_contours_switch_off_and_on(page):
     # From here on only one plane, because rendering the volume takes a second on a CPU.
     page.locator("dialog.viewer").get_by_label("show").select_option(label="axial")
-    outlines_off(page)
-    assert num_coloured(drawn(page)) == 0
-    switch(page, "reader 1", True)
-    one = drawn(page)
-    assert num_coloured(one) > 50
-    # Reader 1 is drawn in #4cc2ff: blue above red.
-    coloured = one[np.ptp(one, axis=2) > COLOURED]
-    assert (coloured[:, 2] > coloured[:, 0]).mean() > 0.95
-    switch(page, "reader 1", False)
-    assert num_coloured(drawn(page)) == 0
+    hide_contours(page)
+    assert num_coloured(screenshot(page)) == 0
+    set_checkbox(page, "reader 1", True)
+    coloured = coloured_pixels(screenshot(page))
+    assert len(coloured) > 50
+    # Reader 1 is drawn in #4cc2ff.
+    assert (coloured[:, BLUE] > coloured[:, RED]).mean() > 0.95
+    set_checkbox(page, "reader 1", False)
+    assert num_coloured(screenshot(page)) == 0
 
 
 def test_consensus_and_prediction_are_layers_of_their_own(page):
-    outlines_off(page)
-    plain = drawn(page)
-    switch(page, "consensus", True)
-    white = drawn(page)
+    hide_contours(page)
+    plain = screenshot(page)
+    set_checkbox(page, "consensus", True)
+    white = screenshot(page)
     assert num_coloured(white) == 0
     assert (white - plain).max() > 100
-    switch(page, "consensus", False)
-    switch(page, "unet3d", True)
-    coloured = drawn(page)
-    coloured = coloured[np.ptp(coloured, axis=2) > COLOURED]
-    # #ffe83d: red above blue.
+    set_checkbox(page, "consensus", False)
+    set_checkbox(page, "unet3d", True)
+    coloured = coloured_pixels(screenshot(page))
     assert len(coloured) > 50
-    assert (coloured[:, 0] > coloured[:, 2]).mean() > 0.95
-    switch(page, "unet3d", False)
+    # The model is drawn in #ffe83d.
+    assert (coloured[:, RED] > coloured[:, BLUE]).mean() > 0.95
+    set_checkbox(page, "unet3d", False)
 
 
-def test_maps_switch_on_and_off(page):
-    outlines_off(page)
+def test_heat_maps_switch_on_and_off(page):
+    hide_contours(page)
     for label in ("probability, unet3d", "uncertainty (entropy, bits), unet3d", "Grad-CAM, unet3d"):
-        switch(page, label, True)
-        assert num_coloured(drawn(page)) > 50, label
-        switch(page, label, False)
-        assert num_coloured(drawn(page)) == 0, label
+        set_checkbox(page, label, True)
+        assert num_coloured(screenshot(page)) > 50, label
+        set_checkbox(page, label, False)
+        assert num_coloured(screenshot(page)) == 0, label
     # With randomised weights, the map is 0 everywhere.
-    switch(page, "Grad-CAM, unet3d, randomised weights", True)
-    assert num_coloured(drawn(page)) == 0
-    switch(page, "Grad-CAM, unet3d, randomised weights", False)
+    set_checkbox(page, "Grad-CAM, unet3d, randomised weights", True)
+    assert num_coloured(screenshot(page)) == 0
+    set_checkbox(page, "Grad-CAM, unet3d, randomised weights", False)
 
 
 def test_windows_change_the_brightness_and_sliders_the_plane(page):
-    outlines_off(page)
+    hide_contours(page)
     viewer = page.locator("dialog.viewer")
-    before = drawn(page).mean()
+    before = screenshot(page).mean()
     viewer.get_by_label("window").select_option(label="mediastinum (−160 to 240 HU)")
-    assert drawn(page).mean() < before - 5
+    assert screenshot(page).mean() < before - 5
     viewer.get_by_label("window").select_option(index=0)
-    first = drawn(page)
+    first = screenshot(page)
     slider = viewer.locator("input[type=range]").first
     text = viewer.locator(".stage output").text_content()
     slider.focus()
     page.keyboard.press("ArrowRight")
     assert viewer.locator(".stage output").text_content() != text
-    assert np.abs(drawn(page) - first).max() > 40
+    assert np.abs(screenshot(page) - first).max() > 40
 
 
 def test_the_planes_meet_in_the_nodule_at_its_own_brightness(page):
     # The factory's nodules are balls of about -100 HU in lung of -800 HU near the centre.
     page.locator("dialog.viewer").get_by_label("whole cube").check()
     page.wait_for_selector("dialog.viewer[data-shown]")
-    words = page.locator("dialog.viewer .stage output").text_content()
-    value = int(words.split(":")[1].removesuffix(" HU"))
-    assert -250 < value < 50
-    places = [int(part.split()[1]) for part in words.split(":")[0].split(", ")]
-    assert [abs(a - b) <= 3 for a, b in zip(places, (20, 40, 40), strict=True)] == [True] * 3
+    caption = page.text_content("dialog.viewer .stage output")
+    match = re.fullmatch(r"slice (\d+), row (\d+), column (\d+): (-?\d+) HU", caption)
+    *voxel, hu = (int(number) for number in match.groups())
+    assert -250 < hu < 50
+    assert voxel == pytest.approx([20, 40, 40], abs=3)
 
 
 def test_only_the_first_cubes_can_be_opened_and_the_page_says_so(page, report):
@@ -204,22 +199,18 @@ def test_only_the_first_cubes_can_be_opened_and_the_page_says_so(page, report):
     assert "BSD 2-Clause" in (report / "assets" / "viewer" / "LICENSE.niivue.txt").read_text()
 
 
-def test_a_cube_that_is_missing_is_one_sentence_and_escape_closes(page, report):
+def test_a_missing_cube_is_one_sentence_and_escape_closes(tab):
+    page, log = tab
     page.keyboard.press("Escape")
     assert not page.locator("dialog.viewer").is_visible()
-    page.evaluate(
-        "document.querySelector('[data-cube]').dataset.cube = " + json.dumps("no-such-cube")
-    )
+    page.evaluate("document.querySelector('[data-cube]').dataset.cube = 'no-such-cube'")
     page.locator("#gallery-cards [data-cube]").first.click()
-    words = page.locator("dialog.viewer .stage output")
-    words.wait_for()
-    page.wait_for_function(
-        "document.querySelector('dialog.viewer .stage output').textContent.includes('not in this')"
-    )
+    page.locator("dialog.viewer .stage output", has_text="not in this report").wait_for()
     page.keyboard.press("Escape")
-    # The browser reports an error for the file that this test requested, and no others.
-    assert [text for text in page.complaints if "no-such-cube" not in text
-            and "ERR_FILE_NOT_FOUND" not in text] == []  # fmt: skip
+
+    # In all tests so far, the browser has complained only about that file.
+    expected = re.compile("no-such-cube|ERR_FILE_NOT_FOUND")
+    assert [problem for problem in log.problems if not expected.search(problem)] == []
 
 
 def test_the_page_of_explanations_shows_maps_and_their_check(page, report):
