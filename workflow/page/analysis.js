@@ -2,7 +2,8 @@
 /** @import { WholeImageModel } from "./constants.js" */
 /** @import { Networks } from "./networks.js" */
 /** @import { Detection, Nodule } from "./segmentation.js" */
-/** @import { BoxMask, Columns, Finding, Lps, ReportProgress, Scan, Size, Volume } from "./types.js" */
+/** @import { BoxMask, Columns, Finding, Lps, ReportProgress } from "./types.js" */
+/** @import { Scan, Size, Volume } from "./types.js" */
 import { MODELS } from "./constants.js";
 import { detectCandidates } from "./detection.js";
 import { cropVolume, roundPoint, subgrid } from "./geometry.js";

@@ -1,7 +1,7 @@
 // Segment the lungs in a CT by thresholding, as in quorum.images.lungs.
 //
-// Lung is air inside the body that has the density of parenchyma. It may be open to the air outside,
-// through an airway or where the field of view cuts it.
+// Lung is air inside the body that has the density of parenchyma. It may be open to the air
+// outside, through an airway or where the field of view cuts it.
 /** @import { Components } from "./morphology.js" */
 /** @import { ResampledImage } from "./resampling.js" */
 /** @import { Grid, Volume, Zyx } from "./types.js" */
@@ -26,7 +26,7 @@ import { distanceTransform, erode, labelComponents } from "./morphology.js";
 import { clamp, maximum, product, quantileIndex, range } from "./numbers.js";
 
 /**
- * Return the aerated lungs with their vessels, nodules, bronchi and trachea; null if there are none.
+ * Return the aerated lungs with their vessels, nodules, bronchi and trachea, or null.
  * @param {ResampledImage} image In HU, with voxels of about 2 mm.
  * @returns {Uint8Array | null}
  */

@@ -29,7 +29,8 @@ const UINT8 = 2;
 const INT16 = 4;
 const UNITS_MM = 2;
 /**
- * @typedef {"getUint8" | "getInt16" | "getUint16" | "getInt32" | "getFloat32" | "getFloat64"} Getter
+ * @typedef {"getUint8" | "getInt16" | "getUint16" | "getInt32"
+ *   | "getFloat32" | "getFloat64"} Getter
  * @type {Record<number, {getter: Getter, bytes: number} | undefined>}
  */
 const DATATYPES = {

@@ -61,7 +61,8 @@ function imageAndMask(scan, mask, { cropVox: shape, spacingMm }) {
  * @param {Float32Array} fractionsAbove The fraction of readers who answer above 1, above 2, ...
  */
 function ordinalMoments(fractionsAbove) {
-  // For the number of steps N above the lowest level: E[N] = Σ P(N > k), E[N²] = Σ (2k + 1) P(N > k).
+  // For the number of steps N above the lowest level:
+  // E[N] = Σ P(N > k), E[N²] = Σ (2k + 1) P(N > k).
   let meanSteps = 0;
   let meanSquaredSteps = 0;
   let fraction = Infinity;

@@ -1,5 +1,5 @@
-// What report.js and viewer.js get from other scripts. Both are plain scripts with one global scope,
-// because a page that is opened from a disk can't load modules.
+// What report.js and viewer.js get from other scripts. Both are plain scripts with one global
+// scope, because a page that is opened from a disk can't load modules.
 
 /** Shapes, spacings and voxel indices are in the order z, y, x. */
 type Zyx = number[];

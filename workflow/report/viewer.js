@@ -99,7 +99,7 @@ function zerosLike(voxels, length) {
 }
 
 /**
- * Return the first voxel of the box around some voxels, and the voxel after its last; null for none.
+ * Return the box around some voxels, from `start` to before `stop`; null if there are none.
  * @param {Iterable<number>} offsets
  * @param {Zyx} shape
  */

@@ -95,7 +95,7 @@ def write_page(path: Path, models: Mapping[str, Model]) -> None:
     Raises:
         InputError: If the page can't run a model, or its libraries can't be downloaded.
     """
-    exported = export_models(models, libraries=("wasm", "webgpu", "dicom"))
+    exported = export_models(models, libraries=["wasm", "webgpu", "dicom"])
     context = _page_context(models, exported, scan_files={})
     _render("index.html", context, path)
 
@@ -123,7 +123,7 @@ def write_report(
     """
     models_for_clicks = {role: model for role, model in models.items() if role != "detection"}
     try:
-        exported = export_models(models_for_clicks, libraries=("wasm",))
+        exported = export_models(models_for_clicks, libraries=["wasm"])
     except InputError as error:
         LOG.warning("a click in the report won't outline a nodule: %s", error)
         exported = ExportedModels()
