@@ -69,8 +69,9 @@ def report(costs: dict[str, Cost]):
     for key, clock in (("wall_s", "by the clock"), ("cpu_s", "in CPU time")):
         seconds = {side: getattr(cost, key) for side, cost in costs.items()}
         all_rules_s = sum(seconds[rule] for rule in RULES)
+        speedup = seconds[USUAL] / seconds["make_samples"]
         print(
-            f"make_samples is {seconds[USUAL] / seconds['make_samples']:.1f} times as fast {clock}, "
+            f"make_samples is {speedup:.1f} times as fast {clock}, "
             f"with find_images and check_images {seconds[USUAL] / all_rules_s:.1f} times"
         )
     peak_mb = max(costs[rule].peak_mb for rule in RULES)
