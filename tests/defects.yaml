@@ -126,9 +126,9 @@
   tests: [tests/training/test_batches.py::test_an_epoch_visits_every_nodule_once_over_all_ranks]
 
 - name: Voxels that were never scanned are used as background in training
-  file: scripts/quorum/tasks/segmentation/losses/__init__.py
-  old: counted = counts > 0
-  new: counted = counts >= 0
+  file: scripts/quorum/tasks/segmentation/loss.py
+  old: is_counted = counted > 0
+  new: is_counted = counted >= 0
   tests: [tests/tasks/test_losses_and_targets.py::test_uncovered_voxels_change_no_loss_and_get_no_gradient]
 
 # Training, resume and checkpoints
@@ -176,10 +176,10 @@
 
 # Prediction, scores and statistics
 - name: Test-time flips are averaged without being flipped back
-  file: scripts/quorum/tasks/segmentation/calibrate.py
-  old: part.flip([axis for axis in range(3) if flip[axis]])
-  new: part
-  tests: [tests/unit/test_predict_samples.py::test_flips_are_turned_back]
+  file: scripts/quorum/tasks/segmentation/nodules.py
+  old: probability.flip(_flipped_axes(flip, first_axis=0))
+  new: probability
+  tests: [tests/tasks/test_segmentation_calibration.py::test_flips_are_turned_back]
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/prediction/prediction_files.py
