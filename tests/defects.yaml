@@ -38,7 +38,7 @@
   file: scripts/quorum/images/scans.py
   old: flip_array(hu, flips), flip_array(is_padding, flips), geometry.part(box), cube
   new: hu, is_padding, geometry.part(box), cube
-  tests: [tests/unit/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
+  tests: [tests/datasets/test_nodules.py::test_every_covered_voxel_is_where_its_lps_position_says]
 
 - name: HU are wrong where slices differ in their rescale intercept
   file: scripts/quorum/images/dicom_pixels.py
@@ -59,7 +59,7 @@
   file: scripts/quorum/samples/reader_masks.py
   old: box_start - margin_vox)
   new: box_start - margin_vox + 1)
-  tests: [tests/unit/test_nodules.py::test_masks_lie_on_the_image_that_they_outline]
+  tests: [tests/datasets/test_nodules.py::test_masks_lie_on_the_image_that_they_outline]
 
 - name: Nodules lose volume when their masks are resampled
   file: scripts/quorum/images/resampling.py
@@ -84,7 +84,7 @@
   file: scripts/quorum/steps/make_samples.py
   old: tables.dropped.append(dropped_row(entry, dropped, source))
   new: continue
-  tests: [tests/unit/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
+  tests: [tests/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
 
 - name: The number of shards changes the order of nodules, and with it the trained model
   file: scripts/quorum/cohort/split.py
@@ -183,17 +183,17 @@
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/prediction/prediction_files.py
-  old: return self.probability(sample_id, outlines) >= self.thresholds
-  new: return self.probability(sample_id, outlines) < self.thresholds
+  old: return self.probability(sample_id, which) >= self.thresholds
+  new: return self.probability(sample_id, which) < self.thresholds
   tests:
-    - tests/unit/test_score_predictions.py::test_the_script_writes_a_row_for_every_nodule_and_pair
+    - tests/steps/test_score_predictions.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: Predictions are scored against another nodule when shards come in another order
   file: scripts/quorum/prediction/prediction_files.py
   old: return [samples.index_of[name] for name in self.sample_id]
   new: return list(range(len(self.sample_id)))
   tests:
-    - tests/unit/test_score_predictions.py::test_the_script_writes_a_row_for_every_nodule_and_pair
+    - tests/steps/test_score_predictions.py::test_there_is_a_row_for_every_nodule_and_pair
 
 - name: HD95 is too low, the better of its two directions is reported
   file: scripts/quorum/evaluation/measures.py

@@ -71,6 +71,9 @@ def shared_constants() -> dict[str, object]:
         "RATING_LEVELS": {name: len(scale) for name, scale in ratings.SCALES.items()},
         "SUSPICIOUS_OUTPUT_INDEX": rating_rows.SUSPECTING,
         "TEXTURES": [{"name": name, "ratingBelow": limit} for limit, name in ratings.TEXTURES],
-        "GUIDELINES": guidelines.read_guidelines(),
-        "GUIDELINE_SIZE_LABELS": guidelines.WORDS,
+        "GUIDELINES": {
+            name: guideline.model_dump(exclude_none=True)
+            for name, guideline in guidelines.read_guidelines().items()
+        },
+        "GUIDELINE_SIZE_LABELS": guidelines.SIZE_LABELS,
     }
