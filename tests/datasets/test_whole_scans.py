@@ -192,7 +192,7 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(r
 @pytest.mark.parametrize(
     ("lungs", "decoder", "num_files"),
     [
-        ("lidc-dicom/*1", "quorum.images.dicom_pixels.read_stored", 133),
+        ("lidc-dicom/*1", "quorum.images.dicom_pixels._read_file", 133),
         ("chest-ct/*0028.nii.gz", "quorum.images.volume_files.read_voxels", 1),
     ],
 )

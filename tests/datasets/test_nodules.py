@@ -1,8 +1,5 @@
 """Nodules' cubes: synthetic series with known results, and bad input."""
 
-from pathlib import Path
-
-import make_samples
 import numpy as np
 import pytest
 from cut_out_factory import (
@@ -20,21 +17,20 @@ from cut_out_factory import (
     volume_hu,
 )
 
+from quorum.config.samples import SamplesConfig
+from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.samples.listing import write_rows
+from quorum.samples.listing import write_listing
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
+from quorum.steps.make_samples import make_samples
 
 
-def run(flags, **more):
-    """Run the script and return its cubes."""
-    more = {f"--{name.replace('_', '-')}": value for name, value in more.items()}
-    words = []
-    for name, value in {**flags, **more}.items():
-        words += [name, *[str(part) for part in (value if isinstance(value, list) else [value])]]
-    make_samples.main(words)
-    return open_shards(flags["--out-shard"])
+def run(inputs):
+    """Run the step and return its cubes."""
+    make_samples(**inputs)
+    return open_shards([inputs["out_shard"]])
 
 
 @pytest.mark.parametrize("direction", [(1, 1), (-1, -1), (1, -1)])
@@ -44,7 +40,7 @@ def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction)
     assert np.array_equal(cubes.direction[0], np.eye(3).ravel())
     z, y, x = np.indices(cubes.shape_vox)
     origin = cubes.origin_lps_mm[0]
-    wanted = field_hu(origin[0] + x, origin[1] + y, origin[2] + z)
+    expected_hu = field_hu(origin[0] + x, origin[1] + y, origin[2] + z)
     covered = cubes.coverage(0) > 0
     image = cubes.image(0)[0]
     # At the edge, the triangle is cut off, so its centre shifts; further inside it is exact.
@@ -52,12 +48,12 @@ def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction)
     inner = np.zeros(covered.shape, bool)
     inner[box[0] + 1 : box[3] - 1, box[1] + 1 : box[4] - 1, box[2] + 1 : box[5] - 1] = True
     assert (covered == box_mask(box, covered.shape)).all()
-    assert np.abs(image - wanted)[inner].max() <= 1
+    assert np.abs(image - expected_hu)[inner].max() <= 1
     sign_x, sign_y = direction
-    place = cubes.center_lps_mm[0]
-    columns = (place[0] - ORIGIN[0]) / (0.5 * sign_x)
-    rows = (place[1] - ORIGIN[1]) / (0.5 * sign_y)
-    assert (rows, place[2]) == pytest.approx((ROW, Z_MM))
+    center = cubes.columns["center_lps_mm"][0]
+    columns = (center[0] - ORIGIN[0]) / (0.5 * sign_x)
+    rows = (center[1] - ORIGIN[1]) / (0.5 * sign_y)
+    assert (rows, center[2]) == pytest.approx((ROW, Z_MM))
     assert columns == pytest.approx(COLUMN + 0.5, abs=0.51)
 
 
@@ -73,7 +69,9 @@ def test_masks_lie_on_the_image_that_they_outline(tmp_path, direction):
     annotations = {str(k): (UID, block()) for k in range(1, 5)}
     hu, _ = volume_hu(direction)
     inside = np.zeros(hu.shape, bool)
-    rows, columns, slices = ROW - ROW0, COLUMN - COLUMN0, 20 - SLICE0
+    rows = ROW - ROW0
+    columns = COLUMN - COLUMN0
+    slices = 20 - SLICE0
     inside[slices - 3 : slices + 4, rows - 7 : rows + 8, columns - 5 : columns + 6] = True
     cubes = run(
         make_inputs(
@@ -83,32 +81,33 @@ def test_masks_lie_on_the_image_that_they_outline(tmp_path, direction):
             annotations=annotations,
         )
     )
-    readers, image = cubes.readers(0)[0], cubes.image(0)[0]
+    readers = cubes.readers(0)[0]
+    image = cubes.image(0)[0]
     assert set(np.unique(readers)) == {0, 0b1111}
     assert (image[readers > 0] > -500).all()
     # 7 slices of 2 mm, 15 rows and 11 columns of 0.5 mm.
-    assert cubes.consensus_native_mm3[0] == pytest.approx(7 * 2 * 7.5 * 5.5)
+    assert cubes.columns["consensus_native_mm3"][0] == pytest.approx(7 * 2 * 7.5 * 5.5)
     assert (readers > 0).sum() == pytest.approx(7 * 2 * 7.5 * 5.5, abs=0.5)
-    assert not cubes.is_truncated[0]
+    assert not cubes.columns["is_truncated"][0]
     assert np.array_equal(cubes.array("staple", 0) >= 0.5, readers > 0)
 
 
 def test_a_nodule_larger_than_the_cube_is_kept_and_marked(tmp_path):
     annotations = {str(k): (UID, block()) for k in range(1, 4)}
-    flags = make_inputs(tmp_path, annotations=annotations)
-    cubes = run(flags, shape_vox=[10, 16, 16])
-    assert cubes.is_truncated.tolist() == [True]
+    inputs = make_inputs(tmp_path, annotations=annotations)
+    cubes = run(inputs | {"config": SamplesConfig(shape_vox=(10, 16, 16))})
+    assert cubes.columns["is_truncated"].tolist() == [True]
     assert cubes.shape_vox == (10, 16, 16)
-    assert (cubes.readers(0)[0] > 0).sum() < cubes.consensus_native_mm3[0]
+    assert (cubes.readers(0)[0] > 0).sum() < cubes.columns["consensus_native_mm3"][0]
     assert cubes.num_readers.tolist() == [3]
 
 
 def test_ratings_and_ids_travel_with_the_cube(tmp_path):
     cubes = run(make_inputs(tmp_path))
-    assert cubes.annotation_ids[0] == "1 2 3 4"
-    assert cubes.ratings[0, -1].tolist()[:4] == [3.0] * 4
-    assert np.isnan(cubes.ratings[0, -1, 4:]).all()
-    assert cubes.reader_status[0].tolist() == [1, 1, 1, 1, 0, 0, 0, 0]
+    assert cubes.columns["annotation_ids"][0] == "1 2 3 4"
+    assert cubes.columns["ratings"][0, -1].tolist()[:4] == [3.0] * 4
+    assert np.isnan(cubes.columns["ratings"][0, -1, 4:]).all()
+    assert cubes.columns["reader_status"][0].tolist() == [1, 1, 1, 1, 0, 0, 0, 0]
     assert cubes.data_kind == "cut_out"
 
 
@@ -119,69 +118,68 @@ def test_ratings_and_ids_travel_with_the_cube(tmp_path):
         ({"uncovered_nodules": ["n1"]}, {}, "contours without image"),
         ({}, {"series_uid": "1.2.99"}, "no images"),
         ({}, {"row0": 300}, "outside the images"),
-        ({}, {"position_lps_mm": [-70.0, -50.0, -84.6]}, "outline between slices"),
+        ({}, {"position_lps_mm": [-70.0, -50.0, -84.6]}, "contour between slices"),
     ],
 )
 def test_no_nodule_vanishes_without_a_reason(tmp_path, findings, changes, reason):
-    flags = make_inputs(tmp_path, findings=findings, **changes)
-    assert len(run(flags)) == 0
-    dropped = read_table(flags["--out-dropped"], "dropped_samples")
+    inputs = make_inputs(tmp_path, findings=findings, **changes)
+    assert len(run(inputs)) == 0
+    dropped = read_table(inputs["out_dropped"], "dropped_samples")
     assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["n1", reason]]
 
 
-def test_an_outline_without_a_voxel_is_dropped_with_its_reason(tmp_path):
-    outline = [(Z_MM, np.array([ROW, ROW + 1]), np.array([COLUMN, COLUMN]))]
-    flags = make_inputs(tmp_path, annotations={"1": (UID, outline)})
-    assert len(run(flags)) == 0
-    dropped = read_table(flags["--out-dropped"], "dropped_samples")
+def test_a_contour_without_a_voxel_is_dropped_with_its_reason(tmp_path):
+    contours = [(Z_MM, np.array([ROW, ROW + 1]), np.array([COLUMN, COLUMN]))]
+    inputs = make_inputs(tmp_path, annotations={"1": (UID, contours)})
+    assert len(run(inputs)) == 0
+    dropped = read_table(inputs["out_dropped"], "dropped_samples")
     assert dropped["reason"].tolist() == ["no voxel inside"]
 
 
-def test_an_empty_plan_gives_an_empty_shard(tmp_path):
-    flags = make_inputs(tmp_path)
-    write_rows([], flags["--plan"], {})
-    cubes = run(flags)
+def test_an_empty_assignment_gives_an_empty_shard(tmp_path):
+    inputs = make_inputs(tmp_path)
+    write_listing([], inputs["assignment"])
+    cubes = run(inputs)
     assert len(cubes) == 0
-    assert len(read_table(flags["--out-dropped"], "dropped_samples")) == 0
+    assert len(read_table(inputs["out_dropped"], "dropped_samples")) == 0
 
 
-def no_output(flags):
-    return not flags["--out-shard"].exists() and not flags["--out-dropped"].exists()
+def no_output(inputs):
+    return not inputs["out_shard"].exists() and not inputs["out_dropped"].exists()
 
 
 def test_a_truncated_volume_stops_with_nothing_written(tmp_path):
-    flags = make_inputs(tmp_path)
+    inputs = make_inputs(tmp_path)
     path = tmp_path / "v.nii.gz"
     path.write_bytes(path.read_bytes()[:200])
     with pytest.raises(InputError, match=r"v\.nii\.gz"):
-        run(flags)
-    assert no_output(flags)
+        run(inputs)
+    assert no_output(inputs)
 
 
-@pytest.mark.parametrize("flag", ["--plan", "--slices"])
-def test_a_file_that_is_no_table_is_named(tmp_path, flag):
-    flags = make_inputs(tmp_path)
-    Path(flags[flag]).write_bytes(b"nothing")
-    with pytest.raises(InputError, match=Path(flags[flag]).name):
-        run(flags)
-    assert no_output(flags)
+@pytest.mark.parametrize("table", ["assignment", "slices"])
+def test_a_file_that_is_no_table_is_named(tmp_path, table):
+    inputs = make_inputs(tmp_path)
+    inputs[table].write_bytes(b"nothing")
+    with pytest.raises(InputError, match=inputs[table].name):
+        run(inputs)
+    assert no_output(inputs)
 
 
 def test_a_full_disk_leaves_nothing_behind(tmp_path, monkeypatch):
-    flags = make_inputs(tmp_path)
+    inputs = make_inputs(tmp_path)
     # /dev/full responds to every write with "no space left on device".
     monkeypatch.setattr(
-        make_samples,
-        "ShardWriter",
+        "quorum.steps.make_samples.ShardWriter",
         lambda _, *args, **more: ShardWriter("/dev/full", *args, **more),
     )
     with pytest.raises(InputError, match="disk filled up"):
-        run(flags)
-    assert no_output(flags)
+        run(inputs)
+    assert no_output(inputs)
 
 
 def test_help_tells_what_is_read_and_written(capsys):
     with pytest.raises(SystemExit) as stop:
-        make_samples.main(["--help"])
+        call_with_flags(make_samples, ["--help"])
     assert stop.value.code == 0
     assert "--out-shard" in capsys.readouterr().out

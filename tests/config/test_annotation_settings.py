@@ -1,0 +1,45 @@
+"""The configuration of the annotations is checked before anything else."""
+
+import pytest
+
+from quorum.config.study import StudyConfig
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError
+
+
+def test_the_default_has_no_files():
+    study = StudyConfig()
+    assert study.read_annotations.to_dict() == {"source": "pylidc", "xml": None}
+    assert study.group_annotations.method == "pylidc"
+    assert study.label_malignancy.diagnosis is None
+
+
+@pytest.mark.parametrize(
+    ("settings", "complaint"),
+    [
+        ({"read_annotations": {"source": "xml"}}, "read_annotations.xml is empty"),
+        (
+            {"group_annotations": {"method": "by_reader"}},
+            "by_reader but read_annotations.source is pylidc",
+        ),
+    ],
+)
+def test_a_source_that_lacks_what_is_asked_of_it_is_one_sentence(settings, complaint):
+    with pytest.raises(InputError, match=complaint):
+        StudyConfig.parse(settings, origin="a test")
+
+
+def test_the_variable_is_expanded(tmp_path, monkeypatch):
+    (tmp_path / "a.zip").touch()
+    monkeypatch.setenv("QUORUM_REAL_DATA", str(tmp_path))
+    assert expand_path("$QUORUM_REAL_DATA/a.zip", "read_annotations.xml") == tmp_path / "a.zip"
+
+
+@pytest.mark.parametrize(
+    ("path", "complaint"),
+    [("/nowhere/a.zip", "which doesn.t exist"), ("$QUORUM_REAL_DATA/a.xls", "which is not set")],
+)
+def test_a_file_that_is_not_there_is_one_sentence(path, complaint, monkeypatch):
+    monkeypatch.delenv("QUORUM_REAL_DATA", raising=False)
+    with pytest.raises(InputError, match=complaint):
+        expand_path(path, "read_annotations.xml")
