@@ -14,7 +14,6 @@ from numpy.typing import ArrayLike
 
 from quorum.cohort.split import TEST_PART
 from quorum.core.bootstrap import Bootstrap, CohortEstimate
-from quorum.core.run_files import ENSEMBLE
 from quorum.core.tables import Row
 from quorum.evaluation.analysis_plan import AnalysisPlan, EndpointName, FrozenPlan
 from quorum.evaluation.comparison import (
@@ -27,6 +26,7 @@ from quorum.evaluation.comparison import (
     untruncated,
 )
 from quorum.evaluation.scores import MODEL
+from quorum.prediction.prediction_files import ENSEMBLE
 
 _VOLUME_SHARE = "volume_share"
 _ENDPOINTS: dict[EndpointName, MeasureKey] = {

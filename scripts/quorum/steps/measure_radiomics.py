@@ -1,10 +1,11 @@
 """The step of the rule measure_radiomics."""
 
+import importlib.util
 from pathlib import Path
 
+from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
-from quorum.core.run_files import require_packages
 from quorum.core.tables import Row, write_table
 from quorum.evaluation.radiomics import MIN_VOXELS, measure_features
 from quorum.samples.shards import open_shards
@@ -26,7 +27,12 @@ def measure_radiomics(*, shard: Path, out_features: Path) -> None:
     Raises:
         InputError: If MIRP isn't installed.
     """
-    require_packages("mirp", env="radiomics")
+    if importlib.util.find_spec("mirp") is None:
+        raise InputError(
+            "the package mirp is not installed",
+            "the packages of envs/requirements-radiomics.txt",
+            "run: make env-radiomics",
+        )
     samples = open_shards(shard)
     rows: list[Row] = []
     num_too_small = 0
