@@ -1,9 +1,9 @@
 """The page that reads scans in a browser: the same findings as read_scan, and no connection."""
 
 import base64
+import dataclasses
 import shutil
 import subprocess
-import sys
 import zipfile
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -12,9 +12,6 @@ import numpy as np
 import pandas as pd
 import pydicom
 import pytest
-import read_scan
-import segment_images
-import write_page
 from browsers import (
     BrowserLog,
     Row,
@@ -30,15 +27,21 @@ from needs import require
 from numpy.typing import NDArray
 from playwright.sync_api import Page
 from scipy.special import logit
-from workflow_copy import FEW_STEPS, call, change, copy_project, failed_logs
+from workflow_copy import FEW_STEPS, change, copy_project, failed_logs, quorum
 
+from quorum.config.source import DATASETS
 from quorum.core.errors import InputError
-from quorum.core.model_files import READER, read_model, write_model
 from quorum.core.tables import read_table
-from quorum.datasets import folder as folder_source
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image, write_volume
+from quorum.prediction.reading import ReadingConfig
+from quorum.samples.context import ReadContext
+from quorum.samples.sample import Sample
 from quorum.sources.archives import is_archive, unpack
+from quorum.steps.read_scan import read_scan
+from quorum.steps.segment_images import segment_images
+from quorum.steps.write_page import write_page
+from quorum.training.model_files import load_model, pretrained_path
 
 SHAPE = (64, 80, 100)
 SPACING_MM = (3.0, 2.5, 2.5)
@@ -86,34 +89,31 @@ def make_mr_case(shape: Sequence[int], seed: int) -> tuple[NDArray[np.float32], 
 
 def make_page(out_folder: Path, models: Path | None = None) -> Path:
     """Run write_page, and return the page's file."""
-    model_flags = ["--models", str(models)] if models else []
-    write_page.main([*model_flags, "--out-folder", str(out_folder)])
+    write_page(models=models, out_folder=out_folder)
     return out_folder / "index.html"
 
 
 def read_in_python(image: Path, out_folder: Path, models: Path | None = None) -> Path:
     """Run read_scan, and return the folder that it wrote."""
-    flags = ["--image", str(image), "--out-folder", str(out_folder), "--threads", "1"]
-    model_flags = ["--models", str(models)] if models else []
-    read_scan.main([*flags, *model_flags])
+    read_scan(image=image, models=models, out_folder=out_folder, config=ReadingConfig(), threads=1)
     return out_folder
 
 
 def train_on(dataset: Path, num_steps: int) -> Path:
-    """Run `make run DATA=dataset`, and return the folder of its results."""
+    """Run `quorum train --data`, and return the folder of its results."""
     project = copy_project(dataset.parent / "project")
     training = FEW_STEPS | {"max_steps": num_steps, "validate_every_steps": num_steps}
     change(project / "config" / "folder.yaml", {"train_model": training})
-    result = call(project, sys.executable, "scripts/run_workflow.py", "--data", dataset)
+    result = quorum(project, "train", "--data", dataset)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     return project / "results" / "studies" / dataset.name
 
 
-def read_only_sample(dataset: Path):
+def read_only_sample(dataset: Path) -> Sample:
     """Return the sample in a folder, as the pipeline reads it."""
-    source = {**folder_source.KEYS, "root": str(dataset)}
-    (row,) = folder_source.list_samples(source).to_dict("records")
-    return folder_source.read_sample(source, row)
+    source = DATASETS.parse({"kind": "folder", "root": str(dataset)})
+    (listed,) = source.list_samples({})
+    return source.read_sample(listed, ReadContext())
 
 
 def load(page: Page, url: str) -> None:
@@ -341,7 +341,7 @@ def test_in_the_report_a_finding_is_removed_segmented_again_and_restored(report,
     for tool, add in ways_to_add:
         report.select_option("#tool", tool)
         assert len(press(report, "Delete", "Removed")) == len(original) - 1
-        added = findings_after(report, add, "Outlined")[-1]
+        added = findings_after(report, add, "Segmented")[-1]
         assert added["volume_mm3"] == pytest.approx(original[0]["volume_mm3"], rel=0.1)
         assert added["texture"] == "solid"
     assert report.is_visible("#outdated")
@@ -419,7 +419,7 @@ def test_saved_scans_fine_tune_the_pretrained_model(page, chest_file, tmp_path):
     results = train_on(dataset, num_steps=40)
 
     log = (results / "logs/train_model/from_reader/fold0_seed0.log").read_text()
-    assert "weights in reader" in log
+    assert "weights in pretrained" in log
     scores = read_table(results / "score_predictions/from_reader/fold0_seed0.csv", "scores")
     assert {"reader1", "reader2"} <= set(scores["subject"])
     assert scores.query("subject == 'model'")["dice"].min() > 0.5
@@ -437,8 +437,7 @@ def test_a_page_with_a_users_network_for_mr_gives_what_segment_images_gives(page
     image, _ = make_mr_case((14, 40, 44), seed=3)
     write(new_image, image, (1.1, 1.1, 1.8), (5.0, -7.0, 30.0))
 
-    flags = ["--models", model, "--images", new_image.parent, "--out-folder", tmp_path / "masks"]
-    segment_images.main([str(flag) for flag in flags])
+    segment_images(images=new_image.parent, models=[model], out_folder=tmp_path / "masks")
     python_labels = read_image(tmp_path / "masks" / new_image.name)[0]
     assert set(np.unique(python_labels)) == {0, 1, 2}
 
@@ -460,10 +459,9 @@ def test_firefox_finds_the_same(page_file, chest_file, python_results):
 @pytest.mark.slow
 def test_webgpu_finds_the_same(page, chest_file, tmp_path):
     # Without a GPU, Chromium runs the shaders slowly: so one pass, over few voxels.
-    detector = read_model(READER / "detection.pt", "detection")
-    detector["settings"]["flip_axes"] = []
-    detector["spacing_mm"] = [4.0, 4.0, 4.0]
-    write_model(tmp_path / "model.pt", detector)
+    detector = load_model(pretrained_path("detection"))
+    run = detector.run.with_settings(flip_axes=()).replace(spacing_zyx_mm=(4.0, 4.0, 4.0))
+    dataclasses.replace(detector, run=run).save(tmp_path / "model.pt")
 
     load(page, make_page(tmp_path / "page", models=tmp_path).as_uri() + "#gpu")
     findings = read_in_chromium(page, chest_file)

@@ -50,7 +50,7 @@ function describeDataset(scan) {
     labels: Object.fromEntries(LABELS.map((name, label) => [name, label])),
     channel_names: { 0: scan.isHu ? "CT" : "image" },
   };
-  return MODELS.wholeImage ? description : { ...description, start_from: "reader" };
+  return MODELS.wholeImage ? description : { ...description, start_from: "pretrained" };
 }
 
 /**

@@ -185,10 +185,10 @@ export class Editor {
     const finding = await this.#analysis.call("findAt", point);
     if (finding) {
       this.#addOrReplace(this.#withId(finding));
-      showStatus(`Outlined: ${finding.columns.diameter_mm?.toFixed(1)} mm.`);
+      showStatus(`Segmented: ${finding.columns.diameter_mm?.toFixed(1)} mm.`);
     } else {
       this.#render(this.#selected);
-      showStatus("No nodule could be outlined there. You can paint it with the brush.");
+      showStatus("No nodule could be segmented there. You can paint it with the brush.");
     }
   }
 
@@ -201,7 +201,7 @@ export class Editor {
     const lacksStructure = MODELS.wholeImage && !selected;
     const hasNothingToErase = tool === "eraser" && !selected?.mask;
     if (lacksStructure || hasNothingToErase) {
-      showStatus("First choose an outline in the list.");
+      showStatus("First choose a segmented finding in the list.");
       return;
     }
     const mask = setVoxels(selected?.mask, voxels, tool === "brush" ? 1 : 0);

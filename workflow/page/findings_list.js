@@ -52,7 +52,7 @@ export function renderListItem(row, isSelected, onClick) {
 
 /** @param {Row} row */
 function describeSize({ is_outlined, structure, volume_mm3, diameter_mm }) {
-  if (!is_outlined) return "not outlined";
+  if (!is_outlined) return "not segmented";
   if (structure) return `${formatNumber((volume_mm3 ?? 0) / MM3_PER_ML, 1)} ml`;
   return `${formatNumber(diameter_mm, 1)} mm`;
 }
@@ -95,14 +95,14 @@ export function renderDetails(row) {
     const axes = `${formatNumber(row.long_axis_mm, 1)} × ${formatNumber(row.short_axis_mm, 1)}`;
     add("Size", `${axes} mm, ${formatNumber(row.volume_mm3)} mm³`);
   } else {
-    add("Size", "Not outlined. You can paint it with the brush.");
+    add("Size", "Not segmented. You can paint it with the brush.");
   }
   if (row.is_truncated) {
     add("Caution", "It reaches the edge of what the network saw, so it may be larger.");
   }
   if (row.tight_volume_mm3) {
     const length = formatNumber(row.tight_long_axis_mm, 1);
-    add("Tight outline", `${length} mm long, ${formatNumber(row.tight_volume_mm3)} mm³`);
+    add("Tight mask", `${length} mm long, ${formatNumber(row.tight_volume_mm3)} mm³`);
   }
   if (Number.isFinite(row.mean_hu)) {
     const density = `${formatNumber(row.mean_hu)} HU`;

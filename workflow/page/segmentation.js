@@ -103,7 +103,7 @@ export class NoduleSegmenter {
     /** @type {Detection[]} */
     const detections = [];
     for (const [i, candidate] of candidates.entries()) {
-      reportProgress(`Outlining ${i + 1} of ${candidates.length}.`);
+      reportProgress(`Segmenting ${i + 1} of ${candidates.length}.`);
       const point = candidate.centerLpsMm;
       if (detections.some(({ nodule }) => nodule && containsPoint(nodule.mask, point))) continue;
       const segmented = await this.segmentAt(point);

@@ -5,142 +5,220 @@ The package dicom-anonymizer knows what the standard's profile says of each elem
 
 import re
 import unicodedata
+from collections.abc import Iterator
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 from pydicom.datadict import keyword_for_tag
+from pydicom.dataelem import DataElement
 from pydicom.dataset import Dataset
 from pydicom.pixels.utils import get_expected_length
+from pydicom.tag import BaseTag
 from scipy import ndimage
 
-SOURCE = "DICOM PS3.15, Annex E, Basic Application Level Confidentiality Profile (2024b)"
-NUMBERS = ("PatientID", "OtherPatientIDs", "AccessionNumber", "PatientBirthDate")
+from quorum.core.arrays import Array
+from quorum.export.masks import MAX_LABEL_LENGTH
+
+Action: TypeAlias = Literal["removed", "changed", "removed, because it named the patient"]
+
+_PROFILE = "DICOM PS3.15, Annex E, Basic Application Level Confidentiality Profile (2024b)"
+_NUMBER_KEYWORDS = ("PatientID", "OtherPatientIDs", "AccessionNumber", "PatientBirthDate")
 # Curves and overlays, which can hold a drawn name: groups 50xx and 60xx.
-DRAWN = (0x5000, 0x6000)
-UNKNOWN = ("", "DataSetTrailingPadding")
-UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
-ENDING = r"[^\W\d_]{1,4}"  # instead of a name's last letter: Müllers, Ивановой
+_DRAWING_GROUPS = (0x5000, 0x6000)
+_UNKNOWN_KEYWORDS = ("", "DataSetTrailingPadding")
+_TEXT_VRS = {"AE", "LO", "LT", "PN", "SH", "ST", "UC", "UT"}
+
+_UMLAUTS = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue"})
+# What can stand in place of a name's last letter: Müllers, Ивановой.
+_INFLECTED_ENDING = r"[^\W\d_]{1,4}"
+# Shorter names would match too many other words if their ending could change.
+_MIN_INFLECTED_LENGTH = 5
 # Scripts that write words without spaces, or with endings: Thai to Burmese, Khmer, East Asian.
-UNSPACED = re.compile("[\u0e00-\u109f\u1780-\u17ff\u2e80-\U0003ffff]")
-TEXT_VRS = {"AE", "LO", "LT", "PN", "SH", "ST", "UC", "UT"}
-REMOVED, CHANGED, NAMED = "removed", "changed", "removed, because it named the patient"
+_UNSPACED_SCRIPTS = re.compile("[\u0e00-\u109f\u1780-\u17ff\u2e80-\U0003ffff]")
+_MATCH_NOTHING = r"(?!)"
+
 # ASSUME: letters are 6 to 60 pixels high, and a word that matters has at least 4 of them (choice).
-LETTER_PIXELS, NUM_LETTERS = (6, 60), 4
+_MIN_LETTER_HEIGHT_PX = 6
+_MAX_LETTER_HEIGHT_PX = 60
+_MIN_LETTERS = 4
+# These are in units of a letter's height.
+_MAX_LETTER_WIDTH = 1.5
+_MAX_BASELINE_DIFFERENCE = 0.3
+_MAX_HEIGHT_DIFFERENCE = 0.4
 
 
-def clean(dataset: Dataset, patient: str) -> list:
-    """Remove what identifies the patient, in place; return a dict per changed element.
+class ElementChange(NamedTuple):
+    """What was done to one element: some columns of the table `removed_elements`."""
 
-    `patient` replaces the patient's name and ID. UIDs are replaced consistently within a process.
-    What the profile keeps is searched for the patient's name, numbers and birth date.
+    tag: str
+    keyword: str
+    action: Action
+
+
+class _Location(NamedTuple):
+    """Where an element is in a data set."""
+
+    items: tuple[tuple[BaseTag, int], ...]
+    """The tag of each sequence around it, outermost first, with the index of its item."""
+    tag: BaseTag
+
+
+class _Value(NamedTuple):
+    vr: str
+    text: str
+
+
+def deidentify(dataset: Dataset, pseudonym: str) -> list[ElementChange]:
+    """Remove what identifies the patient, in place, and return what was changed.
+
+    What the standard's profile keeps is searched for the patient's name, numbers and birth date.
+    UIDs are replaced consistently within a process.
+
+    Args:
+        dataset: An image.
+        pseudonym: The patient's new name and ID.
     """
-    from dicomanonymizer.simpledicomanonymizer import anonymize_dataset, initialize_actions_2024b
+    original_values = dict(_walk(dataset))
+    identity = _identity_pattern(dataset)
+    _apply_profile(dataset)
+    _store_bare_pixels(dataset)
+    naming_locations = [
+        location
+        for location, value in _walk(dataset)
+        if value.vr in _TEXT_VRS and identity.search(_fold(value.text))
+    ]
+    for location in naming_locations:
+        _delete(dataset, location)
+    dataset.PatientID = pseudonym
+    dataset.PatientName = pseudonym
 
-    before, identity = dict(elements(dataset)), identity_of(dataset)
-    inside = [item for one in dataset.iterall() if one.VR == "SQ" for item in one.value]
-    for one in [dataset, *inside]:
-        anonymize_dataset(one, base_rules_gen=initialize_actions_2024b)
-        for tag in [element.tag for element in one if not is_known(element)]:
-            del one[tag]
-    keep_pixels_only(dataset)
-    found = [(place, NAMED) for place, text in elements(dataset) if names(text, identity)]
-    for place, _ in found:
-        *way, last = place
-        inner = dataset
-        for tag, number in way:
-            inner = inner[tag].value[number]
-        del inner[last]
-    dataset.PatientID = dataset.PatientName = patient
-    after, done = dict(elements(dataset)), dict(found)
-    for place, text in before.items():
-        if place not in done and after.get(place) != text:
-            done[place] = CHANGED if place in after else REMOVED
+    new_values = dict(_walk(dataset))
+    actions: dict[_Location, Action] = {}
+    for location, value in original_values.items():
+        if new_values.get(location) != value:
+            actions[location] = "changed" if location in new_values else "removed"
+    for location in naming_locations:
+        actions[location] = "removed, because it named the patient"
+
     dataset.PatientIdentityRemoved = "YES"
-    dataset.DeidentificationMethod = SOURCE[:64]
+    dataset.DeidentificationMethod = _PROFILE[:MAX_LABEL_LENGTH]
     return [
-        {"tag": str(place[-1]), "keyword": keyword_for_tag(place[-1]) or "private", "action": what}
-        for place, what in sorted(done.items(), key=lambda one: str(one[0]))
+        ElementChange(str(location.tag), keyword_for_tag(location.tag) or "private", action)
+        for location, action in sorted(actions.items())
     ]
 
 
-def is_known(element) -> bool:
-    """Return whether the standard says what an element holds, and that this isn't drawn."""
-    is_drawn = element.tag.group & 0xFF00 in DRAWN
-    return not (is_drawn or element.VR == "UN" or element.keyword in UNKNOWN)
+def has_text(pixels: Array) -> bool:
+    """Return whether an image (y, x) has a line of letters in its brightest value.
+
+    Letters are separate components of similar height, side by side.
+    """
+    components, _ = ndimage.label(pixels == pixels.max(), np.ones((3, 3)))
+    boxes = [(y.start, y.stop, x.start, x.stop) for y, x in ndimage.find_objects(components)]
+    tops, bottoms, lefts, rights = np.array(boxes).reshape(-1, 4).T
+    heights = bottoms - tops
+    is_letter = (heights >= _MIN_LETTER_HEIGHT_PX) & (heights <= _MAX_LETTER_HEIGHT_PX)
+    is_letter &= rights - lefts <= _MAX_LETTER_WIDTH * heights
+
+    letters = np.column_stack([heights, bottoms, lefts, rights])[is_letter]
+    heights, bottoms, lefts, _ = letters.T
+    for height, bottom, _, right in letters:
+        is_on_line = abs(bottoms - bottom) <= _MAX_BASELINE_DIFFERENCE * height
+        is_as_high = abs(heights - height) <= _MAX_HEIGHT_DIFFERENCE * height
+        is_near = abs(lefts - right) <= _MIN_LETTERS * _MAX_LETTER_WIDTH * height
+        if np.count_nonzero(is_on_line & is_as_high & is_near) >= _MIN_LETTERS:
+            return True
+    return False
 
 
-def keep_pixels_only(dataset: Dataset):
+def _apply_profile(dataset: Dataset) -> None:
+    """Apply the standard's profile at every depth, and remove the elements that it doesn't know."""
+    from dicomanonymizer.simpledicomanonymizer import anonymize_dataset, initialize_actions_2024b
+
+    sequences = [element for element in dataset.iterall() if element.VR == "SQ"]
+    items = [item for sequence in sequences for item in sequence.value]
+    for item in [dataset, *items]:
+        anonymize_dataset(item, base_rules_gen=initialize_actions_2024b)
+        for tag in [element.tag for element in item if not _is_known(element)]:
+            del item[tag]
+
+
+def _is_known(element: DataElement) -> bool:
+    """Return whether the standard says what an element holds, and that this isn't a drawing."""
+    is_drawing = element.tag.group & 0xFF00 in _DRAWING_GROUPS
+    return not (is_drawing or element.VR == "UN" or element.keyword in _UNKNOWN_KEYWORDS)
+
+
+def _store_bare_pixels(dataset: Dataset) -> None:
     """Store the pixels without unused bits, a compression's comments, and what follows them."""
     if dataset.file_meta.TransferSyntaxUID.is_encapsulated:
         dataset.decompress(as_rgb=False, generate_instance_uid=False)
     content = dataset.PixelData[: get_expected_length(dataset)]
-    size, used = dataset.BitsAllocated, dataset.BitsStored
-    if size > 1:
-        order = "<" if dataset.file_meta.TransferSyntaxUID.is_little_endian else ">"
-        kind = "iu"[dataset.PixelRepresentation == 0]
-        values = np.frombuffer(content, f"{order}{kind}{size // 8}")
-        above = size - 1 - dataset.HighBit
-        # A signed value's unused bits repeat its sign.
-        kept = values << above >> size - used << size - used - above
-        content = kept.astype(values.dtype).tobytes()
-    dataset.PixelData = content + b"\0" * (len(content) % 2)
+    if dataset.BitsAllocated > 1:
+        content = _clear_unused_bits(content, dataset)
+    # A value's length must be even.
+    dataset.PixelData = content + b"\0" if len(content) % 2 else content
 
 
-def elements(dataset: Dataset, way=()):
-    """Yield each element's place and value as text; a place is ((sequence, item), .., tag)."""
+def _clear_unused_bits(content: bytes, dataset: Dataset) -> bytes:
+    byte_order = "<" if dataset.file_meta.TransferSyntaxUID.is_little_endian else ">"
+    kind = "u" if dataset.PixelRepresentation == 0 else "i"
+    values = np.frombuffer(content, f"{byte_order}{kind}{dataset.BitsAllocated // 8}")
+    bits_above = dataset.BitsAllocated - 1 - dataset.HighBit
+    bits_below = dataset.HighBit + 1 - dataset.BitsStored
+    # Shifting right repeats a signed value's sign in the bits above it, as the standard wants.
+    stored_values = (values << bits_above) >> (bits_above + bits_below)
+    cleared: Array = stored_values << bits_below
+    return cleared.astype(values.dtype).tobytes()
+
+
+def _walk(
+    dataset: Dataset, items: tuple[tuple[BaseTag, int], ...] = ()
+) -> Iterator[tuple[_Location, _Value]]:
+    """Yield every element but the pixels, also those in sequences."""
     for element in dataset:
         if element.VR == "SQ":
-            for number, item in enumerate(element.value):
-                yield from elements(item, (*way, (element.tag, number)))
+            for index, item in enumerate(element.value):
+                yield from _walk(item, (*items, (element.tag, index)))
         elif element.keyword != "PixelData":
-            yield (*way, element.tag), f"{element.VR} {element.value}"
+            yield _Location(items, element.tag), _Value(element.VR, str(element.value))
 
 
-def identity_of(dataset: Dataset) -> re.Pattern:
-    """Return what finds a part of the patient's name, a number or the birth date in a text."""
-    found = re.split(r"[\s^=,.]+", plain(str(dataset.get("PatientName", ""))))
-    for keyword in NUMBERS:
+def _delete(dataset: Dataset, location: _Location) -> None:
+    for sequence_tag, index in location.items:
+        dataset = dataset[sequence_tag].value[index]
+    del dataset[location.tag]
+
+
+def _identity_pattern(dataset: Dataset) -> re.Pattern[str]:
+    """Return what finds a part of the patient's name, a number or the birth date in folded text."""
+    terms = re.split(r"[\s^=,.]+", _fold(str(dataset.get("PatientName", ""))))
+    for keyword in _NUMBER_KEYWORDS:
         value = dataset.get(keyword) or ""
-        found += [plain(str(one)) for one in ([value] if isinstance(value, str) else value)]
-    words = []
-    for word in filter(None, found):
-        if UNSPACED.search(word):
-            words.append(re.escape(word))
-        elif len(word) > 1:  # not an initial
-            is_name = len(word) > 4 and word.isalpha()
-            pattern = word[:-1] + ENDING if is_name else re.escape(word)
-            words.append(rf"(?<![^\W_]){pattern}(?![^\W_])")
-    return re.compile("|".join(words) or r"(?!)")
+        values = [value] if isinstance(value, str) else value
+        terms += [_fold(str(number)) for number in values]
+
+    patterns = []
+    for term in terms:
+        is_initial_or_empty = len(term) <= 1
+        if _UNSPACED_SCRIPTS.search(term):
+            patterns.append(re.escape(term))
+        elif not is_initial_or_empty:
+            patterns.append(_whole_word_pattern(term))
+    return re.compile("|".join(patterns) or _MATCH_NOTHING)
 
 
-def plain(text: str) -> str:
+def _whole_word_pattern(term: str) -> str:
+    can_be_inflected = len(term) >= _MIN_INFLECTED_LENGTH and term.isalpha()
+    pattern = term[:-1] + _INFLECTED_ENDING if can_be_inflected else re.escape(term)
+    # Unlike with \b, an underscore ends a word.
+    return rf"(?<![^\W_]){pattern}(?![^\W_])"
+
+
+def _fold(text: str) -> str:
     """Return a text without accents, capitals and wide letters: Müller and MUELLER are the same."""
-    text = unicodedata.normalize("NFKC", text).casefold().translate(UMLAUTS).strip()
-    letters = unicodedata.normalize("NFKD", text)
-    letters = "".join(letter for letter in letters if not unicodedata.combining(letter))
-    return unicodedata.normalize("NFC", letters)  # Korean syllables are whole again
-
-
-def names(text: str, identity: re.Pattern) -> bool:
-    """Return whether the text of an element says who the patient is."""
-    kind, _, value = text.partition(" ")
-    return kind in TEXT_VRS and bool(identity.search(plain(value)))
-
-
-def has_text(pixels) -> bool:
-    """Return whether an image (y, x) has a line of letters in its brightest value."""
-    # Letters are separate parts of similar height, side by side.
-    parts, _ = ndimage.label(pixels == pixels.max(), np.ones((3, 3)))
-    boxes = ndimage.find_objects(parts)
-    sizes = np.array([[y.start, y.stop, x.start, x.stop] for y, x in boxes]).reshape(-1, 4)
-    height, width = sizes[:, 1] - sizes[:, 0], sizes[:, 3] - sizes[:, 2]
-    low, high = LETTER_PIXELS
-    letters = sizes[(height >= low) & (height <= high) & (width <= 1.5 * height)]
-    for top, bottom, _, right in letters:
-        tall = bottom - top
-        is_beside = (abs(letters[:, 1] - bottom) <= 0.3 * tall) & (
-            abs(letters[:, 1] - letters[:, 0] - tall) <= 0.4 * tall
-        )
-        near = letters[is_beside & (abs(letters[:, 2] - right) <= NUM_LETTERS * 1.5 * tall)]
-        if len(near) >= NUM_LETTERS:
-            return True
-    return False
+    text = unicodedata.normalize("NFKC", text).casefold().translate(_UMLAUTS).strip()
+    decomposed = unicodedata.normalize("NFKD", text)
+    bare_letters = "".join(letter for letter in decomposed if not unicodedata.combining(letter))
+    # This makes Korean syllables whole again.
+    return unicodedata.normalize("NFC", bare_letters)

@@ -1,104 +1,78 @@
-"""Masks to export, from a run and from the readers' consensus, with their measurements."""
+"""Masks on their way out: who made them, where they lie in their series, and their sizes."""
 
+from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 from scipy import ndimage
 from scipy.spatial.distance import pdist
 
-from quorum.core.errors import InputError
-from quorum.core.run_files import run_file, run_name, some_shards
-from quorum.prediction.prediction_files import Predictions
-from quorum.samples.series_masks import grid_of, join_boxes, scan_around, to_series
-from quorum.samples.shards import open_shards
+from quorum.core.arrays import BoolArray
+from quorum.images.scans import Scan
+
+PHANTOM_PREFIX = "PHANTOM "
+"""How every label and description of a simulated image starts."""
+MAX_LABEL_LENGTH = 64
+"""The limit of a long string (LO) in DICOM PS3.5."""
 
 
-class Subject(NamedTuple):
-    """The source of a mask: a label of at most 64 characters, and how it was made."""
+@dataclass(frozen=True)
+class Subject:
+    """Who or what made a mask."""
 
     label: str
+    """At most `MAX_LABEL_LENGTH` characters."""
     algorithm: str
-    is_automatic: bool = False  # nobody drew an outline or clicked on the nodule
+    """How the mask was made."""
+    is_automatic: bool = False
+    """Whether nobody drew a contour or clicked on the nodule."""
 
 
-class RunMasks:
-    """The nodules of one run in a results folder, with their masks on the cubes' grids."""
+class MaskSize(NamedTuple):
+    """The measurements that are reported with a mask."""
 
-    def __init__(self, results, experiment: str, *, fold: int, seed: int, consensus: str):
-        path = run_file(results, "predict_samples", experiment, name=f"{run_name(fold, seed)}.h5")
-        self.cubes = open_shards(some_shards(results, "make_samples", ".h5"))
-        self.run, self.consensus = Predictions(path), consensus
-        self.nodules = self.run.sample_id
-        self.row_of = dict(zip(self.nodules, self.run.indices_in(self.cubes), strict=True))
-        self.patient_of = {name: self.cubes.patient_id[k] for name, k in self.row_of.items()}
-        self.series_of = {name: self.cubes.series_uid[k] for name, k in self.row_of.items()}
-        self.mark = "PHANTOM " if self.cubes.data_kind == "phantom" else ""
-        run = f"{self.run.experiment} fold {self.run.fold} seed {self.run.seed}"
-        if num_members := self.run.attributes.get("num_members"):
-            run = f"{self.run.experiment}, {num_members} runs together"
-        self.subjects = [
-            Subject(f"{self.mark}consensus of readers", f"consensus {consensus}"),
-            Subject(f"{self.mark}{run}"[:64], run),
-        ]
-
-    def masks(self, sample_id: str) -> list:
-        """Return the subjects' masks on the cube's grid, within the covered region: bool."""
-        k = self.row_of[sample_id]
-        covered = self.cubes.coverage(k) > 0
-        consensus = self.cubes.consensus(k, self.consensus)[0]
-        return [consensus & covered, self.run.masks(sample_id, self.run.central[0]) & covered]
-
-    def chosen(self, wanted) -> list:
-        """Return the nodules to export: all, or those requested by id or patient."""
-        found = [n for n in self.nodules if not wanted or {n, self.patient_of[n]} & set(wanted)]
-        unknown = set(wanted or ()) - set(self.nodules) - set(self.patient_of.values())
-        if unknown:
-            raise InputError(
-                f"{self.run.path} has no nodule or patient {min(unknown)}",
-                f"some of its {len(self.nodules)} nodules, such as {self.nodules[:1]}",
-                "correct --nodules, or choose the fold that contains it",
-            )
-        return found
+    volume_mm3: float
+    long_axis_mm: float
 
 
-def place_masks(source: RunMasks, sample_id: str, slices):
-    """Return a nodule's masks in their common box of the series, its start, and the Scan."""
-    cube = grid_of(source.cubes, source.row_of[sample_id])
-    scan = scan_around(slices[slices["series_uid"] == source.series_of[sample_id]], cube)
-    series = scan.raster.geometry
-    found = [to_series(mask, cube, series) for mask in source.masks(sample_id)]
-    return *join_boxes(found), scan
+@dataclass(frozen=True, eq=False)
+class NoduleMasks:
+    """One nodule's masks, one per subject, in their common box of a scan."""
+
+    name: str
+    """The nodule's id; its files are named after it."""
+    scan: Scan
+    masks: BoolArray
+    """(subjects, z, y, x), on the grid of the scan."""
+    start: tuple[int, ...]
+    """The index of the box's first voxel in the scan."""
+    sizes: Sequence[MaskSize]
+    """One per subject."""
+
+    @property
+    def slices(self) -> slice:
+        """The scan's slices that the box covers."""
+        return slice(self.start[0], self.start[0] + self.masks.shape[1])
 
 
-def mask_rows(source, sample_id: str, placed) -> list:
-    """Return the rows of `exported_masks` for a nodule from `place_masks`, one per subject."""
-    masks, start, scan = placed
-    axes = scan.raster.geometry.axes
-    extents = axes[0].extents_mm[start[0] : start[0] + masks.shape[1]]
-    spacing = (axes[1].spacing_mm, axes[2].spacing_mm)
-    size = extents[:, None, None] * spacing[0] * spacing[1]
-    triples = zip(source.subjects, masks, source.masks(sample_id), strict=True)
-    return [
-        {
-            "sample_id": sample_id,
-            "patient_id": source.patient_of[sample_id],
-            "series_uid": source.series_of[sample_id],
-            "subject": subject.label,
-            "num_voxels": int(mask.sum()),
-            "volume_mm3": float((mask * size).sum()),
-            "volume_cube_mm3": float(on_cube.sum() * source.cubes.spacing_mm**3),
-            "long_axis_mm": long_axis_mm(mask, spacing),
-            "data_kind": source.cubes.data_kind,
-        }
-        for subject, mask, on_cube in triples
-    ]
+def measure_on_series(mask: BoolArray, first_slice: int, scan: Scan) -> MaskSize:
+    """Measure a mask (z, y, x) on a scan's grid, whose slices may differ in thickness."""
+    axis_z, axis_y, axis_x = scan.geometry.axes
+    thicknesses_mm = axis_z.extents_mm[first_slice : first_slice + len(mask)]
+    voxel_volumes_mm3 = thicknesses_mm[:, None, None] * axis_y.spacing_mm * axis_x.spacing_mm
+    return MaskSize(
+        volume_mm3=float((mask * voxel_volumes_mm3).sum()),
+        long_axis_mm=_long_axis_mm(mask, (axis_y.spacing_mm, axis_x.spacing_mm)),
+    )
 
 
-def long_axis_mm(mask, spacing_mm) -> float:
-    """Return the largest distance between two voxel centres in a slice, mm; 0 for single voxels."""
-    longest = 0.0
+def _long_axis_mm(mask: BoolArray, pixel_spacing_mm: tuple[float, float]) -> float:
+    """Return the largest distance between two voxel centres in a slice; 0 for single voxels."""
+    longest_mm = 0.0
     for plane in mask:
-        places = np.argwhere(plane & ~ndimage.binary_erosion(plane)) * np.asarray(spacing_mm)
-        if len(places) > 1:
-            longest = max(longest, float(pdist(places).max()))
-    return longest
+        border = plane & ~ndimage.binary_erosion(plane)
+        points_mm = np.argwhere(border) * np.asarray(pixel_spacing_mm)
+        if len(points_mm) > 1:
+            longest_mm = max(longest_mm, float(pdist(points_mm).max()))
+    return longest_mm

@@ -1,118 +1,170 @@
-"""Export networks as ONNX files, and compare them with PyTorch: error and speed."""
+"""Export networks as ONNX, and compare the files with PyTorch in error and speed."""
 
 import contextlib
+import importlib
+import io
 import logging
 import timeit
 import warnings
-from io import BytesIO, StringIO
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 
 import numpy as np
 import torch
+from torch import Tensor, nn
 
-from quorum.core.errors import reading
-from quorum.core.run_files import require_packages
-from quorum.prediction.predict import fitted_network
-from quorum.tasks.detection.marks import for_averaging
-from quorum.tasks.segmentation.calibrate import probability
-from quorum.training.augmentation import normalise
+from quorum.tasks.segmentation.nodules import to_probability
 
-
-class Outputs(torch.nn.Module):
-    """A network that returns its logits and the calibrated mean probability of its heads."""
-
-    def __init__(self, network, temperature: float):
-        super().__init__()
-        self.network, self.temperature = network, temperature
-
-    def forward(self, image):
-        """Return logits (batch, heads, z, y, x) and probability (batch, 1, z, y, x)."""
-        logits = self.network(image)
-        return logits, probability(logits, self.temperature)[:, None]
+_MAX_REASON_LENGTH = 300
+_NUM_TIMINGS = 3
+# onnxruntime's level for errors, which hides its warnings.
+_LOG_ONLY_ERRORS = 3
 
 
-class ForPage(torch.nn.Module):
-    """A model's network, from an image's values to probabilities, or to logits for whole images."""
+@dataclass(frozen=True)
+class OnnxComparison:
+    """How an ONNX file compares with its network on a crop of noise, on the CPU."""
 
-    def __init__(self, part: str, model: dict):
-        super().__init__()
-        self.network, self.part, self.model = fitted_network(model), part, model
-
-    def forward(self, image):
-        """Return the output (1, ..) for an image (1, inputs, z, y, x); ratings need a mask too."""
-        shown = normalise(image[:, :1].clone(), self.model["settings"]["hu_window"])
-        if self.part == "rating":
-            return self.network(torch.cat([shown, image[:, 1:] * 2 - 1], 1)).sigmoid()
-        logits = self.network(shown)
-        if self.part == "detection":  # see `stage_maps`
-            return for_averaging(logits)
-        return logits if self.part == "whole" else probability(logits, self.model["temperature"])
+    max_difference_logit: float
+    max_difference_probability: float
+    torch_s: float
+    onnx_s: float
+    speed_ratio: float
+    """How many times faster onnxruntime is than PyTorch."""
 
 
-def for_page(part: str, model: dict) -> bytes:
-    """Return a model as ONNX; a detector for images of any size.
+@dataclass(frozen=True)
+class OnnxFailure:
+    """A network that ONNX can't express."""
 
-    It is traced, which takes a tenth of the time: read_scan does this for every report.
+    reason: str
+
+
+def export_onnx(
+    network: nn.Module, path: Path, shape: Sequence[int], threads: int, temperature: float = 1.0
+) -> OnnxComparison | OnnxFailure:
+    """Write a network as ONNX, with the input `image` and the outputs `logits` and `probability`.
+
+    Args:
+        network: On the CPU.
+        path: The file. It isn't written if the export fails.
+        shape: That of one crop, (inputs, z, y, x).
+        threads: How many onnxruntime may use in the comparison.
+        temperature: What the logits are divided by for the probability.
     """
-    require_packages("onnx")
-    image = torch.zeros(1, 1 + (part == "rating"), *model["settings"]["crop_vox"])
-    stream, names = BytesIO(), {"input_names": ["image"], "output_names": ["found"]}
-    names["dynamic_axes"] = {"image": [2, 3, 4]} if part == "detection" else None
-    what = f"for a browser, the network of {model['experiment']}"
-    with quietly(), reading(what, "layers that ONNX has", "choose another model", RuntimeError):
-        torch.onnx.export(ForPage(part, model).eval(), (image,), stream, dynamo=False, **names)
+    module = _WithProbability(network, temperature).eval()
+    try:
+        with _silenced_exporter():
+            program = torch.onnx.export(
+                module,
+                (torch.zeros(1, *shape),),
+                input_names=["image"],
+                output_names=["logits", "probability"],
+                verbose=False,
+            )
+    except torch.onnx.OnnxExporterError as error:
+        return OnnxFailure(_describe_root_cause(error))
+    assert program is not None, "only the tracing exporter returns nothing"
+
+    for node in program.model.graph.all_nodes():
+        # It says which line of which file on this machine made the node.
+        node.metadata_props.clear()
+    program.save(path, external_data=False)
+    return _compare(module, path, shape, threads)
+
+
+def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = False) -> bytes:
+    """Return a module as ONNX by tracing it, which takes a tenth of the time of `export_onnx`.
+
+    Args:
+        module: On the CPU, with one input and one output.
+        example: An input (1, channels, z, y, x).
+        has_dynamic_size: Whether the file takes images of any z, y and x.
+
+    Raises:
+        RuntimeError: If the module has a layer that ONNX lacks.
+        ModuleNotFoundError: If the package onnx isn't installed.
+    """
+    # The exporter would report its absence like a layer that it lacks.
+    importlib.import_module("onnx")
+    stream = io.BytesIO()
+    with _silenced_exporter():
+        torch.onnx.export(
+            module.eval(),
+            (example,),
+            stream,  # type: ignore[arg-type]
+            dynamo=False,
+            input_names=["image"],
+            output_names=["output"],
+            dynamic_axes={"image": [2, 3, 4]} if has_dynamic_size else None,
+        )
     return stream.getvalue()
 
 
-def export_onnx(network, path, shape, threads: int, temperature: float = 1.0) -> dict:
-    """Write a network for crops (inputs, z, y, x) as ONNX; return how it compares, or why not."""
-    outputs = Outputs(network, temperature).eval()
-    names = {"input_names": ["image"], "output_names": ["logits", "probability"]}
-    try:
-        with quietly():
-            program = torch.onnx.export(outputs, (torch.zeros(1, *shape),), verbose=False, **names)
-    except torch.onnx.OnnxExporterError as error:
-        cause = error
-        while cause.__cause__ is not None:
-            cause = cause.__cause__
-        first = next(filter(None, str(cause).strip().splitlines()), "no message")
-        return {"is_exported": False, "reason": f"{type(cause).__name__}: {first}"[:300]}
-    for node in program.model.graph.all_nodes():
-        node.metadata_props.clear()  # which line of which file on this machine made it
-    program.save(path, external_data=False)
-    return {"is_exported": True, **compare_onnx(outputs, path, shape, threads)}
+class _WithProbability(nn.Module):
+    """A network that returns its logits and the calibrated mean probability of its heads."""
+
+    def __init__(self, network: nn.Module, temperature: float) -> None:
+        super().__init__()
+        self.network = network
+        self.temperature = temperature
+
+    def forward(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return logits (batch, heads, z, y, x) and probability (batch, 1, z, y, x)."""
+        logits = self.network(image)
+        return logits, to_probability(logits, self.temperature)[:, None]
 
 
 @contextlib.contextmanager
-def quietly():
+def _silenced_exporter() -> Iterator[None]:
     """Hide the exporter's steps, and its warnings about its own deprecations."""
-    level = logging.root.manager.disable
+    previous_level = logging.root.manager.disable
     logging.disable(logging.WARNING)
     try:
-        with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(StringIO()):
+        with warnings.catch_warnings(action="ignore"), contextlib.redirect_stdout(io.StringIO()):
             yield
     finally:
-        logging.disable(level)
+        logging.disable(previous_level)
 
 
-def compare_onnx(outputs: Outputs, path, shape, threads: int) -> dict:
-    """Return the difference between an ONNX file and its network on a random crop, with timings."""
+def _describe_root_cause(error: BaseException) -> str:
+    while error.__cause__ is not None:
+        error = error.__cause__
+    first_line = str(error).strip().partition("\n")[0] or "no message"
+    return f"{type(error).__name__}: {first_line}"[:_MAX_REASON_LENGTH]
+
+
+def _compare(
+    module: _WithProbability, path: Path, shape: Sequence[int], threads: int
+) -> OnnxComparison:
+    # Only this comparison needs the package; writing a page doesn't.
     import onnxruntime
 
     options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads, options.log_severity_level = threads, 3
+    options.intra_op_num_threads = threads
+    options.log_severity_level = _LOG_ONLY_ERRORS
     session = onnxruntime.InferenceSession(path, options, providers=["CPUExecutionProvider"])
+
     image = torch.randn(1, *shape, generator=torch.Generator().manual_seed(0))
-    found, seconds = [], []
+    onnx_inputs = {"image": image.numpy()}
     with torch.inference_mode():
-        for run in (lambda: outputs(image), lambda: session.run(None, {"image": image.numpy()})):
-            found.append([np.asarray(output) for output in run()])
-            # Use the minimum, because other processes only ever add time.
-            seconds.append(min(timeit.repeat(run, number=1, repeat=3)))
-    largest = [float(np.abs(ours - theirs).max()) for ours, theirs in zip(*found, strict=True)]
-    return {
-        "max_difference_logit": largest[0],
-        "max_difference_probability": largest[1],
-        "torch_s": seconds[0],
-        "onnx_s": seconds[1],
-        "speed_ratio": seconds[0] / seconds[1],
-    }
+        torch_logits, torch_probability = module(image)
+        torch_s = _shortest_time_s(lambda: module(image))
+    onnx_logits, onnx_probability = session.run(None, onnx_inputs)
+    onnx_s = _shortest_time_s(lambda: session.run(None, onnx_inputs))
+
+    logit_differences = np.abs(torch_logits.numpy() - onnx_logits)
+    probability_differences = np.abs(torch_probability.numpy() - onnx_probability)
+    return OnnxComparison(
+        max_difference_logit=float(logit_differences.max()),
+        max_difference_probability=float(probability_differences.max()),
+        torch_s=torch_s,
+        onnx_s=onnx_s,
+        speed_ratio=torch_s / onnx_s,
+    )
+
+
+def _shortest_time_s(function: Callable[[], object]) -> float:
+    # The minimum, because other processes only ever add time.
+    return min(timeit.repeat(function, number=1, repeat=_NUM_TIMINGS))

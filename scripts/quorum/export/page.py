@@ -1,4 +1,4 @@
-"""Write the page that shows a scan and corrects its findings: empty, or as read_scan's report.
+"""Write the page that shows a scan and corrects its findings: empty, or as the report of a scan.
 
 A page that is opened from a disk can't load files beside it, so everything is packed into it: the
 modules of workflow/page, the networks, what runs them, and in a report the scan.
@@ -20,13 +20,14 @@ import pydicom
 from markupsafe import Markup
 
 from quorum import __version__
-from quorum.core.command import LOG
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.datasets.folder.reading import FULL_SCALE
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.evaluation.guidelines import read_guidelines
 from quorum.export.page_bundle import bundle_script
 from quorum.export.page_constants import shared_constants
-from quorum.export.page_models import ExportedModels, Model, export_models
+from quorum.export.page_models import ExportedModels, export_models
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import write_volume
 from quorum.images.scans import OUTSIDE_HU, Scan
@@ -35,16 +36,22 @@ from quorum.prediction import growth
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.findings import Finding
 from quorum.prediction.lungs import Lungs, header_of
-from quorum.report import LOOK, PAGE
-from quorum.report.svg import number, open_templates
-from quorum.samples.from_files import FULL_SCALE
+from quorum.prediction.trained import WHOLE
+from quorum.report import PAGE, REPORT_TEMPLATES
+from quorum.report.formatting import format_number
+from quorum.report.templating import open_templates
 from quorum.samples.series_masks import to_series
+from quorum.training.model_files import TrainedModel
 
 _Row: TypeAlias = Mapping[str, Any]
 """A row of the table scan_findings."""
 
 _SIDE_LABELS = {"left": "Left lung", "right": "Right lung", "unknown": "Unknown side"}
-_STYLE_SHEETS = (LOOK / "report.css", LOOK / "charts.css", PAGE / "page.css")
+_STYLE_SHEETS = (
+    REPORT_TEMPLATES / "report.css",
+    REPORT_TEMPLATES / "charts.css",
+    PAGE / "page.css",
+)
 _WORKERS = ("analysis_worker", "network_worker", "dicom_worker")
 _LUNG_MARGIN_MM = 20.0
 """A report holds the scan up to this far around the lungs."""
@@ -85,7 +92,7 @@ class _DisplayWindow:
     is_default: bool = False
 
 
-def write_page(path: Path, models: Mapping[str, Model]) -> None:
+def write_page(path: Path, models: Mapping[str, TrainedModel]) -> None:
     """Write the page on which users open their own scans.
 
     Args:
@@ -106,7 +113,7 @@ def write_report(
     *,
     scan: Scan,
     lungs: Lungs,
-    models: Mapping[str, Model],
+    models: Mapping[str, TrainedModel],
     reading: Reading,
 ) -> None:
     """Write the page with a scan and its findings inside, and the findings in words.
@@ -116,7 +123,7 @@ def write_report(
     Args:
         path: The HTML file to write.
         findings: In the order of their ranks.
-        scan: The scan that they were found in.
+        scan: The scan that they were found in, in memory.
         lungs: Its lungs; the report holds only the voxels around them.
         models: Those that made the findings, by their role.
         reading: What the report says beside the findings.
@@ -124,8 +131,8 @@ def write_report(
     models_for_clicks = {role: model for role, model in models.items() if role != "detection"}
     try:
         exported = export_models(models_for_clicks, libraries=["wasm"])
-    except InputError as error:
-        LOG.warning("a click in the report won't outline a nodule: %s", error)
+    except (InputError, ModuleNotFoundError) as error:
+        LOG.warning("a click in the report won't segment a nodule: %s", error)
         exported = ExportedModels()
 
     grid = even_geometry(scan).canonical()
@@ -153,9 +160,9 @@ def write_report(
         "rated_nodules": [row for row in nodules if row["texture"]],
         "rating_names": RATINGS,
         "side_labels": _SIDE_LABELS,
-        "growth_error": growth.ERROR,
+        "growth_error": growth.MEASUREMENT_ERROR,
         "guidelines": read_guidelines(),
-        "num_slices": len(scan.voxels),
+        "num_slices": scan.geometry.shape[0],
         "slice_spacing_mm": grid.spacing_mm[0],
     }
     _render("report.html", context, path)
@@ -167,17 +174,17 @@ def _render(template_name: str, context: Mapping[str, object], path: Path) -> No
 
 def _templates() -> jinja2.Environment:
     templates = open_templates(PAGE, is_html=True)
-    templates.filters["percent"] = lambda fraction: f"{number(100 * fraction, 0)} %"
+    templates.filters["percent"] = lambda fraction: f"{format_number(100 * fraction, 0)} %"
     templates.filters["rating"] = _format_rating
     templates.filters["similar_nodules"] = _format_similar_nodules
-    templates.tests["significant_growth"] = lambda change: abs(change) > growth.ERROR
+    templates.tests["significant_growth"] = lambda change: abs(change) > growth.MEASUREMENT_ERROR
     return templates
 
 
 def _format_rating(row: _Row, name: str) -> str:
     mean = row[f"rating_{name}"]
     spread = row[f"rating_{name}_spread"]
-    return f"{number(mean, 1)} ± {number(spread, 1)}"
+    return f"{format_number(mean, 1)} ± {format_number(spread, 1)}"
 
 
 def _format_similar_nodules(row: _Row) -> str:
@@ -186,10 +193,10 @@ def _format_similar_nodules(row: _Row) -> str:
 
 
 def _page_context(
-    models: Mapping[str, Model], exported: ExportedModels, scan_files: Mapping[str, bytes]
+    models: Mapping[str, TrainedModel], exported: ExportedModels, scan_files: Mapping[str, bytes]
 ) -> dict[str, object]:
     """Return the variables of workflow/page/index.html."""
-    is_phantom = any(model["data_kind"] == "phantom" for model in models.values())
+    is_phantom = any(model.run.data_kind == "phantom" for model in models.values())
     constants = shared_constants()
     constants["MODELS"] = exported.settings
     constants["IS_TRAINED_ON_PHANTOMS"] = is_phantom
@@ -199,10 +206,10 @@ def _page_context(
     return {
         "version": __version__,
         "is_phantom": is_phantom,
-        "is_for_nodules": "whole" not in models,
+        "is_for_nodules": WHOLE not in models,
         "known_misses": KNOWN_MISSES,
         "model_labels": [_model_label(model) for model in models.values()],
-        "display_windows": _display_windows(models.get("whole")),
+        "display_windows": _display_windows(models.get(WHOLE)),
         "style": Markup(style),
         "script": Markup(bundle_script("main", constants)),
         "embedded_files": {name: _gzip_base64(content) for name, content in files.items()},
@@ -213,13 +220,13 @@ def _gzip_base64(content: bytes) -> str:
     return base64.b64encode(gzip.compress(content, compresslevel=1, mtime=0)).decode()
 
 
-def _model_label(model: Model) -> str:
-    is_final = model["fold"] == model["num_folds"]
-    training_data = "all patients" if is_final else f"fold {model['fold']}"
-    return f"{model['experiment']}, {training_data}"
+def _model_label(model: TrainedModel) -> str:
+    run = model.run
+    training_data = "all patients" if run.fold == run.num_folds else f"fold {run.fold}"
+    return f"{run.experiment.name}, {training_data}"
 
 
-def _display_windows(whole_image_model: Model | None) -> list[_DisplayWindow]:
+def _display_windows(whole_image_model: TrainedModel | None) -> list[_DisplayWindow]:
     """Return the windows that the user can choose; without a default, the first is shown."""
     ct_windows = [
         _DisplayWindow("lung", -1350, 150),
@@ -229,9 +236,9 @@ def _display_windows(whole_image_model: Model | None) -> list[_DisplayWindow]:
     if whole_image_model is None:
         return ct_windows
 
-    black, white = whole_image_model["settings"]["hu_window"]
+    black, white = whole_image_model.settings.hu_window
     training_window = _DisplayWindow("the network’s", black, white)
-    if whole_image_model["image_unit"] == "HU":
+    if whole_image_model.run.image_unit == "HU":
         return [*ct_windows, training_window]
     highest = _MAX_8_BIT_VALUE if white == _MAX_8_BIT_VALUE else FULL_SCALE
     return [_DisplayWindow("all values", 0, highest), training_window]
@@ -246,10 +253,13 @@ def _severity(row: _Row) -> tuple[str, float]:
 def _saved_finding(finding: Finding, grid: Geometry) -> dict[str, object]:
     """Return a finding with its masks on a grid: `SavedFinding` in workflow/page/session.js."""
     saved: dict[str, object] = dict(finding.row)
-    for name, mask in {"outline": finding.mask, "tight": finding.tight}.items():
+    segmentation = finding.segmentation
+    if segmentation is None:
+        return saved
+    for name, mask in {"outline": segmentation.mask, "tight": segmentation.tight}.items():
         if not mask.any():
             continue
-        on_grid = to_series(mask, finding.geometry, grid)
+        on_grid = to_series(mask, segmentation.geometry, grid)
         digits = on_grid.mask.astype(np.uint8) + ord("0")
         saved[name] = {
             "start": [int(position) for position in on_grid.start],
@@ -276,6 +286,7 @@ def _nifti_around_lungs(scan: Scan, lungs: Lungs) -> bytes:
     """Return a scan as NIfTI, with padding in place of all that is far from the lungs."""
     geometry = even_geometry(scan)
     _, nearest_slices, is_covered = even_slices(scan)
+    assert scan.voxels is not None, "the scan must be in memory"
     image = scan.voxels[nearest_slices]
     image[~is_covered] = OUTSIDE_HU
     image = flip_array(image, geometry.canonical_flips())

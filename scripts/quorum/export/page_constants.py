@@ -4,16 +4,17 @@ The page imports them from "./constants.js", which is generated when a page is w
 and meanings are declared in workflow/page/constants.d.ts, under the names on the left.
 """
 
+from quorum.datasets.folder import reading as folder_reading
 from quorum.datasets.lidc import ratings
 from quorum.evaluation import guidelines
 from quorum.images import dicom_pixels, resampling
 from quorum.images import lungs as lung_masks
-from quorum.prediction import find_nodules, findings, regions
+from quorum.prediction import find_nodules, nodule_masks, region_segmenter
 from quorum.prediction import lungs as lung_checks
-from quorum.samples import from_files, grid
-from quorum.tasks.detection import froc, marks
-from quorum.tasks.rating import rows as rating_rows
-from quorum.tasks.segmentation import postprocessing, whole
+from quorum.samples import grid
+from quorum.tasks.detection import candidates, froc
+from quorum.tasks.rating import ordinal
+from quorum.tasks.segmentation import postprocessing, whole_images
 
 
 def shared_constants() -> dict[str, object]:
@@ -22,8 +23,8 @@ def shared_constants() -> dict[str, object]:
         # Images
         "PADDING_BELOW_HU": dicom_pixels.PADDING_BELOW_HU,
         "ROUNDING_TOLERANCE_HU": resampling.ROUNDING_HU,
-        "NORMALIZATION_PERCENTILES": from_files.PERCENTILES,
-        "NORMALIZED_RANGE": from_files.FULL_SCALE,
+        "NORMALIZATION_PERCENTILES": folder_reading.SCALING_PERCENTILES,
+        "NORMALIZED_RANGE": folder_reading.FULL_SCALE,
         # Lungs
         "AIR_BELOW_HU": lung_masks.AIR_HU,
         "SOFT_TISSUE_ABOVE_HU": lung_masks.SOFT_HU,
@@ -48,28 +49,28 @@ def shared_constants() -> dict[str, object]:
         "MAX_END_SLICE_AREA_CM2": lung_checks.MAX_END_CM2,
         "MAX_THIN_SLICE_SPACING_MM": lung_checks.MAX_SPACING_MM,
         # Detection
-        "MIN_CANDIDATE_PROBABILITY": find_nodules.LEAST,
-        "MAX_CANDIDATES": froc.MAX_MARKS,
-        "PEAK_WINDOW_VOX": marks.PEAK_VOX,
-        "CANDIDATE_MARGIN_VOX": marks.OUTSIDE_VOX,
-        "MAX_STAGE_LOGIT": marks.MAX_LOGIT,
-        "NUM_CLUTTER_CANDIDATES": marks.NUM_CLUTTER,
-        "TYPICAL_CLUTTER_LOGIT": marks.USUAL_CLUTTER,
-        "MAX_CLUTTER_LOGIT": marks.MOST_CLUTTER,
+        "MIN_CANDIDATE_PROBABILITY": find_nodules.MIN_CANDIDATE_PROBABILITY,
+        "MAX_CANDIDATES": froc.MAX_CANDIDATES,
+        "PEAK_WINDOW_VOX": candidates.PEAK_WINDOW_VOX,
+        "CANDIDATE_MARGIN_VOX": candidates.LUNG_MARGIN_VOX,
+        "MAX_STAGE_LOGIT": candidates.MAX_STAGE_LOGIT,
+        "NUM_CLUTTER_CANDIDATES": candidates.NUM_CLUTTER_CANDIDATES,
+        "TYPICAL_CLUTTER_LOGIT": candidates.TYPICAL_CLUTTER_LOGIT,
+        "MAX_CLUTTER_LOGIT": candidates.MAX_CLUTTER_LOGIT,
         # Segmentation of nodules
-        "MIN_NODULE_DIAMETER_MM": findings.MIN_DIAMETER_MM,
-        "SOLID_ABOVE_HU": findings.SOLID_HU,
-        "CROP_ENLARGEMENTS": findings.SCALES,
-        "MIN_PEAK_PROBABILITY": postprocessing.FAINTEST,
-        "TIGHT_MASK_THRESHOLD": regions.TIGHT_SHARE,
+        "MIN_NODULE_DIAMETER_MM": nodule_masks.MIN_DIAMETER_MM,
+        "SOLID_ABOVE_HU": nodule_masks.SOLID_HU,
+        "CROP_ENLARGEMENTS": region_segmenter.CROP_ENLARGEMENTS,
+        "MIN_PEAK_PROBABILITY": postprocessing.MIN_PEAK_PROBABILITY,
+        "TIGHT_MASK_THRESHOLD": region_segmenter.TIGHT_THRESHOLD,
         # Segmentation of whole images
-        "SPACING_TOLERANCE": grid.SAME_SPACING,
-        "WINDOW_OVERLAP": whole.OVERLAP,
-        "LARGE_IMAGE_WINDOW_OVERLAP": whole.LARGE_OVERLAP,
-        "LARGE_IMAGE_NUM_CROPS": whole.LARGE_CROPS,
+        "SPACING_TOLERANCE": grid.SPACING_TOLERANCE,
+        "WINDOW_OVERLAP": whole_images.WINDOW_OVERLAP,
+        "LARGE_IMAGE_WINDOW_OVERLAP": whole_images.LARGE_IMAGE_WINDOW_OVERLAP,
+        "LARGE_IMAGE_NUM_CROPS": whole_images.LARGE_IMAGE_NUM_CROPS,
         # Ratings and guidelines
         "RATING_LEVELS": {name: len(scale) for name, scale in ratings.SCALES.items()},
-        "SUSPICIOUS_OUTPUT_INDEX": rating_rows.SUSPECTING,
+        "SUSPICIOUS_OUTPUT_INDEX": ordinal.SUSPICIOUS_STEP,
         "TEXTURES": [{"name": name, "ratingBelow": limit} for limit, name in ratings.TEXTURES],
         "GUIDELINES": {
             name: guideline.model_dump(exclude_none=True)

@@ -2,28 +2,32 @@
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypeAlias
+from typing import Literal, TypeAlias
 
-import numpy as np
+import torch
+from torch import Tensor, nn
 
-from quorum.core.errors import InputError
-from quorum.export.onnx import for_page
-from quorum.networks import crop_divisors
+from quorum.core.errors import InputError, reading
+from quorum.export.onnx import trace_onnx
+from quorum.prediction.trained import WHOLE
 from quorum.report import PAGE
 from quorum.sources.npm import fetch_packages
-from quorum.tasks.segmentation.calibrate import pick_answer
-
-Model: TypeAlias = dict[str, Any]
-"""A trained model, as `read_model` returns it."""
+from quorum.tasks.detection.candidates import for_averaging
+from quorum.tasks.detection.task import DetectionCalibration
+from quorum.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
+from quorum.tasks.segmentation.nodules import to_probability
+from quorum.tasks.segmentation.postprocessing import steps_of
+from quorum.training.augmentation import normalize
+from quorum.training.model_files import TrainedModel
 
 Library: TypeAlias = Literal["wasm", "webgpu", "dicom"]
 """In workflow/page/packages.yaml: onnxruntime for the CPU, the same for the GPU, or dcm2niix."""
 
 _NAMES_IN_PAGE = {
     "detection": "detection",
-    "outline": "segmentation",
+    "segmentation": "segmentation",
     "rating": "rating",
-    "whole": "wholeImage",
+    WHOLE: "wholeImage",
 }
 
 
@@ -37,64 +41,103 @@ class ExportedModels:
     """The networks and the libraries, by their names in the page."""
 
 
-def export_models(models: Mapping[str, Model], libraries: Collection[Library]) -> ExportedModels:
+def export_models(
+    models: Mapping[str, TrainedModel], libraries: Collection[Library]
+) -> ExportedModels:
     """Export models for the page.
 
     Args:
-        models: By their role: some of "detection", "outline" and "rating", or "whole".
+        models: By their role: some of "detection", "segmentation" and "rating", or `WHOLE`.
         libraries: Those to include. They are downloaded on first use.
 
     Raises:
         InputError: If the page can't run a model, or a library can't be downloaded.
+        ModuleNotFoundError: If the package onnx isn't installed.
     """
     settings = {}
     files = {}
     for role, model in models.items():
         name = _NAMES_IN_PAGE[role]
         settings[name] = _model_settings(role, model)
-        files[f"{name}.onnx"] = for_page(role, model)
+        files[f"{name}.onnx"] = _to_onnx(role, model)
     for path in fetch_packages(PAGE / "packages.yaml"):
         if path.stem in libraries:
             files[path.name] = path.read_bytes()
     return ExportedModels(settings, files)
 
 
-def _model_settings(role: str, model: Model) -> dict[str, object]:
-    config = model["settings"]
+class _PageNetwork(nn.Module):
+    """A model's network between an image's raw values and what the page needs of its output."""
+
+    def __init__(self, role: str, model: TrainedModel) -> None:
+        super().__init__()
+        self.network = model.load_network()
+        self.role = role
+        self.model = model
+
+    def forward(self, image: Tensor) -> Tensor:
+        """Take (1, channels, z, y, x): the image, and for ratings also the mask, as 0 and 1."""
+        inputs = normalize(image[:, :1].clone(), self.model.settings.hu_window)
+        if self.role == "rating":
+            inputs = torch.cat([inputs, image[:, 1:] * 2 - 1], 1)
+        logits: Tensor = self.network(inputs)
+        match self.role:
+            case "rating":
+                return logits.sigmoid()
+            case "detection":
+                return for_averaging(logits)
+            case "segmentation":
+                temperature = self.model.calibration_as(NoduleCalibration).temperature
+                return to_probability(logits, temperature)
+            case _:
+                # The page blends the logits of overlapping windows.
+                return logits
+
+
+def _to_onnx(role: str, model: TrainedModel) -> bytes:
+    num_channels = 2 if role == "rating" else 1
+    example = torch.zeros(1, num_channels, *model.settings.crop_vox)
+    network = _PageNetwork(role, model)
+    what = f"for a browser, the network of {model.run.experiment.name}"
+    with reading(what, "layers that ONNX has", "choose another model", RuntimeError):
+        return trace_onnx(network, example, has_dynamic_size=role == "detection")
+
+
+def _model_settings(role: str, model: TrainedModel) -> dict[str, object]:
     settings: dict[str, object] = {
-        "cropVox": config["crop_vox"],
-        "flipAxes": ["zyx".index(axis) for axis in config["flip_axes"]],
-        "spacingMm": float(np.min(model["spacing_mm"])),
+        "cropVox": model.settings.crop_vox,
+        "flipAxes": ["zyx".index(axis) for axis in model.settings.flip_axes],
+        "spacingMm": min(model.run.spacing_zyx_mm),
     }
     if role == "detection":
-        settings["shapeDivisor"] = crop_divisors(config["network"])[0]
-        settings["stageWeights"] = model["stage_weights"]
-    elif role == "outline":
+        settings["shapeDivisor"] = model.settings.network.crop_divisors()[0]
+        settings["stageWeights"] = model.calibration_as(DetectionCalibration).stage_weights
+    elif role == "segmentation":
         settings |= _postprocessing_settings(model)
-    elif role == "whole":
+    elif role == WHOLE:
         # Only these models can have voxels that aren't cubes.
-        settings["spacingMm"] = model["spacing_mm"]
-        settings["structures"] = model["structures"]
-        settings["thresholds"] = model["thresholds"]
-        settings["isHu"] = model["image_unit"] == "HU"
+        settings["spacingMm"] = model.run.spacing_zyx_mm
+        settings["structures"] = model.run.structures
+        settings["thresholds"] = model.calibration_as(WholeImageCalibration).thresholds
+        settings["isHu"] = model.run.image_unit == "HU"
     return settings
 
 
-def _postprocessing_settings(model: Model) -> dict[str, object]:
+def _postprocessing_settings(model: TrainedModel) -> dict[str, object]:
     """Return what was chosen for a segmentation model on its validation fold."""
-    calibration = pick_answer(model, has_flips=True)
-    steps = calibration["postprocess"].split("+")
+    operating_point = model.calibration_as(NoduleCalibration).operating_point()
+    steps = steps_of(operating_point.postprocess)
     if "crf" in steps:
         raise InputError(
-            f"{model['experiment']} needs a CRF, which the page lacks",
+            f"{model.run.experiment.name} needs a CRF, which the page lacks",
             "other post-processing",
             "choose another model",
         )
     settings: dict[str, object] = {
-        "threshold": calibration["threshold"],
+        "threshold": operating_point.threshold,
         "keepsNearestComponent": "component" in steps,
         "fillsHoles": "holes" in steps,
     }
-    if not calibration["is_flipped"]:
+    if not operating_point.is_flipped:
         settings["flipAxes"] = []
     return settings

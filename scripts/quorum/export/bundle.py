@@ -1,0 +1,97 @@
+"""Write a model that segments nodules as a MONAI bundle, which runs without Quorum.
+
+Source: the MONAI bundle specification, https://docs.monai.io.
+"""
+
+import dataclasses
+import importlib.metadata
+import json
+import shutil
+from pathlib import Path
+
+import torch
+
+from quorum.core.code_digest import import_closure
+from quorum.core.files import write_text
+from quorum.core.paths import PROJECT
+from quorum.export.onnx import OnnxComparison, OnnxFailure, export_onnx
+from quorum.report.cards import card_templates
+from quorum.tasks.segmentation.calibration import NoduleCalibration
+from quorum.tasks.segmentation.targets import num_heads
+from quorum.training.model_files import TrainedModel
+
+INFERENCE_CONFIG = "configs/inference.json"
+"""The file in a bundle that `python -m monai.bundle run` takes."""
+
+# Each has a template of its name in workflow/cards/bundle.
+_TEXT_FILES = (INFERENCE_CONFIG, "configs/metadata.json", "docs/README.md")
+_PARTS_MODULE = "quorum.export.bundle_parts"
+
+
+def write_bundle(model: TrainedModel, folder: Path, threads: int) -> OnnxComparison | OnnxFailure:
+    """Write a model's bundle, and return how its ONNX file compares with PyTorch.
+
+    Args:
+        model: A network that segments a nodule around a click, and sees only the CT.
+        folder: An empty folder.
+        threads: How many onnxruntime may use in the comparison.
+
+    Raises:
+        InputError: If the weights don't fit the network.
+    """
+    calibration = model.calibration_as(NoduleCalibration)
+    network = model.load_network()
+    _write_texts(model, calibration, folder)
+    _copy_code(model, folder / "scripts")
+    shutil.copyfile(PROJECT / "LICENSE", folder / "LICENSE")
+
+    models_folder = folder / "models"
+    models_folder.mkdir()
+    # The names that the weights have in `bundle_parts.ProbabilityNetwork`.
+    torch.save(network.state_dict(prefix="network."), models_folder / "model.pt")
+
+    crop_vox = model.settings.crop_vox
+    onnx = export_onnx(
+        network, models_folder / "model.onnx", (1, *crop_vox), threads, calibration.temperature
+    )
+    onnx_report = {
+        "is_exported": isinstance(onnx, OnnxComparison),
+        **dataclasses.asdict(onnx),
+        "threads": threads,
+        "crop_vox": crop_vox,
+    }
+    write_text(folder / "docs" / "onnx.json", json.dumps(onnx_report, indent=2) + "\n")
+    return onnx
+
+
+def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Path) -> None:
+    settings = model.settings
+    operating_point = calibration.operating_point()
+    context = {
+        "run": model.run,
+        "settings": settings,
+        "plugin_module": type(settings.network).__module__,
+        "num_outputs": num_heads(settings.target),
+        "temperature": calibration.temperature,
+        "threshold": operating_point.threshold,
+        "postprocess": operating_point.postprocess,
+        # Without a validation fold, this is the Dice on training samples.
+        "dice": operating_point.validation_dice if settings.has_validation_fold else None,
+        "not_for_care": "Research only: not a medical device, not for diagnosis.",
+        "version_of": importlib.metadata.version,
+    }
+    templates = card_templates()
+    templates.filters["json"] = json.dumps
+    for name in _TEXT_FILES:
+        template = templates.get_template(f"bundle/{Path(name).name}.j2")
+        write_text(folder / name, template.render(context) + "\n")
+
+
+def _copy_code(model: TrainedModel, folder: Path) -> None:
+    """Copy the network's modules, `bundle_parts`, and all that they import from Quorum."""
+    network_module = type(model.settings.network).__module__
+    for module, source in import_closure(_PARTS_MODULE, network_module).items():
+        stem = folder.joinpath(*module.split("."))
+        target = stem / source.name if source.name == "__init__.py" else stem.with_suffix(".py")
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(source, target)

@@ -1,0 +1,83 @@
+"""The step of the rule export_encoder."""
+
+import dataclasses
+from collections.abc import Sequence
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.cohort.split import run_parts
+from quorum.core.bootstrap import Difference, significant_signs
+from quorum.core.files import sha256_file, sha256_text, write_text
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, read_tables
+from quorum.report.cards import card_templates
+from quorum.report.formatting import python_rows
+from quorum.tasks.features import GAIN, LEARNED
+from quorum.training.model_files import TrainedModel, load_model
+
+
+@step
+def export_encoder(
+    *, summaries: list[Path], models: list[Path], splits: Path, out_weights: Path, out_card: Path
+) -> None:
+    """Export the best of several encoders, with a card that says what it saw and what it is worth.
+
+    The best encoder has the highest measure with the fewest labels. Of its runs, the first is kept.
+
+    Source: Mitchell et al. 2019, doi 10.1145/3287560.3287596 (model cards).
+
+    Args:
+        summaries: Each encoder's folder of score_experiment, with the table `probe_summary`.
+        models: The model.pt of all their runs.
+        splits: Table `splits`.
+        out_weights: The model to write, for `train_model.start_from`. It lists digests of the
+            patients that it learned from.
+        out_card: The card to write, in Markdown: how to start from the encoder, what it was trained
+            on, and what it gains with few labels.
+    """
+    summary = read_tables([folder / "probe_summary.csv" for folder in summaries], "probe_summary")
+    learned = summary[summary["features"] == LEARNED]
+    gains = summary[summary["features"] == GAIN]
+    model = _best_model([load_model(path) for path in models], learned)
+    run = model.run
+    name = run.experiment.name
+
+    split_table = read_table(splits, "splits")
+    parts = run_parts(run.fold, run.num_folds, has_validation=run.settings.has_validation_fold)
+    training_patients = split_table[split_table["part"].isin(parts.train)]
+    digests = tuple(sha256_text(str(patient_id)) for patient_id in training_patients["patient_id"])
+    dataclasses.replace(model, patients=digests).save(out_weights)
+
+    template = card_templates().get_template("encoder.md.j2")
+    card = template.render(
+        run=run,
+        weights=str(out_weights),
+        digest=sha256_file(out_weights),
+        num_patients=len(training_patients),
+        num_samples=training_patients["num_nodules"].sum(),
+        held_out=sorted(set(split_table["part"]) - set(parts.train)),
+        learned=python_rows(learned[learned["experiment"] == name]),
+        gains=python_rows(gains[gains["experiment"] == name]),
+        is_better=name in _experiments_with_clear_gain(gains),
+    )
+    write_text(out_card, card)
+    LOG.info("the best encoder is %s", name)
+
+
+def _best_model(models: Sequence[TrainedModel], learned: pd.DataFrame) -> TrainedModel:
+    """Return the first run of the best encoder; of the first, if none could be probed."""
+    name = models[0].run.experiment.name
+    if len(learned):
+        fewest_labels = learned[learned["num_labels"] == learned["num_labels"].min()]
+        name = str(fewest_labels.loc[fewest_labels["value"].fillna(0).idxmax(), "experiment"])
+    runs = [model for model in models if model.run.experiment.name == name]
+    return min(runs, key=lambda model: (model.run.fold, model.run.seed))
+
+
+def _experiments_with_clear_gain(gains: pd.DataFrame) -> set[str]:
+    """Return the encoders that beat their untrained network, allowing for all these comparisons."""
+    estimates = gains.reindex(columns=["value", "low", "high", "p_value"]).to_numpy(float)
+    signs = significant_signs([Difference(*estimate) for estimate in estimates])
+    return {name for name, sign in zip(gains["experiment"], signs, strict=True) if sign == 1}

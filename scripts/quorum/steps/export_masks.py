@@ -1,0 +1,195 @@
+"""The step of the command `quorum export masks`."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Literal, TypeAlias
+
+import numpy as np
+import pandas as pd
+
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_tables, write_table
+from quorum.export.masks import NoduleMasks
+from quorum.export.results_folder import ResultsFolder
+from quorum.export.run_masks import RunMasks
+from quorum.images.image_files import write_volume
+from quorum.prediction.prediction_files import Predictions
+from quorum.samples.reader_masks import paste
+from quorum.samples.shards import open_shards
+
+Format: TypeAlias = Literal["nifti", "dicom"]
+Grid: TypeAlias = Literal["series", "cube"]
+
+_TABLE_NAME = "masks.csv"
+# In the order of `RunMasks.subjects`.
+_MASK_NAMES = ("consensus", "prediction")
+# ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
+_MAX_UNEVENNESS_MM = 0.01
+
+
+@step
+def export_masks(
+    *,
+    experiment: str,
+    out_folder: Path,
+    results: Path = Path("results"),
+    fold: int = 0,
+    seed: int = 0,
+    ensemble: bool = False,
+    nodules: Sequence[str] = (),
+    consensus: Consensus = "majority",
+    format: Format = "nifti",
+    grid: Grid = "series",
+) -> None:
+    """Export the readers' and a model's masks as NIfTI, or as DICOM SEG with measurements (SR).
+
+    Masks are resampled from the cube's grid to the series', preserving their volume. The images may
+    be gone: DICOM files take geometry and patient data from the headers that check_images kept.
+
+    As NIfTI, a nodule has the files `<patient>/<nodule>.consensus.nii.gz` and `.prediction.nii.gz`
+    (uint8). On the cube's grid, it also has `.image.nii.gz` (int16, HU) and `.probability.nii.gz`
+    (float32).
+
+    As DICOM, it has `<patient>/<nodule>.seg.dcm` with both masks as segments; an empty mask is left
+    out and counted. `<patient>/<series>.sr.dcm` has their volumes [mm3] and their long axes within
+    a slice [mm].
+
+    Source: NIfTI-1; DICOM PS3.3 A.51 (Segmentation), PS3.16 TID 1500; highdicom, doi
+    10.1007/s10278-022-00683-y.
+
+    Args:
+        experiment: The experiment whose predictions are exported.
+        out_folder: The folder to write. Its masks.csv is the table `exported_masks`.
+        results: The results folder, with those of check_images, make_samples and predict_samples.
+        fold: The run's held-out fold.
+        seed: The run's seed.
+        ensemble: Export the ensemble's predictions on the test set instead of a run's.
+        nodules: Ids of nodules or patients; by default, all.
+        consensus: How the readers' masks are combined.
+        format: The files' format.
+        grid: For NIfTI, the grid of the source series, or that of the nodule's cube.
+
+    Raises:
+        InputError: If the run doesn't exist, DICOM is wanted for images that weren't DICOM, or
+            NIfTI on the grid of a series with unevenly spaced slices.
+    """
+    results_folder = ResultsFolder(results)
+    if ensemble:
+        predictions = Predictions(results_folder.ensemble_predictions(experiment))
+    else:
+        predictions = Predictions(results_folder.predictions(experiment, fold, seed))
+    run = RunMasks(
+        predictions, open_shards(results_folder.shards("make_samples", ".h5")), consensus
+    )
+    slices = read_tables(results_folder.shards("check_images", ".parquet"), "series_slices")
+    headers = None
+    if format == "dicom":
+        headers = read_tables(results_folder.shards("check_images", ".headers.parquet"), "headers")
+
+    ids_by_series = defaultdict(list)
+    for sample_id in run.select(nodules):
+        ids_by_series[run.series_uid(sample_id)].append(sample_id)
+
+    rows: list[Row] = []
+    with write_whole_folder(out_folder, with_file=_TABLE_NAME) as folder:
+        for sample_ids in progress(list(ids_by_series.values()), "series"):
+            series_nodules = [run.on_series(sample_id, slices) for sample_id in sample_ids]
+            patient_folder = folder / run.patient_id(sample_ids[0])
+            patient_folder.mkdir(parents=True, exist_ok=True)
+            if headers is None:
+                _write_nifti(run, series_nodules, grid, patient_folder)
+            else:
+                _write_dicom(run, series_nodules, headers, patient_folder)
+            for nodule in series_nodules:
+                rows += _table_rows(run, nodule, format)
+        write_table(rows, folder / _TABLE_NAME, "exported_masks")
+
+    num_written = sum(row["file"] is not None for row in rows)
+    dropped = {"empty, so no segment": len(rows) - num_written}
+    log_counts("masks", came_in=len(rows), dropped=dropped, went_out=num_written)
+
+
+def _write_dicom(
+    run: RunMasks, nodules: Sequence[NoduleMasks], headers: pd.DataFrame, folder: Path
+) -> None:
+    # highdicom is slow to import, and NIfTI doesn't need it.
+    from quorum.export.dicom_seg import series_headers, write_dicom
+
+    series_uid = run.series_uid(nodules[0].name)
+    write_dicom(series_headers(headers, series_uid), run.subjects, nodules, folder)
+
+
+def _write_nifti(run: RunMasks, nodules: Sequence[NoduleMasks], grid: Grid, folder: Path) -> None:
+    for nodule in nodules:
+        if grid == "cube":
+            geometry = run.cubes.geometry(run.index_of[nodule.name])
+            volumes = _cube_volumes(run, nodule.name)
+        else:
+            geometry = nodule.scan.geometry
+            volumes = _series_volumes(nodule)
+        for content, volume in volumes.items():
+            description = f"{run.prefix}{content} {nodule.name}"
+            write_volume(folder / _nifti_name(nodule, content), volume, geometry, description)
+
+
+def _cube_volumes(run: RunMasks, sample_id: str) -> dict[str, Array]:
+    return {
+        **dict(zip(_MASK_NAMES, run.on_cube(sample_id), strict=True)),
+        "probability": run.predictions.probability(sample_id, run.predictions.central[0]),
+        "image": run.cubes.image(run.index_of[sample_id])[0],
+    }
+
+
+def _series_volumes(nodule: NoduleMasks) -> dict[str, Array]:
+    geometry = nodule.scan.geometry
+    steps_mm = np.diff(geometry.axes[0].centers_mm)
+    if len(steps_mm) and np.ptp(steps_mm) > _MAX_UNEVENNESS_MM:
+        raise InputError(
+            f"the slices of the nodule {nodule.name} lie {steps_mm.min():.3f} to "
+            f"{steps_mm.max():.3f} mm apart",
+            "evenly spaced slices, which NIfTI needs",
+            "pass --grid cube or --format dicom",
+        )
+    return {
+        name: paste(mask.astype(np.uint8), nodule.start, geometry.shape)
+        for name, mask in zip(_MASK_NAMES, nodule.masks, strict=True)
+    }
+
+
+def _nifti_name(nodule: NoduleMasks, content: str) -> str:
+    return f"{nodule.name}.{content}.nii.gz"
+
+
+def _table_rows(run: RunMasks, nodule: NoduleMasks, format: Format) -> list[Row]:
+    """Return a nodule's rows of the table `exported_masks`, one per subject."""
+    patient_id = run.patient_id(nodule.name)
+    cube_masks = run.on_cube(nodule.name)
+    rows: list[Row] = []
+    for index, subject in enumerate(run.subjects):
+        num_voxels = int(nodule.masks[index].sum())
+        file = None
+        if format == "nifti":
+            file = f"{patient_id}/{_nifti_name(nodule, _MASK_NAMES[index])}"
+        elif num_voxels:
+            file = f"{patient_id}/{nodule.name}.seg.dcm"
+        rows.append(
+            {
+                "sample_id": nodule.name,
+                "patient_id": patient_id,
+                "series_uid": run.series_uid(nodule.name),
+                "subject": subject.label,
+                "num_voxels": num_voxels,
+                "volume_mm3": nodule.sizes[index].volume_mm3,
+                "volume_cube_mm3": float(cube_masks[index].sum() * run.cubes.spacing_mm**3),
+                "long_axis_mm": nodule.sizes[index].long_axis_mm,
+                "data_kind": run.cubes.data_kind,
+                "file": file,
+            }
+        )
+    return rows

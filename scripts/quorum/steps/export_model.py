@@ -1,0 +1,79 @@
+"""The step of the command `quorum export model`."""
+
+from pathlib import Path
+
+import torch
+
+from quorum.core.code_digest import code_digest
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG
+from quorum.export.bundle import INFERENCE_CONFIG, write_bundle
+from quorum.export.results_folder import ResultsFolder
+from quorum.prediction.trained import refuse_unfit
+from quorum.training.model_files import load_model
+from quorum.training.records import RunRecord, load_record
+
+
+def export_model(
+    *,
+    out_bundle: Path,
+    results: Path = Path("results"),
+    experiment: str = "unet3d",
+    fold: int = 0,
+    seed: int = 0,
+    threads: int = 1,
+    other_code: bool = False,
+) -> None:
+    """Export a trained network as a self-contained MONAI bundle, and as ONNX.
+
+    The bundle holds the weights (models/model.pt and model.onnx), the network's code (scripts), its
+    configuration (configs), and docs/README.md, which says how to run it. docs/onnx.json has the
+    largest difference between onnxruntime and PyTorch on a crop of noise, and their speed.
+
+    For an ensemble, export each run and average the probabilities.
+
+    Source: the MONAI bundle specification, https://docs.monai.io.
+
+    Args:
+        out_bundle: The folder to write.
+        results: The results folder, with that of train_model.
+        experiment: The run's experiment.
+        fold: Its held-out fold.
+        seed: Its seed.
+        threads: Number of threads in the comparison of speed.
+        other_code: Accept a model that was trained with another version of the code.
+
+    Raises:
+        InputError: If the run doesn't exist, was trained with other code, or isn't a network that
+            segments nodules from the CT alone.
+    """
+    torch.set_num_threads(threads)
+    run_folder = ResultsFolder(results).trained_run(experiment, fold, seed)
+    model = load_model(run_folder / "model.pt", task="segmentation")
+    refuse_unfit(model)
+    if model.run.encoder is not None:
+        raise InputError(
+            f"{experiment} also sees an encoder's features",
+            "a network alone",
+            "export an experiment that doesn't start from an encoder",
+        )
+    if not other_code:
+        _require_same_code(load_record(run_folder / "record.json"))
+
+    LOG.info("device: cpu (models are always exported there)")
+    with write_whole_folder(out_bundle, with_file=INFERENCE_CONFIG) as folder:
+        onnx = write_bundle(model, folder, threads)
+    LOG.info("bundle of %s: %s", experiment, onnx)
+
+
+def _require_same_code(record: RunRecord) -> None:
+    trained_digest = record.made_by.get("code_digest")
+    current_digest = code_digest("quorum.steps.train_model")
+    if trained_digest != current_digest:
+        raise InputError(
+            "the model was trained with different code "
+            f"(digest {trained_digest}, now {current_digest})",
+            "the code that trained the model, so that its network is the same",
+            "train it again, or pass --other-code True if the network's code hasn't changed",
+        )

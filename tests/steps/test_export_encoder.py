@@ -1,0 +1,72 @@
+"""The best encoder's weights can be started from, and its card says what it saw."""
+
+import torch
+import yaml
+from model_factory import make_cohort, tiny_settings
+
+from quorum.core.files import sha256_text
+from quorum.core.tables import write_table
+from quorum.steps.export_encoder import export_encoder
+from quorum.tasks.features import GAIN, LEARNED
+from quorum.training.model_files import load_model
+from quorum.training.transfer import inspect_start, load_pretrained
+
+
+def train_encoder(cohort, name, auroc):
+    """Train a tiny encoder, and make up its table `probe_summary`; return the folder of both."""
+    experiment = cohort.write_experiment(
+        name,
+        task={"name": "rating_features", "num_labels": [None]},
+        network={"name": "masked", "channels": [4, 8], "strides": [2, 2], "block": "plain"},
+        crop_vox=[16, 24, 24],
+        has_validation_fold=False,
+    )
+    folder = cohort.folder / name
+    cohort.train(experiment, folder)
+
+    shared = {
+        "experiment": name,
+        "data_kind": "phantom",
+        "measure": "auroc_like_volume",
+        "num_labels": 5,
+        "num_samples": 9,
+        "num_patients": 9,
+    }
+    rows = [
+        {**shared, "features": LEARNED, "value": auroc},
+        {**shared, "features": GAIN, "value": 0.1, "low": -0.1, "high": 0.3},
+    ]
+    write_table(rows, folder / "probe_summary.csv", "probe_summary")
+    return folder
+
+
+def test_the_best_encoder_is_exported_with_its_card(tmp_path):
+    cohort = make_cohort(tmp_path)
+    worse = train_encoder(cohort, "worse", auroc=0.6)
+    better = train_encoder(cohort, "better", auroc=0.7)
+    export_encoder(
+        summaries=[worse, better],
+        models=[worse / "model.pt", better / "model.pt"],
+        splits=cohort.splits,
+        out_weights=tmp_path / "encoder.pt",
+        out_card=tmp_path / "encoder.md",
+    )
+
+    card = (tmp_path / "encoder.md").read_text(encoding="utf-8")
+    assert "# Encoder better" in card
+    assert "16 samples of 8 patients (phantom data)" in card
+    assert "never saw fold0 and test" in card
+    assert "No gain is clearly above 0" in card
+
+    # The card's example works as it stands.
+    example = yaml.safe_load(card.split("```yaml")[1].split("```")[0])
+    settings = tiny_settings(**example)
+    network = settings.network.build(1, 1)
+    load_pretrained(network, settings)
+    trained = load_model(better / "model.pt").weights
+    assert torch.equal(network.features[0].conv.weight, trained["features.0.conv.weight"])
+
+    # So that a run which would be scored on these patients is refused.
+    seen = inspect_start(settings).patients
+    assert len(seen) == 8
+    assert sha256_text("TEST-0001") in seen
