@@ -1,7 +1,7 @@
 # The trained reader in the box: outlines and ratings from the real nodule volumes in $QUORUM_REAL_DATA,
 # after the detector of pasted_nodules.yaml.
 #   make run ARGS="--configfile config/reader.yaml"
-#   cp results/studies/reader/write_reader/* workflow/reader
+#   cp results/studies/reader/write_reader/* workflow/pretrained
 # On two cores with bf16, the detector took 84 minutes and the rest about 30; expect twice that without.
 # That was with these flags in ARGS, which train two runs at a time:
 #   --set-threads train_model=1 predict_samples=1 score_experiment=1 --set-resources train_model:mem_mb=8000

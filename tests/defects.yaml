@@ -226,7 +226,7 @@
   old: return SeriesMask(flip_array(resampled, flips), stored_start)
   new: return SeriesMask(resampled, stored_start)
   tests:
-    - tests/unit/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap
+    - tests/steps/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap
 
 # Downloads
 - name: A file damaged during the download counts as complete

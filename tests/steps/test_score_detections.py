@@ -6,7 +6,14 @@ import pytest
 from quorum.core.errors import InputError
 from quorum.steps.score_detections import score_detections
 
-COUNTS = ("true positives", "false positives", "false negatives", "candidates", "excluded", "double")
+COUNTS = (
+    "true positives",
+    "false positives",
+    "false negatives",
+    "candidates",
+    "excluded",
+    "double",
+)
 
 
 @pytest.mark.parametrize(

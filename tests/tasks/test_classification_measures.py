@@ -81,7 +81,9 @@ def test_the_average_precision_is_that_of_scikit_learn():
 
 
 @pytest.mark.parametrize(("num_patients", "has_interval"), [(10, True), (2, False)])
-def test_the_difference_is_paired_and_its_interval_needs_enough_patients(num_patients, has_interval):
+def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
+    num_patients, has_interval
+):
     probability = [0.1, 0.2, 0.3, 0.4] * (num_patients // 2)
     labels = [0, 0, 1, 1] * (num_patients // 2)
     scores = make_scores(probability, labels=labels, diameter=probability)

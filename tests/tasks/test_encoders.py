@@ -1,4 +1,4 @@
-"""Encoders that learn without labels: their pretext tasks, their probes, and their use as a start."""
+"""Encoders that learn without labels: their pretext tasks, probes, and use as a start."""
 
 import numpy as np
 import pandas as pd

@@ -156,7 +156,7 @@ def test_deeper_outputs_count_half_of_the_one_before():
 @pytest.mark.parametrize(
     ("name", "settings"),
     [
-        ("dynunet", {"channels": [4, 8, 8, 8], "strides": [1, 2, 2, [1, 2, 2]]}),
+        ("dynunet", {"channels": [4, 8, 8, 8], "strides": [[1] * 3, [2] * 3, [2] * 3, [1, 2, 2]]}),
         ("unetplusplus", {"channels": [4, 4, 4, 4, 4, 4]}),
     ],
 )

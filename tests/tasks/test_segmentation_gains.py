@@ -4,10 +4,13 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
-from model_factory import made_store, tiny_run_spec
+from model_factory import made_store, make_cohort, tiny_run_spec
 
-from quorum.tasks.segmentation.ablation import measure_gains
+from quorum.samples.shards import open_shards
+from quorum.steps.predict_samples import held_out_gains
+from quorum.tasks.segmentation.ablation import GAIN_COLUMNS, measure_gains
 from quorum.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
+from quorum.training.model_files import TrainedModel
 
 
 def gains_by_step(store, predict, temperature=1.0, **choices):
@@ -86,3 +89,12 @@ def test_the_temperature_is_measured_by_the_cross_entropy(nodules):
     assert row["with_step"] == pytest.approx(np.log1p(np.exp(2)), rel=0.02)
     assert row["gain"] == pytest.approx(row["without_step"] - row["with_step"])
     assert pd.isna(row["num_better"])
+
+
+def test_a_baseline_has_no_steps(tmp_path):
+    samples = open_shards(make_cohort(tmp_path).shards)
+    gains = held_out_gains(
+        TrainedModel(tiny_run_spec(method="ball")), samples, [0, 1], allow_flips=True
+    )
+    assert tuple(gains.columns) == GAIN_COLUMNS
+    assert gains.empty

@@ -8,7 +8,7 @@ from scipy import ndimage
 
 from quorum.networks import build_network
 from quorum.prediction.explain import ClassMap, PooledLogit, explain_crop
-from quorum.prediction.explanation_files import TESTS
+from quorum.prediction.explanation_files import TEST_SIGNS
 from quorum.prediction.map_tests import box_iou, measure_maps
 from quorum.report.sections.explanations import judge_maps
 
@@ -39,7 +39,7 @@ def gains(rows) -> dict:
     """Return by how much each method exceeds its control, per test."""
     found = {}
     for row in rows:
-        gain = TESTS[row["test"]] * (row["value"] - row["control"])
+        gain = TEST_SIGNS[row["test"]] * (row["value"] - row["control"])
         found.setdefault((row["method"], row["test"]), []).append(gain)
     return {key: float(np.mean(values)) for key, values in found.items()}
 
@@ -57,9 +57,9 @@ def test_a_map_of_the_cause_beats_every_control_and_its_opposite_none():
         maps = {"cause": smooth, "opposite": smooth.max() - smooth, "nothing": np.zeros(SHAPE)}
         rows += measure_maps(predict_by(cause), image[None], maps, cause, seed=0)
     found = gains(rows)
-    assert min(found["cause", test] for test in TESTS) > 0
+    assert min(found["cause", test] for test in TEST_SIGNS) > 0
     for name in ("opposite", "nothing"):
-        assert max(found[name, test] for test in TESTS) <= 0, name
+        assert max(found[name, test] for test in TEST_SIGNS) <= 0, name
     assert measure_maps(None, images[:1], maps, np.zeros(SHAPE, bool), seed=0) == []
 
 

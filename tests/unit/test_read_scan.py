@@ -18,7 +18,7 @@ import yaml
 from dicom_factory import edit, write_series
 from model_factory import make_cohort, tiny_settings
 from scipy import ndimage
-from test_export_masks import check_valid
+from export_inputs import check_valid
 
 from quorum.core.errors import InputError
 from quorum.core.model_files import read_model

@@ -1,4 +1,4 @@
-"""What a network has learned, as images: its first layer's weights, and images that it generates."""
+"""What a network has learned, as images: its first layer's weights, and images it generates."""
 
 import math
 from typing import Protocol, runtime_checkable

@@ -5,7 +5,7 @@ columns:
   - run
   - sample_id
   - patient_id
-  - {name: method, dtype: string, unit: null, nullable: false, meaning: "grad_cam, cam, occlusion or prototypes"}
+  - {name: method, dtype: string, unit: null, nullable: false, meaning: "grad_cam, cam, occlusion or intrinsic"}
   - {name: test, dtype: string, unit: null, nullable: false, meaning: "pointing (the maximum is inside), precision (fraction of the map above half of its maximum that is inside), localisation_error (the boxes' IoU is below 0.5), deletion and insertion (mean probability while the map's voxels are removed or restored)"}
   - {name: value, dtype: number, unit: null, nullable: false, meaning: result of the map}
   - {name: control, dtype: number, unit: null, nullable: false, meaning: "result of the test's control: the crop's centre, chance or a central box"}

@@ -9,6 +9,7 @@ from numpy.typing import ArrayLike
 from torch import Tensor
 
 from quorum.core.arrays import FloatArray
+from quorum.datasets.lidc.ratings import RATINGS
 from quorum.tasks.rating.ordinal import SUSPICION_ROW, moments, shares_over
 from quorum.training.task import Calibration
 
@@ -16,6 +17,7 @@ from quorum.training.task import Calibration
 _NUM_SIMILAR = 3
 # A rating that hardly varies among the known nodules mustn't dominate the distance.
 _MIN_SPREAD = 0.1
+_CHARACTERISTIC_ROWS = [row for row in range(len(RATINGS)) if row != SUSPICION_ROW]
 
 
 class SimilarNodules(NamedTuple):
@@ -84,7 +86,7 @@ def suspicion_from_concepts(
 
 
 def _concept_terms(mean_ratings: FloatArray, volume_mm3: FloatArray) -> FloatArray:
-    characteristics = np.delete(mean_ratings, SUSPICION_ROW, axis=1)
+    characteristics = mean_ratings[:, _CHARACTERISTIC_ROWS]
     size = np.log(np.maximum(volume_mm3, 1.0))
     return np.column_stack([characteristics, size, np.ones(len(size))])
 

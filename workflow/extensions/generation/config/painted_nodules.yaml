@@ -1,7 +1,7 @@
 # Make nodules from what radiologists would say of them: by a flow and by a GAN, each judged by a network
 # that reads the description back. A third generator learns from a tenth of the patients, for
-# config/few_nodules.yaml. One fold.
-#   make run ARGS="--configfile config/painted_nodules.yaml"
+# few_nodules.yaml. One fold.
+#   make run ARGS="--configfile workflow/extensions/generation/config/painted_nodules.yaml"
 pathvars:
   results: results/studies/painted_nodules
 

@@ -1,14 +1,21 @@
 """What the restoration of scans at low dose is judged by."""
 
+from unittest import mock
+
 import numpy as np
 import pandas as pd
 import pytest
+import torch
 from model_factory import tiny_task
 from scored_runs import train_rater
+from task_runs import make_scans
 
 from quorum.core.errors import InputError
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
+from quorum.tasks.detection.task import DetectionCalibration
+from quorum.training.model_files import TrainedModel
+from quorum.training.task import Calibration
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
 from quorum_low_dose.tasks.restoration.nodules import (
     FIELD_MM,
@@ -44,6 +51,31 @@ def test_the_share_given_back_counts_nodules():
     assert (row["num_scans"], row["num_nodules"]) == (1, 4)
     assert (row["num_erased"], row["num_invented"]) == (1, 1)
     assert (row["suspicion"], row["suspicion_error"]) == (2.5, 0.5)
+
+
+def test_a_detector_of_the_same_fold_reads_each_version_of_a_scan(tmp_path):
+    """The low dose is 70 HU too bright, and the network knows it."""
+    network = {"name": "centre_map", "channels": [4, 4], "second_channels": [4, 4]}
+    detection = tiny_task(task={"name": "detection"}, network=network, flip_axes=[])
+    weights = detection.build_network(seed=0).state_dict()
+    TrainedModel(detection.run, weights, DetectionCalibration()).save(tmp_path / "detector.pt")
+    scans = make_scans(1)
+    scans.arrays["low_dose"] = scans.arrays["image"][:, 0] + 70
+    samples = mock.MagicMock(
+        columns={"nodules": scans.columns["nodules"].numpy()}, spacing_zyx_mm=(1.0, 1.0, 1.0)
+    )
+    samples.__len__.return_value = 1
+
+    task = tiny_task(task={"name": "restoration"})
+    with pytest.raises(InputError, match="no judge has the held-out fold 0"):
+        task.load_judges(samples, judges=[], rater=None)
+    task.load_judges(samples, judges=[tmp_path / "detector.pt"], rater=None)
+    scores = task.score(lambda inputs: torch.full_like(inputs, -0.1), scans, Calibration())
+
+    nodules = scores.query("subject == 'nodule'").set_index("version")
+    assert nodules["error_hu"].to_dict() == {FULL: 0, LOW: 70, RESTORED: 0}
+    assert nodules.loc[RESTORED, "volume_mm3"] == nodules.loc[FULL, "volume_mm3"] > 0
+    assert set(scores.query("subject == 'network'")["version"]) == {FULL, LOW, RESTORED}
 
 
 def test_a_nodule_is_segmented_in_its_ball_at_1_mm():
@@ -85,7 +117,13 @@ def test_the_report_says_whether_half_was_given_back(low, high, verdict, tmp_pat
         {"version": FULL, "measure": "nodules found", "value": 0.9},
         {"version": LOW, "measure": "nodules found", "value": 0.5},
         {"version": RESTORED, "measure": "nodules found", "value": 0.7},
-        {"version": RESTORED, "measure": "share given back", "value": 0.5, "low": low, "high": high},
+        {
+            "version": RESTORED,
+            "measure": "share given back",
+            "value": 0.5,
+            "low": low,
+            "high": high,
+        },
     ]
     table = pd.DataFrame(rows, columns=column_names("dose_summary"))
     table = table.assign(experiment="a", data_kind="phantom", num_nodules=9, num_scans=4)

@@ -8,6 +8,7 @@ from scored_runs import CROP, explain, make_sized_cohort, predicting_positive, t
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.prediction.explanation_files import Explanations
 from quorum.training.model_files import load_model
 from quorum_prototypes.tasks.prototypes.task import fit_last_layer, nearest_samples
 
@@ -76,14 +77,21 @@ def test_an_explanation_lists_each_prototypes_contribution(runs, tmp_path):
     from quorum.report.sections.explanations import prototype_tables
 
     model = predicting_positive(runs.models[0], tmp_path / "model.pt")
-    explain(runs, model, tmp_path, methods=("prototypes", "cam"))
-    assert Explanations(tmp_path / "maps.h5").methods == ["prototypes"]
-    assert len(read_table(tmp_path / "tests.csv", "explanation_tests")) == 2 * 5
+    explain(runs, model, tmp_path, methods=("intrinsic", "cam"))
+    assert Explanations(explained / "maps.h5").methods == ["intrinsic"]
+    assert len(read_table(explained / "tests.csv", "explanation_tests")) == 2 * 5
 
-    evidence = read_table(tmp_path / "evidence.csv", "prototype_evidence")
-    assert set(evidence["training_sample_id"]) == set(load_model(model).calibration.prototypes)
+    evidence = read_table(explained / "evidence.csv", "prototype_evidence")
+    prototypes = load_model(runs.models[0]).calibration.prototypes
+    assert set(evidence["training_sample_id"]) == set(prototypes)
     products = evidence["similarity"] * evidence["weight"]
     assert np.allclose(products, evidence["contribution"], atol=1e-6)
+
+
+def test_the_report_shows_the_prototypes(explained):
+    from quorum.report.sections.explanations import prototype_tables
+
+    evidence = read_table(explained / "evidence.csv", "prototype_evidence")
     assert [len(table.rows) for table in prototype_tables(evidence)] == [4, 8]
 
 

@@ -71,7 +71,9 @@ def score_test_set(runs, folder):
     plan = folder / "plan.json"
     looks = folder / "looks"
     freeze_plan(analysis_plan=CONFIG / "analysis_plan.yaml", access_log=looks, out_plan=plan)
-    return runs.score(folder / "tables", splits=folder / "splits.csv", frozen_plan=plan, access_log=looks)
+    return runs.score(
+        folder / "tables", splits=folder / "splits.csv", frozen_plan=plan, access_log=looks
+    )
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-# A perceptron with two inputs, which learns one logic gate at a time (script learn_gates.py).
+# A perceptron with two inputs, which learns one logic gate at a time (rule learn_gates).
 network: {name: dense, grid: 1, dense: []}
 task: {name: classification, label: class, cost: perceptron}
 hu_window: [0.0, 1.0]

@@ -67,6 +67,12 @@ class XProtoNet(nn.Module):
         """Return what the logits of inputs (batch, channel, z, y, x) are made of."""
         return self._compare(prepare_inputs(self, inputs, self.dimensions))
 
+    def intrinsic_map(self, inputs: Tensor) -> Tensor:
+        """Return where the prototypes that raise the logit occur, weighted by their contribution."""
+        evidence = self.evidence(inputs)
+        contributions = (self.last.weight[0] * evidence.similarities).clamp(min=0)
+        return (evidence.maps * contributions[:, :, None, None, None]).sum(1, keepdim=True)
+
     def _compare(self, image: Tensor) -> Evidence:
         features = self.features(image)
         maps = self.locate(features)

@@ -17,11 +17,13 @@ from torch import Tensor, nn
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
+from quorum.core.tables import Row
 from quorum.samples.shards import SampleSet
 from quorum.tasks.classification import Label
 from quorum.tasks.classification.calibration import ClassificationCalibration
 from quorum.tasks.classification.task import ClassificationBatch, ClassificationTask
 from quorum.training.crops import center_crops
+from quorum.training.model_files import TrainedModel
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
 from quorum.training.store import Store, Stores
@@ -52,6 +54,8 @@ class PrototypesCalibration(ClassificationCalibration):
 
 class PrototypesTask(ClassificationTask):
     """Classification by the network `xprotonet`."""
+
+    evidence_table = "prototype_evidence"
 
     def __init__(self, run: RunSpec, label: Label) -> None:
         super().__init__(run, label)
@@ -129,6 +133,29 @@ class PrototypesTask(ClassificationTask):
             **dict(self.calibrate(predict, stores)),
             prototypes=tuple(train.sample_id[sample] for sample in nearest.tolist()),
         )
+
+    def list_evidence(self, model: TrainedModel, network: nn.Module, inputs: Tensor) -> list[Row]:
+        """Return the terms of one crop's logit, one for each prototype; see `ListsEvidence`."""
+        network = cast(XProtoNet, network)
+        sample_ids = model.calibration_as(PrototypesCalibration).prototypes
+        positive_class = model.run.classes[0]
+        with torch.no_grad():
+            similarities = network.evidence(inputs).similarities[0].tolist()
+        weights = network.last.weight[0].tolist()
+        rows: list[Row] = []
+        for prototype, sample_id in enumerate(sample_ids):
+            is_positive = prototype >= len(sample_ids) // 2
+            rows.append(
+                {
+                    "prototype": prototype,
+                    "stands_for": positive_class if is_positive else f"not {positive_class}",
+                    "training_sample_id": sample_id,
+                    "similarity": similarities[prototype],
+                    "weight": weights[prototype],
+                    "contribution": similarities[prototype] * weights[prototype],
+                }
+            )
+        return rows
 
     def _gather_evidence(self, network: XProtoNet, store: Store) -> tuple[Tensor, Tensor]:
         """Return the features and the similarities of all samples' central crops, on the CPU."""

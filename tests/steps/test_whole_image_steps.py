@@ -1,0 +1,148 @@
+"""Whole images through the steps: segmented everywhere by structure, and scored like nodules."""
+
+import numpy as np
+import pytest
+from model_factory import make_images
+
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.paths import CONFIG
+from quorum.core.tables import read_table, read_tables
+from quorum.images.geometry import Geometry
+from quorum.prediction import prediction_files
+from quorum.prediction.prediction_files import Predictions, PredictionsWriter, open_predictions
+from quorum.samples.grid import choose_spacing, to_grid
+from quorum.samples.sample import ImageSize, Sample
+from quorum.samples.shards import open_shards
+from quorum.steps.compare_experiments import compare_experiments
+from quorum.steps.score_predictions import score_predictions
+
+TABLES = ("scores", "distributions", "calibration")
+
+
+@pytest.fixture(scope="module")
+def images(tmp_path_factory):
+    """Five volumes with a liver and, except for the last, a tumour."""
+    return make_images(tmp_path_factory.mktemp("images"))
+
+
+def write_first_reader(path, samples, fold, finds_tumour):
+    """Write the first reader's masks of a fold's image as a run's predictions."""
+    attributes = {
+        "experiment": "reader",
+        "fold": fold,
+        "seed": 0,
+        "part": f"fold{fold}",
+        "data_kind": "scan",
+        "method": "x",
+        "threshold": [0.5, 0.4],
+        "made_by": {},
+    }
+    liver, tumour = samples.readers(fold) & 1
+    if not finds_tumour:
+        tumour = np.zeros_like(tumour)
+    layout = {"structures": samples.structures, "cube_vox": samples.shape_vox}
+    with PredictionsWriter(path, attributes, sample_id=[f"case{fold}"], **layout) as writer:
+        for column, mask in enumerate((liver, tumour)):
+            box = [0, 0, 0, *samples.shape_vox]
+            writer.put(0, column, click=np.nan, box=box, probability=mask * 0.9)
+
+
+def score_first_reader(images, folder, finds_tumour=True):
+    """Score the first reader as five runs; return the paths of each of `TABLES`."""
+    folder.mkdir(exist_ok=True)
+    samples = open_shards(images.shards)
+    paths = {name: [folder / f"{name}{fold}.csv" for fold in range(5)] for name in TABLES}
+    for fold in range(5):
+        write_first_reader(folder / "predictions.h5", samples, fold, finds_tumour)
+        score_predictions(
+            predictions=folder / "predictions.h5",
+            shards=images.shards,
+            splits=images.splits,
+            consensus="reader1",
+            **{f"out_{name}": paths[name][fold] for name in TABLES},
+        )
+    return paths
+
+
+def test_model_and_readers_are_compared_by_structure(images, tmp_path):
+    scores = read_tables(score_first_reader(images, tmp_path)["scores"], "scores")
+    dice = scores.set_index(["subject", "reference", "structure"])["dice"].sort_index()
+    assert (dice["model", "reader1"].dropna() == 1).all()
+    assert dice["model", "consensus", "tumour"].isna().sum() == 1, "nothing to find, nothing found"
+    # The second reader left out four of the liver's 16 rows.
+    between_readers = 2 * 12 / (16 + 12)
+    assert dice["model", "others1", "liver"].to_numpy() == pytest.approx(between_readers)
+    assert dice["reader2", "others2", "liver"].to_numpy() == pytest.approx(between_readers)
+    pair = scores.query("subject == 'reader1' and reference == 'reader2'")
+    assert pair["hd95_mm"].max() == 4 * 1.5, "pixels of 1.5 mm"
+    assert pair["volume_error_mm3"].max() == 6 * 4 * 18 * 3 * 1.5**2
+
+
+@pytest.mark.slow
+def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
+    paths = score_first_reader(images, tmp_path, finds_tumour=False)
+    outputs = ("summary", "offsets", "pairs", "spread", "ranks", "bland_altman", "calibration")
+    compare_experiments(
+        scores=paths["scores"],
+        distributions=paths["distributions"],
+        calibrations=paths["calibration"],
+        analysis_plan=CONFIG / "analysis_plan.yaml",
+        config=BootstrapConfig(bootstrap_resamples=100),
+        **{f"out_{name}": tmp_path / f"{name}.csv" for name in outputs},
+    )
+    summary = read_table(tmp_path / "summary.csv", "summary")
+    values = summary.set_index(["measure", "reference", "subset"])["value"].sort_index()
+    assert values["dice", "consensus"].to_dict() == {"whole": 0.6, "liver": 1, "tumour": 0}
+    # With two readers, each is compared with the other one.
+    assert values["reader_dice", "others", "liver"] == pytest.approx(6 / 7)
+    assert (summary["num_nodules"] <= 5).all()
+
+
+def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path, monkeypatch):
+    def tables_in(folder, has_only_masks):
+        paths = score_first_reader(images, folder)
+        with open_predictions(folder / "predictions.h5") as file:
+            assert ("masks" in file) == has_only_masks
+        return {name: read_tables(paths[name], name) for name in TABLES}
+
+    small = tables_in(tmp_path / "small", has_only_masks=False)
+    monkeypatch.setattr(prediction_files, "MAX_PROBABILITY_VOX", 1)
+    large = tables_in(tmp_path / "large", has_only_masks=True)
+    assert large["scores"].equals(small["scores"])
+    assert large["distributions"]["brier_band"].isna().all()
+    assert large["distributions"]["ged_squared"].equals(small["distributions"]["ged_squared"])
+
+
+@pytest.mark.parametrize("is_flat", [False, True])
+def test_a_network_segments_whole_images(is_flat, tmp_path):
+    images = make_images(tmp_path, is_flat=is_flat, num_channels=3)
+    experiment = images.write_experiment(
+        network={"num_res_units": 0},
+        crop_vox=[1, 32, 32] if is_flat else [8, 16, 16],
+        max_shift_vox=[0, 2, 2],
+        hu_window=[0.0, 255.0],
+        postprocess=[],
+    )
+    images.train(experiment, tmp_path / "run")
+    predictions = Predictions(images.predict(experiment, tmp_path / "run"))
+    assert predictions.sample_id == ["case0"]
+    assert predictions.structure.tolist() == ["liver", "tumour"]
+    assert len(predictions.attributes["threshold"]) == len(predictions.masks("case0")) == 2
+
+
+@pytest.mark.parametrize("spacing_mm", [2.0, 4.0])
+def test_a_part_of_a_grid_stays_in_its_place(spacing_mm):
+    """Lungs are cut out of their scan."""
+    part = Geometry.regular((20, 20, 20), (2, 2, 2), (5, 6, 7)).part([(2, 10), (4, 12), (6, 14)])
+    sample = to_grid(Sample("a", "a", np.ones((1, 8, 8, 8)), geometry=part), (spacing_mm,) * 3)
+    center_mm = sample.geometry.index_to_lps((np.array(sample.shape_vox) - 1) / 2)
+    assert center_mm == pytest.approx([24, 21, 18])
+
+
+def test_a_first_run_makes_large_images_coarser_and_says_so():
+    chest = ImageSize((400, 500, 500), (1.0, 1.0, 1.0))
+    spacing_mm, reason = choose_spacing([chest] * 8, max_megavoxels=100)
+    assert spacing_mm == (2.0, 2.0, 2.0)
+    assert "first run" in reason
+    assert choose_spacing([chest], max_megavoxels=100).spacing_mm == chest.spacing_mm
+    assert choose_spacing([chest] * 8).spacing_mm == chest.spacing_mm

@@ -1,0 +1,48 @@
+"""Detection in any chest CT, with the blob detector in place of a trained network."""
+
+import numpy as np
+import pytest
+import torch
+from model_factory import tiny_run_spec
+
+from quorum.config.source import DATASETS
+from quorum.images.image_files import write_volume
+from quorum.prediction import find_nodules as finder
+from quorum.prediction.loading import LoadedNetwork
+from quorum.samples.context import ReadContext
+from quorum.sources.any_series import open_series
+from quorum.tasks.detection.candidates import blob_map
+from quorum.tasks.detection.task import DetectionCalibration
+from quorum.training.model_files import TrainedModel
+
+SPACING_MM = (2.0, 2.0, 2.0)
+
+
+def see_blobs(inputs):
+    image_hu = inputs[0, 0].numpy() * 700 - 300
+    return torch.logit(torch.from_numpy(blob_map(image_hu, SPACING_MM)))[None, None]
+
+
+@pytest.mark.slow
+def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, monkeypatch):
+    source = DATASETS.parse({"kind": "phantom_lungs", "num_scans": 1, "num_nodules": 4})
+    phantom = source.read_sample(source.list_samples({})[0], ReadContext())
+    write_volume(tmp_path / "scan.nii.gz", phantom.image[0], phantom.geometry, "PHANTOM")
+    scan = open_series(tmp_path / "scan.nii.gz")
+
+    run = tiny_run_spec(task={"name": "detection"}, network={"name": "centre_map"})
+    model = TrainedModel(run.replace(spacing_zyx_mm=SPACING_MM), calibration=DetectionCalibration())
+    network = LoadedNetwork(see_blobs, torch.device("cpu"))
+    monkeypatch.setattr(finder, "load_predictor", lambda model: network)
+
+    candidates = finder.find_nodules(model, scan, min_probability=0.0)
+    probabilities = [candidate.probability for candidate in candidates]
+    assert probabilities == sorted(probabilities, reverse=True)
+    assert len(finder.find_nodules(model, scan, min_probability=probabilities[5])) == 6
+
+    boxes = phantom.labels["nodules"]
+    largest = boxes[(boxes[:, 3] - boxes[:, 0]).argmax()]
+    center_mm = phantom.geometry.index_to_lps((largest[:3] + largest[3:] - 1) / 2)
+    radius_mm = (largest[3] - largest[0]) * SPACING_MM[0] / 2
+    positions_mm = np.array([candidate.center_lps_mm for candidate in candidates[:5]])
+    assert np.linalg.norm(positions_mm - center_mm, axis=1).min() < radius_mm
