@@ -3,6 +3,7 @@ SHELL := /bin/bash
 PYTHON ?= python3
 VENV := .venv
 NNUNET := .venv-nnunet
+FEDERATED := .venv-federated
 BIN := $(VENV)/bin
 ARGS ?=
 # One more than the number of cores needed: some tests wait for a server or a cluster.
@@ -23,7 +24,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page plan status test test-full coverage check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-federated env-radiomics run read page plan status test test-full coverage check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
 .DEFAULT_GOAL := help
 
 help:  ## list all commands
@@ -37,7 +38,7 @@ run: env  ## run the pipeline and print the report's path; DATA=folder for your 
 test: test-env system-packages  ## run all tests except the slow ones
 	$(PYTEST) -m "not slow" $(WORKERS) $(ARGS)
 
-test-full: test-env env-nnunet env-radiomics system-packages  ## run all tests
+test-full: test-env env-nnunet env-federated env-radiomics system-packages  ## run all tests
 	$(PYTEST) $(WORKERS) --timeout 3600 $(ARGS)
 
 coverage: test-env system-packages  ## run `make test` and write which lines it reaches to build/coverage
@@ -46,12 +47,12 @@ coverage: test-env system-packages  ## run `make test` and write which lines it 
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
 	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py
 
-read: env env-export  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=results of your own
+read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=results of your own
 	@$(QUORUM) read --image $(call quoted,$(SCAN)) \
 	  $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
-page: env env-export  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own
+page: env  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own
 	@$(QUORUM) page $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
 
@@ -72,8 +73,8 @@ lint: test-env lint-js  ## check style, types and layers: ruff, mypy, import-lin
 lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
 	$(BIN)/python tests/lint_js.py $(ARGS)
 
-viewer: env  ## download the report's 3D viewer, if `make env` couldn't
-	@$(QUORUM) fetch
+viewer: env  ## download the viewers, if `make env` couldn't
+	@$(QUORUM) fetch --page True
 
 docs: env  ## generate the pages of all settings and tables from the schemas
 	$(BIN)/python scripts/describe_config.py --out-config config/README.md \
@@ -84,11 +85,11 @@ clean:  ## remove checkpoints, partial downloads, stale locks
 	rm -rf build .pytest_cache .ruff_cache .hypothesis
 
 # One stamp per environment, created when everything is installed, so that a second call does nothing.
-$(VENV)/.installed: envs/requirements.txt envs/constraints.txt | $(BIN)/python
+$(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt envs/constraints.txt | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
-	@$(BIN)/python -m pip install -qq -r envs/requirements.txt -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq -r envs/requirements-read.txt -r envs/requirements.txt -c envs/constraints.txt
 	@$(BIN)/python -m pip install -qq --no-deps highdicom -c envs/constraints.txt
-	@$(QUORUM) fetch || true
+	@$(QUORUM) fetch --page True || true
 	@touch $@
 
 $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
@@ -99,7 +100,6 @@ $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
 	@$(BIN)/python -m pip install -qq -r envs/requirements-export.txt -c envs/constraints.txt
-	@$(QUORUM) fetch --page True || true
 	@touch $@
 
 $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed
@@ -118,6 +118,18 @@ $(NNUNET)/.installed: envs/requirements-nnunet.txt envs/constraints.txt
 	@$(NNUNET)/bin/python -m pip install -qq torch -c envs/constraints.txt
 	@$(NNUNET)/bin/python -m pip install -qq \
 	  --no-deps -r envs/requirements-nnunet.txt -c envs/constraints.txt
+	@touch $@
+
+env-federated: $(FEDERATED)/.installed  ## install Flower, to train with other hospitals
+
+# quorum.pth adds .venv's packages and Quorum's code, after this environment's own packages.
+SITE_PACKAGES := -c 'import sysconfig; print(sysconfig.get_path("purelib"))'
+$(FEDERATED)/.installed: workflow/extensions/federated/envs/requirements.txt $(VENV)/.installed
+	@echo 'installing Flower in a separate environment'
+	@$(BIN)/python -m venv --clear $(FEDERATED)
+	@$(FEDERATED)/bin/python -m pip install -qq --no-deps -r $<
+	@printf '%s\n' "$$($(BIN)/python $(SITE_PACKAGES))" "$(CURDIR)/scripts" \
+	  "$(CURDIR)/workflow/extensions/federated" > "$$($(FEDERATED)/bin/python $(SITE_PACKAGES))/quorum.pth"
 	@touch $@
 
 env-export: $(VENV)/.installed-export  ## install packages for exports

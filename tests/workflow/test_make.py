@@ -42,7 +42,7 @@ def test_the_environment_is_installed_once_and_again_when_a_pin_changes(folder):
     assert len(calls(folder)) == 3
     assert "-r envs/requirements.txt -c envs/constraints.txt" in calls(folder)[0]
     assert "--no-deps highdicom -c envs/constraints.txt" in calls(folder)[1]
-    assert calls(folder)[2] == "-m quorum fetch"
+    assert calls(folder)[2] == "-m quorum fetch --page True"
     assert call(folder, "make", "env").returncode == 0
     assert len(calls(folder)) == 3
     later = time.time() + 5

@@ -44,7 +44,10 @@ SUBCOMMANDS = {
         "apply your trained model to new images", "quorum.steps.segment_images", "segment_images"
     ),
     "page": Subcommand(
-        "write a page that reads chest CTs in any browser", "quorum.steps.write_page", "write_page"
+        "write a page that reads chest CTs in any browser",
+        "quorum.steps.write_page",
+        "write_page",
+        extra="export",
     ),
     "train": Subcommand(
         "run a study: from images to trained models and a report",
