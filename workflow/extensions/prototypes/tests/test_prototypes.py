@@ -72,12 +72,16 @@ def test_the_logit_is_the_weighted_sum_of_the_similarities(runs):
     assert rest.abs().max() < 1e-5
 
 
-def test_an_explanation_lists_each_prototypes_contribution(runs, tmp_path):
-    from quorum.prediction.explanation_files import Explanations
-    from quorum.report.sections.explanations import prototype_tables
+@pytest.fixture(scope="module")
+def explained(runs, tmp_path_factory):
+    """The folder with the outputs of explain_predictions."""
+    folder = tmp_path_factory.mktemp("explained")
+    model = predicting_positive(runs.models[0], folder / "model.pt")
+    explain(runs, model, folder, methods=("intrinsic", "cam"))
+    return folder
 
-    model = predicting_positive(runs.models[0], tmp_path / "model.pt")
-    explain(runs, model, tmp_path, methods=("intrinsic", "cam"))
+
+def test_an_explanation_lists_each_prototypes_contribution(runs, explained):
     assert Explanations(explained / "maps.h5").methods == ["intrinsic"]
     assert len(read_table(explained / "tests.csv", "explanation_tests")) == 2 * 5
 
