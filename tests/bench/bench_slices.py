@@ -1,6 +1,6 @@
 """How the detector finds known nodules in slices of 5 mm, beside the scans' own slices.
 
-    python tests/bench/bench_slices.py results/studies/pasted_nodules
+    PYTHONPATH=tests python tests/bench/bench_slices.py results/studies/pasted_nodules
 
 Each scan is read by the runs that held it out, calibrated like the pretrained detector. The thick
 slices are made from the thin ones, so they have less noise than a scanner's.
@@ -11,53 +11,51 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
+import numpy as np
+import pandas as pd
+from image_folders import write_resliced
 
-import numpy as np  # noqa: E402
-from image_folders import write_resliced  # noqa: E402
+from quorum.core.tables import read_table
+from quorum.datasets.lidc_scans import ScanRecipe
+from quorum.images.scans import Scan
+from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY, find_nodules
+from quorum.samples.description import read_description
+from quorum.sources.any_series import open_series
+from quorum.tasks.detection.froc import hit_matrix
+from quorum.tasks.detection.measures import TO_LUNA16
+from quorum.training.model_files import TrainedModel, load_model, pretrained_path
 
-from quorum.core.tables import read_table  # noqa: E402
-from quorum.datasets.pasted_nodules import CopyRecipe  # noqa: E402
-from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY, find_nodules  # noqa: E402
-from quorum.samples.listing import read_listing  # noqa: E402
-from quorum.sources.any_series import open_series  # noqa: E402
-from quorum.tasks.detection.froc import hit_matrix  # noqa: E402
-from quorum.tasks.detection.measures import TO_LUNA16  # noqa: E402
-from quorum.training.model_files import load_model, pretrained_path  # noqa: E402
-
-EXPERIMENT = "reader_detection"
-THICK_MM = 5.0
+_EXPERIMENT = "reader_detection"
+_THICK_MM = 5.0
 
 
-def describe(model, scan, nodules) -> str:
-    """Return the rank and probability of the first hit on a known nodule, and count the others."""
-    candidates = find_nodules(model, scan, min_probability=0.0)
-    positions_mm = np.array([candidate.center_lps_mm for candidate in candidates])
+def _describe(detector: TrainedModel, scan: Scan, nodules: pd.DataFrame) -> str:
+    """Return the rank and probability of the first hit, and the number of other candidates."""
+    candidates = find_nodules(detector, scan, min_probability=0)
+    centers_mm = np.array([candidate.center_lps_mm for candidate in candidates])
     probabilities = np.array([candidate.probability for candidate in candidates])
-    is_hit = hit_matrix(positions_mm, nodules.rename(columns=TO_LUNA16)).any(1)
+    is_hit = hit_matrix(centers_mm, nodules.rename(columns=TO_LUNA16)).any(1)
     num_others = (probabilities[~is_hit] >= MIN_CANDIDATE_PROBABILITY).sum()
-    first = is_hit.argmax()
-    outcome = f"rank {first + 1}, {probabilities[first]:.2f}" if is_hit.any() else "missed"
+    best = is_hit.argmax()
+    outcome = f"rank {best + 1}, {probabilities[best]:.2f}" if is_hit.any() else "missed"
     return f"{scan.geometry.spacing_mm[0]:.2f} mm: {outcome}, {num_others} others"
 
 
-def main(study: Path, folder: Path) -> None:
+def main(study: Path, scratch: Path) -> None:
+    """Print one line for each scan and seed."""
     calibration = load_model(pretrained_path("detection")).calibration
-    scores = read_table(study / "score_experiment" / EXPERIMENT / "detections.csv", "detections")
-    all_nodules = scores[scores["subject"] == "nodule"]
-    for listed in read_listing(study / "list_samples" / "samples.parquet"):
-        recipe = listed.recipe_as(CopyRecipe)
-        if recipe.is_copy:
-            continue
-        thin = open_series(recipe.path)
-        write_resliced(folder / "thick.nii", thin, THICK_MM)
-        thick = open_series(folder / "thick.nii")
-        scan_nodules = all_nodules[all_nodules["sample_id"] == listed.sample_id]
-        for (fold, seed), nodules in scan_nodules.groupby(["fold", "seed"]):
-            path = study / "train_model" / EXPERIMENT / f"fold{fold}_seed{seed}" / "model.pt"
-            model = dataclasses.replace(load_model(path, "detection"), calibration=calibration)
-            outcomes = [describe(model, scan, nodules) for scan in (thin, thick)]
+    table = study / "score_experiment" / _EXPERIMENT / "detections.csv"
+    all_nodules = read_table(table, "detections").query("subject == 'nodule'")
+    source = read_description(study / "list_samples" / "about.json").source
+    for listed in source.list_scans():
+        scan = open_series(listed.recipe_as(ScanRecipe).path)
+        write_resliced(scratch / "thick.nii", scan, _THICK_MM)
+        versions = [scan, open_series(scratch / "thick.nii")]
+        in_scan = all_nodules[all_nodules["sample_id"] == listed.sample_id]
+        for (fold, seed), nodules in in_scan.groupby(["fold", "seed"]):
+            path = study / "train_model" / _EXPERIMENT / f"fold{fold}_seed{seed}" / "model.pt"
+            detector = dataclasses.replace(load_model(path, "detection"), calibration=calibration)
+            outcomes = [_describe(detector, version, nodules) for version in versions]
             print(f"{listed.sample_id:<20}seed {seed}", *outcomes, sep="    ", flush=True)
 
 

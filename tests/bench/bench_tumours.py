@@ -3,7 +3,7 @@
     python tests/bench/bench_tumours.py $QUORUM_REAL_DATA SCANS OUT
 
 SCANS holds the series of $QUORUM_REAL_DATA/more-scans.csv, a folder each. Each scan is read as
-`make read` reads it, into OUT; one that is already there isn't read again. The tumours' centres
+`quorum read` reads it, into OUT; one that is already there isn't read again. The tumours' centres
 (LPS) and sizes are in known_tumours.csv.
 """
 
@@ -16,31 +16,30 @@ from pathlib import Path
 
 import pandas as pd
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "scripts"))
-
-import read_scan  # noqa: E402
-
-from quorum.core.errors import InputError  # noqa: E402
-from quorum.core.files import sha256_file  # noqa: E402
-from quorum.core.model_files import READER  # noqa: E402
-from quorum.core.tables import read_table  # noqa: E402
-from quorum.report import TEMPLATES  # noqa: E402
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file
+from quorum.core.paths import PRETRAINED
+from quorum.core.tables import read_table
+from quorum.prediction.reading import ReadingConfig
+from quorum.report import CARD_TEMPLATES
+from quorum.steps.read_scan import read_scan
+from quorum.training.model_files import pretrained_path
 
 _TUMOURS = Path(__file__).with_name("known_tumours.csv")
-_SECTION = TEMPLATES / "reader_tumours.md"
+_SECTION = CARD_TEMPLATES / "pretrained_tumours.md"
 _MAX_SIZE_ERROR = 0.25
 
 _TEXT = """\
 ## Large tumours in real patients
 
-**It lists {num_listed} of {num_tumours} known tumours of 20 mm or more, \
-and {num_unseen_listed} of the {num_unseen} in patients that it never saw.**
+**They list {num_listed} of {num_tumours} known tumours of 20 mm or more, \
+and {num_unseen_listed} of the {num_unseen} in patients that they never saw.**
 A report without a finding, or with small ones only, doesn't exclude cancer.
 
-These are the final models, run as `make read` runs them. **They were trained on {num_seen} of these
+These are the final models, run as `quorum read` runs them. \
+**They were trained on {num_seen} of these
 patients, whose rows are no test.** A tumour is listed if a finding's centre lies within its radius,
-and that finding isn't outlined at less than half its size.
+and that finding isn't segmented at less than half its size.
 Sizes are diameters of a ball of equal volume, unless the reference says otherwise; \
 {num_sized} of the
 listed tumours are measured within 25 %. Other findings can be real nodules.
@@ -88,9 +87,14 @@ def _read_findings(image: Path, series_uid: str, out: Path) -> pd.DataFrame | No
     if not image.exists():
         sys.exit(f"{image} is missing")
     if not (out / "findings.csv").is_file():
-        flags = ["--image", str(image), "--series-uid", series_uid, "--out-folder", str(out)]
         try:
-            read_scan.main([*flags, "--threads", "1"])
+            read_scan(
+                image=image,
+                series_uid=series_uid,
+                out_folder=out,
+                config=ReadingConfig(),
+                threads=1,
+            )
         except InputError as error:
             print(f"{image.name} is refused: {error}")
             return None
@@ -147,7 +151,7 @@ def _format_section(results: list[_Result]) -> str:
         num_unseen=len(unseen),
         num_unseen_listed=sum(result.is_listed for result in unseen),
         rows="\n".join(map(_format_row, results)),
-        digest=sha256_file(READER / "detection.pt"),
+        digest=sha256_file(pretrained_path("detection")),
     )
 
 
@@ -157,7 +161,7 @@ def main() -> None:
     for name in ("data", "scans", "out"):
         parser.add_argument(name, type=Path)
     folders = vars(parser.parse_args())
-    patients = read_table(READER / "patients.csv", "reader_patients")
+    patients = read_table(PRETRAINED / "patients.csv", "reader_patients")
     results = []
     for _, tumour in pd.read_csv(_TUMOURS, keep_default_na=False).iterrows():
         image = folders[tumour["folder"]] / tumour["image"]
@@ -167,7 +171,7 @@ def main() -> None:
     section = _format_section(results)
     print(section)
     _SECTION.write_text(section, "utf-8")
-    card = READER / "card.md"
+    card = PRETRAINED / "card.md"
     old_section = re.compile(r"^## Large tumours.*?(?=^## )", re.MULTILINE | re.DOTALL)
     card.write_text(old_section.sub(section, card.read_text("utf-8")), "utf-8")
 

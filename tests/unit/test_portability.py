@@ -16,7 +16,10 @@ from quorum.core.errors import InputError
 from quorum.core.files import is_file_name, write_text
 
 ROOT = SCRIPTS.parent
-READING = [SCRIPTS / f"{name}.py" for name in ("read_scan", "write_page", "segment_images")]
+READING = [
+    SCRIPTS / "quorum" / "steps" / f"{name}.py"
+    for name in ("read_scan", "write_page", "segment_images")
+]
 # From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
 ONLY_LINUX = re.compile(
     r"os\.(memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"

@@ -152,7 +152,7 @@ rule write_summary:
 
 
 rule write_reader:
-    """Collect a reader for new scans: final models, with what was measured on held-out patients."""
+    """Collect the pretrained models: final ones, with what was measured on held-out patients."""
     input:
         "<results>/write_report",
         reports_of_needed_study(),

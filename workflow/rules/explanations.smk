@@ -29,14 +29,13 @@ rule explain_predictions:
     params:
         script=script("explain_predictions"),
         code=step_code("explain_predictions"),
-        optional=optional_inputs("slices"),
+        optional=optional_inputs("predictions", "slices"),
         plugins=plugins_code,
         flags=as_flags(CONFIG.explain_predictions),
     shell:
         "python {params.script:q}"
         " --experiment {input.experiment:q}"
         " --model {input.model:q}"
-        " --predictions {input.predictions:q}"
         " --splits {input.splits:q}"
         " --shards {input.shards:q}"
         " {params.optional}"

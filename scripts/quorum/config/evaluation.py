@@ -7,7 +7,7 @@ from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, Po
 from quorum.config.types import Shape
 from quorum.core.settings import Settings, unique
 
-ExplanationMethod: TypeAlias = Literal["grad_cam", "cam", "occlusion", "prototypes"]
+ExplanationMethod: TypeAlias = Literal["grad_cam", "cam", "occlusion", "intrinsic"]
 
 
 class PredictionConfig(Settings):
@@ -32,11 +32,12 @@ class ExplanationConfig(Settings):
         "grad_cam",
         "cam",
         "occlusion",
-        "prototypes",
+        "intrinsic",
     )
     """The methods; an empty list for none.
 
-    `cam` needs a head that is a single 1 x 1 x 1 convolution, `prototypes` a network that has them.
+    `cam` needs a head that is a single 1 x 1 x 1 convolution, and `intrinsic` a classifier that is
+    interpretable by design.
 
     Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74), Zhou 2016 (doi 10.1109/CVPR.2016.319),
     Zeiler 2014 (doi 10.1007/978-3-319-10590-1_53).

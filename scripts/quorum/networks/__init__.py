@@ -76,6 +76,14 @@ class HasClassMap(Protocol):
 
 
 @runtime_checkable
+class HasIntrinsicMap(Protocol):
+    """A classifier of two classes that is interpretable by design."""
+
+    def intrinsic_map(self, inputs: Tensor) -> Tensor:
+        """Return where it finds what raises its logit: (batch, 1, z, y, x), at any size, from 0."""
+
+
+@runtime_checkable
 class HasSegmentationLoss(Protocol):
     """A segmenter that needs the target in training, and so computes its loss itself."""
 

@@ -1,6 +1,6 @@
 """What every output of reading a scan says about the lesions that it doesn't list."""
 
-# Source: the model card, workflow/reader/card.md.
+# Source: the model card, workflow/pretrained/card.md.
 KNOWN_MISSES = (
     "Cancer is not excluded. The pretrained models often miss large tumours, even those that lie "
     "free in the lung. They also miss masses at the hilum, the mediastinum or the chest wall, "

@@ -1,249 +1,297 @@
-"""Activation maps of one crop, for a trained and for randomised networks.
+"""Heat maps of one crop, for a trained and for randomised networks.
 
 All methods explain the same quantity: the mean logit over the nodule that the trained network
-segmented. (A classifier's logit is the mean of its map over the crop.)
+segmented. A classifier's logit is the mean of its map over the crop.
 
-grad_cam   Grad-CAM at the network's coarsest convolution (MONAI)
-cam        class activation map, if the head is a single 1 x 1 x 1 convolution: its weights times
-           its input features, without the bias
-occlusion  decrease of that logit when a patch is replaced by its mean (MONAI)
-prototypes  where a network finds the prototypes that support its prediction
+    grad_cam   Grad-CAM at the network's coarsest convolution (MONAI)
+    cam        class activation map, if the head is a single 1 x 1 x 1 convolution: its weights
+               times its input features, without the bias
+    occlusion  the decrease of that logit when a patch is replaced by its mean (MONAI)
+    intrinsic  the map of a classifier that is interpretable by design; see `HasIntrinsicMap`
 
-Selvaraju 2017 (10.1109/ICCV.2017.74); Zhou 2016 (10.1109/CVPR.2016.319); Zeiler 2014
-(10.1007/978-3-319-10590-1_53); for segmentation: Vinogradova 2020 (10.1609/aaai.v34i10.7244).
+Throughout, `inputs` are one crop, float32 (1, channels, z, y, x). `mask` is the trained network's
+segmentation in it, which isn't empty. A map is float32 (z, y, x), and never negative.
+
+Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74); Zhou 2016 (doi 10.1109/CVPR.2016.319); Zeiler
+2014 (doi 10.1007/978-3-319-10590-1_53); for segmentation, Vinogradova 2020 (doi
+10.1609/aaai.v34i10.7244); the sanity check, Adebayo 2018 (arXiv 1810.03292).
 """
 
 import copy
+import functools
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
 import torch
 from scipy import stats
+from torch import Tensor, nn
 
+from quorum.config.evaluation import ExplanationMethod
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.tables import Row
+from quorum.networks import HasClassMap, HasIntrinsicMap
 from quorum.networks.blocks.tensors import resize_to, spread_like
+from quorum.training.model_files import TrainedModel
 
-OCCLUSION_BATCH = 8
+HeatMaps: TypeAlias = dict[ExplanationMethod, FloatArray]
+
 RANDOMISED_SHARES = (0.25, 0.5, 0.75, 1.0)
+"""The shares of the layers that the sanity check randomises, from the output backwards."""
+
+_OCCLUSION_BATCH_SIZE = 8
 
 
-class PooledLogit(torch.nn.Module):
-    """A network with a single output: the mean logit over a mask and the heads.
+@runtime_checkable
+class ListsEvidence(Protocol):
+    """A task whose network can list what a prediction is made of."""
 
-    The network maps inputs (batch, channels, z, y, x) to logits (batch, heads, z, y, x).
-    """
+    evidence_table: str
+    """The name of the schema of that list. It starts with the columns of `explanation_evidence`."""
 
-    def __init__(self, network, mask):
+    def list_evidence(self, model: TrainedModel, network: nn.Module, inputs: Tensor) -> list[Row]:
+        """Return the rows for one crop, without the columns that name the run and the sample."""
+
+
+class PooledLogit(nn.Module):
+    """A segmenter with a single output: its mean logit over a mask (z, y, x) and the heads."""
+
+    def __init__(self, network: nn.Module, mask: BoolArray) -> None:
         super().__init__()
-        self.network, self.mask = network, torch.as_tensor(mask)
+        self.network = network
+        self.mask = torch.as_tensor(mask)
 
-    def forward(self, inputs):
-        """Return the mean logit in the mask: (batch, 1)."""
-        logits = self.network(inputs).mean(1)
+    def forward(self, inputs: Tensor) -> Tensor:
+        """Return the mean logit: (batch, 1)."""
+        logits: Tensor = self.network(inputs).mean(1)
         return logits[:, self.mask].mean(1, keepdim=True)
 
 
-class ClassMap(torch.nn.Module):
-    """A classifier that returns the map whose mean is one of its logits (quorum.networks).
+class ClassMap(nn.Module):
+    """A classifier as a segmenter: it returns the map whose mean is one of its logits.
 
-    If it has no such map, the logit is returned everywhere.
+    If it has no such map, it returns the logit everywhere.
     """
 
-    def __init__(self, network, output: int):
+    def __init__(self, network: nn.Module, output: int) -> None:
         super().__init__()
-        self.network, self.outputs = network, slice(output, output + 1)
+        self.network = network
+        self.outputs = slice(output, output + 1)
 
-    def forward(self, inputs):
+    def forward(self, inputs: Tensor) -> Tensor:
         """Return the map: (batch, 1, z, y, x)."""
-        if hasattr(self.network, "class_map"):
+        if isinstance(self.network, HasClassMap):
             return self.network.class_map(inputs)[:, self.outputs]
         return spread_like(self.network(inputs)[:, self.outputs], inputs)
 
 
-def run_convolutions(network, inputs) -> tuple:
-    """Return a network's output, and its convolutions in the order they run.
+class SanityCheck(NamedTuple):
+    """A crop's maps, each divided by its maximum, and what randomising the weights does to them."""
 
-    They are a dict from names to the convolution's input and output, in 2D or 3D.
+    trained: HeatMaps
+    randomised: HeatMaps
+    """With all layers randomised."""
+    rows: list[Row]
+    """The columns `method`, `randomised_share` and `spearman` of the table `explanation_sanity`."""
+
+
+def explain_crop(
+    network: nn.Module,
+    inputs: Tensor,
+    mask: BoolArray,
+    *,
+    methods: Iterable[ExplanationMethod],
+    patch_vox: Sequence[int],
+) -> HeatMaps:
+    """Return a crop's map by each of the methods that the network supports."""
+    maps: HeatMaps = {}
+    for method in methods:
+        match method:
+            case "grad_cam":
+                heat_map = grad_cam(network, inputs, mask)
+            case "cam":
+                heat_map = cam(network, inputs)
+            case "occlusion":
+                heat_map = occlusion(network, inputs, mask, patch_vox)
+            case "intrinsic":
+                heat_map = _intrinsic_map(network, inputs)
+        if heat_map is not None:
+            maps[method] = heat_map
+    return maps
+
+
+def check_sanity(
+    network: nn.Module,
+    untrained: nn.Module,
+    inputs: Tensor,
+    mask: BoolArray,
+    *,
+    methods: Iterable[ExplanationMethod],
+    patch_vox: Sequence[int],
+) -> SanityCheck:
+    """Explain a crop, and again with ever more of the weights of an untrained network.
+
+    A map that doesn't change explains the image, not the network. Occlusion, which is slow, is only
+    repeated with all layers randomised.
     """
-    passed, handles = {}, []
-
-    def note(name):
-        return lambda module, given, output: passed.update({name: (given[0], output)})
-
-    for name, module in network.named_modules():
-        if isinstance(module, torch.nn.Conv2d | torch.nn.Conv3d):
-            handles.append(module.register_forward_hook(note(name)))
-    with torch.no_grad():
-        logits = network(inputs)
-    for handle in handles:
-        handle.remove()
-    return logits, passed
-
-
-def coarsest_layer(network, inputs) -> str | None:
-    """Return the name of the last convolution on the coarsest grid of several voxels, if any."""
-    passed = run_convolutions(network, inputs)[1]
-    sizes = {name: output[0, 0].numel() for name, (_, output) in passed.items()}
-    least = min((size for size in sizes.values() if size > 1), default=0)
-    return [name for name, size in sizes.items() if size == least][-1] if least else None
+    trained_maps = explain_crop(network, inputs, mask, methods=methods, patch_vox=patch_vox)
+    rows: list[Row] = []
+    for share in RANDOMISED_SHARES:
+        repeated = [method for method in trained_maps if method != "occlusion" or share == 1]
+        changed = randomised(network, untrained, share)
+        changed_maps = explain_crop(changed, inputs, mask, methods=repeated, patch_vox=patch_vox)
+        for method, heat_map in changed_maps.items():
+            # Outside its box, occlusion has no values.
+            box = occlusion_box(mask, patch_vox) if method == "occlusion" else ()
+            spearman = rank_correlation(trained_maps[method][box], heat_map[box])
+            rows.append({"method": method, "randomised_share": share, "spearman": spearman})
+    return SanityCheck(_scaled(trained_maps), _scaled(changed_maps), rows)
 
 
-def grad_cam(network, inputs, mask) -> np.ndarray | None:
-    """Return Grad-CAM for the mean logit in a mask, float32 (z, y, x), 0 or more.
-
-    None if no convolution has a map.
-    """
+def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray | None:
+    """Return Grad-CAM for the mean logit in a mask; None if no convolution has a map."""
     from monai.visualize import GradCAM
 
-    def grow_to(size):
-        return lambda values: resize_to(values if values.ndim == 5 else values[:, :, None], size)
-
     layer = coarsest_layer(network, inputs)
-    if not layer:
+    if layer is None:
         return None
-    whole, options = copy.deepcopy(PooledLogit(network, mask)), {"postprocessing": lambda v: v}
-    explain = GradCAM(whole, f"network.{layer}", upsampler=grow_to, **options)
-    return explain(inputs, class_idx=0)[0, 0].detach().numpy()
+    # MONAI leaves its hooks on the network.
+    pooled = copy.deepcopy(PooledLogit(network, mask))
+    explain = GradCAM(
+        pooled, f"network.{layer}", upsampler=_upsampler, postprocessing=lambda values: values
+    )
+    heat_maps: Tensor = explain(inputs, class_idx=0)
+    return heat_maps[0, 0].detach().numpy()
 
 
-def cam(network, inputs, mask) -> np.ndarray | None:
-    """Return the class activation map, float32 (z, y, x), 0 or more; None for other heads.
+def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
+    """Return the class activation map; None unless a 1 x 1 x 1 convolution returns the logits.
 
-    The head must be a 1 x 1 x 1 convolution that returns the logits. The mask has no effect: for a
-    segmentation network, the map is the logit without its bias.
+    For a segmenter, this is the logit without its bias.
     """
-    logits, passed = run_convolutions(network, inputs)
-    if not passed:
+    logits, calls = _trace_convolutions(network, inputs)
+    if not calls:
         return None
-    name, (seen, output) = list(passed.items())[-1]
-    head, outputs = network.get_submodule(name), getattr(network, "outputs", slice(None))
-    output = output[:, outputs]
-    is_last = output.numel() == logits.numel() and torch.equal(output.view_as(logits), logits)
-    if set(head.kernel_size) != {1} or head.groups != 1 or not is_last:
+    head, features, head_output = list(calls.values())[-1]
+    outputs = network.outputs if isinstance(network, ClassMap) else slice(None)
+    head_output = head_output[:, outputs]
+    is_pointwise = set(head.kernel_size) == {1} and head.groups == 1
+    if not is_pointwise or not torch.equal(head_output.flatten(), logits.flatten()):
         return None
-    values = torch.einsum("oc,bc...->bo...", head.weight.detach()[outputs].flatten(1), seen)
-    return values[0].mean(0).clamp(min=0).reshape(inputs.shape[2:]).numpy()
+    weights = head.weight.detach()[outputs].flatten(1)
+    by_head = torch.einsum("oc,bc...->bo...", weights, features)[0]
+    return by_head.mean(0).clamp(min=0).reshape(inputs.shape[2:]).numpy()
 
 
-def occlusion_box(mask, patch_vox) -> tuple:
-    """Return the region to occlude: slices (z, y, x) of a mask's box and half a patch around it."""
-    shape, where = np.array(mask.shape), np.argwhere(mask)
-    patch = np.minimum(patch_vox, shape)
-    low = np.maximum(where.min(0) - patch // 2, 0)
-    high = np.minimum(np.maximum(where.max(0) + patch // 2 + 1, low + patch), shape)
-    low = np.minimum(low, high - patch)
-    return tuple(slice(int(a), int(b)) for a, b in zip(low, high, strict=True))
+def occlusion(
+    network: nn.Module, inputs: Tensor, mask: BoolArray, patch_vox: Sequence[int]
+) -> FloatArray:
+    """Return how much the mean logit in a mask falls when the patch at a voxel is flattened.
 
-
-def occlusion(network, inputs, mask, patch_vox) -> np.ndarray:
-    """Return how much the mean logit in a mask decreases when a patch around a voxel is flattened.
-
-    Patches don't overlap. The map is float32 (z, y, x), 0 or more, and 0 outside `occlusion_box`.
+    Patches don't overlap. The map is 0 outside `occlusion_box`.
     """
     from monai.visualize import OcclusionSensitivity
 
-    pooled, box = PooledLogit(network, mask), occlusion_box(mask, patch_vox)
+    pooled = PooledLogit(network, mask)
+    box = occlusion_box(mask, patch_vox)
     explain = OcclusionSensitivity(
-        pooled, mask_size=np.minimum(patch_vox, mask.shape).tolist(), n_batch=OCCLUSION_BATCH,
-        verbose=False, mode="mean_patch", overlap=0.0, activate=False,
-    )  # fmt: skip
+        pooled,
+        mask_size=np.minimum(patch_vox, mask.shape).tolist(),
+        n_batch=_OCCLUSION_BATCH_SIZE,
+        verbose=False,
+        mode="mean_patch",
+        overlap=0.0,
+        activate=False,
+    )
+    bounds = [bound for side in box for bound in (side.start, side.stop)]
     with torch.no_grad():
-        whole = float(pooled(inputs))
-        ends = [end for window in box for end in (window.start, window.stop)]
-        found = explain(inputs, b_box=ends)[0][0, 0].numpy()
-    values = np.zeros(mask.shape, np.float32)
-    values[box] = whole - found
-    return np.maximum(values, 0)
+        logit = float(pooled(inputs))
+        occluded_logits, _ = explain(inputs, b_box=bounds)
+    decrease = np.zeros(mask.shape, np.float32)
+    decrease[box] = logit - occluded_logits[0, 0].numpy()
+    return np.maximum(decrease, 0)
 
 
-def prototype_map(network, inputs) -> np.ndarray | None:
-    """Return where the prototypes that raise the logit occur, weighted by their contribution.
-
-    float32 (z, y, x); None for a network without prototypes.
-    """
-    whole = getattr(network, "network", None)
-    if not hasattr(whole, "evidence"):
-        return None
-    with torch.no_grad():
-        maps, _, alike = whole.evidence(inputs)
-        shares = (whole.last.weight[0] * alike).clamp(min=0)
-        found = (maps * shares[:, :, None, None, None]).sum(1, keepdim=True)
-        return resize_to(found, inputs.shape[2:])[0, 0].numpy()
+def occlusion_box(mask: BoolArray, patch_vox: Sequence[int]) -> tuple[slice, ...]:
+    """Return the region to occlude: a mask's box with half a patch around it, at least a patch."""
+    voxels = np.argwhere(mask)
+    patch = np.minimum(patch_vox, mask.shape)
+    start = np.maximum(voxels.min(0) - patch // 2, 0)
+    stop = np.minimum(np.maximum(voxels.max(0) + patch // 2 + 1, start + patch), mask.shape)
+    start = np.minimum(start, stop - patch)
+    return tuple(map(slice, start.tolist(), stop.tolist()))
 
 
-def explain_crop(network, inputs, mask, *, methods, patch_vox) -> dict:
-    """Return the maps of one crop by method, without those that the head doesn't support.
-
-    `inputs` are float32 (1, channels, z, y, x); `mask`, bool (z, y, x), is the trained network's
-    segmentation, not empty. The methods are keys of explanation_files.WORDS.
-    """
-    makers = {
-        "grad_cam": lambda: grad_cam(network, inputs, mask),
-        "cam": lambda: cam(network, inputs, mask),
-        "occlusion": lambda: occlusion(network, inputs, mask, np.array(patch_vox)),
-        "prototypes": lambda: prototype_map(network, inputs),
-    }
-    found = {name: makers[name]() for name in methods}
-    return {name: values for name, values in found.items() if values is not None}
+def coarsest_layer(network: nn.Module, inputs: Tensor) -> str | None:
+    """Return the name of the last convolution on the coarsest grid of several voxels, if any."""
+    _, calls = _trace_convolutions(network, inputs)
+    sizes = {name: call.output[0, 0].numel() for name, call in calls.items()}
+    last_first = [name for name in reversed(sizes) if sizes[name] > 1]
+    return min(last_first, key=sizes.__getitem__, default=None)
 
 
-def randomised(network, fresh, share: float):
-    """Return a copy of a network whose last layers have the weights of a randomly initialised one.
-
-    `share` is the fraction of the layers with weights, from the output backwards; 1 for all.
-    """
-    layers = [name for name, module in network.named_modules() if module._parameters]
-    count = max(1, round(share * len(layers)))
-    changed, drawn = copy.deepcopy(network), dict(fresh.named_modules())
-    for name in layers[-count:]:
-        module = changed.get_submodule(name)
-        module.load_state_dict(drawn[name].state_dict(), strict=False)
+def randomised(network: nn.Module, untrained: nn.Module, share: float) -> nn.Module:
+    """Return a copy of a network in which the last `share` of the layers are an untrained one's."""
+    layer_names = [name for name, module in network.named_modules() if module._parameters]
+    num_layers = max(1, round(share * len(layer_names)))
+    changed = copy.deepcopy(network)
+    for name in layer_names[-num_layers:]:
+        weights = untrained.get_submodule(name).state_dict()
+        changed.get_submodule(name).load_state_dict(weights, strict=False)
     return changed
 
 
-def similarity(first, second) -> float:
-    """Return the rank correlation (Spearman) of two maps; nan if one is constant."""
+def rank_correlation(first: FloatArray, second: FloatArray) -> float:
+    """Return Spearman's correlation of two maps; nan if one is constant."""
     if np.ptp(first) == 0 or np.ptp(second) == 0:
         return np.nan
-    return float(stats.spearmanr(np.ravel(first), np.ravel(second)).statistic)
+    return float(stats.spearmanr(first.ravel(), second.ravel()).statistic)
 
 
-def check_sanity(networks, inputs, mask, *, methods, patch_vox) -> tuple:
-    """Return a crop's maps by method, those with all layers randomised, and how alike maps stay.
-
-    The networks are the trained one, and a randomly initialised one of the same plan.
-    """
-    trained = explain_crop(networks[0], inputs, mask, methods=methods, patch_vox=patch_vox)
-    rows = []
-    for share in RANDOMISED_SHARES:
-        some = [method for method in trained if method != "occlusion" or share == 1]
-        other = randomised(*networks, share)
-        changed = explain_crop(other, inputs, mask, methods=some, patch_vox=patch_vox)
-        for method, values in changed.items():
-            # Outside its box, occlusion has no values.
-            part = occlusion_box(mask, patch_vox) if method == "occlusion" else ...
-            alike = similarity(trained[method][part], values[part])
-            rows.append({"method": method, "randomised_share": share, "spearman": alike})
-    return scaled(trained), scaled(changed), rows
+class _ConvolutionCall(NamedTuple):
+    layer: nn.Conv2d | nn.Conv3d
+    input: Tensor
+    output: Tensor
 
 
-def scaled(maps: dict) -> dict:
-    """Return each map divided by its maximum, if that isn't 0."""
-    return {method: values / (values.max() or 1) for method, values in maps.items()}
+def _trace_convolutions(
+    network: nn.Module, inputs: Tensor
+) -> tuple[Tensor, dict[str, _ConvolutionCall]]:
+    """Return a network's output, and its convolutions by name, in the order in which they run."""
+    calls: dict[str, _ConvolutionCall] = {}
 
+    def record(
+        name: str, layer: nn.Conv2d | nn.Conv3d, arguments: tuple[Tensor, ...], output: Tensor
+    ) -> None:
+        calls[name] = _ConvolutionCall(layer, arguments[0], output)
 
-def evidence_rows(network, inputs, model: dict) -> list:
-    """Return the terms of one crop's logit: one row per prototype, if the model has any.
-
-    The model's `prototypes` are the training sample of each.
-    """
-    if "prototypes" not in model:
-        return []
-    samples, name = model["prototypes"], model["classes"][0]
+    hooks = [
+        module.register_forward_hook(functools.partial(record, name))
+        for name, module in network.named_modules()
+        if isinstance(module, nn.Conv2d | nn.Conv3d)
+    ]
     with torch.no_grad():
-        alike = network.evidence(inputs)[2][0].double().numpy()
-    weights = network.last.weight[0].detach().double().numpy()
-    return [
-        {"prototype": k, "stands_for": name if 2 * k >= len(samples) else f"not {name}",
-         "training_sample_id": samples[k], "similarity": alike[k], "weight": weights[k],
-         "contribution": alike[k] * weights[k]}
-        for k in range(len(samples))
-    ]  # fmt: skip
+        logits = network(inputs)
+    for hook in hooks:
+        hook.remove()
+    return logits, calls
+
+
+def _intrinsic_map(network: nn.Module, inputs: Tensor) -> FloatArray | None:
+    classifier = network.network if isinstance(network, ClassMap) else None
+    if not isinstance(classifier, HasIntrinsicMap):
+        return None
+    with torch.no_grad():
+        return resize_to(classifier.intrinsic_map(inputs), inputs.shape[2:])[0, 0].numpy()
+
+
+def _upsampler(shape_vox: Sequence[int]) -> Callable[[Tensor], Tensor]:
+    def upsample(maps: Tensor) -> Tensor:
+        is_2d = maps.ndim == 4
+        return resize_to(maps[:, :, None] if is_2d else maps, shape_vox)
+
+    return upsample
+
+
+def _scaled(maps: HeatMaps) -> HeatMaps:
+    return {method: heat_map / (heat_map.max() or 1) for method, heat_map in maps.items()}

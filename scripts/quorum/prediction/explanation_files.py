@@ -1,7 +1,7 @@
-"""Explanation files: one run's activation maps on the stored cubes' grid, in HDF5.
+"""Explanation files: one run's heat maps on the stored cubes' grid, in HDF5.
 
-Attributes: schema `quorum-explanations`, schema_version, experiment, fold, seed, data_kind, methods
-(in the maps' order), made_by (JSON).
+The file's attributes are `schema` (quorum-explanations), `schema_version` and those of
+`ExplanationAttributes`.
 
     sample_id  text     (n,)
     map        float16  (n, methods, z, y, x)  of the trained network, 0 to 1: divided by its
@@ -10,58 +10,108 @@ Attributes: schema `quorum-explanations`, schema_version, experiment, fold, seed
 """
 
 import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TypedDict
 
 import h5py
 import numpy as np
 
+from quorum.core.arrays import FloatArray
 from quorum.core.hdf5 import open_hdf5
 
-SCHEMA, SCHEMA_VERSION = "quorum-explanations", 1
-WORDS = {
+SCHEMA = "quorum-explanations"
+SCHEMA_VERSION = 1
+
+METHOD_LABELS = {
     "grad_cam": "Grad-CAM",
     "cam": "class activation map",
     "occlusion": "occlusion",
-    "prototypes": "prototypes",
+    "intrinsic": "the network’s own map",
 }
-# The tests of map_tests.py, and whether higher is better.
-TESTS = {"pointing": 1, "precision": 1, "localisation_error": -1, "deletion": -1, "insertion": 1}
+"""What reports call each method."""
+
+TEST_SIGNS = {
+    "pointing": 1,
+    "precision": 1,
+    "localisation_error": -1,
+    "deletion": -1,
+    "insertion": 1,
+}
+"""The tests of `map_tests`: 1 if a higher value is better, -1 if a lower one."""
 
 
-def write_explanations(path, attributes: dict, *, sample_id, found: dict):
-    """Write a run's attributes and its maps, `map` and `random`, to a temporary path."""
+class ExplanationAttributes(TypedDict):
+    """What a file says of the run that it explains."""
+
+    experiment: str
+    fold: int
+    seed: int
+    data_kind: str
+    methods: Sequence[str]
+    """In the order of the maps; stored as JSON."""
+    made_by: Mapping[str, object]
+    """The step's provenance; stored as JSON."""
+
+
+def write_explanations(
+    path: str | Path,
+    attributes: ExplanationAttributes,
+    *,
+    sample_id: Sequence[str],
+    trained: FloatArray,
+    randomised: FloatArray,
+) -> None:
+    """Write a run's maps, each (n, methods, z, y, x). Call it inside `write_whole`."""
     with h5py.File(path, "w", libver=("earliest", "v110")) as file:
         file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION)
         for name, value in attributes.items():
             file.attrs[name] = json.dumps(value) if name in ("methods", "made_by") else value
         file["sample_id"] = np.array(sample_id, h5py.string_dtype("utf-8"))
-        for name, values in found.items():
-            packed = {"chunks": (1, 1, *values.shape[2:]), "compression": "gzip", "shuffle": True}
-            file.create_dataset(name, data=np.float16(values), **(packed if values.size else {}))
+        _write_maps(file, "map", trained)
+        _write_maps(file, "random", randomised)
 
 
 class Explanations:
-    """A run's file of maps, read nodule by nodule."""
+    """A run's file of heat maps, read nodule by nodule.
 
-    def __init__(self, path):
+    Raises:
+        InputError: If it is damaged, or another kind of file.
+    """
+
+    def __init__(self, path: str | Path) -> None:
         self.path = path
-        with self.open() as file:
-            self.experiment, self.data_kind = file.attrs["experiment"], file.attrs["data_kind"]
-            self.fold, self.seed = int(file.attrs["fold"]), int(file.attrs["seed"])
-            self.methods = json.loads(file.attrs["methods"])
-            self.sample_id = file["sample_id"].asstr()[()].tolist()
+        with self._open() as file:
+            self.experiment = str(file.attrs["experiment"])
+            self.fold = int(file.attrs["fold"])
+            self.seed = int(file.attrs["seed"])
+            self.data_kind = str(file.attrs["data_kind"])
+            self.methods: list[str] = json.loads(file.attrs["methods"])
+            self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
 
-    def open(self):
-        """Return the file, opened for reading; see `open_hdf5`."""
-        return open_hdf5(self.path, SCHEMA, SCHEMA_VERSION, made_by="explain_predictions")
-
-    def of_nodule(self, sample_id: str) -> list:
-        """Return a nodule's maps, pairs of label and float32 (z, y, x); empty for other nodules."""
+    def of_nodule(self, sample_id: str) -> list[tuple[str, FloatArray]]:
+        """Return a nodule's maps, float32 (z, y, x), with their labels; none for other nodules."""
         if sample_id not in self.sample_id:
             return []
-        row, pairs = self.sample_id.index(sample_id), []
-        with self.open() as file:
+        row = self.sample_id.index(sample_id)
+        labelled_maps = []
+        with self._open() as file:
             for column, method in enumerate(self.methods):
-                for name, suffix in (("map", ""), ("random", ", randomised weights")):
-                    label = f"{WORDS[method]}, {self.experiment}{suffix}"
-                    pairs.append((label, file[name][row, column].astype(np.float32)))
-        return pairs
+                label = f"{METHOD_LABELS[method]}, {self.experiment}"
+                trained = file["map"][row, column].astype(np.float32)
+                randomised = file["random"][row, column].astype(np.float32)
+                labelled_maps += [(label, trained), (f"{label}, randomised weights", randomised)]
+        return labelled_maps
+
+    def _open(self) -> h5py.File:
+        return open_hdf5(self.path, SCHEMA, SCHEMA_VERSION, made_by="explain_predictions")
+
+
+def _write_maps(file: h5py.File, name: str, maps: FloatArray) -> None:
+    stored = maps.astype(np.float16)
+    if stored.size:
+        chunks = (1, 1, *stored.shape[2:])
+        file.create_dataset(name, data=stored, chunks=chunks, compression="gzip", shuffle=True)
+    else:
+        # An empty dataset can't have chunks.
+        file.create_dataset(name, data=stored)

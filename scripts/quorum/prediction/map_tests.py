@@ -1,90 +1,138 @@
-"""Test activation maps against the readers' outline, each test with a control.
+"""Test heat maps against the readers' mask, each test with a control that knows no network.
 
-pointing            1 if the map's maximum is inside the outline; control: the crop's centre
-precision           fraction of the map above half of its maximum that is inside the outline;
-                    control: the outline's fraction of the crop
-localisation_error  1 if the box around the map above a fifth of its maximum and the outline's box
-                    have an IoU below 0.5; control: a central box, half as wide as the crop
-deletion            mean probability while voxels are blurred, highest map values first; control:
-                    the lower result of a random order and of the order by distance from the centre
-insertion           the same while voxels are restored in a blurred crop; control: the higher one
+    pointing            1 if the map's maximum is inside the mask; control: the crop's centre
+    precision           the share of the map above half of its maximum that is inside the mask;
+                        control: the mask's share of the crop
+    localisation_error  1 if the box around the map above a fifth of its maximum and the mask's box
+                        have an IoU below 0.5; control: a central box, half as wide as the crop
+    deletion            the mean probability while voxels are blurred, the map's highest first;
+                        control: the lower of a random order and that by distance from the centre
+    insertion           the same while voxels are restored in a blurred crop; control: the higher
 
-Zhang 2018 (10.1007/s11263-017-1059-x); Zhou 2016 (arXiv 1512.04150); Petsiuk 2018, RISE
+Source: Zhang 2018 (doi 10.1007/s11263-017-1059-x); Zhou 2016 (arXiv 1512.04150); Petsiuk 2018, RISE
 (arXiv 1806.07421).
 """
+
+import math
+from collections.abc import Callable
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 import torch
 from scipy import ndimage
+from torch import Tensor
+
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.tables import Row
+from quorum.prediction.explain import HeatMaps
 
 NUM_STEPS = 50
+"""In how many steps all voxels are blurred or restored."""
 # ASSUME: this blur removes a nodule but keeps the crop's mean (choice; 0 HU would be tissue).
 BLUR_VOX = 8.0
-BATCH = 8
+
+_MIN_BOX_IOU = 0.5
+_BATCH_SIZE = 8
+
+_Classifier: TypeAlias = Callable[[Tensor], Tensor]
 
 
-def measure_maps(predict, inputs, maps: dict, outline, *, seed: int) -> list:
-    """Return the rows of one sample: method, test, value, control.
+def measure_maps(
+    predict: _Classifier, inputs: Tensor, maps: HeatMaps, mask: BoolArray, *, seed: int
+) -> list[Row]:
+    """Return the columns `method`, `test`, `value` and `control` of the table `explanation_tests`.
 
-    `predict` maps inputs (batch, channels, z, y, x) to logits (batch, 1). The maps, by method, and
-    the readers' outline are (z, y, x); if that is empty, nothing is measured.
+    Args:
+        predict: From inputs (batch, channels, z, y, x) to logits (batch, 1).
+        inputs: One crop.
+        maps: Its heat maps, (z, y, x).
+        mask: The readers', (z, y, x). If it is empty, nothing is measured.
+        seed: Of the control's random order.
     """
-    if not outline.any():
+    if not mask.any():
         return []
-    shape = np.array(outline.shape)
-    places = np.stack(np.meshgrid(*map(np.arange, shape), indexing="ij"))
-    from_centre = np.square(places - ((shape - 1) / 2).reshape(3, 1, 1, 1)).sum(0)
-    chance = np.random.default_rng(seed).random(outline.shape)
-    areas = np.array([areas_under(predict, inputs, one) for one in (chance, -from_centre)])
-    centred = np.all([abs(p - (n - 1) / 2) <= n / 4 for p, n in zip(places, shape, strict=True)], 0)
-    controls = {
-        "pointing": outline[tuple(shape // 2)],
-        "precision": outline.mean(),
-        "localisation_error": box_iou(centred, outline) < 0.5,
-        "deletion": areas[:, 0].min(),
-        "insertion": areas[:, 1].max(),
-    }
-    rows = []
-    for method, values in maps.items():
-        highest = values.max()
-        deletion, insertion = areas_under(predict, inputs, values)
-        found = {
-            "pointing": highest > 0 and outline.flat[values.argmax()],
-            "precision": outline[values > highest / 2].mean() if highest > 0 else 0.0,
-            "localisation_error": box_iou(values > highest / 5, outline) < 0.5,
-            "deletion": deletion,
-            "insertion": insertion,
-        }
-        rows += [
-            {"method": method, "test": name, "value": float(found[name]), "control": float(control)}
-            for name, control in controls.items()
-        ]
+    controls = _score_controls(predict, inputs, mask, seed)
+    rows: list[Row] = []
+    for method, heat_map in maps.items():
+        scores = _score_map(predict, inputs, heat_map, mask)
+        for test, value, control in zip(_Scores._fields, scores, controls, strict=True):
+            rows.append({"method": method, "test": test, "value": value, "control": control})
     return rows
 
 
-def areas_under(predict, inputs, order) -> tuple:
-    """Return the mean probability while voxels are blurred, highest first, and while restored."""
-    rank = np.empty(order.size, int)
-    rank[np.argsort(-order, axis=None, kind="stable")] = np.arange(order.size)
-    rank = torch.from_numpy(rank.reshape(order.shape))
-    blurred = ndimage.gaussian_filter(inputs.numpy(), (0, 0, *[BLUR_VOX] * 3))
-    ends, areas = torch.linspace(0, order.size, NUM_STEPS + 1), []
-    for first, second in ((torch.from_numpy(blurred), inputs), (inputs, torch.from_numpy(blurred))):
-        parts = []
-        for some in ends.split(BATCH):
-            is_changed = rank < some[:, None, None, None]
-            with torch.no_grad():
-                parts.append(predict(torch.where(is_changed[:, None], first, second)).sigmoid())
-        areas.append(float(torch.trapezoid(torch.cat(parts)[:, 0]) / NUM_STEPS))
-    return tuple(areas)
-
-
-def box_iou(first, second) -> float:
-    """Return the intersection over union of the boxes around two masks."""
+def box_iou(first: BoolArray, second: BoolArray) -> float:
+    """Return the intersection over union of the boxes around two masks; 0 if one is empty."""
     if not first.any() or not second.any():
         return 0.0
-    a, b = (ndimage.find_objects(mask.astype(np.uint8))[0] for mask in (first, second))
-    sides = [max(0, min(x.stop, y.stop) - max(x.start, y.start)) for x, y in zip(a, b, strict=True)]
-    volumes = [np.prod([one.stop - one.start for one in box]) for box in (a, b)]
-    shared = np.prod(sides)
-    return float(shared / (sum(volumes) - shared))
+    first_start, first_stop = _bounding_box(first)
+    second_start, second_stop = _bounding_box(second)
+    shared_sides = np.minimum(first_stop, second_stop) - np.maximum(first_start, second_start)
+    intersection = math.prod(shared_sides.clip(min=0))
+    volumes = math.prod(first_stop - first_start) + math.prod(second_stop - second_start)
+    return float(intersection / (volumes - intersection))
+
+
+class _Scores(NamedTuple):
+    pointing: float
+    precision: float
+    localisation_error: float
+    deletion: float
+    insertion: float
+
+
+def _score_map(
+    predict: _Classifier, inputs: Tensor, heat_map: FloatArray, mask: BoolArray
+) -> _Scores:
+    peak = heat_map.max()
+    deletion, insertion = _deletion_and_insertion(predict, inputs, heat_map)
+    return _Scores(
+        pointing=float(peak > 0 and mask.flat[heat_map.argmax()]),
+        precision=float(mask[heat_map > peak / 2].mean()) if peak > 0 else 0.0,
+        localisation_error=float(box_iou(heat_map > peak / 5, mask) < _MIN_BOX_IOU),
+        deletion=deletion,
+        insertion=insertion,
+    )
+
+
+def _score_controls(predict: _Classifier, inputs: Tensor, mask: BoolArray, seed: int) -> _Scores:
+    shape = np.reshape(mask.shape, (3, 1, 1, 1))
+    from_center = np.indices(mask.shape) - (shape - 1) / 2
+    is_central = (np.abs(from_center) <= shape / 4).all(0)
+    random_order = np.random.default_rng(seed).random(mask.shape)
+    center_first = -np.square(from_center).sum(0)
+    random_deletion, random_insertion = _deletion_and_insertion(predict, inputs, random_order)
+    center_deletion, center_insertion = _deletion_and_insertion(predict, inputs, center_first)
+    return _Scores(
+        pointing=float(mask[tuple(side // 2 for side in mask.shape)]),
+        precision=float(mask.mean()),
+        localisation_error=float(box_iou(is_central, mask) < _MIN_BOX_IOU),
+        deletion=min(random_deletion, center_deletion),
+        insertion=max(random_insertion, center_insertion),
+    )
+
+
+def _deletion_and_insertion(
+    predict: _Classifier, inputs: Tensor, priority: FloatArray
+) -> tuple[float, float]:
+    ranks = np.empty(priority.size, int)
+    ranks[np.argsort(-priority, axis=None, kind="stable")] = np.arange(priority.size)
+    voxel_ranks = torch.from_numpy(ranks.reshape(priority.shape))
+    blurred = torch.from_numpy(ndimage.gaussian_filter(inputs.numpy(), BLUR_VOX, axes=(2, 3, 4)))
+    deletion = _mean_probability(predict, inputs, blurred, voxel_ranks)
+    insertion = _mean_probability(predict, blurred, inputs, voxel_ranks)
+    return deletion, insertion
+
+
+def _mean_probability(predict: _Classifier, start: Tensor, end: Tensor, ranks: Tensor) -> float:
+    """Return the area under the probability while one crop turns into another, rank by rank."""
+    probabilities = []
+    for counts in torch.linspace(0, ranks.numel(), NUM_STEPS + 1).split(_BATCH_SIZE):
+        is_changed = ranks < counts[:, None, None, None]
+        with torch.no_grad():
+            probabilities.append(predict(torch.where(is_changed[:, None], end, start)).sigmoid())
+    return float(torch.trapezoid(torch.cat(probabilities)[:, 0]) / NUM_STEPS)
+
+
+def _bounding_box(mask: BoolArray) -> tuple[IntArray, IntArray]:
+    voxels = np.argwhere(mask)
+    return voxels.min(0), voxels.max(0) + 1

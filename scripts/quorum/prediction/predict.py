@@ -78,8 +78,8 @@ class NoduleSegmenter:
             self._samples, index, offsets_mm=self._config.click_offsets_mm, seed=self._config.seed
         )
         outputs = [member.predict(index, clicks) for member in self._members]
-        probabilities = [output.probabilities for output in outputs]
-        means = np.mean(probabilities, axis=0, dtype=np.float64).astype(np.float32)
+        probabilities = np.stack([output.probabilities for output in outputs])
+        means = probabilities.mean(0, dtype=np.float64).astype(np.float32)
         boxes, _, images = outputs[0]
         for click, box, mean, image in zip(clicks, boxes, means, images, strict=True):
             probability = postprocess_probability(

@@ -42,6 +42,9 @@ from quorum.samples.shards import NODULE, SampleSet
 SCHEMA = "quorum-predictions"
 SCHEMA_VERSION = 2
 
+ENSEMBLE = -1
+"""The fold and the seed of an ensemble's predictions."""
+
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
 MIN_STORED_PROBABILITY = 1e-3
 # ASSUME: probabilities are kept for up to 4 million voxels a sample, 8 MB (choice).

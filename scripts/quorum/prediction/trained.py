@@ -1,72 +1,140 @@
 """Find the models that read a scan: the pretrained ones, unless others are named."""
 
+from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.core.model_files import PARTS, READER, read_model
-from quorum.prediction.regions import why_unfit
+from quorum.core.paths import PRETRAINED
+from quorum.training.model_files import PRETRAINED_TASKS, TrainedModel, load_model, pretrained_path
+
+WHOLE = "whole"
+"""The role of a model that segments whole 3D images. Other roles are the `PRETRAINED_TASKS`."""
+
+# ASSUME: networks for CT have voxels in this range (choice); a smaller one would show them a single
+# value.
+_MIN_SPACING_MM = 0.1
+_MAX_SPACING_MM = 10.0
 
 
-def trained_models(place):
-    """Yield part, path and content of the usable models in a folder or a file, the newest first.
+class ModelFile(NamedTuple):
+    """A model that can be applied to new scans."""
 
-    The part `whole` segments whole 3D images.
-    """
-    is_file = Path(place).is_file()
-    paths = [Path(place)] if is_file else Path(place).rglob("model.pt")
+    role: str
+    """`segmentation`, `rating`, `detection` or `WHOLE`."""
+    path: Path
+    model: TrainedModel
+
+
+def trained_models(place: str | Path) -> Iterator[ModelFile]:
+    """Yield the usable models in a folder of results, the newest first, or that of one file."""
+    place = Path(place)
+    paths = [place] if place.is_file() else place.rglob("model.pt")
     for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):
         try:
-            model = read_model(path, None)
+            model = load_model(path)
         except InputError as error:
             LOG.warning("not used: %s", error.what)
             continue
-        part = PARTS.get(model["settings"]["task"]["name"])
-        part = "whole" if part == "outline" and model["structures"] else part
-        # Models of a sweep, or of few patients, are there to be compared.
-        is_trial = "~" in model["experiment"] or model["settings"]["training_patients"]
-        if part and (is_file or not is_trial) and not why_unfit(model, part == "whole"):
-            yield part, path, model
+        task = model.settings.task.name
+        if task not in PRETRAINED_TASKS or (place.is_dir() and _is_trial(model)):
+            continue
+        is_whole = task == "segmentation" and bool(model.run.structures)
+        if not why_unfit(model, is_whole=is_whole):
+            yield ModelFile(WHOLE if is_whole else task, path, model)
 
 
-def newest_models(place: str | None, data_kind: str) -> dict[str, Path | None]:
-    """Return the path of the model for each part; None where there is none.
+def newest_models(place: str | Path | None, data_kind: str) -> dict[str, Path]:
+    """Return the file of the model for each of the `PRETRAINED_TASKS` that has one.
 
     Args:
         place: A model.pt or a folder that the user named, whose newest fitting models are taken.
-            For patients' scans, the pretrained models stand in for all other parts.
+            For patients' scans, the pretrained models stand in for all other tasks.
         data_kind: That of the scan: phantom or scan.
 
     Raises:
-        InputError: If the named place holds no fitting model, or if nothing outlines nodules.
+        InputError: If the named place holds no fitting model, or if nothing segments nodules.
     """
     is_phantom = data_kind == "phantom"
-    paths: dict[str, Path | None] = dict.fromkeys(PARTS.values())
-    for part, path, model in trained_models(place) if place else ():
-        is_same = (model["data_kind"] == "phantom") == is_phantom
-        if part in paths and not paths[part] and is_same:
-            paths[part] = path
-    if place and not any(paths.values()):
+    named_paths = _newest_in(Path(place), is_phantom=is_phantom) if place else {}
+    paths = {}
+    for task in PRETRAINED_TASKS:
+        if task in named_paths:
+            paths[task] = named_paths[task]
+        elif not is_phantom and pretrained_path(task).is_file():
+            paths[task] = pretrained_path(task)
+        LOG.info("model for %s: %s", task, paths.get(task, "none"))
+
+    if "segmentation" in paths:
+        return paths
+    if is_phantom:
         raise InputError(
-            f"no network in {place} has learned from {'phantoms' if is_phantom else 'patients'}",
-            "a model that finds, outlines or rates nodules in this kind of scan",
-            "name another folder, or none to use the pretrained models",
-        )
-    for part, path in paths.items():
-        pretrained = READER / f"{part}.pt"
-        if not path and not is_phantom and pretrained.is_file():
-            paths[part] = pretrained
-        LOG.info("model for %s: %s", part, paths[part] or "none")
-    if not paths["outline"] and is_phantom:
-        raise InputError(
-            "this scan is a phantom, and no network that outlines phantoms was named",
+            "this scan is a phantom, and no network that segments phantoms was named",
             "a scan of a patient, which the pretrained models can read",
             "choose another scan, or run `make run` and add MODELS=results",
         )
-    if not paths["outline"]:
+    raise InputError(
+        "no network that segments nodules was found",
+        f"the pretrained models, in {PRETRAINED}",
+        "get that folder again, or name a model with --segmentation-model",
+    )
+
+
+def why_unfit(model: TrainedModel, *, is_whole: bool = False) -> str | None:
+    """Return why a model can't read a scan, if so: it must be a network that sees only the CT.
+
+    Args:
+        model: Any model.
+        is_whole: Whether it may have learned from whole images, as detectors always do.
+    """
+    run = model.run
+    settings = model.settings
+    if model.is_baseline:
+        return f"is the baseline {settings.method}"
+    if settings.inputs != "image":
+        return f"uses {settings.inputs}, not only the image"
+    if run.num_channels > 1:
+        return "uses images with several channels"
+    if min(run.spacing_zyx_mm) < _MIN_SPACING_MM or max(run.spacing_zyx_mm) > _MAX_SPACING_MM:
+        return f"has voxels of {list(run.spacing_zyx_mm)} mm"
+    if run.clinical:
+        return "uses clinical data"
+    if settings.network.dimensions == 2:
+        return "uses 2D images"
+    if run.structures and not is_whole and settings.task.name != "detection":
+        return "has learned other structures than nodules"
+    return None
+
+
+def refuse_unfit(model: TrainedModel) -> None:
+    """Check that a model can read a scan.
+
+    Raises:
+        InputError: If it can't; see `why_unfit`.
+    """
+    if reason := why_unfit(model):
         raise InputError(
-            "no network that outlines nodules was found",
-            f"the pretrained models, in {READER}",
-            "get that folder again, or name a model with --outline-model",
+            f"the model of {model.run.experiment.name} {reason}",
+            "a network trained on nodules on CT",
+            "choose another model",
+        )
+
+
+def _is_trial(model: TrainedModel) -> bool:
+    """Return whether a model is only there to be compared: of a sweep, or of few patients."""
+    return "~" in model.run.experiment.name or bool(model.settings.training_patients)
+
+
+def _newest_in(place: Path, *, is_phantom: bool) -> dict[str, Path]:
+    paths: dict[str, Path] = {}
+    for role, path, model in trained_models(place):
+        if role != WHOLE and (model.run.data_kind == "phantom") == is_phantom:
+            paths.setdefault(role, path)
+    if not paths:
+        raise InputError(
+            f"no network in {place} has learned from {'phantoms' if is_phantom else 'patients'}",
+            "a model that finds, segments or rates nodules in this kind of scan",
+            "name another folder, or none to use the pretrained models",
         )
     return paths

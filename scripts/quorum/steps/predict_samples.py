@@ -14,7 +14,6 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_whole
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
-from quorum.core.run_files import ENSEMBLE
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.analysis_plan import FrozenPlan, read_frozen_plan
 from quorum.prediction.loading import load_predictor_for
@@ -24,7 +23,7 @@ from quorum.prediction.predict import (
     WholeImageSegmenter,
     num_sampled_masks,
 )
-from quorum.prediction.prediction_files import PredictionAttributes, PredictionsWriter
+from quorum.prediction.prediction_files import ENSEMBLE, PredictionAttributes, PredictionsWriter
 from quorum.samples.shards import NODULE, SampleSet, open_shards
 from quorum.tasks.segmentation.ablation import GAIN_COLUMNS, clinical_gains, measure_gains
 from quorum.tasks.segmentation.calibration import NoduleCalibration

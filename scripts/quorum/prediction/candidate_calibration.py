@@ -1,0 +1,155 @@
+"""Make a detector's probabilities mean what they say, with its candidates in held-out scans.
+
+The weights of the detector's stages are fitted to these candidates. Scans for training can have
+many more nodules than patients have, so a hit counts only as often as it would occur in patients.
+
+*Candidates* here are the rows that `weighted_candidates` returns.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+import pandas as pd
+
+from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY
+from quorum.tasks.detection.candidates import join_stages, weigh_stages
+from quorum.tasks.detection.froc import COORDINATES, hit_matrix
+from quorum.tasks.detection.measures import TO_LUNA16, find_outcomes
+
+# ASSUME: patients have 1.34 nodules per scan, as in LUNA16 (1186 in 888 scans, Setio 2017).
+NODULES_PER_SCAN = 1186 / 888
+
+# Each run's reading of a sample counts as a scan.
+_SCAN = ["sample_id", "fold", "seed"]
+_STAGES = ["first", "second"]
+_PROBABILITY_EDGES = (0, MIN_CANDIDATE_PROBABILITY, 0.3, 0.7, 1)
+
+
+@dataclass(frozen=True)
+class ReliabilityBin:
+    """The candidates in a range of probabilities. Means and shares are weighted."""
+
+    low: float
+    high: float
+    num_candidates: int
+    mean_probability: float
+    hit_share: float
+    """The share of them that are known nodules."""
+    hit_share_without_unsure: float
+    """The same without the false ones on spots that may be nodules too."""
+
+
+@dataclass(frozen=True)
+class KnownNodule:
+    """A nodule in a held-out scan, and what one run made of it."""
+
+    sample_id: str
+    seed: int
+    diameter_mm: float
+    rank: int | None
+    """Of its most probable candidate, from 1; None if it has none."""
+    probability: float | None
+    num_others: int
+    """The number of the scan's listed candidates that are on no nodule."""
+
+
+def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
+    """Return the network's rows of the table `detections`, with LUNA16's names of coordinates.
+
+    They also have each stage's probability (`first`, `second`), `is_hit`, and the `weight` with
+    which each counts.
+    """
+    rows = detections.rename(columns=TO_LUNA16)
+    place = _SCAN + COORDINATES
+    first_stage = rows[rows["subject"] == "first_stage"].set_index(place)["probability"]
+    candidates = rows[rows["subject"] == "network"].join(first_stage.rename("first"), on=place)
+
+    num_nodules = ((rows["subject"] == "nodule") & (rows["outcome"] != "not_counted")).sum()
+    num_scans = candidates.groupby(_SCAN).ngroups
+    hit_weight = min(1.0, NODULES_PER_SCAN * num_scans / num_nodules)
+    weight_by_outcome = {"hit": hit_weight, "false_positive": 1.0, "not_counted": 0.0}
+    return candidates.assign(
+        second=candidates["probability"],
+        weight=candidates["outcome"].map(weight_by_outcome).astype(float),
+        is_hit=candidates["outcome"] == "hit",
+    )
+
+
+def fit_stage_weights(candidates: pd.DataFrame) -> tuple[float, ...] | None:
+    """Return the weights of the detector's stages, as `weigh_stages` does."""
+    return weigh_stages(
+        candidates[_STAGES].to_numpy(float),
+        candidates["is_hit"].to_numpy(bool),
+        candidates["weight"].to_numpy(float),
+    )
+
+
+def cross_calibrate(candidates: pd.DataFrame) -> pd.DataFrame:
+    """Return the candidates with each fold's probabilities calibrated on the other folds."""
+    calibrated = candidates.copy()
+    for _, in_fold in candidates.groupby("fold"):
+        weights = fit_stage_weights(candidates.drop(in_fold.index))
+        probabilities = join_stages(in_fold[_STAGES].to_numpy(float), weights)
+        calibrated.loc[in_fold.index, "probability"] = probabilities
+    return calibrated
+
+
+def reliability(
+    candidates: pd.DataFrame, unsure_spots: Mapping[str, Sequence[Sequence[float]]]
+) -> list[ReliabilityBin]:
+    """Return the share of nodules among the candidates of each probability.
+
+    Args:
+        candidates: With calibrated probabilities.
+        unsure_spots: By patient, what may be nodules too: x, y, z (LPS) and diameter [mm].
+    """
+    spot_rows = [[patient, *spot] for patient, spots in unsure_spots.items() for spot in spots]
+    spot_table = pd.DataFrame(spot_rows, columns=["seriesuid", *COORDINATES, "diameter_mm"])
+    by_patient = candidates.assign(seriesuid=candidates["patient_id"])
+    is_unsure = find_outcomes(by_patient, spot_table).is_hit
+    counted = candidates.assign(
+        is_sure=candidates["is_hit"].to_numpy(bool) | ~is_unsure,
+        interval=pd.cut(candidates["probability"], _PROBABILITY_EDGES),
+    ).query("weight > 0")
+
+    bins = []
+    for _, rows in counted.groupby("interval", observed=True):
+        values = rows[["probability", "is_hit", "is_sure"]].to_numpy(float)
+        probability, hit_share, sure_share = np.average(values, axis=0, weights=rows["weight"])
+        interval = rows["interval"].iloc[0]
+        bins.append(
+            ReliabilityBin(
+                low=interval.left,
+                high=interval.right,
+                num_candidates=len(rows),
+                mean_probability=probability,
+                hit_share=hit_share,
+                hit_share_without_unsure=hit_share / sure_share if hit_share else 0.0,
+            )
+        )
+    return bins
+
+
+def known_nodules(candidates: pd.DataFrame, nodules: pd.DataFrame) -> list[KnownNodule]:
+    """Return how the candidates found some nodules, which are rows of the table `detections`."""
+    candidates_by_scan = candidates.groupby(_SCAN)
+    known = []
+    for scan, in_scan in nodules.rename(columns=TO_LUNA16).groupby(_SCAN):
+        ranked = candidates_by_scan.get_group(scan).sort_values("probability")[::-1]
+        probabilities = ranked["probability"].to_numpy(float)
+        hits = hit_matrix(ranked[COORDINATES].to_numpy(float), in_scan)
+        num_others = int(np.sum(probabilities[~hits.any(1)] >= MIN_CANDIDATE_PROBABILITY))
+        for nodule, is_hit in zip(in_scan.to_dict("records"), hits.T, strict=True):
+            best = int(is_hit.argmax())
+            known.append(
+                KnownNodule(
+                    sample_id=nodule["sample_id"],
+                    seed=nodule["seed"],
+                    diameter_mm=nodule["diameter_mm"],
+                    rank=best + 1 if is_hit.any() else None,
+                    probability=probabilities[best] if is_hit.any() else None,
+                    num_others=num_others,
+                )
+            )
+    return known

@@ -1,0 +1,363 @@
+"""Read a chest CT: find, segment, measure and rate its nodules.
+
+Not a medical device: the results are for research, and never for a patient's care.
+"""
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import NamedTuple
+
+import pandas as pd
+from pydantic import Field, NonNegativeInt
+
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.settings import Settings
+from quorum.core.tables import Row, check_table
+from quorum.evaluation.guidelines import apply_guideline, read_guidelines
+from quorum.images.scans import Scan
+from quorum.prediction.caveats import KNOWN_MISSES
+from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY, find_nodules
+from quorum.prediction.findings import Finding, Origin, fixed_columns
+from quorum.prediction.growth import EarlierScan
+from quorum.prediction.lungs import Lungs, limitations_of, lungs_of
+from quorum.prediction.nodule_masks import NoduleMask
+from quorum.prediction.ratings import NoduleRater
+from quorum.prediction.region_segmenter import RegionPrediction, RegionSegmenter
+from quorum.prediction.regions import (
+    Corners,
+    Point,
+    Region,
+    box_region,
+    point_region,
+    whole_scan_region,
+)
+from quorum.prediction.trained import newest_models, refuse_unfit
+from quorum.sources.any_series import open_series
+from quorum.training.model_files import TrainedModel, load_model
+from quorum.training.run_spec import RunSpec
+
+
+class ReadingConfig(Settings):
+    """How a scan is read."""
+
+    min_probability: float = Field(default=MIN_CANDIDATE_PROBABILITY, ge=0, le=1)
+    """Candidates of the detector with a lower probability aren't listed."""
+    max_findings: NonNegativeInt = 20
+    """Number of findings to list. Those with a candidate of the detector are never left out."""
+    flips: bool = True
+    """Whether to average the segmentation over flips, if that helped on the validation fold."""
+    overlap: float = Field(default=0.25, ge=0, lt=1)
+    """Overlap of neighbouring windows in a large box or a whole scan."""
+
+
+class SegmentedRegion(NamedTuple):
+    """A region that the network was applied to."""
+
+    prediction: RegionPrediction
+    """On a grid that may have grown, and moved, to hold a mass."""
+    click_lps_mm: Point | None
+    """The candidate or the user's click; None for boxes and whole scans."""
+    num_nodules: int
+    """The number of segmented findings in it."""
+
+
+@dataclass(frozen=True)
+class ScanReading:
+    """What was found in a scan, and what must be said with it."""
+
+    findings: list[Finding]
+    """In the order of their ranks. Even if there are none, cancer is not excluded."""
+    limitations: list[str]
+    """What limits the reading of this scan, a sentence each."""
+    known_misses: str
+    """What the pretrained models miss in any scan. Show it wherever the findings are shown."""
+    num_omitted: int
+    """The number of findings beyond `ReadingConfig.max_findings`."""
+    min_probability: float | None
+    """Candidates below this aren't listed; None if no detector searched the lungs."""
+    scan: Scan = field(repr=False)
+    """The scan, with its voxels and geometry."""
+    lungs: Lungs = field(repr=False)
+    regions: list[SegmentedRegion] = field(repr=False)
+    """All that the network predicted, also where there is no finding."""
+    models: dict[str, TrainedModel] = field(repr=False)
+    """The models that were used, by their tasks."""
+    model_paths: dict[str, Path] = field(repr=False)
+    """Their files."""
+
+    def table(self) -> pd.DataFrame:
+        """Return the findings as the table `scan_findings`."""
+        rows = pd.DataFrame([finding.row for finding in self.findings])
+        if not self.findings:
+            rows = pd.DataFrame(columns=fixed_columns())
+        return check_table(rows, "scan_findings", "the findings")
+
+    def region_rows(self) -> list[Row]:
+        """Return the rows of the table `predicted_regions`."""
+        origin = _origin(self.scan, self.models["segmentation"].run)
+        return [
+            {
+                **dataclasses.asdict(origin),
+                "region": prediction.region.name,
+                "point_lps_mm": list(click_lps_mm) if click_lps_mm else None,
+                "num_parts": num_nodules,
+            }
+            for prediction, click_lps_mm, num_nodules in self.regions
+        ]
+
+
+def read_scan(
+    path: str | Path,
+    *,
+    series_uid: str = "",
+    previous: str | Path | None = None,
+    points_lps_mm: Sequence[Point] = (),
+    boxes_lps_mm: Sequence[Corners] = (),
+    whole_scan: bool = False,
+    models: str | Path | None = None,
+    segmentation_model: str | Path | None = None,
+    rating_model: str | Path | None = None,
+    detection_model: str | Path | None = None,
+    config: ReadingConfig | None = None,
+) -> ScanReading:
+    """Find, segment, measure and rate the nodules in a chest CT. No file is written.
+
+    The series is checked and resampled like the training data. The detector finds candidates in
+    the lungs, and a network segments the crop around each. No candidate is lost: one inside an
+    earlier finding is named there, and where no whole nodule of at least 3 mm can be segmented, the
+    finding has only its place.
+
+    Example:
+        reading = quorum.read_scan("my_scan")
+        for finding in reading.findings:
+            print(finding.side, finding.center_lps_mm, finding.probability)
+        print(*reading.limitations, reading.known_misses)
+
+    Args:
+        path: A folder with one CT series' DICOM files in any layout, a zip or tar archive of it, or
+            a volume in HU (.mhd, .nii, .nii.gz, .nrrd).
+        series_uid: Chooses one of several series in the folder.
+        previous: An earlier scan of the same patient, in which each nodule is segmented again.
+        points_lps_mm: Clicks on nodules. With clicks, boxes or `whole_scan`, no detector runs
+            unless `detection_model` names one.
+        boxes_lps_mm: Boxes to segment.
+        whole_scan: Whether to segment everywhere. A network that was trained on crops around
+            nodules has seen little else, so it also includes vessels and walls.
+        models: A folder of results, whose newest models replace the pretrained ones. They should
+            not have been trained on this patient.
+        segmentation_model: A `model.pt`. With it, only the models that are named are used.
+        rating_model: One of the task `rating`.
+        detection_model: One of the task `detection`.
+        config: Further settings.
+
+    Raises:
+        InputError: If a scan can't be used or shows no lungs, a model doesn't fit it, a point lies
+            outside it, or there is neither a detector nor a region.
+    """
+    config = config or ReadingConfig()
+    scan = open_series(path, series_uid)
+    has_clicks = len(points_lps_mm) + len(boxes_lps_mm) > 0
+    named_paths = {
+        "segmentation": segmentation_model,
+        "rating": rating_model,
+        "detection": detection_model,
+    }
+    model_paths = _choose_models(named_paths, models, scan, has_regions=has_clicks or whole_scan)
+    loaded = {task: _load_for_scan(file, task, scan) for task, file in model_paths.items()}
+    lungs = lungs_of(scan, is_required=not has_clicks)
+    earlier = _open_earlier(previous, scan) if previous else None
+
+    segmenter = RegionSegmenter(
+        loaded["segmentation"], allow_flips=config.flips, overlap=config.overlap
+    )
+    regions = _users_regions(scan, segmenter.run, points_lps_mm, boxes_lps_mm, whole_scan)
+    if "detection" in loaded:
+        regions += _detected_regions(scan, segmenter.run, loaded["detection"], config)
+    elif not regions:
+        raise InputError(
+            "no region was given",
+            "a model that detects nodules, or at least one point, one box or the whole scan",
+            "add --detection-model, --point-lps-mm, --box-lps-mm or --whole-scan True",
+        )
+    limitations = limitations_of(scan, lungs)
+    for limitation in limitations:
+        LOG.warning(limitation)
+
+    all_findings, segmented_regions = _segment_regions(scan, lungs, regions, segmenter)
+    rater = NoduleRater(loaded["rating"]) if "rating" in loaded else None
+    registered = EarlierScan(earlier, scan, lungs, segmenter) if earlier else None
+    findings = [
+        _describe(finding, scan, rater, registered, is_single=len(all_findings) == 1)
+        for finding in _rank(all_findings, config.max_findings)
+    ]
+    return ScanReading(
+        findings=findings,
+        limitations=limitations,
+        known_misses=KNOWN_MISSES,
+        num_omitted=len(all_findings) - len(findings),
+        min_probability=config.min_probability if "detection" in loaded else None,
+        scan=scan,
+        lungs=lungs,
+        regions=segmented_regions,
+        models=loaded,
+        model_paths=model_paths,
+    )
+
+
+def _choose_models(
+    named_paths: Mapping[str, str | Path | None],
+    folder: str | Path | None,
+    scan: Scan,
+    *,
+    has_regions: bool,
+) -> dict[str, Path]:
+    paths = {task: Path(path) for task, path in named_paths.items() if path}
+    if "segmentation" in paths:
+        return paths
+    default_paths = newest_models(folder, scan.data_kind)
+    if has_regions:
+        default_paths.pop("detection", None)
+    return default_paths | paths
+
+
+def _load_for_scan(path: Path, task: str, scan: Scan) -> TrainedModel:
+    model = load_model(path, task)
+    refuse_unfit(model)
+    model.check_data_kind(scan.data_kind)
+    return model
+
+
+def _open_earlier(path: str | Path, scan: Scan) -> Scan:
+    earlier = open_series(path)
+    if earlier.data_kind != scan.data_kind:
+        raise InputError(
+            f"{path} is a {earlier.data_kind}, but --image is a {scan.data_kind}",
+            "two scans of one patient",
+            "correct --previous",
+        )
+    return earlier
+
+
+def _users_regions(
+    scan: Scan, run: RunSpec, points: Sequence[Point], boxes: Sequence[Corners], whole_scan: bool
+) -> list[Region]:
+    regions = []
+    for number, point in enumerate(points, start=1):
+        regions.append(point_region(scan, point, run, name=f"point{number}"))
+    for number, box in enumerate(boxes, start=1):
+        regions.append(box_region(scan, box, run, name=f"box{number}"))
+    if whole_scan:
+        regions.append(whole_scan_region(scan, run))
+    return regions
+
+
+def _detected_regions(
+    scan: Scan, run: RunSpec, detector: TrainedModel, config: ReadingConfig
+) -> list[Region]:
+    candidates = find_nodules(detector, scan, config.min_probability)
+    return [
+        point_region(scan, center_lps_mm, run, name=f"mark{number}", probability=probability)
+        for number, (center_lps_mm, probability) in enumerate(candidates, start=1)
+    ]
+
+
+def _segment_regions(
+    scan: Scan, lungs: Lungs, regions: Sequence[Region], segmenter: RegionSegmenter
+) -> tuple[list[Finding], list[SegmentedRegion]]:
+    origin = _origin(scan, segmenter.run)
+    findings: list[Finding] = []
+    segmented = []
+    for region in progress(regions, "regions"):
+        candidate = region.click_lps_mm if region.probability is not None else None
+        if candidate and _add_to_known_finding(findings, candidate, region.name):
+            continue
+        prediction, nodules = segmenter.segment(scan, region, lungs)
+        if candidate:
+            nodules = [nodule for nodule in nodules if nodule.is_whole_nodule]
+        for nodule in nodules:
+            center_lps_mm = nodule.measurements.center_lps_mm
+            findings.append(_new_finding(region, center_lps_mm, nodule, lungs, origin))
+        if candidate and not nodules:
+            findings.append(_new_finding(region, candidate, None, lungs, origin))
+        segmented.append(SegmentedRegion(prediction, region.click_lps_mm, len(nodules)))
+
+    num_empty = sum(not region.num_nodules for region in segmented)
+    dropped = {"inside another finding": len(regions) - len(segmented), "not segmented": num_empty}
+    log_counts(
+        "regions", came_in=len(regions), dropped=dropped, went_out=len(segmented) - num_empty
+    )
+    return findings, segmented
+
+
+def _add_to_known_finding(findings: list[Finding], candidate_lps_mm: Point, name: str) -> bool:
+    """Name a candidate in the first finding that contains it; return whether there is one."""
+    for index, finding in enumerate(findings):
+        if finding.contains(candidate_lps_mm):
+            findings[index] = replace(finding, candidates=(*finding.candidates, name))
+            return True
+    return False
+
+
+def _new_finding(
+    region: Region, center_lps_mm: Point, nodule: NoduleMask | None, lungs: Lungs, origin: Origin
+) -> Finding:
+    return Finding(
+        center_lps_mm=center_lps_mm,
+        side=lungs.side_of(center_lps_mm),
+        probability=region.probability,
+        region=region.name,
+        candidates=() if region.probability is None else (region.name,),
+        segmentation=nodule,
+        origin=origin,
+    )
+
+
+def _origin(scan: Scan, run: RunSpec) -> Origin:
+    return Origin(scan.series_uid, scan.data_kind, run.experiment.name, run.fold, run.seed)
+
+
+def _rank(findings: Sequence[Finding], max_findings: int) -> list[Finding]:
+    listed = [
+        finding
+        for index, finding in enumerate(sorted(findings, key=_importance))
+        if index < max_findings or finding.candidates
+    ]
+    dropped = {"smaller": len(findings) - len(listed)}
+    log_counts("findings", came_in=len(findings), dropped=dropped, went_out=len(listed))
+    return [replace(finding, rank=rank) for rank, finding in enumerate(listed, start=1)]
+
+
+def _importance(finding: Finding) -> tuple[bool, float, float]:
+    """Return the key that sorts the user's own first, and then by probability and volume."""
+    volume_mm3 = finding.segmentation.measurements.volume_mm3 if finding.segmentation else 0
+    return finding.probability is not None, -(finding.probability or 0), -volume_mm3
+
+
+def _describe(
+    finding: Finding,
+    scan: Scan,
+    rater: NoduleRater | None,
+    earlier: EarlierScan | None,
+    *,
+    is_single: bool,
+) -> Finding:
+    """Return a finding with its ratings, its growth, and what the guidelines say."""
+    nodule = finding.segmentation
+    if nodule is None:
+        return finding
+    ratings = rater.rate(scan, nodule) if rater else None
+    recommendations = {
+        name: apply_guideline(
+            guideline,
+            diameter_mm=nodule.measurements.diameter_mm,
+            solid_diameter_mm=nodule.measurements.solid_diameter_mm,
+            texture=ratings.texture if ratings else None,
+            is_single=is_single,
+        )
+        for name, guideline in read_guidelines().items()
+    }
+    change = earlier.compare(nodule) if earlier else None
+    return replace(finding, ratings=ratings, change=change, recommendations=recommendations)

@@ -1,0 +1,319 @@
+"""The step of the rule explain_predictions."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+import torch
+from torch import Tensor, nn
+
+from quorum.cohort.split import fold_name, samples_of
+from quorum.config.evaluation import ExplanationConfig
+from quorum.config.experiment import Experiment
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import current_provenance, step
+from quorum.core.tables import Row, read_table, write_table
+from quorum.prediction.explain import ClassMap, HeatMaps, ListsEvidence, PooledLogit, check_sanity
+from quorum.prediction.explanation_files import (
+    METHOD_LABELS,
+    ExplanationAttributes,
+    write_explanations,
+)
+from quorum.prediction.loading import load_predictor_for
+from quorum.prediction.map_tests import measure_maps
+from quorum.prediction.prediction_files import Predictions
+from quorum.samples.reader_masks import paste
+from quorum.samples.shards import SampleSet, open_shards
+from quorum.training.added_inputs import add_clinical, add_positions
+from quorum.training.batches import plain_draw
+from quorum.training.devices import CPU, choose_device
+from quorum.training.model_files import TrainedModel, load_models
+from quorum.training.store import load_store
+from quorum.training.task import AnyTask
+
+# ASSUME: after shifts by up to a quarter of the crop, most nodules are still inside (choice).
+_MAX_SHIFT_DIVISOR = 4
+# If the mask is an input, finding it proves nothing: only these tests remain.
+_TESTS_WITHOUT_MASK = ("deletion", "insertion")
+
+
+@step
+def explain_predictions(
+    *,
+    experiment: Path,
+    model: Path,
+    predictions: Path | None = None,
+    splits: Path,
+    shards: list[Path],
+    slices: Path | None = None,
+    out_maps: Path,
+    out_sanity: Path,
+    out_tests: Path,
+    out_evidence: Path,
+    config: ExplanationConfig,
+    threads: int = 1,
+) -> None:
+    """Compute heat maps for a few held-out nodules, with a sanity check on random weights.
+
+    For a segmenter, every method explains the mean logit over its mask, at the click nearest to the
+    centre; nodules with an empty mask are left out. For a classifier, it explains the logit of
+    nodules that are predicted positive. Their crops are shifted at random, because any map can
+    guess a nodule in the centre.
+
+    The sanity check randomises the last quarter, half, three quarters and all of the layers, and
+    repeats the maps. A map that doesn't change explains the image, not the network.
+
+    Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74); the sanity check, Adebayo 2018 (arXiv
+    1810.03292).
+
+    Args:
+        experiment: The file of plan_experiment.
+        model: The `model.pt` of one of its runs.
+        predictions: For a segmenter, the run's file of predict_samples.
+        splits: Table `splits`.
+        shards: The samples, from make_samples.
+        slices: Table `slices`; only needed if the position is an input.
+        out_maps: HDF5 file to write; `quorum.prediction.explanation_files` has its layout.
+        out_sanity: Table `explanation_sanity` to write.
+        out_tests: Table `explanation_tests` to write; only classifiers have rows.
+        out_evidence: The table to write in which a task lists what its predictions are made of. For
+            most tasks, it is the empty table `explanation_evidence`.
+        config: Which methods, and how many nodules.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If the model is a baseline, or the files belong to different runs.
+    """
+    torch.set_num_threads(threads)
+    planned = Experiment.read(experiment)
+    samples = open_shards(shards)
+    (trained,) = load_models([model], planned, samples.data_kind, planned.settings.task.name)
+    if trained.is_baseline:
+        what = f"{planned.name} is not a network"
+        raise InputError(what, "a network", "explain another experiment")
+    add_positions(samples, planned.settings, slices)
+    add_clinical(samples, trained.run.clinical)
+    if choose_device() != CPU:
+        LOG.info("the heat maps themselves are computed on the CPU")
+
+    task = trained.create_task()
+    if predictions:
+        targets, num_left_out = _segmented_nodules(Predictions(predictions), trained, config)
+    else:
+        parts = read_table(splits, "splits")
+        targets, num_left_out = _positive_nodules(trained, task, samples, parts, config)
+    explainer = _Explainer(trained, task, samples, config)
+    results = [explainer.explain(target) for target in progress(targets, "nodules")]
+
+    _write_maps(out_maps, results, trained, samples, config)
+    evidence_table = "explanation_evidence"
+    if isinstance(task, ListsEvidence):
+        evidence_table = task.evidence_table
+    sanity = [row for result in results for row in result.sanity]
+    tests = [row for result in results for row in result.tests]
+    evidence = [row for result in results for row in result.evidence]
+    write_table(sanity, out_sanity, "explanation_sanity")
+    write_table(tests, out_tests, "explanation_tests")
+    write_table(evidence, out_evidence, evidence_table)
+    dropped = {"empty prediction": num_left_out}
+    came_in = len(targets) + num_left_out
+    log_counts("nodules", came_in=came_in, dropped=dropped, went_out=len(targets))
+
+
+class _Target(NamedTuple):
+    """A prediction to explain."""
+
+    sample_id: str
+    start: IntArray
+    """The crop's first voxel, (z, y, x)."""
+    mask: BoolArray
+    """The voxels of the crop over which the logit is averaged."""
+    output: int | None = None
+    """A classifier's output; None for a segmenter."""
+
+
+class _Explanation(NamedTuple):
+    """A nodule's maps on its cube's grid, and its rows of the three tables."""
+
+    sample_id: str
+    trained: HeatMaps
+    randomised: HeatMaps
+    sanity: list[Row]
+    tests: list[Row]
+    evidence: list[Row]
+
+
+def _segmented_nodules(
+    predictions: Predictions, model: TrainedModel, config: ExplanationConfig
+) -> tuple[list[_Target], int]:
+    """Return some nodules' predicted masks, and the number of those drawn whose mask is empty."""
+    run = model.run
+    predicted_by = _run_label(predictions.experiment, predictions.fold, predictions.seed)
+    model_label = _run_label(run.experiment.name, run.fold, run.seed)
+    if predicted_by != model_label:
+        raise InputError(
+            f"{predictions.path} belongs to {predicted_by}",
+            f"predictions of {model_label}",
+            "pass the model and predictions of the same run",
+        )
+    central = predictions.central[0]
+    drawn_ids = _draw(predictions.sample_id, config)
+    targets = []
+    for sample_id in drawn_ids:
+        start, stop = predictions.read("inside_crop", sample_id, central).astype(int).reshape(2, 3)
+        mask = predictions.masks(sample_id, central)[*map(slice, start, stop)]
+        if mask.any():
+            targets.append(_Target(sample_id, start, mask))
+    return targets, len(drawn_ids) - len(targets)
+
+
+def _positive_nodules(
+    model: TrainedModel,
+    task: AnyTask,
+    samples: SampleSet,
+    splits: pd.DataFrame,
+    config: ExplanationConfig,
+) -> tuple[list[_Target], int]:
+    """Return crops of some nodules that are predicted positive, and the number of negative ones."""
+    part = fold_name(model.run.fold)
+    indices = task.select(samples, samples_of(samples, splits, [part]), part)
+    predict, device = load_predictor_for(model, samples)
+    store = load_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
+    with torch.inference_mode():
+        outputs = task.outputs_to_explain(task.score(predict, store, model.calibration))
+
+    crop_vox = np.array(model.settings.crop_vox)
+    central_start = (np.array(samples.shape_vox) - crop_vox) // 2
+    max_shift = np.minimum(central_start, crop_vox // _MAX_SHIFT_DIVISOR)
+    generator = np.random.default_rng(config.seed)
+    everywhere = np.ones(crop_vox, bool)
+    targets = []
+    for sample_id in _draw(sorted(outputs), config):
+        start = central_start + generator.integers(-max_shift, max_shift + 1)
+        targets.append(_Target(sample_id, start, everywhere, outputs[sample_id]))
+    return targets, len(indices) - len(outputs)
+
+
+def _draw(sample_ids: Sequence[str], config: ExplanationConfig) -> list[str]:
+    order = np.random.default_rng(config.seed).permutation(len(sample_ids))
+    return [sample_ids[index] for index in order[: config.num_nodules]]
+
+
+def _run_label(experiment: str, fold: int, seed: int) -> str:
+    return f"{experiment}, fold {fold}, seed {seed}"
+
+
+class _Explainer:
+    def __init__(
+        self, model: TrainedModel, task: AnyTask, samples: SampleSet, config: ExplanationConfig
+    ) -> None:
+        self._model = model
+        self._samples = samples
+        self._config = config
+        # Whole crops, cut as the task cuts them to train.
+        self._task = task.with_settings(training_crop_vox=None)
+        self._network = model.load_network()
+        self._untrained = task.build_network(model.run.seed + config.seed + 1).eval()
+
+    def explain(self, target: _Target) -> _Explanation:
+        index = self._samples.index_of[target.sample_id]
+        inputs = self._crop(index, target.start)
+        network = self._network
+        untrained = self._untrained
+        if target.output is not None:
+            network = ClassMap(network, target.output)
+            untrained = ClassMap(untrained, target.output)
+        check = check_sanity(
+            network,
+            untrained,
+            inputs,
+            target.mask,
+            methods=self._config.methods,
+            patch_vox=self._config.patch_vox,
+        )
+        tests = []
+        if target.output is not None:
+            tests = self._test_maps(network, inputs, check.trained, target)
+        evidence = []
+        if isinstance(self._task, ListsEvidence):
+            evidence = self._task.list_evidence(self._model, self._network, inputs)
+
+        sample_columns: Row = {
+            "experiment": self._model.run.experiment.name,
+            "fold": self._model.run.fold,
+            "seed": self._model.run.seed,
+            "data_kind": self._samples.data_kind,
+            "sample_id": target.sample_id,
+        }
+        patient_columns = sample_columns | {"patient_id": str(self._samples.patient_id[index])}
+        return _Explanation(
+            target.sample_id,
+            trained=self._on_cube(check.trained, target.start),
+            randomised=self._on_cube(check.randomised, target.start),
+            sanity=[sample_columns | row for row in check.rows],
+            tests=[patient_columns | row for row in tests],
+            evidence=[patient_columns | row for row in evidence],
+        )
+
+    def _crop(self, index: int, start: IntArray) -> Tensor:
+        task = self._task
+        store = load_store(self._samples, [index], arrays=task.arrays, columns=task.columns)
+        inputs: Tensor = task.make_batch(store, plain_draw([0], [start.tolist()])).inputs
+        return inputs
+
+    def _test_maps(
+        self, network: nn.Module, inputs: Tensor, maps: HeatMaps, target: _Target
+    ) -> list[Row]:
+        index = self._samples.index_of[target.sample_id]
+        consensus = self._samples.consensus(index, self._model.run.consensus)[0]
+        in_crop = paste(consensus, -target.start, target.mask.shape)
+        classifier = PooledLogit(network, target.mask)
+        rows = measure_maps(classifier, inputs, maps, in_crop, seed=self._config.seed)
+        is_mask_an_input = self._task.num_inputs() > self._task.num_image_channels()
+        return [row for row in rows if not is_mask_an_input or row["test"] in _TESTS_WITHOUT_MASK]
+
+    def _on_cube(self, maps: HeatMaps, start: IntArray) -> HeatMaps:
+        shape_vox = self._samples.shape_vox
+        return {method: paste(heat_map, start, shape_vox) for method, heat_map in maps.items()}
+
+
+def _write_maps(
+    path: Path,
+    results: Sequence[_Explanation],
+    model: TrainedModel,
+    samples: SampleSet,
+    config: ExplanationConfig,
+) -> None:
+    run = model.run
+    methods = []
+    for method in config.methods:
+        if all(method in result.trained for result in results):
+            methods.append(method)
+        else:
+            LOG.info("%s: not supported by %s", METHOD_LABELS[method], run.experiment.name)
+
+    def stack(maps_by_nodule: list[HeatMaps]) -> FloatArray:
+        nested = [[maps[method] for method in methods] for maps in maps_by_nodule]
+        return np.reshape(nested, (len(results), len(methods), *samples.shape_vox))
+
+    attributes = ExplanationAttributes(
+        experiment=run.experiment.name,
+        fold=run.fold,
+        seed=run.seed,
+        data_kind=samples.data_kind,
+        methods=methods,
+        made_by=current_provenance(),
+    )
+    with write_whole(path) as temporary:
+        write_explanations(
+            temporary,
+            attributes,
+            sample_id=[result.sample_id for result in results],
+            trained=stack([result.trained for result in results]),
+            randomised=stack([result.randomised for result in results]),
+        )

@@ -1,0 +1,152 @@
+"""The command `quorum read`."""
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Annotated
+
+import torch
+import tyro
+
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG
+from quorum.core.provenance import record_inputs, step
+from quorum.core.tables import write_table
+from quorum.export.dicom_seg import write_findings
+from quorum.export.page import Reading, write_report
+from quorum.images.image_files import write_volume
+from quorum.prediction import reading
+from quorum.prediction.reading import ReadingConfig, ScanReading
+from quorum.prediction.regions import Corners, Point
+
+_NUM_CPUS = os.cpu_count() or 1
+
+
+@step
+def read_scan(
+    *,
+    image: Path,
+    series_uid: str = "",
+    previous: Path | None = None,
+    point_lps_mm: Annotated[Sequence[Point], tyro.conf.UseAppendAction] = (),
+    box_lps_mm: Annotated[Sequence[Corners], tyro.conf.UseAppendAction] = (),
+    whole_scan: bool = False,
+    models: Path | None = None,
+    segmentation_model: Path | None = None,
+    rating_model: Path | None = None,
+    detection_model: Path | None = None,
+    out_folder: Path | None = None,
+    config: ReadingConfig,
+    threads: int = _NUM_CPUS,
+) -> None:
+    """Read a chest CT: find, segment, measure and rate its nodules, and write a report.
+
+    Not a medical device: the results are for research, and never for a patient's care.
+
+    The series is checked and resampled like the training data. The detector finds candidates in the
+    lungs, and a network segments the crop around each candidate or click. No candidate is lost:
+    where no whole nodule can be segmented, it is listed with its place alone. To score the masks
+    against your own, use `quorum score masks`.
+
+    Source: config/published/lung_rads.yaml and fleischner.yaml; DICOM PS3.3 C.7.6.2.
+
+    Args:
+        image: A folder with one CT series' DICOM files in any layout, a zip or tar archive of it,
+            or a volume in HU (.mhd, .nii, .nii.gz, .nrrd).
+        series_uid: Chooses one of several series in the folder.
+        previous: An earlier scan of the same patient. It is registered to this one, and each nodule
+            is segmented there again.
+        point_lps_mm: A click on a nodule: x y z. It can be repeated. With clicks, boxes or the
+            whole scan, no detector runs unless you name one.
+        box_lps_mm: A box to segment: x0 y0 z0 x1 y1 z1. It can be repeated.
+        whole_scan: Whether to segment everywhere. A network that was trained on crops around
+            nodules has seen little else, so it also includes vessels and walls.
+        models: A folder of results, whose newest models replace the pretrained ones. This command
+            doesn't know the split: use models that weren't trained on this patient.
+        segmentation_model: A `model.pt` of a network whose only input is the image. With it, only
+            the models that you name are used.
+        rating_model: One of the task `rating` (config/rating.yaml).
+        detection_model: One of the task `detection` (config/pasted_nodules.yaml).
+        out_folder: Folder to write; by default results/read_scan/<name of the image>. It gets
+            findings.csv (table `scan_findings`) and report.html, in which masks can be corrected.
+            For a DICOM series, finding-<rank>.seg.dcm and finding.sr.dcm hold the masks and
+            measurements for a PACS. The folder regions has regions.csv (table `predicted_regions`)
+            and each region's image, probability, mask and tight mask as NIfTI.
+        config: What is listed.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If a scan can't be used or shows no lungs, a model doesn't fit it, a point lies
+            outside it, or the folder holds other files.
+    """
+    torch.set_num_threads(threads)
+    if out_folder is None:
+        scan_name = image.resolve().name.partition(".")[0]
+        out_folder = Path("results", "read_scan", scan_name)
+    # This refuses a folder with other files before the scan is read.
+    writing = write_whole_folder(out_folder, with_file="findings.csv")
+    result = reading.read_scan(
+        image,
+        series_uid=series_uid,
+        previous=previous,
+        points_lps_mm=point_lps_mm,
+        boxes_lps_mm=box_lps_mm,
+        whole_scan=whole_scan,
+        models=models,
+        segmentation_model=segmentation_model,
+        rating_model=rating_model,
+        detection_model=detection_model,
+        config=config,
+    )
+    record_inputs(**{f"{task}_model": path for task, path in result.model_paths.items()})
+    with writing as folder:
+        write_table(result.table(), folder / "findings.csv", "scan_findings")
+        _write_regions(result, folder / "regions")
+        _write_report(result, folder / "report.html", has_earlier_scan=previous is not None)
+        _write_dicom(result, folder)
+    print(f"Findings listed: {len(result.findings)}. {result.known_misses}")
+    print(f"report: {(out_folder / 'report.html').resolve()}")
+
+
+def _write_regions(result: ScanReading, folder: Path) -> None:
+    write_table(result.region_rows(), folder / "regions.csv", "predicted_regions")
+    for segmented in result.regions:
+        prediction = segmented.prediction
+        region = prediction.region
+        note = f"PHANTOM, {region.name}" if result.scan.is_phantom else region.name
+        volumes = {
+            "image": prediction.image,
+            "probability": prediction.probability,
+            "mask": prediction.mask,
+            "tight": prediction.tight,
+        }
+        for name, volume in volumes.items():
+            write_volume(folder / f"{region.name}.{name}.nii.gz", volume, region.geometry, note)
+
+
+def _write_report(result: ScanReading, path: Path, *, has_earlier_scan: bool) -> None:
+    write_report(
+        path,
+        result.findings,
+        scan=result.scan,
+        lungs=result.lungs,
+        models=result.models,
+        reading=Reading(
+            scan_name=result.scan.series_uid,
+            limitations=result.limitations,
+            min_probability=result.min_probability,
+            num_omitted=result.num_omitted,
+            has_earlier_scan=has_earlier_scan,
+        ),
+    )
+
+
+def _write_dicom(result: ScanReading, folder: Path) -> None:
+    segmented = [finding for finding in result.findings if finding.segmentation]
+    if not segmented or not result.scan.is_dicom:
+        return
+    try:
+        write_findings(segmented, result.scan, folder)
+    except InputError as error:
+        LOG.warning("no DICOM SEG and SR: %s", error)

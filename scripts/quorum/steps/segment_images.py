@@ -1,0 +1,111 @@
+"""The command `quorum segment`."""
+
+import math
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import torch
+from numpy.typing import NDArray
+from PIL import Image
+
+from quorum.core.errors import Dropped, InputError
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, write_table
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_volume
+from quorum.prediction.new_images import NewImage, NewImageSegmenter, list_images
+from quorum.training.model_files import TrainedModel, load_model
+
+_NUM_CPUS = os.cpu_count() or 1
+
+
+@step
+def segment_images(
+    *, images: Path, models: list[Path], out_folder: Path, threads: int = _NUM_CPUS
+) -> None:
+    """Segment new images with networks that were trained on images of the same kind.
+
+    Each image is prepared as in training (voxel size, intensities, orientation) and segmented in
+    overlapping crops. The probabilities are averaged over the models, resampled to the image's
+    grid, and compared with the models' mean threshold.
+
+    Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
+
+    Args:
+        images: A folder of images (NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG); channels in separate
+            files end in _0000, _0001 and so on, as in nnU-Net. Or DICOM series in any folders.
+        models: The `model.pt` of one run, or of several runs of an experiment.
+        out_folder: Folder to write. It gets a mask per image, on that image's own grid and named
+            after it, or after a series' folder: PNG for photographs, otherwise NIfTI. Its
+            structures.csv (table `segmented_images`) has each structure's size, and its value in
+            the masks. Where two structures overlap, the later one counts.
+        threads: Number of threads.
+
+    Raises:
+        InputError: If the models can't segment whole images together, or the images don't fit them.
+    """
+    torch.set_num_threads(threads)
+    trained = _load_models(models)
+    run = trained[0].run
+    new_images = list_images(images, run.num_channels)
+    segmenter = NewImageSegmenter(trained)
+    rows = []
+    dropped = []
+    with write_whole_folder(out_folder, with_file="structures.csv") as folder:
+        for image in progress(new_images, "images segmented"):
+            try:
+                mask, geometry = segmenter.segment(image)
+            except Dropped as error:
+                LOG.warning("%s has no mask: %s", image.name, error)
+                dropped.append(error.reason)
+                continue
+            _write_mask(folder, image, mask, geometry)
+            rows += _structure_sizes(image, mask, geometry, run.structures)
+        write_table(rows, folder / "structures.csv", "segmented_images")
+    went_out = len(new_images) - len(dropped)
+    log_counts("images", came_in=len(new_images), dropped=dropped, went_out=went_out)
+
+
+def _load_models(paths: Sequence[Path]) -> list[TrainedModel]:
+    models = [load_model(path, "segmentation") for path in paths]
+    for path, model in zip(paths, models, strict=True):
+        model.check_experiment(models[0].run.experiment)
+        model.check_data_kind("scan")
+        if not model.run.structures or model.run.clinical:
+            needs = "clinical data" if model.run.clinical else "a click on each nodule"
+            raise InputError(
+                f"the model {path} needs {needs} besides the image",
+                "a model that segments whole images, such as one trained with `make run DATA=...`",
+                "for nodules in chest CT, use `quorum read`",
+            )
+    return models
+
+
+def _write_mask(folder: Path, image: NewImage, mask: NDArray[np.uint8], geometry: Geometry) -> None:
+    if image.is_photograph and len(mask) == 1:
+        Image.fromarray(mask[0]).save(folder / f"{image.name}.png")
+    else:
+        write_volume(folder / f"{image.name}.nii.gz", mask, geometry, "segmented by Quorum")
+
+
+def _structure_sizes(
+    image: NewImage, mask: NDArray[np.uint8], geometry: Geometry, structures: Sequence[str]
+) -> list[Row]:
+    voxel_ml = math.prod(geometry.spacing_mm) / 1000
+    rows: list[Row] = []
+    for value, structure in enumerate(structures, start=1):
+        num_voxels = np.count_nonzero(mask == value)
+        rows.append(
+            {
+                "image": image.name,
+                "structure": structure,
+                "value": value,
+                "num_voxels": num_voxels,
+                "volume_ml": None if image.is_photograph else num_voxels * voxel_ml,
+            }
+        )
+    return rows

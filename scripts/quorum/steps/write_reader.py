@@ -1,0 +1,212 @@
+"""The step of the rule write_reader."""
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file, sha256_text, write_whole_folder
+from quorum.core.provenance import step
+from quorum.core.tables import Row, read_foreign_csv, read_table, write_table
+from quorum.datasets.pasted_nodules import PastedNodulesConfig
+from quorum.prediction.candidate_calibration import (
+    NODULES_PER_SCAN,
+    KnownNodule,
+    ReliabilityBin,
+    cross_calibrate,
+    fit_stage_weights,
+    known_nodules,
+    reliability,
+    weighted_candidates,
+)
+from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY
+from quorum.report.cards import card_templates
+from quorum.report.formatting import python_rows
+from quorum.samples.description import read_description
+from quorum.tasks.detection.froc import match_candidates
+from quorum.tasks.detection.measures import OPERATING_RATE, as_luna16, find_outcomes, threshold_at
+from quorum.tasks.detection.task import DetectionCalibration
+from quorum.tasks.rating.measures import summarize as summarize_ratings
+from quorum.training.model_files import TrainedModel, load_model
+
+# The card's ratings are of the nodules that all of LIDC-IDRI's radiologists read.
+_NUM_READERS = 4
+
+
+@step
+def write_reader(*, models: list[Path], out_reader: Path) -> None:
+    """Collect the pretrained models: final ones, with what was measured on held-out patients.
+
+    Final models saw all patients, so every figure on their card is from the runs that held the
+    patient out. So is the probability of a candidate: the weights of the detector's stages are
+    fitted to the candidates in held-out scans.
+
+    Source: Mitchell 2019, Model cards (doi 10.1145/3287560.3287596).
+
+    Args:
+        models: The final `model.pt` for detection, segmentation and rating, each among the other
+            results of its study.
+        out_reader: Folder to write, like workflow/pretrained: `<task>.pt`, the table
+            `reader_patients` as patients.csv, and card.md with figures, limits and licences.
+
+    Raises:
+        InputError: If the detector was already calibrated on a validation fold.
+    """
+    with write_whole_folder(out_reader) as folder:
+        collected = [_collect(path, folder) for path in models]
+        patients = pd.concat([entry.patients.assign(part=entry.task) for entry in collected])
+        write_table(patients, folder / "patients.csv", "reader_patients")
+        template = card_templates().get_template("pretrained.md.j2")
+        card = template.render(
+            {entry.task: entry for entry in collected},
+            nodules_per_scan=NODULES_PER_SCAN,
+            min_probability=MIN_CANDIDATE_PROBABILITY,
+        )
+        (folder / "card.md").write_text(card, encoding="utf-8")
+
+
+class _Results:
+    """What a final model's study has measured for its experiment."""
+
+    def __init__(self, model_path: Path, experiment: str) -> None:
+        # The model is <results>/train_model/<experiment>/<run>/model.pt.
+        self._folder = model_path.parents[3]
+        self._experiment = experiment
+        self.samples = read_table(self._folder / "check_samples" / "samples.csv", "samples")
+        self.source = read_description(self._folder / "list_samples" / "about.json").source
+
+    def table(self, name: str, rule: str | None = None) -> pd.DataFrame:
+        """Return the experiment's rows of a rule's table; by default, one of score_experiment."""
+        rule = rule or f"score_experiment/{self._experiment}"
+        rows = read_table(self._folder / rule / f"{name}.csv", name)
+        return rows[rows["experiment"] == self._experiment]
+
+    def patients(self) -> pd.DataFrame:
+        """Return `patient_id` and `num_samples` of all who taught it, by a scan or a nodule."""
+        patient_ids = [self.samples["patient_id"]]
+        if isinstance(self.source, PastedNodulesConfig) and self.source.volumes:
+            volumes = self.source.require_root() / self.source.volumes
+            patient_ids.append(read_foreign_csv(volumes, ["patient_id"])["patient_id"])
+        return pd.concat(patient_ids).value_counts().sort_index().reset_index(name="num_samples")
+
+
+@dataclass(frozen=True)
+class _DetectionFigures:
+    froc: list[Row]
+    groups: list[Row]
+    known: list[KnownNodule]
+    """The nodules in scans as they were acquired."""
+    reliability: list[ReliabilityBin]
+    over_seeds: list[float]
+    """The sensitivity at `OPERATING_RATE`."""
+
+
+@dataclass(frozen=True)
+class _SegmentationFigures:
+    overall: list[Row]
+    groups: list[Row]
+    over_seeds: list[float]
+    """The smallest and the largest Dice with the consensus."""
+
+
+@dataclass(frozen=True)
+class _RatingFigures:
+    aurocs: list[Row]
+    over_seeds: list[float]
+
+
+@dataclass(frozen=True)
+class _Entry:
+    """What the card says about one model."""
+
+    task: str
+    model: TrainedModel
+    sha256: str
+    figures: _DetectionFigures | _SegmentationFigures | _RatingFigures
+    patients: pd.DataFrame
+    samples: pd.DataFrame
+    """Table `samples`."""
+    runs: pd.DataFrame
+    """The experiment's rows of the table `runs`."""
+
+
+def _collect(path: Path, folder: Path) -> _Entry:
+    """Write one model into the folder, with its patients; return its entry in the card."""
+    model = load_model(path)
+    task = model.settings.task.name
+    if task == "detection" and model.settings.has_validation_fold:
+        raise InputError(
+            "the detector's candidates were calibrated on a validation fold",
+            "raw candidates",
+            "set train_model.has_validation_fold to false",
+        )
+    results = _Results(path, model.run.experiment.name)
+    figures: _DetectionFigures | _SegmentationFigures | _RatingFigures
+    if task == "detection":
+        detections = results.table("detections")
+        candidates = weighted_candidates(detections)
+        calibration = DetectionCalibration(stage_weights=fit_stage_weights(candidates))
+        model = replace(model, calibration=calibration)
+        figures = _detection_figures(results, detections, cross_calibrate(candidates))
+    elif task == "rating":
+        figures = _rating_figures(results)
+    else:
+        figures = _segmentation_figures(results)
+
+    patients = results.patients()
+    model = replace(model, patients=tuple(map(sha256_text, patients["patient_id"])))
+    out_model = folder / f"{task}.pt"
+    model.save(out_model)
+    runs = results.table("runs", "list_runs")
+    return _Entry(task, model, sha256_file(out_model), figures, patients, results.samples, runs)
+
+
+def _detection_figures(
+    results: _Results, detections: pd.DataFrame, candidates: pd.DataFrame
+) -> _DetectionFigures:
+    real_scans = results.samples.query("data_kind == 'scan'")["sample_id"]
+    nodules = detections[detections["subject"] == "nodule"]
+    source = results.source
+    unsure_spots = source.unsure if isinstance(source, PastedNodulesConfig) else {}
+    return _DetectionFigures(
+        froc=python_rows(results.table("detection_froc").query("subject == 'network'")),
+        groups=python_rows(results.table("detection_groups").query("subject == 'network'")),
+        known=known_nodules(candidates, nodules[nodules["sample_id"].isin(real_scans)]),
+        reliability=reliability(candidates, unsure_spots),
+        over_seeds=[_sensitivity(rows) for _, rows in detections.groupby("seed")],
+    )
+
+
+def _sensitivity(detections: pd.DataFrame) -> float:
+    tables = as_luna16(detections, "network")
+    threshold = threshold_at(match_candidates(tables), OPERATING_RATE)
+    return float(find_outcomes(tables.candidates, tables.nodules, threshold).is_found.mean())
+
+
+def _segmentation_figures(results: _Results) -> _SegmentationFigures:
+    overall = results.table("fifth_reader", "compare_with_readers")
+    overall = overall.query("part == 'cross_validation' and endpoint == 'others'")
+    groups = results.table("by_group", "compare_with_readers")
+    groups = groups.query("part == 'cross_validation' and group in ('diameter_mm', 'texture')")
+    spread = results.table("spread", "compare_experiments")
+    spread = spread.query("measure == 'dice' and reference == 'consensus' and over == 'seeds'")
+    return _SegmentationFigures(
+        overall=python_rows(overall),
+        groups=python_rows(groups.sort_values(["group", "level_order"])),
+        over_seeds=spread[["smallest", "largest"]].to_numpy(float).ravel().tolist(),
+    )
+
+
+def _rating_figures(results: _Results) -> _RatingFigures:
+    """Return the figures about suspicion, given the masks that the segmenter predicted."""
+    with_predicted_masks = "rating == 'malignancy' and outline == 'model'"
+    over_seeds = []
+    for _, scores in results.table("rating_scores").query(with_predicted_masks).groupby("seed"):
+        tables = summarize_ratings(scores, min_readers=_NUM_READERS, resamples=0, seed=0)
+        auroc = tables["rating_summary"].query("measure == 'auroc' and subject == 'model'")
+        over_seeds += auroc["value"].tolist()
+    aurocs = results.table("rating_summary").query(with_predicted_masks)
+    aurocs = aurocs.query("measure in ('auroc', 'auroc_like_volume')")
+    aurocs = aurocs.query("subject in ('model', 'diameter', 'model - diameter')")
+    return _RatingFigures(python_rows(aurocs), over_seeds)

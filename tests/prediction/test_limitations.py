@@ -1,0 +1,64 @@
+"""What is said about lungs that are implausible, or not shown whole."""
+
+import re
+
+import pytest
+from chest_factory import crop_volume, write_chest
+
+from quorum.prediction.lungs import limitations_of, lungs_of
+from quorum.sources.any_series import open_series
+
+
+@pytest.fixture
+def path(tmp_path):
+    return tmp_path / "chest.nii.gz"
+
+
+def read(path):
+    """Return a scan's lungs, and its limitations except the thick slices that all of these have."""
+    scan = open_series(path)
+    lungs = lungs_of(scan)
+    limitations = limitations_of(scan, lungs)
+    return lungs, [text for text in limitations if not text.startswith("Thick slices")]
+
+
+def stated_volume_ml(warning):
+    return int(re.search(r"(\d+) ml", warning)[1])
+
+
+def test_whole_lungs_get_no_warning_and_bound_the_masks(path):
+    lungs, warnings = read(write_chest(path))
+    assert warnings == []
+    assert lungs.reach[lungs.mask].all()
+    assert lungs.reach.mean() < 0.25
+
+
+@pytest.mark.parametrize(
+    ("scale", "phrase"), [(0.6, "ml of lung were found: a child"), (1.6, "Implausible lungs")]
+)
+def test_lungs_of_an_implausible_volume_are_doubted(path, scale, phrase):
+    lungs, (warning,) = read(write_chest(path, scale=scale))
+    assert phrase in warning
+    assert stated_volume_ml(warning) == pytest.approx(2827 * scale**3, rel=0.1)
+    assert lungs.reach.all(), "doubtful lungs must not cut masks"
+
+
+@pytest.mark.parametrize(("present", "missing"), [("left", "right"), ("right", "left")])
+def test_a_side_without_lung_is_named(path, present, missing):
+    lungs, (warning,) = read(write_chest(path, lungs=[present]))
+    assert warning.startswith(f"Little or no aerated lung was found on the {missing}:")
+    assert lungs.reach.all()
+
+
+def test_a_field_of_view_that_cuts_a_lung_is_reported(path):
+    _, warnings = read(crop_volume(write_chest(path), x=slice(57)))
+    assert warnings == ["The field of view cuts the lungs: a part of them isn’t shown."]
+
+
+@pytest.mark.parametrize(
+    ("slices", "ends"),
+    [(slice(10, None), "lower"), (slice(31), "upper"), (slice(10, 31), "lower and upper")],
+)
+def test_lungs_that_continue_beyond_the_scan_are_reported(path, slices, ends):
+    _, warnings = read(crop_volume(write_chest(path), z=slices))
+    assert warnings == [f"Partial scan: the lungs continue beyond its {ends} end."]

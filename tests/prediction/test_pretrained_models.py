@@ -1,0 +1,153 @@
+"""The pretrained models: their files, their card, and what they find in real scans."""
+
+import subprocess
+import sys
+from collections import defaultdict
+
+import numpy as np
+import pydicom
+import pytest
+import torch
+from image_folders import write_resliced
+
+import quorum
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file
+from quorum.core.paths import PRETRAINED
+from quorum.core.tables import read_table
+from quorum.prediction.caveats import KNOWN_MISSES
+from quorum.prediction.reading import ReadingConfig
+from quorum.report import CARD_TEMPLATES
+from quorum.sources.any_series import open_series
+from quorum.sources.archives import unpack
+from quorum.steps.read_scan import read_scan
+from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
+from quorum.training.transfer import check_unseen, inspect_start, load_pretrained
+
+CARD = (PRETRAINED / "card.md").read_text("utf-8")
+START = {"weights": "pretrained"}
+
+
+@pytest.fixture(scope="module")
+def patients():
+    return read_table(PRETRAINED / "patients.csv", "reader_patients")
+
+
+@pytest.fixture(scope="module")
+def segmenter():
+    return load_model(pretrained_path("segmentation"))
+
+
+def test_they_are_small_and_complete(patients):
+    assert set(patients["part"]) == set(PRETRAINED_TASKS)
+    for task in PRETRAINED_TASKS:
+        model = load_model(pretrained_path(task), task)
+        assert sha256_file(pretrained_path(task)) in CARD
+        assert model.run.fold == model.run.num_folds, "it learned from all patients"
+        assert len(model.patients) == (patients["part"] == task).sum()
+    assert sum(pretrained_path(task).stat().st_size for task in PRETRAINED_TASKS) <= 10e6
+
+
+def test_the_card_leads_with_real_tumours_measured_with_these_weights():
+    section = (CARD_TEMPLATES / "pretrained_tumours.md").read_text("utf-8")
+    assert CARD[CARD.index("## ") :].startswith(section)
+    assert sha256_file(pretrained_path("detection")) in section
+
+
+def test_a_network_starts_from_them_but_not_to_be_scored_on_their_patients(segmenter, patients):
+    settings = segmenter.settings.replace(start_from=START)
+    network = settings.network.build(1, 1)
+    load_pretrained(network, settings)
+    name, weight = next(iter(network.state_dict().items()))
+    assert torch.equal(weight, segmenter.weights[name])
+
+    seen = inspect_start(settings).patients
+    check_unseen(["somebody else"], seen)
+    trained_patient = patients.query("part == 'segmentation'")["patient_id"].iloc[0]
+    with pytest.raises(InputError, match="1 of 2 held-out patients"):
+        check_unseen(["somebody else", trained_patient], seen)
+
+
+@pytest.mark.parametrize(
+    ("task_name", "network_name"), [("segmentation", "fcn"), ("rating", "class_map")]
+)
+def test_any_other_network_gets_the_segmenters_features(segmenter, task_name, network_name):
+    run = segmenter.run.with_settings(
+        start_from=START, task={"name": task_name}, network={"name": network_name}
+    )
+    run = run.replace(encoder=inspect_start(run.settings).encoder)
+    task = run.settings.task.create(run)
+    network = task.build_network(0)
+    load_pretrained(network, run.settings, 1)
+
+    name = "features.0.0.0.weight"
+    weight = network.get_parameter(f"beside.{name}")
+    assert torch.equal(weight, segmenter.weights[name])
+    network(torch.randn(2, task.num_inputs(), 32, 32, 32)).square().sum().backward()
+    assert weight.grad.any()
+
+
+def test_a_real_scan_is_read_with_one_command_and_few_imports(real_data, tmp_path):
+    """The final detector has learned from this scan: this shows that all parts work together."""
+    image = real_data / "lidc-dicom" / "LIDC-IDRI-0001"
+    command = [sys.executable, "-X", "importtime", "-m", "quorum", "read", "--image", image]
+    process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert process.returncode == 0, process.stderr[-2000:]
+    imported = {line.rpartition("|")[2].strip() for line in process.stderr.splitlines()}
+    assert "torch" in imported
+    assert not imported & {"monai", "snakemake", "lightning"}
+
+    out = tmp_path / "results" / "read_scan" / "LIDC-IDRI-0001"
+    findings = read_table(out / "findings.csv", "scan_findings")
+    assert findings["is_outlined"].tolist() == [True]
+    assert findings["center_lps_mm"][0] == pytest.approx([57.9, 85.3, -115.0], abs=3)
+    assert findings["texture"].tolist() == ["solid"]
+    assert (out / "finding-1.seg.dcm").is_file()
+    evaluations = pydicom.dcmread(out / "finding.sr.dcm").ContentSequence[-1]
+    assert evaluations.ContentSequence[0].TextValue == KNOWN_MISSES
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spacing_mm", [0.6, 5.0])
+def test_a_nodule_is_found_and_measured_in_thin_and_thick_slices(real_data, tmp_path, spacing_mm):
+    """Made from slices of 2.5 mm that the models have seen; bench_slices.py holds scans out."""
+    scan = open_series(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
+    write_resliced(tmp_path / "scan.nii", scan, spacing_mm)
+    finding = quorum.read_scan(tmp_path / "scan.nii").findings[0]
+    assert finding.center_lps_mm == pytest.approx([56.2, 86.3, -115.9], abs=3)
+    # LUNA16 has a ball of 23.35 mm for the radiologists' mean volume.
+    expected_mm3 = np.pi / 6 * 23.35**3
+    assert finding.segmentation.measurements.volume_mm3 == pytest.approx(expected_mm3, rel=0.25)
+
+
+def planes_of(path, segment=None) -> dict:
+    """Return a DICOM SEG's planes by their z: bool (row, column)."""
+    seg = pydicom.dcmread(path)
+    frames = seg.pixel_array.reshape(-1, seg.Rows, seg.Columns)
+    planes = defaultdict(bool)
+    for groups, frame in zip(seg.PerFrameFunctionalGroupsSequence, frames, strict=True):
+        if segment in (None, groups.SegmentIdentificationSequence[0].ReferencedSegmentNumber):
+            z_mm = round(float(groups.PlanePositionSequence[0].ImagePositionPatient[2]), 1)
+            planes[z_mm] |= frame > 0
+    return planes
+
+
+@pytest.mark.slow
+def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
+    """Three algorithms segmented this tumour three times each; our segmenter never saw it."""
+    folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz")
+    read_scan(image=folder, out_folder=tmp_path / "out", config=ReadingConfig())
+    tight = planes_of(tmp_path / "out" / "finding-1.seg.dcm", segment=2)
+    others = [planes_of(path) for path in folder.glob("*/seg/*.dcm")]
+    assert len(others) == 9
+
+    votes = defaultdict(int)
+    for planes in others:
+        for z_mm, plane in planes.items():
+            votes[z_mm] += plane.astype(int)
+    majority = {z_mm: counts > len(others) / 2 for z_mm, counts in votes.items()}
+    size = sum(plane.sum() for plane in tight.values())
+    majority_size = sum(plane.sum() for plane in majority.values())
+    overlap = sum((plane & majority.get(z_mm, False)).sum() for z_mm, plane in tight.items())
+    assert 2 * overlap / (size + majority_size) >= 0.85
+    assert size / majority_size == pytest.approx(1, abs=0.15)

@@ -1,0 +1,21 @@
+"""The report says whether heat maps beat their controls."""
+
+import numpy as np
+import pandas as pd
+
+from quorum.report.sections.explanations import judge_maps
+
+
+def test_the_report_says_which_maps_explain_nothing():
+    patients = pd.DataFrame({"patient_id": list("abcdefghijkl"), "value": np.arange(50, 62) / 100})
+    patients = patients.assign(experiment="x", test="deletion")
+    tests = pd.concat(
+        [
+            patients.assign(method="cam", control=0.9),
+            patients.assign(method="occlusion", control=0.5),
+        ]
+    )
+    verdicts = {row["method"]: row["is_better"] for row in judge_maps(tests)[0].rows}
+    assert verdicts == {"class activation map": "yes", "occlusion": "no: it explains nothing"}
+    of_few = judge_maps(tests[tests["patient_id"] < "h"])[0].rows
+    assert {row["is_better"] for row in of_few} == {"too few patients"}

@@ -1,0 +1,208 @@
+"""predict_samples: the held-out fold, ensembles, sampled masks, and inputs that are refused."""
+
+import dataclasses
+
+import numpy as np
+import pytest
+from model_factory import ROOT, make_cohort
+
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table
+from quorum.evaluation.analysis_plan import read_frozen_plan
+from quorum.prediction.prediction_files import Predictions, open_predictions
+from quorum.samples.shards import open_shards
+from quorum.steps.freeze_plan import freeze_plan
+from quorum.training.model_files import load_model
+
+PATIENTS_OF_FOLD_0 = ["TEST-0000", "TEST-0005"]
+
+
+@pytest.fixture(scope="module")
+def cohort(tmp_path_factory):
+    """A cohort with a frozen plan, and two runs each of a tiny network and of a ball."""
+    cohort = make_cohort(tmp_path_factory.mktemp("cohort"))
+    tiny = cohort.write_experiment("tiny")
+    cohort.train(tiny, cohort.folder / "tiny0")
+    experiments = {
+        "plain": cohort.write_experiment("plain", max_steps=2, postprocess=[]),
+        "ball": cohort.write_experiment("ball", method="ball"),
+    }
+    for name, experiment in experiments.items():
+        for fold in (0, 1):
+            cohort.train(experiment, cohort.folder / f"{name}{fold}", fold=fold, seed=fold)
+    freeze_plan(
+        analysis_plan=ROOT / "config" / "analysis_plan.yaml",
+        access_log=cohort.folder / "accesses",
+        out_plan=cohort.folder / "frozen.json",
+    )
+    return cohort
+
+
+def model_of(cohort, name, fold=0):
+    return cohort.folder / f"{name}{fold}" / "model.pt"
+
+
+def predict(cohort, name, out, **arguments):
+    """Predict fold 0 with an experiment's first run."""
+    arguments = {"models": [model_of(cohort, name)]} | arguments
+    return cohort.predict(cohort.folder / f"{name}.yaml", out, **arguments)
+
+
+def predict_test_set(cohort, name, out, folds=(0, 1), **arguments):
+    defaults = {
+        "models": [model_of(cohort, name, fold) for fold in folds],
+        "frozen_plan": cohort.folder / "frozen.json",
+    }
+    return predict(cohort, name, out, flips=False, **defaults | arguments)
+
+
+def save_with_weights(model, weights, path):
+    dataclasses.replace(model, weights=weights).save(path)
+    return path
+
+
+def test_the_held_out_fold_is_predicted_in_crops_around_the_clicks(cohort, tmp_path):
+    path = predict(cohort, "tiny", tmp_path, offsets=(0, 4))
+    samples = open_shards(cohort.shards)
+    held_out = samples.sample_id[np.isin(samples.patient_id, PATIENTS_OF_FOLD_0)]
+    with open_predictions(path) as file:
+        assert set(file["sample_id"].asstr()) == set(held_out)
+        assert file["probability"].shape == (4, 2, 20, 40, 40)
+        assert file["probability"].dtype == np.float16
+        assert (file.attrs["part"], file.attrs["data_kind"]) == ("fold0", "phantom")
+        assert 0.2 <= file.attrs["threshold"] <= 0.8
+        for row, column in np.ndindex(4, 2):
+            start, stop = file["inside_crop"][row, column].reshape(2, 3)
+            assert (stop - start).tolist() == [16, 32, 32]
+            probability = file["probability"][row, column]
+            assert probability.max() > 0
+            probability[*map(slice, start, stop)] = 0
+            assert not probability.any()
+        clicks = file["click_zyx_vox"][()]
+    assert np.linalg.norm(clicks[:, 1] - clicks[:, 0], axis=1) == pytest.approx(4)
+
+
+@pytest.mark.parametrize(
+    ("name", "steps"),
+    [("tiny", ["temperature", "flips", "threshold", "component", "holes"]), ("ball", [])],
+)
+def test_gains_of_each_step_are_written_and_none_of_a_baseline(cohort, tmp_path, name, steps):
+    predict(cohort, name, tmp_path, out_gains=tmp_path / "gains.csv")
+    gains = read_table(tmp_path / "gains.csv", "gains")
+    assert gains["step"].tolist() == steps
+    assert set(gains["experiment"]) <= {name}
+    samples = open_shards(cohort.shards)
+    is_scored = np.isin(samples.patient_id, PATIENTS_OF_FOLD_0) & ~samples.columns["is_truncated"]
+    assert set(gains["num_nodules"]) <= {is_scored.sum()}
+
+
+def test_the_same_arguments_give_the_same_predictions(cohort, tmp_path):
+    probabilities = []
+    for _ in range(2):
+        with open_predictions(predict(cohort, "ball", tmp_path, offsets=(0,))) as file:
+            probabilities.append(file["probability"][()])
+            assert file.attrs["method"] == "ball"
+    assert np.array_equal(*probabilities)
+    assert set(np.unique(probabilities[0])) == {0, 1}
+
+
+def test_a_model_of_another_experiment_is_refused(cohort, tmp_path):
+    models = [model_of(cohort, "tiny")]
+    with pytest.raises(InputError, match="ball"):
+        predict(cohort, "ball", tmp_path, models=models)
+    cohort.write_experiment("changed", network={"channels": [6, 8]})
+    with pytest.raises(InputError, match="network"):
+        predict(cohort, "changed", tmp_path, models=models)
+
+
+def test_weights_of_another_network_are_refused(cohort, tmp_path):
+    model = load_model(model_of(cohort, "tiny"))
+    name, weight = next(iter(model.weights.items()))
+    path = save_with_weights(model, model.weights | {name: weight[:1]}, tmp_path / "model.pt")
+    with pytest.raises(InputError, match="don't fit the network unet3d"):
+        predict(cohort, "tiny", tmp_path, models=[path])
+
+
+def test_a_model_of_phantoms_is_refused_for_patients(cohort, tmp_path):
+    patients = make_cohort(tmp_path, data_kind="cut_out")
+    with pytest.raises(InputError, match="phantom"):
+        predict(cohort, "tiny", tmp_path, shards=patients.shards)
+
+
+def test_nan_is_refused_and_nothing_is_left(cohort, tmp_path):
+    model = load_model(model_of(cohort, "tiny"))
+    overflowing = {name: weight * 1e37 for name, weight in model.weights.items()}
+    path = save_with_weights(model, overflowing, tmp_path / "model.pt")
+    with pytest.raises(InputError, match="not a probability"):
+        predict(cohort, "tiny", tmp_path, models=[path])
+    assert list(tmp_path.iterdir()) == [path]
+
+
+@pytest.mark.parametrize("name", ["plain", "ball"])
+def test_runs_together_give_their_mean_on_the_test_set(cohort, tmp_path, name):
+    members = [
+        Predictions(predict_test_set(cohort, name, tmp_path / str(fold), [fold])) for fold in (0, 1)
+    ]
+    ensemble = Predictions(predict_test_set(cohort, name, tmp_path))
+    assert (ensemble.part, ensemble.fold, ensemble.seed) == ("test", -1, -1)
+    assert ensemble.data_kind == "phantom"
+    assert ensemble.attributes["num_members"] == 2
+    assert ensemble.attributes["seeds"].tolist() == [0, 1]
+    frozen = read_frozen_plan(cohort.folder / "frozen.json")
+    assert ensemble.attributes["analysis_plan_sha256"] == frozen.plan_sha256
+    assert ensemble.thresholds == pytest.approx(np.mean([run.thresholds for run in members]))
+    assert [len(run.sample_id) for run in [*members, ensemble]] == [4, 4, 4]
+    for sample_id in ensemble.sample_id:
+        mean = np.mean([run.probability(sample_id) for run in members], axis=0)
+        assert np.allclose(ensemble.probability(sample_id), mean, atol=1e-3)
+
+
+def test_an_ensemble_is_different_runs_of_one_experiment(cohort, tmp_path):
+    with pytest.raises(InputError, match="given twice"):
+        predict_test_set(cohort, "plain", tmp_path, folds=(0, 0))
+    mixed = [model_of(cohort, "ball", 0), model_of(cohort, "plain", 1)]
+    with pytest.raises(InputError, match="trained for the experiment ball"):
+        predict_test_set(cohort, "plain", tmp_path, models=mixed)
+    assert not any(tmp_path.iterdir())
+
+
+def test_nothing_of_the_test_set_is_predicted_before_the_plan_is_frozen(cohort, tmp_path):
+    with pytest.raises(InputError, match="frozen plan"):
+        predict_test_set(cohort, "ball", tmp_path, frozen_plan=tmp_path / "none.json")
+    with pytest.raises(InputError, match="that some of them were trained on"):
+        predict_test_set(cohort, "ball", tmp_path, frozen_plan=None)
+    assert not any(tmp_path.iterdir())
+
+
+@pytest.fixture(scope="module")
+def sampled(cohort):
+    """Two predictions of a probabilistic network: with one click, and with a second one."""
+    experiment = cohort.write_experiment(
+        "sampling",
+        target="random_reader",
+        losses={"dice": 0.0, "cross_entropy": 1.0},
+        network={"name": "prob_unet", "channels": [4, 8], "latent_channels": [4], "num_samples": 3},
+    )
+    cohort.train(experiment, cohort.folder / "sampling0")
+    return [
+        Predictions(predict(cohort, "sampling", cohort.folder / name, offsets=offsets))
+        for name, offsets in {"one_click": (0,), "two_clicks": (0, 4)}.items()
+    ]
+
+
+def test_sampled_masks_lie_in_the_crop_of_the_first_click(sampled):
+    predictions = sampled[0]
+    assert len(predictions.sample_id) == 4
+    for sample_id in predictions.sample_id:
+        masks = predictions.read("samples", sample_id)
+        assert masks.shape == (3, 20, 40, 40)
+        assert masks.dtype == np.uint8
+        assert set(np.unique(masks)) <= {0, 1}
+        start, stop = predictions.read("inside_crop", sample_id, 0).reshape(2, 3)
+        masks[:, *map(slice, start, stop)] = 0
+        assert not masks.any()
+
+
+def test_sampled_masks_depend_only_on_nodule_and_seed(sampled):
+    for sample_id in sampled[0].sample_id:
+        assert np.array_equal(*(run.read("samples", sample_id) for run in sampled))
