@@ -13,14 +13,11 @@ Li 2020, Federated optimization in heterogeneous networks, FedProx (arXiv 1812.0
 
 import functools
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import TypeAlias
 
-import numpy as np
 import torch
-from numpy.typing import NDArray
 from torch import Tensor
 from torch.optim import Optimizer
 
@@ -45,13 +42,8 @@ from quorum.training.processes import launch
 from quorum.training.records import HistoryRow
 from quorum.training.store import store_digest
 from quorum.training.task import AnyTask
+from quorum_federated.averaging import WeightVector, next_weights
 from quorum_federated.strategies.federated import FederatedConfig
-
-WeightVector: TypeAlias = NDArray[np.float32]
-"""All that sites share, as one vector: a network's weights and their moving average."""
-
-TrainSites: TypeAlias = Callable[[list[str], WeightVector], dict[str, WeightVector]]
-"""Lets the named sites train from the global weights; returns the weights of those that did."""
 
 
 class SiteTrainer(Trainer):
@@ -159,23 +151,6 @@ def train_sites(
         strategy={"sites": sites},
     )
     return TrainingResult(replace(result.model, run=task.run), statistics, state.history, folder)
-
-
-def next_weights(
-    train: TrainSites, weights: WeightVector, counts: Mapping[str, int], *, in_turn: bool
-) -> WeightVector:
-    """Return the global weights after one round; `counts` are the sites' numbers of samples."""
-    turns = [[site] for site in counts] if in_turn else [list(counts)]
-    for sites in turns:
-        trained = train(sites, weights)
-        if not trained:
-            continue
-        total = sum(counts[site] for site in trained)
-        mean = np.zeros(len(weights))
-        for site, site_weights in trained.items():
-            mean += site_weights * np.float64(counts[site] / total)
-        weights = mean.astype(np.float32)
-    return weights
 
 
 def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:

@@ -1,4 +1,4 @@
-"""Script of the rule join_sites. `--help` describes it."""
+"""The command join_sites. `--help` describes it."""
 
 from quorum.core.command_line import run_step
 from quorum_federated.steps.join_sites import join_sites

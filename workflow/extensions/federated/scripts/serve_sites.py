@@ -1,4 +1,4 @@
-"""Script of the rule serve_sites. `--help` describes it."""
+"""The command serve_sites. `--help` describes it."""
 
 from quorum.core.command_line import run_step
 from quorum_federated.steps.serve_sites import serve_sites

@@ -13,7 +13,8 @@ from quorum.tasks.segmentation.task import NoduleTask
 from quorum.training.hardware import Hardware
 from quorum.training.model_files import load_model
 from quorum.training.records import load_record
-from quorum_federated.sites import next_weights, site_task
+from quorum_federated.averaging import next_weights
+from quorum_federated.sites import site_task
 
 
 def federated(**settings) -> dict:

@@ -1,187 +1,338 @@
-"""Sites on several machines, here on loopback: who may join, and how each mix-up ends."""
+"""Sites on several machines, here on loopback: who may join, and how each mix-up ends.
 
+Servers and sites are real processes in Flower's environment.
+"""
+
+import contextlib
+import http.client
 import json
-import os
+import re
 import socket
 import ssl
 import subprocess
 import sys
-import threading
-from concurrent.futures import ThreadPoolExecutor
+import time
 from pathlib import Path
+from typing import NamedTuple
 
-import numpy as np
 import pytest
 import torch
-from model_factory import make_cohort, weights_of
-from needs import ROOT
+from flower_processes import (
+    EXTENSION,
+    FLOWER_PYTHON,
+    TIMEOUT_S,
+    flower_variables,
+    free_address,
+    outcome,
+    require_flower,
+    running,
+)
+from model_factory import NUM_FOLDS, SITE, weights_of
 
 from quorum.core.errors import InputError
-from quorum_federated.link import connect
+from quorum.core.tables import read_table
 from quorum_federated.steps.serve_sites import serve_sites
 
-SCRIPTS = Path(__file__).resolve().parents[1] / "scripts"
-STRATEGY = {"name": "federated", "rounds": 4, "proximal": 0.0, "in_turn": False}
-GREETING = {"num_samples": 10, "seed": 0, "settings": {"max_steps": 8, "strategy": STRATEGY}}
+SERVE_SITES = EXTENSION / "scripts" / "serve_sites.py"
+JOIN_SITES = EXTENSION / "scripts" / "join_sites.py"
+SCRIPTED_SITES = EXTENSION / "tests" / "scripted_sites.py"
+
+# The behaviours of scripted_sites.py that get a site left out, and the reason that is given.
+FAULTS = {
+    "sends_nan": "weights of length nan",
+    "sends_four": "sends_four sent 4 weights",
+    "sends_huge": "weights of length 1.73e+06",
+    "sends_pickle": "allow_pickle=False",
+    "sends_many_parts": "parts, more than 200",
+    "sends_repeated_chunks": "it has 201 parts",
+    "is_late": "is_late timed out",
+    "fails": "the disk is full",
+}
+# Sites that start at the same time as the server have joined by then, also on a busy machine.
+SHORT_LIMIT_MINUTES = 0.3
+
+
+class Training(NamedTuple):
+    """How a training of scripted sites has ended."""
+
+    record: dict | None
+    server_error: str | None
+    sites: dict[str, list[float] | str]
+    """The distinct values of each site's final weights, or its error."""
 
 
 @pytest.fixture(scope="module")
-def keys(tmp_path_factory):
-    """Return a folder with certificates as in README.md, and one that site `a` has signed."""
+def keys(tmp_path_factory) -> Path:
+    """A folder with certificates as in README.md, and one that site `a` has signed."""
+    require_flower()
     folder = tmp_path_factory.mktemp("keys")
-    command = "openssl req -newkey ed25519 -nodes -subj /CN=any -x509 -keyout {0}.key -out {0}.pem"
-    for name in ("server", "a", "b", "stranger"):
-        subprocess.run(command.format(name).split(), cwd=folder, check=True, capture_output=True)
-    command += " -CA a.pem -CAkey a.key"
-    subprocess.run(command.format("signed").split(), cwd=folder, check=True, capture_output=True)
+
+    def make_certificate(name, *flags):
+        command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-384 -nodes"
+        command += f" -subj /CN={name} -keyout {name}.key -out {name}.pem"
+        subprocess.run([*command.split(), *flags], cwd=folder, check=True, capture_output=True)
+
+    for name in ("server", "a", "b", "stranger", "is_preempted", *FAULTS):
+        make_certificate(name)
+    make_certificate("signed", "-CA", "a.pem", "-CAkey", "a.key")
     return folder
 
 
-def free_address() -> str:
-    """Return an address that nobody listens at."""
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{free.getsockname()[1]}"
+def serving(keys, address, counts, out_record, minutes=5.0):
+    return running(
+        SERVE_SITES,
+        *("--address", address, "--certificate", keys / "server.pem", "--minutes", minutes),
+        *("--sites", *(f"{keys / name}.pem={count}" for name, count in counts.items())),
+        *("--out-record", out_record),
+    )
 
 
-def one_more(weights):
-    """Learn, as every honest site does."""
-    return weights + np.float32(1)
-
-
-def run_all(keys, trains: dict, *, minutes=1.0, **greetings) -> tuple:
-    """Return the server's record or error, and each site's final weights or error.
-
-    `trains` has what each site makes of the global weights.
-    """
+def train(keys, behaviours: dict[str, str], *, invited=None, minutes=5.0) -> Training:
+    """Run a server, and sites that behave as scripted_sites.py defines."""
     address = free_address()
-
-    def serve():
-        out = keys / f"{address}.json"
-        serve_sites(
-            address=address,
-            certificate=keys / "server.pem",
-            sites=[f"{keys / name}.pem=10" for name in ("a", "b")],
-            minutes=minutes,
-            out_record=out,
-        )
-        return json.loads(out.read_text())
-
-    def take_part(name):
-        link = connect(address, keys / f"{name}.pem", keys / "server.pem")
-        link.send(GREETING | greetings.get(name, {}), np.ones(3))
-        link.receive()
-        for _ in range(STRATEGY["rounds"]):
-            link.send({}, trains[name](link.receive().weights))
-        return link.receive().weights.tolist()
-
-    def result(future):
-        try:
-            return future.result()
-        except InputError as error:
-            return str(error)
-
-    with ThreadPoolExecutor() as pool:
-        server = pool.submit(serve)
-        sites = {name: pool.submit(take_part, name) for name in trains}
-        return result(server), {name: result(site) for name, site in sites.items()}
-
-
-def test_sites_end_with_the_same_mean(keys):
-    record, sites = run_all(keys, {"a": one_more, "b": lambda weights: weights + np.float32(2)})
-    assert sites == {"a": [7.0] * 3, "b": [7.0] * 3}
-    assert record["left_out"] == {}
-    assert len(record["rounds"]) == 4
-
-
-@pytest.mark.parametrize(
-    ("greeting", "reason"),
-    [
-        ({"num_samples": 10**12}, "b has 1000000000000 training samples; expected 10, as agreed"),
-        ({"settings": {"max_steps": 9, "strategy": STRATEGY}}, "settings.max_steps was 8 and is 9"),
-    ],
-)
-def test_what_was_not_agreed_ends_the_training_on_all_sides_with_the_reason(keys, greeting, reason):
-    server, sites = run_all(keys, {"a": one_more, "b": one_more}, b=greeting)
-    assert reason in server
-    assert sites == {"a": server, "b": server}
-
-
-@pytest.mark.parametrize(
-    ("train", "reason"),
-    [
-        (lambda weights: weights * np.float32("nan"), "weights of length nan"),
-        (lambda weights: np.zeros(4), "b sent 4 weights"),
-        (lambda weights: weights + np.float32(1e6), "weights of length 1.73e+06"),
-        (lambda weights: threading.Event().wait(2.5) or weights, "timed out"),
-    ],
-)
-def test_a_site_that_fails_later_is_left_out_and_knows_why(keys, train, reason):
-    record, sites = run_all(keys, {"a": one_more, "b": train}, minutes=1 / 60)
-    assert sites["a"] == [5.0] * 3
-    assert reason in record["left_out"]["b"]
-    assert reason in sites["b"]
-
-
-@pytest.mark.parametrize("name", ["stranger", "signed"])
-def test_only_the_sites_named_beforehand_can_join(keys, name):
-    server, sites = run_all(keys, {"a": one_more, name: one_more}, minutes=2 / 60)
-    assert "the connection ended" in sites[name]
-    assert "b didn't join" in server
-    assert sites["a"] == server
-
-
-def test_a_site_refuses_another_server(keys):
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(keys / "stranger.pem", keys / "stranger.key")
-        address = f"127.0.0.1:{listener.getsockname()[1]}"
-        with ThreadPoolExecutor() as pool:
-            site = pool.submit(connect, address, keys / "a.pem", keys / "server.pem")
-            with pytest.raises(ssl.SSLError):
-                context.wrap_socket(listener.accept()[0], server_side=True)
-            with pytest.raises(InputError, match="certificate verify failed"):
-                site.result()
+    out_record = keys / f"{address}.json"
+    counts = dict.fromkeys(invited or behaviours, 10)
+    entries = [f"{name}={behaviour}" for name, behaviour in behaviours.items()]
+    with (
+        serving(keys, address, counts, out_record, minutes) as server_process,
+        running(SCRIPTED_SITES, address, keys, *entries) as sites_process,
+    ):
+        sites = json.loads(outcome(sites_process).stdout)
+        server = outcome(server_process)
+    assert "unpickled" not in server.stdout
+    if server.returncode == 0:
+        return Training(json.loads(out_record.read_text()), None, sites)
+    assert not out_record.exists()
+    return Training(None, server.stderr.splitlines()[-1].removeprefix("error: "), sites)
 
 
 @pytest.mark.slow
-def test_two_machines_end_with_the_same_weights(keys, tmp_path):
-    def start(script, *flags):
-        packages = os.pathsep.join([str(ROOT / "scripts"), str(SCRIPTS.parent)])
-        variables = os.environ | {"PYTHONPATH": packages}
-        jobs.append(subprocess.Popen([sys.executable, SCRIPTS / script, *flags], env=variables))
+def test_sites_end_with_the_same_mean(keys):
+    training = train(keys, {"a": "adds_one", "b": "adds_two"})
+    assert training.sites == {"a": [7.0], "b": [7.0]}
+    assert training.record["left_out"] == {}
+    assert len(training.record["rounds"]) == 4
 
-    jobs = []
+
+@pytest.mark.slow
+def test_weights_can_be_larger_than_a_request(keys):
+    assert train(keys, {"a": "has_a_large_network"}).sites == {"a": [5.0]}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("behaviour", "reason"),
+    [
+        ("has_more_samples", "b has 1000000000000 training samples; expected 10, as agreed"),
+        ("has_more_steps", "settings.max_steps was 8 and is 9"),
+    ],
+)
+def test_what_was_not_agreed_ends_the_training_on_all_sides_with_the_reason(
+    keys, behaviour, reason
+):
+    training = train(keys, {"a": "adds_one", "b": behaviour})
+    assert reason in training.server_error
+    assert training.sites == {"a": training.server_error, "b": training.server_error}
+
+
+@pytest.fixture(scope="module")
+def training_with_faults(keys) -> Training:
+    faulty = {name: name for name in [*FAULTS, "is_preempted"]}
+    return train(keys, {"a": "adds_one", **faulty}, minutes=SHORT_LIMIT_MINUTES)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("site", "reason"), FAULTS.items())
+def test_a_site_that_fails_later_is_left_out_and_knows_why(training_with_faults, site, reason):
+    assert training_with_faults.sites["a"] == [5.0]
+    assert reason in training_with_faults.record["left_out"][site]
+    assert reason in training_with_faults.sites[site]
+
+
+@pytest.mark.slow
+def test_a_site_that_is_told_to_end_says_so(training_with_faults):
+    assert "it was told to end" in training_with_faults.record["left_out"]["is_preempted"]
+
+
+@pytest.mark.slow
+def test_a_killed_site_is_left_out_long_before_the_time_limit(keys, tmp_path):
     address = free_address()
-    try:
-        start(
-            "serve_sites.py",
-            *("--address", address, "--certificate", keys / "server.pem"),
-            *("--sites", f"{keys}/a.pem=16", f"{keys}/b.pem=16"),
-            *("--out-record", tmp_path / "record.json"),
-        )
-        for seed, name in enumerate("ab"):
-            folder = tmp_path / name
-            folder.mkdir()
-            cohort = make_cohort(folder, seed=seed)
-            experiment = cohort.write_experiment(
-                strategy=STRATEGY,
-                has_validation_fold=False,
-                training_samples={"site": ["elsewhere"]},  # as in the study on one machine
+    with (
+        serving(keys, address, {"a": 10, "b": 10}, tmp_path / "record.json", minutes=60) as server,
+        running(SCRIPTED_SITES, address, keys, "a=adds_one") as survivor,
+        running(SCRIPTED_SITES, address, keys, "b=is_killed"),
+    ):
+        assert json.loads(outcome(survivor).stdout) == {"a": [5.0]}
+        assert outcome(server).returncode == 0
+    assert list(json.loads((tmp_path / "record.json").read_text())["left_out"]) == ["b"]
+
+
+@pytest.mark.slow
+def test_a_site_that_loses_its_server_ends_in_one_line(keys, tmp_path):
+    address = free_address()
+    with (
+        serving(keys, address, {"a": 10}, tmp_path / "record.json") as server,
+        running(SCRIPTED_SITES, address, keys, "a=adds_one") as site,
+    ):
+        assert any("all sites have joined" in line for line in server.stderr)
+        server.kill()
+        assert re.search("the connection ended|can't be joined", outcome(site).stdout)
+
+
+@pytest.mark.slow
+def test_the_server_ends_if_no_site_is_left(keys):
+    assert train(keys, {"a": "fails"}).server_error.startswith("no site is left")
+
+
+@pytest.mark.slow
+def test_only_the_sites_named_beforehand_can_join(keys):
+    behaviours = dict.fromkeys(["a", "stranger", "signed"], "adds_one")
+    training = train(keys, behaviours, invited=["a", "b"], minutes=SHORT_LIMIT_MINUTES)
+    assert "can't be joined" in training.sites["stranger"]
+    assert "HTTP status" not in training.sites["stranger"], "TLS refuses it, before any request"
+    assert "can't be joined (refused with HTTP status" in training.sites["signed"]
+    assert training.server_error.startswith("b didn't join")
+    assert training.sites["a"] == training.server_error
+
+
+@pytest.mark.slow
+def test_the_server_opens_only_the_fleet_api_to_small_requests_over_tls(keys, tmp_path):
+    address = free_address()
+    site = ssl.create_default_context(cafile=keys / "server.pem")
+    site.check_hostname = False
+    site.load_cert_chain(keys / "a.pem", keys / "a.key")
+
+    def status(path, headers=None):
+        connection = http.client.HTTPSConnection(address, context=site, timeout=TIMEOUT_S)
+        with contextlib.closing(connection):
+            protobuf = {"Content-Type": "application/protobuf"}
+            connection.request("POST", path, headers=protobuf | (headers or {}))
+            return connection.getresponse().status
+
+    with serving(keys, address, {"a": 10}, tmp_path / "record.json") as server:
+        wait_until_listening(server, address)
+        assert status("/v1/fleet/pull-messages") == 401, "it isn't signed"
+        assert status("/v1/fleet/push-object", {"Content-Length": str(1 << 30)}) == 413
+        assert status("/v1/fleet/push-object", {"Transfer-Encoding": "chunked"}) == 413
+        for path in ("control/register-node", "control/start-run", "runtime/acquire-task"):
+            assert status(f"/v1/{path}") == 404
+
+        unencrypted = http.client.HTTPConnection(address, timeout=TIMEOUT_S)
+        with contextlib.closing(unencrypted), pytest.raises((OSError, http.client.HTTPException)):
+            unencrypted.request("POST", "/v1/fleet/pull-messages")
+            unencrypted.getresponse()
+
+
+def wait_until_listening(server, address):
+    host, port = address.split(":")
+    while server.poll() is None:
+        with contextlib.suppress(ConnectionRefusedError), socket.create_connection((host, port)):
+            return
+        time.sleep(0.2)
+    pytest.fail(server.stderr.read())
+
+
+@contextlib.contextmanager
+def impostor(keys, certificate):
+    """Yield a function that accepts site `a` as a server with this certificate, and the site."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(keys / f"{certificate}.pem", keys / f"{certificate}.key")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(TIMEOUT_S)
+        address = f"127.0.0.1:{listener.getsockname()[1]}"
+        with running(SCRIPTED_SITES, address, keys, "a=adds_one") as site:
+            yield lambda: context.wrap_socket(listener.accept()[0], server_side=True), site
+
+
+@pytest.mark.slow
+def test_a_site_refuses_another_server(keys):
+    with impostor(keys, "stranger") as (accept, site):
+        with pytest.raises(ssl.SSLError):
+            accept()
+        assert "certificate verify failed" in outcome(site).stdout
+
+
+@pytest.mark.slow
+def test_a_site_refuses_a_response_that_is_too_large(keys):
+    with impostor(keys, "server") as (accept, site), accept() as connection:
+        connection.recv(1 << 16)
+        connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 1000000000\r\n\r\n")
+        assert "the server's response is too large" in outcome(site).stdout
+
+
+@pytest.mark.slow
+def test_flower_sends_no_telemetry_even_if_it_is_switched_on():
+    require_flower()
+    program = (
+        "import quorum_federated.flower, flwr.supercore.telemetry as telemetry;"
+        "print(telemetry.FLWR_TELEMETRY_ENABLED)"
+    )
+    variables = flower_variables() | {"FLWR_TELEMETRY_ENABLED": "1"}
+    assert subprocess.check_output([FLOWER_PYTHON, "-c", program], env=variables) == b"0\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "strategy", [{"proximal": 0.1}, {"in_turn": True}], ids=["mean", "in_turn"]
+)
+def test_two_machines_end_with_the_weights_of_one_machine(keys, cohort, tmp_path, strategy):
+    experiment = cohort.write_experiment(
+        strategy={"name": "federated", "rounds": 2, **strategy},
+        has_validation_fold=False,
+        training_samples={"site": ["a", "b"]},
+    )
+    splits = read_table(cohort.splits, "splits")
+    splits["site"] = ["a"] * 7 + ["b"] * 5
+    splits["part"] = [f"fold{fold}" for fold in (0, 1, 2, 3, 4, 1, 2, 0, 1, 2, 3, 4)]
+    splits.to_csv(tmp_path / "splits.csv", index=False)
+    cohort.train(experiment, tmp_path / "simulated", splits=tmp_path / "splits.csv")
+
+    address = free_address()
+    counts = {"a": 12, "b": 8}
+    with contextlib.ExitStack() as stack:
+        processes = [stack.enter_context(serving(keys, address, counts, tmp_path / "record.json"))]
+        for name in counts:
+            # A machine is one site, whatever its scanners are called. It holds out all others here.
+            site_splits = splits.assign(site=SITE)
+            site_splits.loc[splits["site"] != name, "part"] = "fold0"
+            site_splits.to_csv(tmp_path / f"{name}.csv", index=False)
+            site = running(
+                JOIN_SITES,
+                *("--experiment", experiment, "--splits", tmp_path / f"{name}.csv"),
+                *("--shards", *cohort.shards, "--fold", 0, "--num-folds", NUM_FOLDS, "--seed", 0),
+                *("--server", address, "--server-certificate", keys / "server.pem"),
+                *("--certificate", keys / f"{name}.pem"),
+                *("--out-model", tmp_path / name / "model.pt"),
+                *("--out-history", tmp_path / name / "history.csv"),
+                *("--out-record", tmp_path / name / "record.json"),
             )
-            flags = cohort.train_flags(experiment, folder / "run")
-            position = flags.index("--checkpoints")
-            del flags[position : position + 2]
-            start(
-                "join_sites.py",
-                *flags,
-                *("--server", address, "--certificate", keys / f"{name}.pem"),
-                *("--server-certificate", keys / "server.pem"),
-            )
-        assert [job.wait(timeout=300) for job in jobs] == [0, 0, 0]
-    finally:
-        for job in jobs:
-            job.kill()
-    weights = [weights_of(tmp_path / name / "run") for name in "ab"]
-    torch.testing.assert_close(*weights, rtol=0, atol=0)
+            processes.append(stack.enter_context(site))
+        for process in reversed(processes):
+            ended = outcome(process)
+            assert ended.returncode == 0, ended.stderr
+
+    simulated = weights_of(tmp_path / "simulated")
+    for name in counts:
+        torch.testing.assert_close(weights_of(tmp_path / name), simulated, rtol=0, atol=0)
     assert json.loads((tmp_path / "record.json").read_text())["left_out"] == {}
+
+
+def serve_in_this_process(tmp_path, sites):
+    serve_sites(
+        address=free_address(),
+        certificate=tmp_path / "server.pem",
+        sites=sites,
+        out_record=tmp_path / "record.json",
+    )
+
+
+@pytest.mark.parametrize("sites", [["a.pem"], ["a.pem=0"], ["a.pem=x"], ["a.pem=1", "b/a.pem=1"]])
+def test_a_wrong_site_is_one_line(tmp_path, sites):
+    with pytest.raises(InputError, match=re.escape(f"--sites has {sites[-1]!r}")):
+        serve_in_this_process(tmp_path, sites)
+
+
+def test_the_wrong_python_names_the_right_one(tmp_path, monkeypatch):
+    monkeypatch.setitem(sys.modules, "flwr", None)
+    with pytest.raises(InputError, match="make env-federated"):
+        serve_in_this_process(tmp_path, ["a.pem=1"])

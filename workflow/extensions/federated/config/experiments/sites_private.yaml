@@ -1,7 +1,7 @@
 # Sweep: segmentation learned with differential privacy, and without; one fold only chooses the threshold.
 sweep: {strategy.epsilon: [8.0, null]}
 training_samples: {site: [GE, Siemens, Philips]}
-strategy: {name: private, delta: 0.001}
+strategy: {name: private, epsilon: 8.0, delta: 0.001}
 has_validation_fold: true
 # With large batches, the noise matters less. Each step takes long.
 batch_size: 64

@@ -6,7 +6,6 @@ from pathlib import Path
 import torch
 
 from quorum.config.experiment import Experiment
-from quorum.core.errors import InputError, Preempted
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.samples.shards import open_shards
@@ -16,7 +15,6 @@ from quorum.training.processes import ProcessGroup, launch, preempted_by_sigterm
 from quorum.training.runs import prepare_run, write_run
 from quorum.training.store import Stores
 from quorum.training.task import AnyTask
-from quorum_federated.link import Link, connect
 from quorum_federated.sites import SiteTrainer, site_task
 from quorum_federated.strategies.federated import FederatedConfig
 
@@ -40,6 +38,8 @@ def join_sites(
     hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
 ) -> None:
     """Train as one site of a federated training that serve_sites leads. No image leaves the site.
+
+    It runs on Flower, in the environment of `make env-federated`.
 
     Args:
         experiment: The file of plan_experiment; all sites have the same.
@@ -79,15 +79,7 @@ def join_sites(
         is_streamed = must_stream(task, data, hardware, group.device.type)
         stores = open_stores(task, data, is_streamed=is_streamed, workers=hardware.threads)
 
-        link = connect(server, certificate, server_certificate)
-        try:
-            result = _train_as_site(link, task, stores, group)
-        except Preempted:
-            link.end(InputError("it was told to end", "a site that trains on", "start again"))
-            raise
-        except Exception as error:
-            link.end(error)
-            raise
+        result = _train_as_site(task, stores, group, server, certificate, server_certificate)
         write_run(
             result,
             data,
@@ -107,16 +99,25 @@ def _for_one_site(experiment: Experiment) -> Experiment:
 
 
 def _train_as_site(
-    link: Link, task: AnyTask, stores: Stores, group: ProcessGroup
+    task: AnyTask,
+    stores: Stores,
+    group: ProcessGroup,
+    server: str,
+    certificate: Path,
+    server_certificate: Path,
 ) -> TrainingResult:
-    greeting = {
-        "num_samples": len(stores.train),
-        "seed": task.run.seed,
-        "settings": task.settings.to_dict(),
-    }
-    link.send(greeting, SiteTrainer(task, stores, group).weight_vector())
-    answer = link.receive().header
-    trainer = SiteTrainer(site_task(task, answer["site"], answer["counts"]), stores, group)
-    for number in range(FederatedConfig.of(task.settings).rounds):
-        link.send({}, trainer.train_round(number, link.receive().weights))
-    return trainer.finish(link.receive().weights)
+    # Imported here, so that --help works without Flower.
+    from quorum_federated.flower.client import take_part
+    from quorum_federated.flower.messages import Assignment, Greeting
+    from quorum_federated.flower.supernode import SuperNode
+
+    def start_training(assignment: Assignment) -> SiteTrainer:
+        return SiteTrainer(site_task(task, assignment.site, assignment.counts), stores, group)
+
+    greeting = Greeting(
+        num_samples=len(stores.train), seed=task.run.seed, settings=task.settings.to_dict()
+    )
+    num_rounds = FederatedConfig.of(task.settings).rounds
+    with SuperNode(server, certificate, server_certificate) as node:
+        trainer, final_weights = take_part(node, greeting, num_rounds, start_training)
+    return trainer.finish(final_weights)

@@ -49,6 +49,10 @@ class FederatedConfig(StrategyConfig):
             )
         return settings.strategy
 
+    def describe(self) -> str:
+        """Return a phrase for reports."""
+        return f"at each site apart (federated), with {self.rounds} exchanges of weights"
+
     def check(self, settings: TrainingConfig) -> None:
         """Refuse what would need the samples of all sites, such as their mean age."""
         if settings.has_validation_fold or settings.clinical:

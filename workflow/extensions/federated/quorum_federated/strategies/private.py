@@ -28,6 +28,13 @@ class PrivacyConfig(StrategyConfig):
     max_norm: PositiveFloat = 1.0
     """Norm to which each sample's gradient is clipped."""
 
+    def describe(self) -> str:
+        """Return a phrase for reports."""
+        if self.epsilon is None:
+            return ""
+        budget = f"epsilon {self.epsilon:g} per patient, delta {self.delta:g}"
+        return f"with differential privacy ({budget})"
+
     def check(self, settings: TrainingConfig) -> None:
         """Refuse settings with which the model would give away more than the budget allows."""
         if self.epsilon is None:

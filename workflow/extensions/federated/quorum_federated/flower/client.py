@@ -1,0 +1,87 @@
+"""What a site does. It answers these messages in this order, and any other one ends it."""
+
+from collections.abc import Callable
+from typing import Protocol, TypeVar
+
+from flwr.app import RecordDict
+
+from quorum.core.errors import InputError
+from quorum_federated.averaging import WeightVector
+from quorum_federated.flower.messages import (
+    ABORT,
+    FINISH,
+    GREET,
+    TRAIN,
+    Abort,
+    Assignment,
+    Greeting,
+    pack,
+    unpack_document,
+    unpack_weights,
+)
+from quorum_federated.flower.supernode import SuperNode
+
+_SERVER = "the server"
+
+
+class RoundTrainer(Protocol):
+    """What trains at a site, such as `quorum_federated.sites.SiteTrainer`."""
+
+    def weight_vector(self) -> WeightVector:
+        """Return the site's weights."""
+
+    def train_round(self, number: int, global_weights: WeightVector) -> WeightVector:
+        """Return the weights after a round (from 0)."""
+
+
+_Trainer = TypeVar("_Trainer", bound=RoundTrainer)
+
+
+def take_part(
+    node: SuperNode,
+    greeting: Greeting,
+    num_rounds: int,
+    start_training: Callable[[Assignment], _Trainer],
+) -> tuple[_Trainer, WeightVector]:
+    """Train in all rounds; return the trainer, and the final global weights.
+
+    Raises:
+        InputError: If the server ends the training, is lost, or sends something unexpected.
+    """
+    assignment = unpack_document(_receive(node, GREET), Assignment, _SERVER)
+    trainer = start_training(assignment)
+    untrained = trainer.weight_vector()
+    node.reply(pack(greeting, untrained))
+
+    for number in range(num_rounds):
+        global_weights = _receive_weights(node, TRAIN, len(untrained))
+        node.reply(pack(weights=trainer.train_round(number, global_weights)))
+
+    final_weights = _receive_weights(node, FINISH, len(untrained))
+    node.reply(pack())
+    return trainer, final_weights
+
+
+def _receive(node: SuperNode, message_type: str) -> RecordDict:
+    message = node.receive()
+    if message.metadata.message_type == ABORT:
+        abort = unpack_document(message.content, Abort, _SERVER)
+        raise InputError(abort.what, abort.expected, abort.fix)
+    if message.metadata.message_type != message_type:
+        raise InputError(
+            f"the server sent a message of type {message.metadata.message_type!r}",
+            repr(message_type),
+            "use the same version of Quorum everywhere",
+        )
+    return message.content
+
+
+def _receive_weights(node: SuperNode, message_type: str, num_weights: int) -> WeightVector:
+    weights = unpack_weights(_receive(node, message_type), _SERVER)
+    if len(weights) != num_weights:
+        raise InputError(
+            f"the server sent {len(weights)} weights",
+            f"{num_weights}, as in this site's network",
+            "give all sites the same experiment, and images with the same channels",
+        )
+    return weights

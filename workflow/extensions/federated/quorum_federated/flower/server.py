@@ -1,0 +1,244 @@
+"""What the server does, on Flower's `Grid`: check the agreement, then average round by round."""
+
+import time
+from collections.abc import Iterable, Mapping
+from typing import TypedDict
+
+import numpy as np
+from flwr.app import Message, RecordDict
+from flwr.common.constant import ErrorCode
+from flwr.serverapp import Grid
+
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG, progress
+from quorum.training.checkpoints import describe_differences
+from quorum_federated.averaging import WeightVector, next_weights
+from quorum_federated.flower.messages import (
+    ABORT,
+    FINISH,
+    GREET,
+    TRAIN,
+    Abort,
+    Assignment,
+    Greeting,
+    pack,
+    unpack_document,
+    unpack_weights,
+)
+from quorum_federated.strategies.federated import FederatedConfig
+
+# ASSUME: weights this many times longer than other sites' are a fault or an attack (choice).
+MAX_NORM_RATIO = 10.0
+# ASSUME: before it ends, the server waits this long for sites to fetch why they are out (choice).
+FAREWELL_S = 30.0
+
+_POLL_S = 0.1
+_MAX_QUOTED_CHARACTERS = 500
+# Flower would drop a message after 12 hours. The time limit is the user's to set.
+_MESSAGE_TTL_S = 365 * 24 * 3600.0
+
+
+class RoundRecord(TypedDict):
+    """One round."""
+
+    duration_s: float
+
+
+class ServerRecord(TypedDict):
+    """What the server writes down."""
+
+    num_samples: dict[str, int]
+    left_out: dict[str, str]
+    """Why, by site."""
+    rounds: list[RoundRecord]
+
+
+def lead(
+    grid: Grid, node_ids: Mapping[str, int], counts: Mapping[str, int], limit_s: float
+) -> ServerRecord:
+    """Lead a training from the sites' arrival to the final weights.
+
+    Args:
+        grid: Carries the messages.
+        node_ids: Each site's node, by name.
+        counts: Each site's agreed number of training samples.
+        limit_s: How long to wait for the sites to join, and for each reply.
+
+    Raises:
+        InputError: If a site doesn't join or differs from what was agreed, or no site is left. The
+            sites are told.
+    """
+    sites = _Sites(grid, node_ids, limit_s)
+    rounds = []
+    try:
+        sites.wait_for_all()
+        strategy, weights = _check_agreement(sites, counts)
+        for _ in progress(range(strategy.rounds), "rounds"):
+            started_s = time.monotonic()
+            weights = next_weights(sites.train, weights, counts, in_turn=strategy.in_turn)
+            rounds.append(RoundRecord(duration_s=round(time.monotonic() - started_s, 3)))
+        sites.ask(FINISH, dict.fromkeys(counts, pack(weights=weights)))
+    except (Exception, KeyboardInterrupt) as error:
+        sites.abort_all(error)
+        raise
+    finally:
+        sites.wait_for_farewells()
+    return ServerRecord(num_samples=dict(counts), left_out=sites.left_out, rounds=rounds)
+
+
+class _Sites:
+    """The sites that still take part, and why the others were left out."""
+
+    def __init__(self, grid: Grid, node_ids: Mapping[str, int], limit_s: float) -> None:
+        self.left_out: dict[str, str] = {}
+        self._grid = grid
+        self._node_ids = dict(node_ids)
+        self._limit_s = limit_s
+        self._abort_ids: list[str] = []
+
+    def wait_for_all(self) -> None:
+        deadline_s = time.monotonic() + self._limit_s
+        while missing := sorted(set(self._node_ids) - self._online()):
+            if time.monotonic() > deadline_s:
+                raise InputError(
+                    f"{' and '.join(missing)} didn't join",
+                    "all of --sites",
+                    "start join_sites there, or raise --minutes",
+                )
+            time.sleep(_POLL_S)
+        LOG.info("all sites have joined")
+
+    def ask(self, message_type: str, contents: Mapping[str, RecordDict]) -> dict[str, RecordDict]:
+        """Send each site its content, and return the replies; leave out those that fail."""
+        message_ids = {
+            name: self._send(name, message_type, content)
+            for name, content in contents.items()
+            if name in self._node_ids
+        }
+        replies = self._wait_for_replies(message_ids.values(), self._limit_s)
+        answers = {}
+        for name, message_id in message_ids.items():
+            reply = replies.get(message_id)
+            if reply is None:
+                limit = f"a reply within {self._limit_s:g} s"
+                self._leave_out(name, InputError(f"{name} timed out", limit, "raise --minutes"))
+            elif reply.has_error():
+                reason = reply.error.reason[:_MAX_QUOTED_CHARACTERS]
+                error = InputError(f"{name} has failed ({reason})", "a reply", "see its messages")
+                has_ended = reply.error.code == ErrorCode.CLIENT_APP_RAISED_EXCEPTION
+                self._leave_out(name, error, has_ended=has_ended)
+            else:
+                answers[name] = reply.content
+        return answers
+
+    def train(self, names: list[str], global_weights: WeightVector) -> dict[str, WeightVector]:
+        """Return the weights of the sites that have trained from the global ones, by name."""
+        replies = self.ask(TRAIN, dict.fromkeys(names, pack(weights=global_weights)))
+        trained = {}
+        for name, content in replies.items():
+            try:
+                trained[name] = unpack_weights(content, name)
+            except InputError as error:
+                self._leave_out(name, error)
+        for name, fault in _find_impossible(trained, global_weights).items():
+            del trained[name]
+            self._leave_out(name, fault)
+        if not self._node_ids:
+            raise InputError("no site is left", "one that trains", "see the messages above")
+        return trained
+
+    def abort_all(self, error: BaseException) -> None:
+        for name in self._online():
+            self._abort(name, error)
+
+    def wait_for_farewells(self) -> None:
+        self._wait_for_replies(self._abort_ids, FAREWELL_S)
+
+    def _online(self) -> set[str]:
+        online_ids = set(self._grid.get_node_ids())
+        return {name for name, node_id in self._node_ids.items() if node_id in online_ids}
+
+    def _leave_out(self, name: str, error: InputError, *, has_ended: bool = False) -> None:
+        LOG.info("going on without %s: %s", name, error)
+        if not has_ended:
+            self._abort(name, error)
+        del self._node_ids[name]
+        self.left_out[name] = str(error)
+
+    def _abort(self, name: str, error: BaseException) -> None:
+        self._abort_ids.append(self._send(name, ABORT, pack(Abort.from_error(error))))
+
+    def _send(self, name: str, message_type: str, content: RecordDict) -> str:
+        message = Message(content, self._node_ids[name], message_type, ttl=_MESSAGE_TTL_S)
+        (message_id,) = self._grid.push_messages([message])
+        return message_id
+
+    def _wait_for_replies(self, message_ids: Iterable[str], limit_s: float) -> dict[str, Message]:
+        """Return the replies that come in time, by the ID of the message that they answer."""
+        deadline_s = time.monotonic() + limit_s
+        awaited = set(message_ids)
+        replies = {}
+        while awaited and time.monotonic() < deadline_s:
+            time.sleep(_POLL_S)
+            for reply in self._grid.pull_messages(awaited):
+                replies[reply.metadata.reply_to_message_id] = reply
+            awaited -= set(replies)
+        return replies
+
+
+def _check_agreement(
+    sites: _Sites, counts: Mapping[str, int]
+) -> tuple[FederatedConfig, WeightVector]:
+    """Return the strategy and the first weights, if all sites have what was agreed."""
+    assignments = {name: pack(Assignment(site=name, counts=counts)) for name in counts}
+    replies = sites.ask(GREET, assignments)
+    if failures := list(sites.left_out.values()):
+        raise InputError(f"a site is missing ({failures[0]})", "all of them", "start again")
+
+    greetings = {name: unpack_document(replies[name], Greeting, name) for name in counts}
+    first = next(iter(counts))
+    shared = greetings[first].model_dump(exclude={"num_samples"})
+    for name, greeting in greetings.items():
+        if greeting.num_samples != counts[name]:
+            raise InputError(
+                f"{name} has {greeting.num_samples} training samples",
+                f"{counts[name]}, as agreed",
+                "correct --sites of the server, or the site's data",
+            )
+        differences = describe_differences(shared, greeting.model_dump(exclude={"num_samples"}))
+        if differences:
+            quoted = "; ".join(differences)[:_MAX_QUOTED_CHARACTERS]
+            raise InputError(
+                f"{first} and {name} train differently: {quoted}",
+                "one experiment and seed",
+                "give all sites the same",
+            )
+    strategy = FederatedConfig.parse(greetings[first].settings.get("strategy"), f"the site {first}")
+    return strategy, unpack_weights(replies[first], first)
+
+
+def _find_impossible(
+    trained: Mapping[str, WeightVector], global_weights: WeightVector
+) -> dict[str, InputError]:
+    """Return what is wrong with weights that can't be the result of a round, by site."""
+    norms = {name: _norm(weights) for name, weights in trained.items()}
+    finite_norms = sorted(norm for norm in norms.values() if np.isfinite(norm))
+    # The zero makes it the lower median, and keeps a single site from being its own measure.
+    median_norm = [0.0, *finite_norms][len(finite_norms) // 2]
+    usual_norm = max(_norm(global_weights), median_norm)
+
+    faults = {}
+    for name, weights in trained.items():
+        # This is also false if a number isn't finite.
+        has_usual_norm = norms[name] <= MAX_NORM_RATIO * usual_norm
+        if len(weights) != len(global_weights) or not has_usual_norm:
+            faults[name] = InputError(
+                f"{name} sent {len(weights)} weights of length {norms[name]:.3g}",
+                f"{len(global_weights)} finite ones, of a length like others' ({usual_norm:.3g})",
+                "check its images",
+            )
+    return faults
+
+
+def _norm(weights: WeightVector) -> float:
+    return float(np.linalg.norm(weights.astype(np.float64)))

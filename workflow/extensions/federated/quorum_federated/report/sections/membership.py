@@ -1,0 +1,17 @@
+"""Membership inference: what a trained network gives away of its training patients."""
+
+from quorum.report import SECTIONS
+from quorum.report.section import Content, Section
+
+
+@SECTIONS.register
+class MembershipInference(Section):
+    """The results of the rule infer_membership."""
+
+    title = "What the models give away: membership inference"
+    pages = {"models": 57}
+    required_tables = ("membership",)
+
+    def build(self) -> Content:
+        """Return how well each run's training samples can be told from others."""
+        return Content(tables=[self.table("membership", self.inputs.ordered("membership"))])

@@ -1,0 +1,131 @@
+"""Networks that were trained at some sites only, scored on the samples of every site."""
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.bootstrap import Estimate
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record, python_rows
+from quorum.report.section import Content, Section
+from quorum.report.tables import Heading, Table, make_table
+from quorum.report.task_measures import AUROC, SUSPICION_AUROC
+
+# Masks are compared with the reader left out instead.
+_MEASURES = (AUROC, SUSPICION_AUROC)
+
+
+@SECTIONS.register
+class Sites(Section):
+    """How well a network does at a site that it has or hasn't seen."""
+
+    title = "Who trained on whom"
+    pages = {"index": 26, "models": 27}
+    required_tables = ("runs", "splits")
+    optional_tables = ("by_group", *(measure.table for measure in _MEASURES))
+
+    def build(self) -> Content | None:
+        """Return each network's measure by site; None if there is only one site."""
+        if self.tables["splits"]["site"].nunique() < 2:
+            return None
+        tables = [*self._dice_tables(), *self._measure_tables()]
+        return Content(tables=tables) if tables else None
+
+    def _training_of(self, experiment: str) -> Record:
+        """Return the columns that say where and how an experiment was trained."""
+        settings = self.inputs.settings_of(experiment)
+        sites = settings.training_samples.get("site") or "all"
+        phrases = [str(site) for site in sites] if isinstance(sites, tuple) else [str(sites)]
+        if settings.strategy is not None:
+            phrases.append(settings.strategy.describe())
+        runs = self.tables["runs"]
+        num_patients = runs.loc[runs["experiment"] == experiment, "num_patients"].iloc[0]
+        return {
+            "experiment": experiment,
+            "trained_on": ", ".join(filter(None, phrases)),
+            "trained_patients": int(num_patients),
+        }
+
+    def _of_trained_experiments(self, table: pd.DataFrame) -> pd.DataFrame:
+        return table[table["experiment"].isin(self.tables["runs"]["experiment"])]
+
+    def _measure_tables(self) -> list[Table]:
+        site_of = self.tables["splits"].set_index("patient_id")["site"]
+        rows = []
+        for measure in _MEASURES:
+            if measure.table not in self.tables:
+                continue
+            scores = self._of_trained_experiments(
+                measure.select(self.inputs.ordered(measure.table))
+            )
+            sites = scores["patient_id"].map(site_of)
+            for (experiment, site), group in scores.groupby(["experiment", sites], sort=False):
+                row = {
+                    **self._training_of(experiment),
+                    **Estimate.from_resamples(measure.resample(group)).as_row(),
+                    "site": site,
+                    "measure": measure.label,
+                    "num_patients": group["patient_id"].nunique(),
+                }
+                rows.append(row)
+        return [self.table("sites-measures", rows)] if rows else []
+
+    def _dice_tables(self) -> list[Table]:
+        """Return the difference from the reader left out, and the Dice; one column per site."""
+        if "by_group" not in self.tables:
+            return []
+        groups = self._of_trained_experiments(self.inputs.ordered("by_group"))
+        groups = groups[groups["group"] == "site"]
+        if groups.empty:
+            return []
+        groups = groups[groups["part"] == groups["part"].iloc[0]]  # not the test set too
+        keys = {site: f"site{number}" for number, site in enumerate(groups["level"].unique())}
+        groups = groups.assign(key=groups["level"].map(keys))
+        labels = {
+            row["key"]: f"on {row['level']} (n = {row['num_nodules']})"
+            for row in python_rows(groups.drop_duplicates("key"))
+        }
+        return [self._difference_table(groups, labels), self._mean_table(groups, labels)]
+
+    def _difference_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> Table:
+        rows = []
+        for experiment, sites in groups.groupby("experiment", sort=False):
+            row = self._training_of(experiment)
+            for site in python_rows(sites):
+                row[site["key"]] = site["difference"]
+                row[f"{site['key']}_low"] = site["low"]
+                row[f"{site['key']}_high"] = site["high"]
+            rows.append(row)
+        headings = self._training_headings()
+        for key, label in labels.items():
+            headings.append(Heading(key, label, interval=(f"{key}_low", f"{key}_high")))
+        caption = f"Dice, model minus {self.terms.reader} (95 % CI)"
+        return make_table("sites", caption, rows, headings, terms=self.terms)
+
+    def _mean_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> Table:
+        minutes = (self.tables["runs"].groupby("experiment")["cpu_s"].sum() / 60).to_dict()
+        rows = []
+        reader_row: Record = {"experiment": f"{self.terms.reader} left out"}
+        for experiment, sites in groups.groupby("experiment", sort=False):
+            row = self._training_of(experiment) | _dice_by_site(sites, "model_dice")
+            rows.append(row | {"minutes": minutes[experiment]})
+            reader_row |= _dice_by_site(sites, "reader_dice")
+        headings = [
+            *self._training_headings(),
+            Heading("overall", "on all"),
+            *(Heading(key, label) for key, label in labels.items()),
+            Heading("minutes", "processor time, minutes", digits=1),
+        ]
+        caption = f"Dice with the majority of the other {self.terms.reader}s"
+        return make_table("sites-dice", caption, [*rows, reader_row], headings, terms=self.terms)
+
+    def _training_headings(self) -> list[Heading]:
+        return [
+            Heading("experiment", "model"),
+            Heading("trained_on", "trained on"),
+            Heading("trained_patients", f"training {self.terms.patients}"),
+        ]
+
+
+def _dice_by_site(sites: pd.DataFrame, column: str) -> Record:
+    row = {site["key"]: site[column] for site in python_rows(sites)}
+    return row | {"overall": float(np.average(sites[column], weights=sites["num_nodules"]))}
