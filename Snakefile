@@ -56,6 +56,7 @@ include: "workflow/rules/networks.smk"
 include: "workflow/rules/evaluation.smk"
 include: "workflow/rules/explanations.smk"
 include: "workflow/rules/cards.smk"
+include: "workflow/rules/papers.smk"
 
 
 for extension_rules in extension_files("rules.smk"):
@@ -92,15 +93,10 @@ rule samples:
         COHORT_TABLES.get("scanners", []),
 
 
-rule reproduce_papers:
-    """Run the experiments that are closest to published ones, and compare the results."""
-    input:
-        "<results>/compare_papers/reproduced.csv",
-
-
 wildcard_constraints:
     shard=r"shard\d{2,4}",
     dataset=r"[a-z0-9_]+",
+    paper=r"\w+",
     experiment=EXPERIMENT_NAME,
     fold=r"\d+",
     seed=r"\d+",

@@ -1,4 +1,5 @@
-# Published results for nodule segmentation on LIDC-IDRI, with their sources.
+# Published results for nodule segmentation on LIDC-IDRI, with their sources. They are context:
+# we haven't read their protocols. Papers that are reproduced are in config/papers.
 # read: primary = the paper's abstract or repository; second_hand = quoted by others, so check the
 # paper before citing it. Protocol details that weren't found are `unknown`.
 # reader_values: the readers' result in the same metric, as stated or derived from a stated
@@ -186,18 +187,3 @@ rows:
     url: null
     read: second_hand
     note: Mean surface distance 0.072. Results above 0.87 are only context until the split is known.
-  - method: The weekly report of 2021 whose recipe Quorum follows
-    metric: Dice
-    value: null
-    spread: null
-    nodules: "897"
-    readers: all four readers
-    reader_values: []
-    consensus: STAPLE, or level 0.5
-    split: unknown
-    input: a cube around the nodule
-    nearest: [unet3d]
-    source: no figure was given
-    url: null
-    read: primary
-    note: 1 mm; 80 x 80 x 40 stored, 64 x 64 x 32 (x, y, z) cropped at random; flips in x and y; shifts of 8, 8, 4 voxels; 3D U-Net with strided 2 x 2 x 2 convolution for pooling.

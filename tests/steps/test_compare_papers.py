@@ -18,7 +18,6 @@ from quorum.evaluation.published import (
     nearest_definition,
 )
 from quorum.evaluation.published_rows import (
-    nearest_experiments,
     published_files,
     read_published_file,
     read_published_scores,
@@ -70,7 +69,7 @@ def test_each_published_number_is_there_with_ours_in_its_metric(tmp_path):
     assert reasons.to_dict() == OTHER_TASKS
     drawn = rest[rest["topic"] == "distribution"]
     assert len(drawn) == 10
-    assert drawn["no_value_reason"].str.contains("reproduce_papers").all()
+    assert drawn["no_value_reason"].str.contains("no run of prob_unet").all()
     # No paper states the number of nodules, the readers or the split.
     assert (drawn[["nodules", "readers", "split", "source"]] == "unknown").all(axis=None)
 
@@ -131,10 +130,9 @@ def test_a_phantoms_number_and_a_missing_experiment_stand_beside_no_paper(tmp_pa
 
 
 def test_experiments_that_papers_name_exist():
-    names = nearest_experiments(PUBLISHED)
-    assert {"unet3d", "prob_unet"} <= set(names)
-    assert len(set(names)) == len(names)
-    assert set(names) <= set(experiment_paths())
+    topics = read_published_scores(PUBLISHED).values()
+    names = {name for scores in topics for score in scores for name in score.nearest}
+    assert {"unet3d", "prob_unet"} <= names <= set(experiment_paths())
 
 
 def test_the_definition_of_readers_that_a_paper_meant():

@@ -33,6 +33,7 @@ OTHER_TARGETS = [
     "paint_nodules/painted_few/fold0_seed0",
     "score_radiomics",
     "list_dataset/rider_lung_ct.csv",
+    "reproduce_papers/results.csv",
 ]
 STEPS_WITH_NETWORKS = {
     "compare_networks",
@@ -76,6 +77,7 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
         "compare_with_readers={opens_test_set: true}",
         "needs={phantom: needed.yaml}",
         "final_models=[unet3d]",
+        "papers=all",
     ]
     targets_by_source = {
         "phantom": [f"results/{path}" for path in OTHER_TARGETS],

@@ -72,7 +72,7 @@ def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
 
 def test_files_that_happen_to_exist_dont_change_the_dag(project):
     before = planned_jobs(snakemake(project, "-n"))
-    for path in ("compare_networks/networks.csv", "compare_papers/reproduced.csv"):
+    for path in ("compare_networks/networks.csv", "reproduce_papers/results.csv"):
         (project / "results" / path).parent.mkdir(parents=True)
         (project / "results" / path).touch()
     (project / "results/score_radiomics").mkdir()

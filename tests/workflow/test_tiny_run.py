@@ -25,7 +25,7 @@ SERIES = {
 }
 CHECKS = {"check_samples", "accept_samples"}
 PAGES = {"write_cards", "write_summary", "write_report"}
-COMPARED = {"compare_experiments", "compare_papers:papers", "describe_splits"} | PAGES
+COMPARED = {"compare_experiments", "compare_papers", "describe_splits"} | PAGES
 # Rules that depend on new scores, and on new predictions.
 ENDS = COMPARED | {"compare_with_readers"}
 PREDICTED = ENDS | {"explain_predictions:unet3d"}

@@ -5,9 +5,9 @@ from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.config.types import expand_path
 from quorum.core.code_digest import code_digest
-from quorum.core.errors import one_line_errors
+from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import listing_digest, sha256_file
-from quorum.evaluation.published_rows import nearest_experiments, published_files
+from quorum.evaluation.published_rows import published_files
 from quorum.jobs.params import (
     as_flags,
     files_digest,
@@ -23,6 +23,7 @@ from quorum.jobs.params import (
 )
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
+from quorum.papers.paper import find_paper, paper_paths, select_papers
 from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
@@ -280,17 +281,6 @@ def nnunet_flags(wildcards):
     )
 
 
-def paper_runs(pattern):
-    """Return the runs to compare with papers: the study's, or for `reproduced` the closest ones."""
-
-    def paths(wildcards):
-        if wildcards.papers == "reproduced":
-            return all_runs(pattern, nearest_experiments(PUBLISHED))
-        return all_runs(pattern)
-
-    return paths
-
-
 # ---- The locked test set ----
 
 
@@ -321,6 +311,72 @@ def scores_of_planned_network(wildcards):
     if planned not in SEGMENTATIONS or planned == wildcards.experiment:
         return []
     return f"<results>/score_predictions/{planned}/ensemble.csv"
+
+
+# ---- Papers ----
+
+
+def paper_of(wildcards):
+    with one_line_errors():
+        return find_paper(wildcards.paper)
+
+
+def paper_inputs(wildcards):
+    """Return what a paper's protocol reads: pylidc's annotations, its own files, or both."""
+    paper = paper_of(wildcards)
+    inputs = {}
+    if paper.files:
+        inputs["files"] = "<results>/fetch_paper_files/{paper}"
+    if paper.protocol.needs_annotations:
+        with one_line_errors():
+            require_pylidc(wildcards.paper)
+        inputs["series"] = "<results>/list_series/series.csv"
+        inputs["slices"] = "<results>/list_series/slices.parquet"
+        inputs["annotations"] = "<results>/read_annotations/annotations.csv"
+        inputs["contours"] = "<results>/read_annotations/contours.parquet"
+        inputs["nodules"] = "<results>/group_annotations/nodules.csv"
+    return inputs
+
+
+def require_pylidc(paper):
+    """A study's other settings don't reach a paper, but this one would change its cohort."""
+    if IS_XML:
+        raise InputError(
+            f"the paper {paper} is reproduced from pylidc, but read_annotations.source is xml",
+            "pylidc's annotations and groups",
+            "run reproduce_papers without this setting",
+        )
+
+
+def paper_files_flag(wildcards):
+    return format_flags(files=paper_of(wildcards).files)
+
+
+def paper_copy_flag(wildcards, resources):
+    """Return the folder of a copy, if any. It is untracked, since the checksums are the same."""
+    copies = CONFIG.fetch_paper_files.copies
+    with one_line_errors():
+        for name in copies:
+            find_paper(name)
+        folder = optional_path(copies.get(wildcards.paper), "fetch_paper_files.copies")
+    return format_flags(copy=folder) if folder else ""
+
+
+def protocol_flag(wildcards):
+    return format_flags(protocol=paper_of(wildcards).protocol)
+
+
+def protocol_code(wildcards):
+    return step_code("run_paper", type(paper_of(wildcards).protocol).__module__)
+
+
+def paper_measurements(wildcards):
+    with one_line_errors():
+        return expand("<results>/run_paper/{paper}.csv", paper=select_papers(CONFIG.papers))
+
+
+def paper_files():
+    return [project_file(path) for path in paper_paths().values()]
 
 
 # ---- Outputs of the study that this one needs ----

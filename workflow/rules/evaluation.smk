@@ -165,21 +165,19 @@ rule compare_with_readers:
 
 
 rule compare_papers:
-    """Compare published results with our closest run, and list the differences in protocol."""
+    """Put published results beside our closest run, as context, and list how they differ."""
     input:
         published=local(PUBLISHED),
-        scores=paper_runs("<results>/score_predictions/{run}.csv"),
-        distributions=paper_runs("<results>/score_predictions/{run}.distributions.csv"),
+        scores=all_runs("<results>/score_predictions/{run}.csv"),
+        distributions=all_runs("<results>/score_predictions/{run}.distributions.csv"),
         splits=rules.split_patients.output.splits,
     output:
-        papers="<results>/compare_papers/{papers}.csv",
-    wildcard_constraints:
-        papers="papers|reproduced",
+        papers="<results>/compare_papers/papers.csv",
     localrule: True
     log:
-        "<logs>/compare_papers/{papers}.log",
+        "<logs>/compare_papers/compare_papers.log",
     benchmark:
-        "<benchmarks>/compare_papers/{papers}.tsv"
+        "<benchmarks>/compare_papers/compare_papers.tsv"
     conda:
         "../../envs/quorum.yaml"
     params:

@@ -30,6 +30,7 @@ from quorum.config.evaluation import (
 )
 from quorum.config.experiment import Experiment, ExperimentFile, Seeds
 from quorum.config.nnunet import NnUNetConfig
+from quorum.config.papers import PaperFilesConfig, PaperSelection
 from quorum.config.samples import ImageChecksConfig, SamplesConfig, ShardsConfig, SimulationConfig
 from quorum.config.source import DATASETS, SourceConfig
 from quorum.config.sweeps import SWEEP_SEPARATOR
@@ -116,6 +117,7 @@ class StudyConfig(Settings):
     compare_experiments: BootstrapConfig = BootstrapConfig()
     compare_with_readers: FifthReaderConfig = FifthReaderConfig()
     write_report: ReportConfig = ReportConfig()
+    fetch_paper_files: PaperFilesConfig = PaperFilesConfig()
 
     consensus: Consensus = "majority"
     """The reference for scoring.
@@ -147,6 +149,11 @@ class StudyConfig(Settings):
 
     Its rules join the DAG, so its outputs can be inputs here. If both studies have final models,
     these are collected for reading new scans.
+    """
+    papers: PaperSelection = ()
+    """Further papers for the target `reproduce_papers`, each a file in config/papers; or `all`.
+
+    Those that need only pylidc's annotations always run. The others download files, or train.
     """
     extensions: dict[str, JsonValue] = {}
     """Settings of the extensions' rules, one block per rule. Each extension validates its own."""

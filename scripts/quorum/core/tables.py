@@ -122,7 +122,9 @@ def check_table(frame: pd.DataFrame, table: str, origin: str) -> pd.DataFrame:
     return pd.DataFrame(values, index=frame.index)
 
 
-def read_foreign_csv(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:
+def read_foreign_csv(
+    path: str | Path, columns: Sequence[str], separator: str = ","
+) -> pd.DataFrame:
     """Read a CSV file that another program wrote. All values are text; empty cells are nan.
 
     Raises:
@@ -131,7 +133,7 @@ def read_foreign_csv(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:
     expected = f"a CSV with the columns {', '.join(columns)}"
     get_again = "download or export that file again"
     with reading(f"the table {path}", expected, f"correct its path, or {get_again}"):
-        frame = _read_csv(path, dtype=str)
+        frame = _read_csv(path, dtype=str, sep=separator)
     if absent := [name for name in columns if name not in frame]:
         what = f"the table {path} lacks the columns {', '.join(absent)}"
         raise InputError(what, expected, f"{get_again}, or rename its columns")

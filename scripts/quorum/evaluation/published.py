@@ -113,7 +113,7 @@ class OurRuns:
         available = set(self.scores["experiment"])
         experiment = next((name for name in paper.nearest if name in available), None)
         if experiment is None:
-            reason = f"no run of {paper.nearest[0]} here (snakemake reproduce_papers makes one)"
+            reason = f"no run of {paper.nearest[0]} here (add it to the study's experiments)"
             return OurResult(no_value_reason=reason)
         data_kind = self.scores["data_kind"].iloc[0]
         if data_kind == "phantom":
@@ -209,7 +209,7 @@ def nearest_definition(stated: Sequence[float | None], ours: Mapping[str, float]
 
 
 def describe_differences(theirs: Protocol, our_protocol: Protocol, ours: OurResult) -> str:
-    """Return two protocols side by side. Without a run of ours, only what the paper omits."""
+    """Return two protocols side by side. Without a run of ours, only what we don't know of it."""
     if ours.experiment is None:
         omitted = [aspect for aspect, text in theirs.items() if text == UNKNOWN]
         return (

@@ -213,13 +213,6 @@ def read_published_scores(paths: Iterable[str | Path]) -> dict[ScoreTopic, list[
     return scores
 
 
-def nearest_experiments(paths: Iterable[str | Path]) -> list[str]:
-    """Return the experiment that is closest to each published score, each name once."""
-    scores = [score for topic in read_published_scores(paths).values() for score in topic]
-    names = [score.nearest[0] for score in scores if score.nearest]
-    return list(dict.fromkeys(names))
-
-
 def _has_results_on(file: PublishedFile, source: SourceConfig) -> bool:
     if isinstance(file, Guideline):
         return False

@@ -4,11 +4,13 @@ from dataclasses import dataclass
 from itertools import combinations
 
 import numpy as np
+import pandas as pd
 
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
+from quorum.datasets.lidc.marks import z_by_series
 from quorum.evaluation.measures import MEASURES, GridMask, MaskPair
-from quorum.images.contours import Contour, annotation_mask, contour_box
+from quorum.images.contours import Contour, annotation_mask, contour_box, contours_by_annotation
 
 OVERLAP_MEASURES = ("dice", "iou", "hd95_mm", "assd_mm")
 """The measures in the table `agreement`."""
@@ -32,6 +34,35 @@ class DrawnNodule:
         box = contour_box(all_contours, self.slice_z_mm)
         masks = [annotation_mask(contours, self.slice_z_mm, box) for contours in self.readers]
         return np.stack(masks), self.slice_z_mm[slice(*box[0])]
+
+
+def drawn_nodules(
+    nodules: pd.DataFrame, series: pd.DataFrame, slices: pd.DataFrame, contours: pd.DataFrame
+) -> list[DrawnNodule]:
+    """Return each nodule with its readers' contours, given the tables so named."""
+    contours_of = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
+    slice_z_mm = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
+    spacing_mm = {
+        row.series_uid: (row.slice_spacing_mm, row.pixel_spacing_mm, row.pixel_spacing_mm)
+        for row in series.itertuples()
+    }
+    return [
+        DrawnNodule(
+            sample_id=nodule.sample_id,
+            readers=[contours_of[annotation_id] for annotation_id in nodule.annotation_ids],
+            slice_z_mm=slice_z_mm[nodule.series_uid],
+            spacing_mm=spacing_mm[nodule.series_uid],
+        )
+        for nodule in nodules.itertuples()
+    ]
+
+
+def mean_over_pairs(nodule: DrawnNodule, measure: str) -> float:
+    """Return a measure's mean over all pairs of readers; nan if no pair has a value."""
+    masks, slice_z_mm = nodule.rasterize()
+    readers = [GridMask(mask, nodule.spacing_mm, slice_z_mm=slice_z_mm) for mask in masks]
+    values = [MEASURES[measure].value(MaskPair(*pair)) for pair in combinations(readers, 2)]
+    return float(pd.Series(values, dtype=float).mean())
 
 
 def overlap_rows(nodule: DrawnNodule) -> list[Row]:

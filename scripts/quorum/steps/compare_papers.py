@@ -36,7 +36,10 @@ def compare_papers(
     95 % interval over patients. An energy distance is compared with that of a network that samples
     masks, and with the diversity of our readers. If a paper reports its readers' agreement, the
     definition that comes closest among our readers is named: it shows which comparison was meant.
-    Details that a paper omits are `unknown`. Phantom results are never compared with papers.
+    Phantom results are never compared with papers.
+
+    This is context, not a reproduction: of most of these papers only the abstract or a quotation
+    was read, and `unknown` is what wasn't found there. See the rule reproduce_papers.
 
     Args:
         published: Files of config/published. Each of their rows has its source.

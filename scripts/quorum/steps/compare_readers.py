@@ -9,9 +9,12 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, write_table
-from quorum.datasets.lidc.marks import z_by_series
-from quorum.evaluation.reader_overlap import OVERLAP_MEASURES, DrawnNodule, overlap_rows
-from quorum.images.contours import contours_by_annotation
+from quorum.evaluation.reader_overlap import (
+    OVERLAP_MEASURES,
+    DrawnNodule,
+    drawn_nodules,
+    overlap_rows,
+)
 
 _NODULES_PER_MESSAGE = 8
 _DECIMALS = 6
@@ -44,7 +47,7 @@ def compare_readers(
         out_agreement: Table `agreement` to write.
         threads: Number of processes. The table doesn't depend on it.
     """
-    drawn = _drawn_nodules(
+    drawn = drawn_nodules(
         read_table(nodules, "nodules"),
         read_table(series, "series"),
         read_table(slices, "slices"),
@@ -61,26 +64,6 @@ def compare_readers(
     for kind, rows in agreement.groupby("kind"):
         _log_means(kind, rows)
     write_table(agreement, out_agreement, "agreement")
-
-
-def _drawn_nodules(
-    nodules: pd.DataFrame, series: pd.DataFrame, slices: pd.DataFrame, contours: pd.DataFrame
-) -> list[DrawnNodule]:
-    contours_of = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
-    slice_z_mm = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
-    spacing_mm = {
-        row.series_uid: (row.slice_spacing_mm, row.pixel_spacing_mm, row.pixel_spacing_mm)
-        for row in series.itertuples()
-    }
-    return [
-        DrawnNodule(
-            sample_id=nodule.sample_id,
-            readers=[contours_of[annotation_id] for annotation_id in nodule.annotation_ids],
-            slice_z_mm=slice_z_mm[nodule.series_uid],
-            spacing_mm=spacing_mm[nodule.series_uid],
-        )
-        for nodule in nodules.itertuples()
-    ]
 
 
 def _compare_all(nodules: list[DrawnNodule], num_processes: int) -> list[Row]:

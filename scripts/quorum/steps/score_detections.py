@@ -3,17 +3,11 @@
 import dataclasses
 from pathlib import Path
 
-import numpy as np
-import pandas as pd
-
-from quorum.core.errors import InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import read_foreign_csv, write_table
-from quorum.tasks.detection.froc import COORDINATES, Luna16Tables, froc, match_candidates
-
-# Lines count from 1, and the first is the header.
-_FIRST_DATA_LINE = 2
+from quorum.core.tables import write_table
+from quorum.tasks.detection.froc import Luna16Tables, froc, match_candidates
+from quorum.tasks.detection.luna16_files import read_findings, read_series_uids
 
 
 @step
@@ -49,10 +43,10 @@ def score_detections(
         InputError: If a line lacks a value, or a scan is listed twice.
     """
     tables = Luna16Tables(
-        candidates=_read_findings(submission, "probability"),
-        nodules=_read_findings(annotations, "diameter_mm"),
-        excluded=_read_findings(excluded, "diameter_mm"),
-        series_uids=_read_series_uids(series),
+        candidates=read_findings(submission, "probability"),
+        nodules=read_findings(annotations, "diameter_mm"),
+        excluded=read_findings(excluded, "diameter_mm"),
+        series_uids=read_series_uids(series),
     )
     matches = match_candidates(tables)
     for name, count in dataclasses.asdict(matches.counts).items():
@@ -60,34 +54,3 @@ def score_detections(
     curve = froc(matches, resamples=resamples, seed=seed)
     write_table(curve, out_froc, "froc")
     LOG.info("CPM %.6f", curve["sensitivity"].mean())
-
-
-def _read_findings(path: Path, value_column: str) -> pd.DataFrame:
-    """Return a table of positions with one more numeric column. Every value must be finite."""
-    numeric_columns = [*COORDINATES, value_column]
-    findings = read_foreign_csv(path, ["seriesuid", *numeric_columns])
-    findings[numeric_columns] = findings[numeric_columns].apply(pd.to_numeric, errors="coerce")
-    is_complete = np.isfinite(findings[numeric_columns]).all(axis=1) & findings["seriesuid"].notna()
-    bad_rows = np.flatnonzero(~is_complete)
-    if len(bad_rows):
-        raise InputError(
-            f"line {bad_rows[0] + _FIRST_DATA_LINE} of {path} lacks a value "
-            f"({len(bad_rows)} such lines)",
-            "a series and finite numbers on every line",
-            "correct or remove these lines",
-        )
-    return findings
-
-
-def _read_series_uids(path: Path) -> list[str]:
-    with reading(path, "one SeriesInstanceUID per line", "correct --series"):
-        lines = path.read_text(encoding="utf-8-sig").splitlines()
-    uids = [line.strip() for line in lines if line.strip()]
-    num_repeated = len(uids) - len(set(uids))
-    if not uids or num_repeated:
-        raise InputError(
-            f"{path} lists {len(uids)} series, {num_repeated} of them twice",
-            "every scan once",
-            "correct the list",
-        )
-    return uids

@@ -1,6 +1,6 @@
 table: papers
 made_by: compare_papers
-meaning: one row per published result, compared with our run of the closest protocol
+meaning: one row per published result, as context for our run of the closest protocol
 columns:
   - {name: topic, dtype: string, unit: null, nullable: false, meaning: "segmentation, distribution, malignancy or detection"}
   - {name: method, dtype: string, unit: null, nullable: false, meaning: the paper's method}
@@ -26,6 +26,6 @@ columns:
   - {name: our_num_patients, dtype: integer, unit: null, nullable: true, meaning: patients}
   - {name: our_reader_definition, dtype: string, unit: null, nullable: true, meaning: "the definition of agreement among our readers that is closest to reader_values: pairs, others (three) or all (four, including itself); for an energy distance: diversity, 1 - IoU of distinct pairs of readers"}
   - {name: our_reader_value, dtype: number, unit: null, nullable: true, meaning: our readers' result by that definition}
-  - {name: differences, dtype: string, unit: null, nullable: false, meaning: differences between the protocols; details that the paper omits are unknown}
+  - {name: differences, dtype: string, unit: null, nullable: false, meaning: differences between the protocols; details that we haven't read are unknown}
   - {name: no_value_reason, dtype: string, unit: null, nullable: true, meaning: "why we have no result: phantom images, no run of this task, no such experiment"}
   - {name: data_kind, nullable: true, meaning: "for our run: phantom, scan or cut_out; missing if there is none"}

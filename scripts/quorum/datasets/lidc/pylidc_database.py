@@ -49,6 +49,12 @@ def read_scans() -> pd.DataFrame:
     )
 
 
+def read_first_release() -> set[str]:
+    """Return the series of the collection's first release, some of whose ratings are inverted."""
+    scans = _query("SELECT series_instance_uid AS series_uid FROM scans WHERE is_from_initial")
+    return set(scans["series_uid"])
+
+
 def read_slices() -> pd.DataFrame:
     """Return the table `slices`: series_uid, z_mm, and slice_index (0 is the lowest)."""
     slices = _query(

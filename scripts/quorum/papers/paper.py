@@ -1,0 +1,174 @@
+"""A paper: a file in config/papers. The Snakefile imports this, so it imports nothing slow."""
+
+import functools
+from pathlib import Path
+from typing import Annotated, Literal, Self, TypeAlias
+
+from pydantic import BeforeValidator, Field, PositiveFloat, SerializeAsAny, model_validator
+
+from quorum.config.papers import PaperSelection
+from quorum.core.errors import InputError, check_name
+from quorum.core.extensions import extension_files
+from quorum.core.paths import CONFIG
+from quorum.core.settings import Settings, unique
+from quorum.papers.protocols import PROTOCOLS, PaperProtocol
+
+SHARE_TOLERANCE = 0.01
+"""How far a share may be from a published one that has no spread."""
+RELATIVE_COUNT_TOLERANCE = 0.005
+"""The same for a count, as a share of the published one."""
+
+Unit: TypeAlias = Literal["share", "count"]
+
+_Text: TypeAlias = Annotated[str, Field(min_length=1)]
+_FilePattern: TypeAlias = Annotated[str, Field(pattern=r"^[\w\[*?][\w\[\]*?.-]*$")]
+
+
+class Methods(Settings):
+    """What the paper did, in a sentence each. What it doesn't have is empty."""
+
+    cohort: _Text
+    """Which cases it used."""
+    split: _Text | None = None
+    """How test cases were set apart."""
+    preprocessing: _Text | None = None
+    """What the model was given."""
+    model: _Text | None = None
+    """The model."""
+    schedule: _Text | None = None
+    """How the model was fitted."""
+    metric: _Text
+    """What was measured."""
+
+
+class Download(Settings):
+    """One address with files that a paper needs."""
+
+    url: str = Field(pattern="^https?://")
+    """The publisher's address. A file that ends in `.gz` or `.zip` is unpacked."""
+    names: tuple[_FilePattern, ...] = Field(min_length=1)
+    """The names of the unpacked files to keep, without folders; `*`, `?` and `[]` are wildcards."""
+    sha256: str = Field(pattern="^[0-9a-f]{64}$")
+    """The SHA-256 of these files, unpacked, and joined in the order of their names."""
+
+
+class PaperFiles(Settings):
+    """The files that a paper needs."""
+
+    licence: _Text
+    """Their licence."""
+    downloads: tuple[Download, ...] = Field(min_length=1)
+    """Where they are published."""
+
+
+class Figure(Settings):
+    """One published number."""
+
+    name: _Text
+    """What the number is."""
+    published: float = Field(ge=0)
+    """The number; a share is between 0 and 1."""
+    unit: Unit = "share"
+    """Whether it is a `share`, such as an accuracy, or a `count`."""
+    spread: PositiveFloat | None = None
+    """Its published standard deviation, if any."""
+    measurement: _Text | None
+    """The protocol's measurement of the same; empty if it has none, so the figure is `not run`."""
+    note: _Text | None = None
+    """What is known of the reason, if ours differs or isn't run."""
+
+    @property
+    def tolerance(self) -> float:
+        """How far ours may be from it. This is the one rule for all papers; no file can set it."""
+        if self.spread is not None:
+            return self.spread
+        if self.unit == "count":
+            return RELATIVE_COUNT_TOLERANCE * self.published
+        return SHARE_TOLERANCE
+
+    @model_validator(mode="after")
+    def _require_share_up_to_one(self) -> Self:
+        if self.unit == "share" and self.published > 1:
+            raise InputError(
+                f"the figure {self.name!r} is a share of {self.published:g}",
+                "a share between 0 and 1",
+                "divide a percentage by 100, or write unit: count",
+            )
+        return self
+
+
+class Caveat(Settings):
+    """Something that a published number hides, shown by measurements side by side."""
+
+    question: _Text
+    """What is asked."""
+    explanation: _Text
+    """Why it matters, and what was changed."""
+    unit: Unit = "share"
+    """Whether the measurements are shares or counts."""
+    measurements: dict[str, str] = Field(min_length=2)
+    """The protocol's measurements by their labels, the paper's own way first."""
+
+
+class Paper(Settings):
+    """A publication, how to reproduce it, and its figures."""
+
+    title: _Text
+    """Authors, year and subject."""
+    kind: Literal["paper", "recipe"] = "paper"
+    """A `paper` by others, or Quorum's own `recipe`, whose figures nobody else has published."""
+    source: _Text
+    """The publication, and the place in it."""
+    url: Annotated[str, Field(pattern="^https?://")] | None
+    """Its address, if it has one."""
+    what_was_read: _Text
+    """Such as the whole paper, or only its abstract."""
+    methods: Methods
+    guesses: dict[Literal["cohort", "split", "preprocessing", "model", "schedule", "metric"], _Text]
+    """Where we had to guess, by the part of the methods."""
+    deviations: tuple[_Text, ...] = ()
+    """Where we knowingly do something else."""
+    files: PaperFiles | None = None
+    """The files to download; empty if pylidc's annotations are enough."""
+    protocol: Annotated[SerializeAsAny[PaperProtocol], BeforeValidator(PROTOCOLS.parse)]
+    """What is computed: a plugin's `name`, and its settings."""
+    figures: tuple[Figure, ...] = Field(min_length=1)
+    """The published numbers."""
+    caveats: tuple[Caveat, ...] = ()
+    """What they hide."""
+
+    @model_validator(mode="after")
+    def _require_distinct_figures(self) -> Self:
+        unique(tuple(figure.name for figure in self.figures))
+        return self
+
+
+def paper_paths() -> dict[str, Path]:
+    """Return the file of each paper by its name: Quorum's own, then those of the extensions."""
+    paths = [*sorted(CONFIG.glob("papers/*.yaml")), *extension_files("config/papers/*.yaml")]
+    return {path.stem: path for path in paths}
+
+
+@functools.cache
+def find_paper(name: str) -> Paper:
+    """Return the paper of this name.
+
+    Raises:
+        InputError: If there is none, or its file is wrong.
+    """
+    paths = paper_paths()
+    check_name(name, paths, "paper", "correct the name, or add a file to config/papers")
+    return Paper.read(paths[name])
+
+
+def select_papers(added: PaperSelection) -> list[str]:
+    """Return the names of the papers to run: all that need no download, and the added ones.
+
+    Raises:
+        InputError: If an added paper is unknown.
+    """
+    if added == "all":
+        return list(paper_paths())
+    for name in added:
+        find_paper(name)
+    return [name for name in paper_paths() if name in added or not find_paper(name).files]

@@ -1,0 +1,63 @@
+"""The tables and the scores of `luna16_submission`."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.arrays import FloatArray
+from quorum.core.bootstrap import Bootstrap, Estimate
+from quorum.core.errors import InputError
+from quorum.papers.measuring import Measurement, Measurements
+from quorum.papers.protocols.luna16_submission import Luna16Submission
+from quorum.tasks.detection.froc import (
+    FALSE_POSITIVE_RATES,
+    Luna16Tables,
+    match_candidates,
+    sensitivities,
+)
+from quorum.tasks.detection.luna16_files import read_findings, read_series_uids
+
+# As many as in the challenge's script.
+_BOOTSTRAP = Bootstrap(resamples=1000)
+
+
+def score_submission(folder: Path, protocol: Luna16Submission) -> Measurements:
+    """Return the protocol's measurements for the files in a folder."""
+    series_uids = read_series_uids(folder / "seriesuids.csv")
+    candidates = read_findings(folder / protocol.submission, "probability", protocol.separator)
+    if protocol.series_numbers:
+        numbers = read_series_uids(folder / protocol.series_numbers)
+        candidates["seriesuid"] = _translate(candidates["seriesuid"], numbers, series_uids)
+    tables = Luna16Tables(
+        candidates=candidates,
+        nodules=read_findings(folder / "annotations.csv", "diameter_mm"),
+        excluded=read_findings(folder / "annotations_excluded.csv", "diameter_mm"),
+        series_uids=series_uids,
+    )
+
+    curves = _resampled_curves(tables)
+    strict_curves = _resampled_curves(tables._replace(excluded=tables.excluded.iloc[:0]))
+    resampled = {"cpm": curves.mean(axis=1), "cpm_without_exclusions": strict_curves.mean(axis=1)}
+    for rate, values in zip(FALSE_POSITIVE_RATES, curves.T, strict=True):
+        resampled[f"sensitivity_at_{rate:g}"] = values
+    return {
+        name: Measurement.from_bootstrap(Estimate.from_resamples(values), "scans")
+        for name, values in resampled.items()
+    }
+
+
+def _resampled_curves(tables: Luna16Tables) -> FloatArray:
+    return sensitivities(match_candidates(tables), _BOOTSTRAP.weights(tables.series_uids))
+
+
+def _translate(series: pd.Series, numbers: list[str], series_uids: list[str]) -> pd.Series:
+    """Return the UIDs of numbered series. Leading zeros don't count."""
+    uid_of = {number.lstrip("0"): uid for number, uid in zip(numbers, series_uids, strict=True)}
+    uids = series.str.lstrip("0").map(uid_of)
+    if uids.isna().any():
+        raise InputError(
+            f"the submission has the unknown series {series[uids.isna()].iloc[0]}",
+            "only the numbers that series_numbers lists",
+            "correct the paper's protocol",
+        )
+    return uids

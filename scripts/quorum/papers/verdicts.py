@@ -1,0 +1,88 @@
+"""Put our measurements beside a paper's figures."""
+
+from dataclasses import dataclass
+from typing import Literal, NamedTuple, TypeAlias
+
+from quorum.core.errors import check_name
+from quorum.core.tables import Row
+from quorum.papers.measuring import Measurement, Measurements
+from quorum.papers.paper import Caveat, Figure, Paper
+
+Status: TypeAlias = Literal["reproduced", "differs", "not run"]
+
+# A difference of exactly the tolerance is within it, despite rounding errors.
+_ROUNDING = 1e-9
+
+
+class Verdict(NamedTuple):
+    """A published figure, and ours if it was measured."""
+
+    figure: Figure
+    ours: Measurement | None
+
+    @property
+    def status(self) -> Status:
+        """Whether ours is within the figure's tolerance."""
+        if self.ours is None:
+            return "not run"
+        distance = abs(self.ours.value - self.figure.published)
+        return "reproduced" if distance <= self.figure.tolerance + _ROUNDING else "differs"
+
+
+@dataclass(frozen=True)
+class Reproduction:
+    """A paper with our measurements; None if it wasn't run."""
+
+    name: str
+    paper: Paper
+    measurements: Measurements | None
+
+    def verdicts(self) -> list[Verdict]:
+        """Return one verdict per figure.
+
+        Raises:
+            InputError: If a figure names a measurement that the protocol didn't make.
+        """
+        return [Verdict(figure, self._find(figure.measurement)) for figure in self.paper.figures]
+
+    def answers(self, caveat: Caveat) -> dict[str, Measurement]:
+        """Return a caveat's measurements by their labels; none if the paper wasn't run."""
+        measured = {label: self._find(name) for label, name in caveat.measurements.items()}
+        return {label: ours for label, ours in measured.items() if ours is not None}
+
+    def figure_rows(self) -> list[Row]:
+        """Return its rows of the table `paper_figures`."""
+        return [
+            {
+                "paper": self.name,
+                "figure": verdict.figure.name,
+                "published": verdict.figure.published,
+                "tolerance": round(verdict.figure.tolerance, 6),
+                "status": verdict.status,
+                "guessed": list(self.paper.guesses),
+                "note": verdict.figure.note,
+                **_columns_of(verdict.ours),
+            }
+            for verdict in self.verdicts()
+        ]
+
+    def caveat_rows(self) -> list[Row]:
+        """Return its rows of the table `paper_caveats`."""
+        return [
+            {"paper": self.name, "question": caveat.question, "variant": label, **_columns_of(ours)}
+            for caveat in self.paper.caveats
+            for label, ours in self.answers(caveat).items()
+        ]
+
+    def _find(self, measurement: str | None) -> Measurement | None:
+        if measurement is None or self.measurements is None:
+            return None
+        fix = f"correct it in config/papers/{self.name}.yaml"
+        check_name(measurement, self.measurements, "measurement", fix)
+        return self.measurements[measurement]
+
+
+def _columns_of(ours: Measurement | None) -> Row:
+    if ours is None:
+        return {}
+    return {"ours": ours.value, "low": ours.low, "high": ours.high, "interval": ours.interval}

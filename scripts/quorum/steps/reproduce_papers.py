@@ -1,0 +1,60 @@
+"""The step of the rule reproduce_papers."""
+
+from collections import Counter
+from pathlib import Path
+
+from quorum.core.errors import check_name
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, write_table
+from quorum.papers.measuring import Measurement, Measurements
+from quorum.papers.paper import Paper
+from quorum.papers.verdicts import Reproduction
+
+
+@step
+def reproduce_papers(
+    *,
+    papers: list[Path],
+    measurements: list[Path],
+    out_results: Path,
+    out_caveats: Path,
+) -> None:
+    """Put our numbers beside the published ones, and show what these hide.
+
+    A figure is `reproduced` if ours is within the published spread; without one, within 0.01 for a
+    share and 0.5 % for a count. Otherwise it `differs`. Without a measurement it is `not run`.
+
+    Args:
+        papers: Files of config/papers.
+        measurements: Tables `paper_measurements`, each named like its paper, of those that ran.
+        out_results: Table `paper_figures` to write.
+        out_caveats: Table `paper_caveats` to write.
+
+    Raises:
+        InputError: If a paper names a measurement that its protocol didn't make.
+    """
+    measured = {path.stem: _read_measurements(path) for path in measurements}
+    for name in measured:
+        check_name(name, [path.stem for path in papers], "paper", "pass its file in --papers")
+    reproductions = [
+        Reproduction(path.stem, Paper.read(path), measured.get(path.stem)) for path in papers
+    ]
+
+    figure_rows = [row for each in reproductions for row in each.figure_rows()]
+    caveat_rows = [row for each in reproductions for row in each.caveat_rows()]
+    write_table(figure_rows, out_results, "paper_figures")
+    write_table(caveat_rows, out_caveats, "paper_caveats")
+
+    for reproduction in reproductions:
+        statuses = Counter(verdict.status for verdict in reproduction.verdicts())
+        counts = ", ".join(f"{status}: {count}" for status, count in statuses.items())
+        LOG.info("%s (%s)", reproduction.name, counts)
+
+
+def _read_measurements(path: Path) -> Measurements:
+    table = read_table(path, "paper_measurements").fillna({"interval": ""})
+    return {
+        row.measurement: Measurement(row.value, row.low, row.high, row.interval or None)
+        for row in table.itertuples()
+    }

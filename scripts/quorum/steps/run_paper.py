@@ -1,0 +1,53 @@
+"""The step of the rule run_paper."""
+
+from pathlib import Path
+from typing import Annotated
+
+from quorum.core.command_line import json_flag
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import Row, write_table
+from quorum.papers.measuring import PaperInputs
+from quorum.papers.protocols import PROTOCOLS, PaperProtocol
+
+
+@step
+def run_paper(
+    *,
+    protocol: Annotated[PaperProtocol, json_flag(PROTOCOLS.parse)],
+    series: Path | None = None,
+    slices: Path | None = None,
+    annotations: Path | None = None,
+    contours: Path | None = None,
+    nodules: Path | None = None,
+    files: Path | None = None,
+    out_measurements: Path,
+) -> None:
+    """Follow a paper's protocol, without seeing its published figures.
+
+    Args:
+        protocol: The block `protocol` of a file in config/papers.
+        series: Table `series`, if the protocol needs LIDC-IDRI's annotations.
+        slices: Table `slices`, likewise.
+        annotations: Table `annotations` from pylidc, likewise.
+        contours: Table `contours` from pylidc, likewise.
+        nodules: Table `nodules` with all of pylidc's groups, likewise.
+        files: The folder of fetch_paper_files, if the paper has files.
+        out_measurements: Table `paper_measurements` to write.
+
+    Raises:
+        InputError: If the protocol needs an input that isn't given.
+    """
+    inputs = PaperInputs(
+        series=series,
+        slices=slices,
+        annotations=annotations,
+        contours=contours,
+        nodules=nodules,
+        files=files,
+    )
+    rows: list[Row] = []
+    for name, measurement in protocol.measure(inputs).items():
+        LOG.info("%s: %g", name, measurement.value)
+        rows.append({"measurement": name, **measurement._asdict()})
+    write_table(rows, out_measurements, "paper_measurements")

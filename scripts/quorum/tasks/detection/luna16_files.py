@@ -1,0 +1,53 @@
+"""Read files in the formats of the LUNA16 challenge."""
+
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.core.errors import InputError, reading
+from quorum.core.tables import read_foreign_csv
+from quorum.tasks.detection.froc import COORDINATES
+
+# Lines count from 1, and the first is the header.
+_FIRST_DATA_LINE = 2
+
+
+def read_findings(path: Path, value_column: str, separator: str = ",") -> pd.DataFrame:
+    """Return a table of positions with one more numeric column.
+
+    Raises:
+        InputError: If a line lacks its series, or a value isn't finite.
+    """
+    numeric_columns = [*COORDINATES, value_column]
+    findings = read_foreign_csv(path, ["seriesuid", *numeric_columns], separator)
+    findings[numeric_columns] = findings[numeric_columns].apply(pd.to_numeric, errors="coerce")
+    is_complete = np.isfinite(findings[numeric_columns]).all(axis=1) & findings["seriesuid"].notna()
+    bad_rows = np.flatnonzero(~is_complete)
+    if len(bad_rows):
+        raise InputError(
+            f"line {bad_rows[0] + _FIRST_DATA_LINE} of {path} lacks a value "
+            f"({len(bad_rows)} such lines)",
+            "a series and finite numbers on every line",
+            "correct or remove these lines",
+        )
+    return findings
+
+
+def read_series_uids(path: Path) -> list[str]:
+    """Return the scans that a file lists, one per line.
+
+    Raises:
+        InputError: If it lists none, or one twice.
+    """
+    with reading(path, "one SeriesInstanceUID per line", "correct --series"):
+        lines = path.read_text(encoding="utf-8-sig").splitlines()
+    uids = [line.strip() for line in lines if line.strip()]
+    num_repeated = len(uids) - len(set(uids))
+    if not uids or num_repeated:
+        raise InputError(
+            f"{path} lists {len(uids)} series, {num_repeated} of them twice",
+            "every scan once",
+            "correct the list",
+        )
+    return uids

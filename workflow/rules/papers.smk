@@ -1,0 +1,80 @@
+# Reproduce published figures by each paper's own protocol. A paper is a file in config/papers.
+
+
+rule fetch_paper_files:
+    """Download a paper's files from their publisher, or take them from a copy, and verify them."""
+    output:
+        folder=directory("<results>/fetch_paper_files/{paper}"),
+    localrule: True
+    log:
+        "<logs>/fetch_paper_files/{paper}.log",
+    benchmark:
+        "<benchmarks>/fetch_paper_files/{paper}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        # No digest of the code: the checksums say what the folder holds.
+        script=script("fetch_paper_files"),
+        flags=paper_files_flag,
+        local_copy=paper_copy_flag,
+    shell:
+        "python {params.script:q}"
+        " --out-folder {output.folder:q}"
+        " {params.local_copy}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule run_paper:
+    """Follow a paper's protocol: its cohort, its split, its model and its metric."""
+    input:
+        unpack(paper_inputs),
+    output:
+        measurements="<results>/run_paper/{paper}.csv",
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(30),
+    log:
+        "<logs>/run_paper/{paper}.log",
+    benchmark:
+        "<benchmarks>/run_paper/{paper}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("run_paper"),
+        code=protocol_code,
+        optional=optional_inputs("series", "slices", "annotations", "contours", "nodules", "files"),
+        flags=protocol_flag,
+    shell:
+        "python {params.script:q}"
+        " {params.optional}"
+        " --out-measurements {output.measurements:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule reproduce_papers:
+    """Put our numbers beside the published ones, and show what these hide."""
+    input:
+        papers=local(paper_files()),
+        measurements=paper_measurements,
+    output:
+        results="<results>/reproduce_papers/results.csv",
+        caveats="<results>/reproduce_papers/caveats.csv",
+    localrule: True
+    log:
+        "<logs>/reproduce_papers/reproduce_papers.log",
+    benchmark:
+        "<benchmarks>/reproduce_papers/reproduce_papers.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("reproduce_papers"),
+        code=step_code("reproduce_papers"),
+    shell:
+        "python {params.script:q}"
+        " --papers {input.papers:q}"
+        " --measurements {input.measurements:q}"
+        " --out-results {output.results:q}"
+        " --out-caveats {output.caveats:q}"
+        " 2>&1 | tee {log:q}"

@@ -1,0 +1,15 @@
+table: paper_figures
+made_by: reproduce_papers
+meaning: one row per published figure, beside ours by the paper's own protocol
+columns:
+  - {name: paper, dtype: string, unit: null, nullable: false, meaning: the name of its file in config/papers}
+  - {name: figure, dtype: string, unit: null, nullable: false, meaning: what the number is}
+  - {name: published, dtype: number, unit: null, nullable: false, meaning: the published share or count}
+  - {name: ours, dtype: number, unit: null, nullable: true, meaning: ours; missing if it was not run}
+  - {name: tolerance, dtype: number, unit: null, nullable: false, meaning: "the published spread; without one, 0.01 for a share and 0.5 % of a count"}
+  - {name: status, dtype: string, unit: null, nullable: false, meaning: "reproduced (within the tolerance), differs, or not run"}
+  - {name: low, dtype: number, unit: null, nullable: true, meaning: lower end of our interval}
+  - {name: high, dtype: number, unit: null, nullable: true, meaning: upper end of our interval}
+  - {name: interval, dtype: string, unit: null, nullable: true, meaning: what the interval is; missing for a count}
+  - {name: guessed, dtype: strings, unit: null, nullable: true, meaning: "the parts of the paper's methods in which we had to guess, such as cohort"}
+  - {name: note, dtype: string, unit: null, nullable: true, meaning: "what is known of the reason, if ours differs or was not run"}
