@@ -14,6 +14,7 @@ from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.steps.plan_experiment import plan_experiment
+from quorum.training.auto_settings import SampleStatistics
 from quorum.training.experiments import complete_experiment
 
 
@@ -54,8 +55,9 @@ def test_every_experiment_of_the_repository_is_valid():
     names = list(experiment_paths())
     assert {"unet3d", "threshold", "ball"} <= set(names)
     study = StudyConfig()
+    cubes = SampleStatistics((40, 80, 80), (40, 80, 80), spacing_mm=(1, 1, 1), window=(-1000, 400))
     for name in names:
-        complete_experiment(study.experiment(name))
+        complete_experiment(study.experiment(name), cubes)
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,8 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.ratings import RATINGS
 from quorum.networks.blocks.added_inputs import add_clinical_branch
-from quorum.report.inputs import Inputs
-from quorum.report.sections.left_out import section
+from quorum.report.inputs import ReportInputs
+from quorum.report.sections.left_out import InputAblation
 from quorum.samples.shards import open_shards
 from quorum.steps.score_experiment import score_experiment
 from quorum.training.added_inputs import add_clinical, fit_clinical
@@ -105,7 +105,8 @@ def test_without_either_part_the_scores_are_worse(cohort, tmp_path):
     )
     left_out = read_table(tmp_path / "tables" / "left_out.csv", "left_out")
     assert set(left_out["data_kind"]) == {"phantom"}
-    assert len(section(Inputs(settings={}, tables={"left_out": left_out})).tables[0].rows) == 8
+    section = InputAblation(ReportInputs(tables={"left_out": left_out})).build()
+    assert len(section.tables[0].rows) == 8
     loss = left_out[left_out["measure"] == "loss"].set_index("left_out")["value"]
     assert list(loss.index) == ["nothing", "image", "age", "sex"]
     assert loss["nothing"] < 0.5 * min(loss["image"], loss["age"])

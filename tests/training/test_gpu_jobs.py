@@ -20,6 +20,7 @@ from terminations import sigterm_in_validation
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.core.errors import Preempted
+from quorum.steps.explain_predictions import explain_predictions
 from quorum.training.hardware import Hardware
 from quorum.training.workers import map_in_workers
 
@@ -114,8 +115,6 @@ def test_a_job_that_is_ended_resumes_on_the_gpu(
 def test_a_run_is_explained_on_a_machine_with_a_gpu(
     cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog
 ):
-    from quorum.steps.explain_predictions import explain_predictions
-
     caplog.set_level(logging.INFO)
     predictions = Path(shutil.copy(cpu_predictions, tmp_path))
     with h5py.File(predictions, "r+") as file:

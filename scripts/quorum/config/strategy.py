@@ -1,6 +1,6 @@
 """The block `train_model.strategy`. Each strategy is a plugin of an extension."""
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from quorum.config.training import TrainingConfig
     from quorum.training.fit import RunFolders, TrainingData, TrainingResult
     from quorum.training.hardware import Hardware
-    from quorum.training.task import Task
+    from quorum.training.task import AnyTask
 
 
 class StrategyConfig(Settings):
@@ -17,6 +17,10 @@ class StrategyConfig(Settings):
 
     name: str
     """The strategy: a module in the package `strategies` of an extension."""
+
+    def describe(self) -> str:
+        """Return a phrase for reports that completes "trained ..."; empty for no remark."""
+        return f"by the strategy {self.name}"
 
     def check(self, settings: "TrainingConfig") -> None:
         """Check the other settings of an experiment before any training starts.
@@ -27,7 +31,7 @@ class StrategyConfig(Settings):
 
     def train(
         self,
-        task: "Task[Any, Any]",
+        task: "AnyTask",
         data: "TrainingData",
         hardware: "Hardware",
         folders: "RunFolders",

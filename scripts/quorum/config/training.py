@@ -219,7 +219,7 @@ class TrainingConfig(Settings):
     """
     training_samples: dict[
         str, ColumnValue | Annotated[tuple[ColumnValue, ...], Field(min_length=1)]
-    ] = {}
+    ] = Field(default_factory=dict)
     """Train only on samples with these values in a column, such as `{site: [Siemens, Philips]}`.
 
     The held-out fold is still scored as a whole.

@@ -13,6 +13,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.samples.shards import open_shards
+from quorum.training.experiments import complete_experiment
 from quorum.training.fit import RunFolders, TrainingData, TrainingResult, largest_batch_size, train
 from quorum.training.hardware import Hardware
 from quorum.training.model_files import TrainedModel
@@ -83,7 +84,7 @@ def train_model(
     # Until the loop starts, there is nothing to save: end at once, and let the job be retried.
     with preempted_by_sigterm():
         torch.set_num_threads(hardware.threads)
-        planned = Experiment.read(experiment)
+        planned = complete_experiment(Experiment.read(experiment))
         task, data = prepare_run(
             with_start_file(planned, start),
             open_shards(shards),

@@ -170,4 +170,4 @@ def _encode_column(values: Array, encoding: ClinicalColumn) -> Array:
         one_hot: Array = values.astype(str)[:, None] == np.array(encoding.values, str)
         return one_hot
     z_scores = (values.astype(float) - encoding.mean) / encoding.spread
-    return np.nan_to_num(np.stack([np.isfinite(z_scores), z_scores], 1))
+    return np.stack([np.isfinite(z_scores), np.nan_to_num(z_scores)], 1)

@@ -83,8 +83,8 @@ class TrainingResult:
 def train(
     task: AnyTask,
     data: TrainingData,
-    hardware: Hardware = Hardware(),
-    folders: RunFolders = RunFolders(),  # noqa: B008
+    hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
+    folders: RunFolders = RunFolders(),
     *,
     trainer_type: type[Trainer] = Trainer,
 ) -> TrainingResult | None:

@@ -5,13 +5,14 @@ a model from a stranger can't run code.
 """
 
 import pickle
+import textwrap
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
 import torch
-from pydantic import InstanceOf
+from pydantic import Field, InstanceOf
 from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
@@ -40,6 +41,7 @@ BaselineNumbers: TypeAlias = dict[str, float | list[float] | list[list[float]]]
 
 # The settings that say how a model is applied.
 _PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "hu_window")
+_MAX_MESSAGE_LENGTH = 300
 
 _Calibration = TypeVar("_Calibration", bound=Calibration)
 
@@ -182,7 +184,9 @@ def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
     try:
         model = _parse_model(content)
     except InputError as error:
-        raise InputError(f"in {path}, {error.what}", error.expected, fix) from error
+        # The message may quote anything that the file holds, such as a tensor of many lines.
+        what = textwrap.shorten(error.what, _MAX_MESSAGE_LENGTH)
+        raise InputError(f"in {path}, {what}", error.expected, fix) from error
 
     learned = model.settings.task.name
     if task and learned != task:
@@ -233,11 +237,11 @@ class _ModelFile(Settings):
 
     run: RunSpec
     """The run that made the model."""
-    weights: dict[str, InstanceOf[Tensor]] = {}
+    weights: dict[str, InstanceOf[Tensor]] = Field(default_factory=dict)
     """Tensors by name."""
-    calibration: dict[str, Any] = {}
+    calibration: dict[str, Any] = Field(default_factory=dict)
     """The fields of the task's calibration."""
-    numbers: BaselineNumbers = {}
+    numbers: BaselineNumbers = Field(default_factory=dict)
     """The parameters of a baseline."""
     patients: tuple[str, ...] = ()
     """Digests of the training patients."""

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Literal, TypeAlias
 
-from pydantic import ConfigDict, JsonValue
+from pydantic import ConfigDict, Field, JsonValue
 
 from quorum.core.errors import reading
 from quorum.core.files import write_text
@@ -35,7 +35,7 @@ class CalibrationSummary(Settings):
     """Dice with flips minus Dice without."""
     gain_postprocess: float | None = None
     """Dice with post-processing minus Dice without."""
-    details: dict[str, JsonValue] = {}
+    details: dict[str, JsonValue] = Field(default_factory=dict)
     """Whatever else the task wants on record."""
 
 
@@ -86,7 +86,7 @@ class TrainingStatistics(Settings):
     """Energy used [J]; empty if the hardware has no counter."""
     data_sha256: str | None = None
     """Digest of the training and validation samples."""
-    strategy: dict[str, JsonValue] = {}
+    strategy: dict[str, JsonValue] = Field(default_factory=dict)
     """What the experiment's strategy wants on record."""
 
 

@@ -1,6 +1,6 @@
 """What defines one run of an experiment. This module imports no torch."""
 
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, TypeAlias
 
 from pydantic import (
     BeforeValidator,
@@ -12,11 +12,13 @@ from pydantic import (
 )
 
 from quorum.config.experiment import Experiment
-from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.network import NETWORKS
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus, Spacing
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
+from quorum.networks import FeatureSourceConfig
+from quorum.samples.sample import DataKind
 
 # More channels than any imaging modality has: the limit for model files of unknown origin.
 _MAX_CHANNELS = 64
@@ -51,7 +53,7 @@ class CategoricalColumn(Settings):
 ClinicalColumn: TypeAlias = NumericColumn | CategoricalColumn
 
 
-def _parse_encoder(block: object) -> NetworkConfig | None:
+def _parse_encoder(block: object) -> Settings | None:
     return None if block is None else NETWORKS.parse(block)
 
 
@@ -70,7 +72,7 @@ class RunSpec(Settings):
     seed: int = 0
     """Seed of the initial weights and of the batches."""
 
-    data_kind: Literal["phantom", "scan", "cut_out", "pasted"] = "scan"
+    data_kind: DataKind = "scan"
     """The kind of images."""
     spacing_zyx_mm: Spacing = (1.0, 1.0, 1.0)
     """Size of a voxel along z, y and x [mm]."""
@@ -82,9 +84,11 @@ class RunSpec(Settings):
     """Names of the structures segmented in whole images; empty for cubes around nodules."""
     classes: tuple[str, ...] = ()
     """Names of a classifier's outputs; `Task.select` fills them in."""
-    clinical: dict[str, ClinicalColumn] = {}
+    clinical: dict[str, ClinicalColumn] = Field(default_factory=dict)
     """How each column of `settings.clinical` becomes input channels."""
-    encoder: Annotated[SerializeAsAny[NetworkConfig] | None, BeforeValidator(_parse_encoder)] = None
+    encoder: Annotated[
+        SerializeAsAny[FeatureSourceConfig] | None, BeforeValidator(_parse_encoder)
+    ] = None
     """A pretrained network whose features are additional inputs, if any."""
 
     @property

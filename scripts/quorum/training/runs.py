@@ -2,12 +2,15 @@
 
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 import pandas as pd
+from pydantic import JsonValue
 
 from quorum.cohort.split import TEST_PART, fold_name, run_samples
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.core.provenance import current_provenance
 from quorum.core.table_schemas import column_names
@@ -48,6 +51,8 @@ def prepare_run(
         InputError: If a part of the split has no usable samples, or the pretrained weights have
             seen patients that the run will be scored on.
     """
+    if samples.data_kind == "empty":
+        raise InputError("the shards have no samples", "at least one", "see check_samples' tables")
     settings = experiment.settings
     start = inspect_start(settings)
     run = RunSpec(
@@ -109,7 +114,7 @@ def write_run(
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PACKAGE),
         not_deterministic=_not_deterministic(run.settings),
-        made_by=current_provenance(),
+        made_by=cast(dict[str, JsonValue], current_provenance()),
     )
     record.save(out_record)
     replace(result.model, run=run).save(out_model)

@@ -20,7 +20,6 @@ import torch
 from torch import Tensor, nn
 
 from quorum.config.experiment import Experiment
-from quorum.config.network import NetworkConfig
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_whole
@@ -47,7 +46,7 @@ _DOWNLOAD_STALL_S = 60.0
 class StartingPoint(NamedTuple):
     """What a run must know of its pretrained weights before it builds its network."""
 
-    encoder: NetworkConfig | None = None
+    encoder: FeatureSourceConfig | None = None
     """Their network, if its features become additional inputs of the run's own."""
     patients: tuple[str, ...] = ()
     """SHA-256 of the id of each patient that they learned from, if their file lists them."""

@@ -46,7 +46,7 @@ def map_in_workers(
     loader: DataLoader[Any] = DataLoader(
         items,  # type: ignore[arg-type]
         batch_size=None,
-        collate_fn=functools.partial(_result_or_error, function),  # type: ignore[arg-type]
+        collate_fn=functools.partial(_result_or_error, function),
         num_workers=num_workers,
         timeout=processes.WORKER_TIMEOUT_S if has_workers else 0,
         multiprocessing_context=processes.START_METHOD if has_workers else None,
