@@ -6,8 +6,8 @@ from dicom_factory import edit, write_series
 from image_folders import make_seg
 from skimage.measure import find_contours
 
-from quorum.export.dicom_seg import headers_of, on_stored_slices
 from quorum.export.dicom_seg import make_seg as make_nodule_seg
+from quorum.export.dicom_seg import on_stored_slices, series_headers
 from quorum.export.masks import Subject
 from quorum.images.contours import Contour
 from quorum.images.dicom_headers import header_table
@@ -111,7 +111,7 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
     assert (stored != masks[box[0]]).sum() < 0.05 * masks.sum()
     headers = header_table(scan.rows, scan.root)
     seg = make_nodule_seg(
-        headers_of(headers, UID)[box[0]],
+        series_headers(headers, UID)[box[0]],
         stored[None],
         [Subject("a", "a")],
         sample_id="ball",

@@ -46,13 +46,13 @@ def code_digest(*modules: str) -> str:
         InputError: If a file isn't valid Python.
     """
     digest = hashlib.sha256()
-    for module, path in sorted(_import_closure(modules).items()):
+    for module, path in sorted(import_closure(*modules).items()):
         digest.update(module.encode())
         digest.update(_summarize(path).digest.encode())
     return digest.hexdigest()[:16]
 
 
-def _import_closure(modules: tuple[str, ...]) -> dict[str, Path]:
+def import_closure(*modules: str) -> dict[str, Path]:
     """Return the files of these modules, of their packages, and of all that they import."""
     files: dict[str, Path] = {}
     pending = list(modules)

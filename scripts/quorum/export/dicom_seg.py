@@ -1,7 +1,4 @@
-"""Write DICOM Segmentations (SEG) and measurement reports (SR, TID 1500) from stored headers.
-
-All UIDs are derived from the content, so the same masks always get the same UIDs.
-"""
+"""Write DICOM Segmentations (SEG) and measurement reports (SR, TID 1500) from stored headers."""
 
 import json
 import logging
@@ -277,6 +274,7 @@ def _parse_header(dicom_json: str) -> Dataset:
 
 
 def _derive_uid(*content: str) -> UID:
+    # Without a prefix, pydicom ignores the content and returns a random UID below 2.25.
     return generate_uid(prefix=None, entropy_srcs=[_MANUFACTURER, *content])
 
 

@@ -29,7 +29,7 @@ _PLACES_PER_STRUCTURE = 32
 _ANISOTROPY = 3
 _THICK_SLICES_PERCENTILE = 10
 # ASSUME: a spacing within 1 % of the grid's needs no resampling (choice).
-_SPACING_TOLERANCE = 0.01
+SPACING_TOLERANCE = 0.01
 # ASSUME: a classifier on a CPU sees images of 64 x 64 x 32 voxels or 224 x 224 pixels (choice).
 _CLASSIFIER_VOXELS = 64 * 64 * 32
 _CLASSIFIER_PIXELS = 224 * 224
@@ -82,7 +82,7 @@ def shape_on_grid(
 ) -> tuple[int, ...]:
     """Return an image's size at another spacing. An axis whose spacing hardly changes keeps it."""
     ratio = np.array(native_spacing_mm, float) / np.array(spacing_mm, float)
-    scale = np.where(np.abs(ratio - 1) <= _SPACING_TOLERANCE, 1.0, ratio)
+    scale = np.where(np.abs(ratio - 1) <= SPACING_TOLERANCE, 1.0, ratio)
     return tuple(max(1, int(side)) for side in np.rint(np.array(shape_vox) * scale))
 
 
@@ -107,7 +107,7 @@ def to_grid(
 
     deviation = np.abs(np.array(native.spacing_mm) / spacing_mm - 1)
     is_flat_axis = np.array(sample.shape_vox) == 1
-    if (deviation[~is_flat_axis] <= _SPACING_TOLERANCE).all():
+    if (deviation[~is_flat_axis] <= SPACING_TOLERANCE).all():
         return replace(sample, geometry=grid)
 
     image = resample_all(sample.image, native, grid)

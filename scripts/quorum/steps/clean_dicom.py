@@ -11,7 +11,7 @@ from quorum.core.files import write_whole_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
-from quorum.export.identity import clean, has_text
+from quorum.export.identity import deidentify, has_text
 from quorum.images.dicom_files import read_dicom
 from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
 from quorum.sources.local_files import UnusedFile
@@ -129,7 +129,7 @@ def _read_image_without_text(path: Path) -> FileDataset:
 
 def _remove_identity(dataset: Dataset, patient: str) -> list[Row]:
     try:
-        return clean(dataset, patient)
+        return [change._asdict() for change in deidentify(dataset, patient)]
     except PARSE_ERRORS as error:
         # Only its type: the message could quote the patient's name.
         raise BadFile("not cleaned", type(error).__name__) from error

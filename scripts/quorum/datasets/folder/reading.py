@@ -37,10 +37,10 @@ _MIN_SHARED_VOLUME = 0.5
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
 # ASSUME: values without a unit, such as those of MR, are only comparable within an image. These
-# percentiles of each image and channel are scaled to 0 and `_FULL_SCALE` (nnU-Net,
+# percentiles of each image and channel are scaled to 0 and `FULL_SCALE` (nnU-Net,
 # doi 10.1038/s41592-020-01008-z, also normalises each such image by itself).
-_SCALING_PERCENTILES = (0.5, 99.5)
-_FULL_SCALE = 1000
+SCALING_PERCENTILES = (0.5, 99.5)
+FULL_SCALE = 1000
 # A header's scale factor turns the label 2 into 1.9999999.
 _LABEL_ROUNDING = 1e-3
 _MAX_NAMED_LABELS = 5
@@ -225,7 +225,7 @@ def _move_to_grid(series: WholeSeries, grid: Geometry) -> Array:
 
 
 def _to_common_units(image: Array, coverage: BoolArray, *, is_ct: bool) -> Array:
-    """Return bytes as they are, and other values as int16: HU, or scaled to `_FULL_SCALE`."""
+    """Return bytes as they are, and other values as int16: HU, or scaled to `FULL_SCALE`."""
     if image.dtype == np.uint8:
         return image
     if not coverage.any():
@@ -239,9 +239,9 @@ def _to_common_units(image: Array, coverage: BoolArray, *, is_ct: bool) -> Array
         lowest = covered_values.min(axis=1)[:, None, None, None]
         image = np.where(np.isfinite(image), np.maximum(image, lowest), lowest)
     if not is_ct:
-        percentiles = np.percentile(covered_values, _SCALING_PERCENTILES, axis=1)
+        percentiles = np.percentile(covered_values, SCALING_PERCENTILES, axis=1)
         low, high = percentiles[..., None, None, None]
-        image = (image - low) * (_FULL_SCALE / np.maximum(high - low, 1e-9))
+        image = (image - low) * (FULL_SCALE / np.maximum(high - low, 1e-9))
 
     limits = np.iinfo(np.int16)
     rounded: Array = np.clip(np.rint(image), limits.min, limits.max).astype(np.int16)
