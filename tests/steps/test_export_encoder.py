@@ -66,6 +66,8 @@ def test_the_best_encoder_is_exported_with_its_card(tmp_path):
     trained = load_model(better / "model.pt").weights
     assert torch.equal(network.features[0].conv.weight, trained["features.0.conv.weight"])
 
+    assert load_model(tmp_path / "encoder.pt").calibration.probes == ()
+
     # So that a run which would be scored on these patients is refused.
     seen = inspect_start(settings).patients
     assert len(seen) == 8

@@ -1,6 +1,5 @@
 """The step of the rule export_encoder."""
 
-import dataclasses
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -48,7 +47,8 @@ def export_encoder(
     parts = run_parts(run.fold, run.num_folds, has_validation=run.settings.has_validation_fold)
     training_patients = split_table[split_table["part"].isin(parts.train)]
     digests = tuple(sha256_text(str(patient_id)) for patient_id in training_patients["patient_id"])
-    dataclasses.replace(model, patients=digests).save(out_weights)
+    # The probes stay behind: they were fitted with patients' labels.
+    TrainedModel(run, model.weights, patients=digests).save(out_weights)
 
     template = card_templates().get_template("encoder.md.j2")
     card = template.render(
