@@ -379,6 +379,10 @@ def paper_files():
     return [project_file(path) for path in paper_paths().values()]
 
 
+def context_files():
+    return [project_file(path) for path in sorted(PROJECT.glob("config/published/*.yaml"))]
+
+
 # ---- Outputs of the study that this one needs ----
 
 

@@ -58,9 +58,11 @@ rule reproduce_papers:
     input:
         papers=local(paper_files()),
         measurements=paper_measurements,
+        published=local(context_files()),
     output:
         results="<results>/reproduce_papers/results.csv",
         caveats="<results>/reproduce_papers/caveats.csv",
+        page="<results>/reproduce_papers/index.html",
     localrule: True
     log:
         "<logs>/reproduce_papers/reproduce_papers.log",
@@ -71,10 +73,13 @@ rule reproduce_papers:
     params:
         script=script("reproduce_papers"),
         code=step_code("reproduce_papers"),
+        templates=files_digest(REPORT_TEMPLATES / "reproductions"),
     shell:
         "python {params.script:q}"
         " --papers {input.papers:q}"
         " --measurements {input.measurements:q}"
+        " --published {input.published:q}"
         " --out-results {output.results:q}"
         " --out-caveats {output.caveats:q}"
+        " --out-page {output.page:q}"
         " 2>&1 | tee {log:q}"

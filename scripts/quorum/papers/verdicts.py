@@ -1,5 +1,6 @@
 """Put our measurements beside a paper's figures."""
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -44,6 +45,10 @@ class Reproduction:
             InputError: If a figure names a measurement that the protocol didn't make.
         """
         return [Verdict(figure, self._find(figure.measurement)) for figure in self.paper.figures]
+
+    def count_statuses(self) -> Counter[Status]:
+        """Return how many of its figures have each status."""
+        return Counter(verdict.status for verdict in self.verdicts())
 
     def answers(self, caveat: Caveat) -> dict[str, Measurement]:
         """Return a caveat's measurements by their labels; none if the paper wasn't run."""

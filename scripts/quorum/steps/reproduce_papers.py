@@ -1,15 +1,17 @@
 """The step of the rule reproduce_papers."""
 
-from collections import Counter
 from pathlib import Path
 
 from quorum.core.errors import check_name
+from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
+from quorum.evaluation.published_rows import read_published_file
 from quorum.papers.measuring import Measurement, Measurements
 from quorum.papers.paper import Paper
 from quorum.papers.verdicts import Reproduction
+from quorum.report.reproductions import render_page
 
 
 @step
@@ -17,8 +19,10 @@ def reproduce_papers(
     *,
     papers: list[Path],
     measurements: list[Path],
+    published: list[Path],
     out_results: Path,
     out_caveats: Path,
+    out_page: Path,
 ) -> None:
     """Put our numbers beside the published ones, and show what these hide.
 
@@ -28,8 +32,10 @@ def reproduce_papers(
     Args:
         papers: Files of config/papers.
         measurements: Tables `paper_measurements`, each named like its paper, of those that ran.
+        published: Files of config/published, which the page lists as context.
         out_results: Table `paper_figures` to write.
         out_caveats: Table `paper_caveats` to write.
+        out_page: The HTML page to write, beside the two tables.
 
     Raises:
         InputError: If a paper names a measurement that its protocol didn't make.
@@ -43,13 +49,16 @@ def reproduce_papers(
 
     figure_rows = [row for each in reproductions for row in each.figure_rows()]
     caveat_rows = [row for each in reproductions for row in each.caveat_rows()]
+    page = render_page(reproductions, [read_published_file(path) for path in published])
     write_table(figure_rows, out_results, "paper_figures")
     write_table(caveat_rows, out_caveats, "paper_caveats")
+    write_text(out_page, page)
 
     for reproduction in reproductions:
-        statuses = Counter(verdict.status for verdict in reproduction.verdicts())
+        statuses = reproduction.count_statuses()
         counts = ", ".join(f"{status}: {count}" for status, count in statuses.items())
         LOG.info("%s (%s)", reproduction.name, counts)
+    LOG.info("page: %s", out_page.resolve())
 
 
 def _read_measurements(path: Path) -> Measurements:

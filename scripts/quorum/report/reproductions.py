@@ -1,0 +1,105 @@
+"""The page of the rule reproduce_papers. It is one file, and loads nothing else."""
+
+import math
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple, Self
+
+from markupsafe import Markup
+
+from quorum import __version__
+from quorum.evaluation.published_rows import PublishedDetections, PublishedFile, PublishedScores
+from quorum.papers.measuring import Measurement
+from quorum.papers.paper import Figure, Unit
+from quorum.papers.verdicts import Reproduction
+from quorum.report import REPORT_TEMPLATES
+from quorum.report.formatting import capitalize, format_number
+from quorum.report.templating import open_templates, read_asset
+
+# A figure's axis reaches this many tolerances to each side of the published number.
+_TOLERANCES_PER_SIDE = 4
+# A caveat's axis is wider than its measurements by this share of their range, on each side.
+_PADDING = 0.05
+# Published shares have up to four decimals.
+_DIGITS: dict[Unit, int] = {"share": 4, "count": 0}
+
+
+class Axis(NamedTuple):
+    """The range of the small chart in a table's row."""
+
+    low: float
+    high: float
+
+    @classmethod
+    def around(cls, figure: Figure) -> Self:
+        """Return an axis with the published number in its middle, scaled by the tolerance."""
+        # A published count of 0 has no tolerance.
+        reach = _TOLERANCES_PER_SIDE * figure.tolerance or 1.0
+        return cls(figure.published - reach, figure.published + reach)
+
+    @classmethod
+    def spanning(cls, measurements: Iterable[Measurement]) -> Self:
+        """Return an axis that holds all these values and their intervals."""
+        ends = [end for each in measurements for end in (each.value, each.low, each.high)]
+        finite_ends = [end for end in ends if math.isfinite(end)]
+        padding = _PADDING * (max(finite_ends) - min(finite_ends)) or 1.0
+        return cls(min(finite_ends) - padding, max(finite_ends) + padding)
+
+    def position(self, value: float) -> str:
+        """Return where a value lies, as a length of SVG. One outside the axis lies at its end."""
+        share = (value - self.low) / (self.high - self.low)
+        return f"{min(max(share, 0), 1):.1%}"
+
+
+class ContextRow(NamedTuple):
+    """A published result that we don't reproduce."""
+
+    data: str
+    method: str
+    metric: str
+    value: float | None
+    source: str
+    url: str | None
+
+
+def render_page(reproductions: Sequence[Reproduction], context: Sequence[PublishedFile]) -> str:
+    """Return the page as HTML.
+
+    Args:
+        reproductions: All papers, whether they were run or not.
+        context: Files of config/published. Their scores are listed, and called context.
+    """
+    templates = open_templates(
+        REPORT_TEMPLATES / "reproductions", is_html=True, amount=_amount, sentence=capitalize
+    )
+    # Those that ran come first.
+    ordered = sorted(reproductions, key=lambda each: each.measurements is None)
+    papers = [each for each in ordered if each.paper.kind == "paper"]
+    return templates.get_template("page.html.j2").render(
+        papers=papers,
+        recipes=[each for each in ordered if each.paper.kind == "recipe"],
+        totals=sum((each.count_statuses() for each in papers), Counter()),
+        context=[row for file in context for row in _context_rows(file)],
+        Axis=Axis,
+        style=Markup(read_asset("charts.css") + read_asset("reproductions/page.css")),
+        version=__version__,
+    )
+
+
+def _amount(value: float, unit: Unit) -> str:
+    return format_number(value, _DIGITS[unit])
+
+
+def _context_rows(file: PublishedFile) -> list[ContextRow]:
+    if isinstance(file, PublishedDetections):
+        data = "detection, LUNA16"
+        return [
+            ContextRow(data, row.method, "CPM", row.cpm, row.source, row.url) for row in file.rows
+        ]
+    if isinstance(file, PublishedScores):
+        data = f"{file.topic}, {', '.join(file.data_sets) or 'LIDC-IDRI'}"
+        return [
+            ContextRow(data, row.method, row.metric, row.value, row.source, row.url)
+            for row in file.rows
+        ]
+    return []

@@ -1,0 +1,106 @@
+"""fetch_paper_files: downloads from a local server, copies, and what must be refused."""
+
+import functools
+import gzip
+import hashlib
+import threading
+import zipfile
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+from page_server import page_server
+
+from quorum.core.errors import InputError
+from quorum.papers.paper import PaperFiles
+from quorum.steps.fetch_paper_files import fetch_paper_files
+
+CONTENTS = {"table.csv": b"a,b\n", "digits": b"0123", "eye1.png": b"left", "eye2.png": b"right"}
+
+
+@pytest.fixture
+def published(tmp_path):
+    """A folder with a plain, a gzipped and a zipped download."""
+    folder = tmp_path / "published"
+    folder.mkdir()
+    (folder / "table.csv").write_bytes(CONTENTS["table.csv"])
+    (folder / "digits.gz").write_bytes(gzip.compress(CONTENTS["digits"]))
+    with zipfile.ZipFile(folder / "eyes.zip", "w") as archive:
+        archive.writestr("../../eye2.png", CONTENTS["eye2.png"])
+        archive.writestr("inner/eye1.png", CONTENTS["eye1.png"])
+        archive.writestr("readme.txt", "unwanted")
+    return folder
+
+
+@pytest.fixture
+def url(published):
+    handler = functools.partial(SimpleHTTPRequestHandler, directory=published)
+    with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_address[1]}"
+        server.shutdown()
+
+
+def files_at(url: str) -> PaperFiles:
+    downloads = [
+        {"url": f"{url}/{packed}", "names": [name], "sha256": hashlib.sha256(content).hexdigest()}
+        for packed, name, content in [
+            ("table.csv?download=1", "table.csv", b"a,b\n"),
+            ("digits.gz", "digits", b"0123"),
+            ("eyes.zip", "eye*.png", b"leftright"),
+        ]
+    ]
+    return PaperFiles(licence="CC0", downloads=downloads)
+
+
+def contents_of(folder) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+def test_downloads_are_unpacked_into_one_folder_and_nowhere_else(url, tmp_path):
+    fetch_paper_files(files=files_at(url), out_folder=tmp_path / "deep" / "out")
+    assert contents_of(tmp_path / "deep" / "out") == CONTENTS
+    assert list(tmp_path.rglob("eye2.png")) == [tmp_path / "deep" / "out" / "eye2.png"]
+
+
+def test_a_copy_needs_no_network_whether_it_is_packed_or_not(published, tmp_path):
+    files = files_at("http://127.0.0.1:1")
+    fetch_paper_files(files=files, copy=published, out_folder=tmp_path / "unpacked")
+    fetch_paper_files(files=files, copy=tmp_path / "unpacked", out_folder=tmp_path / "again")
+    assert contents_of(tmp_path / "again") == CONTENTS
+
+
+def test_a_browser_may_have_unpacked_a_file_and_kept_its_name(published, tmp_path):
+    (published / "digits.gz").write_bytes(CONTENTS["digits"])
+    fetch_paper_files(files=files_at("http://none"), copy=published, out_folder=tmp_path / "out")
+    assert contents_of(tmp_path / "out") == CONTENTS
+
+
+@pytest.mark.parametrize("is_copy", [False, True])
+@pytest.mark.parametrize(
+    ("name", "content", "message"),
+    [
+        ("digits.gz", gzip.compress(b"0124", mtime=0), "have the SHA-256"),
+        ("digits.gz", gzip.compress(b"0123", mtime=0)[:-9], "can't be read"),
+        ("eyes.zip", b"PK", "can't be read"),
+    ],
+    ids=["changed", "truncated", "no zip"],
+)
+def test_other_files_leave_no_output(url, published, tmp_path, is_copy, name, content, message):
+    (published / name).write_bytes(content)
+    copy = published if is_copy else None
+    with pytest.raises(InputError, match=message):
+        fetch_paper_files(files=files_at(url), copy=copy, out_folder=tmp_path / "out")
+    assert [path.name for path in tmp_path.iterdir()] == ["published"]
+
+
+def test_a_missing_file_names_the_remedy(url, published, tmp_path):
+    (published / "eyes.zip").unlink()
+    with pytest.raises(InputError, match=r"answered 404.*fetch_paper_files\.copies"):
+        fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")
+    with pytest.raises(InputError, match="has none of the paper's files"):
+        fetch_paper_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")
+
+
+def test_a_login_page_is_no_data(tmp_path):
+    with page_server() as url, pytest.raises(InputError, match="have the SHA-256"):
+        fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")

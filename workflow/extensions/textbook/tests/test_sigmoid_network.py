@@ -1,0 +1,35 @@
+"""The protocol of Nielsen's first chapter."""
+
+import numpy as np
+import pytest
+
+from quorum.papers.measuring import PaperInputs
+from quorum.papers.paper import find_paper
+from quorum.steps.fetch_paper_files import fetch_paper_files
+from quorum_textbook.papers.protocols.sigmoid_network.training import summarize_runs
+
+
+def test_the_best_of_all_scores_stands_beside_the_mean():
+    measurements = summarize_runs(np.array([[90, 96, 94], [70, 80, 86]]), num_digits=100)
+    assert {name: each.value for name, each in measurements.items()} == pytest.approx(
+        {
+            "best_run.best_epoch": 0.96,
+            "mean_run.best_epoch": 0.91,
+            "mean_run.last_epoch": 0.90,
+            "worst_run.last_epoch": 0.86,
+        }
+    )
+    mean = measurements["mean_run.last_epoch"]
+    assert (mean.low, mean.high) == (0.86, 0.94)
+
+
+def test_a_short_run_on_mnist_learns_and_repeats_itself(real_data, tmp_path):
+    paper = find_paper("nielsen2015")
+    fetch_paper_files(files=paper.files, copy=real_data / "mnist", out_folder=tmp_path / "mnist")
+    protocol = paper.protocol.replace(num_training_digits=5000, num_epochs=2, seeds=[0, 0])
+    measurements = protocol.measure(PaperInputs(files=tmp_path / "mnist"))
+    mean = measurements["mean_run.last_epoch"]
+    assert mean.low == mean.high > 0.5
+    names = [figure.measurement for figure in paper.figures]
+    names += [name for caveat in paper.caveats for name in caveat.measurements.values()]
+    assert set(names) <= set(measurements)
