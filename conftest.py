@@ -1,4 +1,4 @@
-"""Fixtures for all tests: the repository's root, and the optional folder of real files."""
+"""Fixtures for all tests: the repository's root, real files if there are any, and one tiny run."""
 
 import compileall
 import gc
@@ -6,12 +6,19 @@ import os
 import shutil
 import signal
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import hypothesis
 import pytest
+from made_once import made_once
 from needs import ROOT, require
 from terminations import sigterm_kept
+from workflow_copy import copy_project, run_tiny
+
+if TYPE_CHECKING:
+    from model_factory import Cohort
 
 # Tests run in the background ignore interrupts, and so would their child processes.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -23,7 +30,7 @@ hypothesis.settings.register_profile("patient", deadline=None)
 hypothesis.settings.load_profile("patient")
 
 
-def pytest_configure(config):
+def pytest_configure(config: pytest.Config) -> None:
     """Make the folder of `made_once`, before the parallel workers start."""
     if not hasattr(config, "workerinput"):
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
@@ -31,33 +38,38 @@ def pytest_configure(config):
         compileall.compile_dir(ROOT / "scripts", quiet=2)
 
 
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the slowest tests first, so that they aren't left to a single worker at the end.
 
     One worker makes the tiny run; tests that need it come later, so that no other worker waits.
     """
-    folders = ("workflow", "slurm", "faults", "browser")
-    waiting = {item.path for item in items if "tiny_run" in item.fixturenames}
+    slowest_folders = ("workflow", "docs", "slurm", "faults", "browser")
+    files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}
+    files_with_real_data = {item.path for item in items if "real_data" in item.fixturenames}
 
-    def rank(item):
-        if item.path in waiting:
-            return -1 if item.path.stem == "test_tiny_run" else folders.index("browser")
-        folder = item.path.parent.name
-        return folders.index(folder) if folder in folders else len(folders)
+    def rank(path: Path) -> int:
+        if path in files_with_tiny_run:
+            return -1 if path.stem == "test_tiny_run" else slowest_folders.index("browser")
+        if path.parent.name in slowest_folders:
+            return slowest_folders.index(path.parent.name)
+        return len(slowest_folders)
 
-    real = {item.path for item in items if "real_data" in item.fixturenames}
-    items.sort(key=lambda item: (rank(item), item.path not in real, -item.path.stat().st_size))
+    def sort_key(item: pytest.Item) -> tuple[int, bool, int]:
+        """Within a rank, files that read real data come first, and then the largest."""
+        return rank(item.path), item.path not in files_with_real_data, -item.path.stat().st_size
+
+    items.sort(key=sort_key)
 
 
-def pytest_collection_finish():
+def pytest_collection_finish() -> None:
     """Let garbage collections skip a million objects of imported packages, 0.3 s each time."""
     gc.freeze()
     gc.enable()
     gc.set_threshold(50_000)
 
 
-def pytest_unconfigure(config):
-    """Remove it when all workers have finished."""
+def pytest_unconfigure(config: pytest.Config) -> None:
+    """Remove the folder of `made_once` when all workers have finished."""
     if not hasattr(config, "workerinput"):
         shutil.rmtree(os.environ["QUORUM_TESTS_SHARE"], ignore_errors=True)
 
@@ -76,8 +88,28 @@ def real_data() -> Path:
     return Path(folder)
 
 
+@pytest.fixture(scope="session")
+def tiny_run() -> Path:
+    """A copy of the project in which the tiny configuration has run; treat it as read-only."""
+    return made_once("tiny_run", run_tiny)
+
+
+@pytest.fixture
+def tiny_copy(tiny_run: Path, tmp_path: Path) -> Path:
+    """A copy of the tiny run, including results, that may be changed."""
+    folder = tmp_path / "project"
+    shutil.copytree(tiny_run, folder, symlinks=True)
+    return folder
+
+
+@pytest.fixture
+def project(tmp_path: Path) -> Path:
+    """A fresh copy of the project without results."""
+    return copy_project(tmp_path / "project")
+
+
 @pytest.fixture(scope="module")
-def cohort(tmp_path_factory):
+def cohort(tmp_path_factory: pytest.TempPathFactory) -> "Cohort":
     """Two small shards and a split."""
     from model_factory import make_cohort
 
@@ -85,14 +117,14 @@ def cohort(tmp_path_factory):
 
 
 @pytest.fixture(autouse=True, scope="module")
-def keep_sigterm_of_the_module():
+def keep_sigterm_of_the_module() -> Iterator[None]:
     """Restore SIGTERM's handler after trainings in a module's own fixtures."""
     with sigterm_kept():
         yield
 
 
 @pytest.fixture(autouse=True)
-def keep_sigterm():
+def keep_sigterm() -> Iterator[None]:
     """Restore SIGTERM's handler after each test."""
     with sigterm_kept():
         yield

@@ -3,7 +3,7 @@
 # Those with a `collection` are downloaded from the Imaging Data Commons. To add another one, write an
 # entry. If its `modality` includes SEG or RTSTRUCT, train on it, with a regular expression for each
 # structure:
-#   make run ARGS="--configfile config/lung_tumours.yaml --config 'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'"
+#   quorum train --study lung_tumours --config 'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'
 #
 # Those with `ask_at` must be downloaded manually, some after registration. To check the files:
 #   python scripts/check_dataset.py --dataset drive --root /data/drive --out-files drive.csv
@@ -25,7 +25,7 @@ lidc_idri:
   num_series: 1018
   size_gb: 128.4
   fetched_by: "source.kind idc (public bucket) or tcia (NBIA REST API, slower)"
-  purpose: four readers' outlines of each nodule; the collection that Quorum is made for
+  purpose: four readers' masks of each nodule; the collection that Quorum is made for
   num_shards: 32
 nsclc_radiomics:
   title: NSCLC-Radiomics
@@ -80,7 +80,7 @@ upenn_gbm:
   num_series: 4991
   size_gb: 47.7
   fetched_by: "download_images (public bucket)"
-  purpose: brain tumours in four MR channels; outlined by a network, some corrected by radiologists
+  purpose: brain tumours in four MR channels; segmented by a network, some corrected by radiologists
   num_shards: 40
 nsclc_interobserver:
   title: NSCLC-Radiomics-Interobserver1
@@ -97,7 +97,7 @@ nsclc_interobserver:
   num_series: 43
   size_gb: 2.0
   fetched_by: "download_images (public bucket)"
-  purpose: lung tumours outlined by five people, by hand and semi-automatically; non-commercial use only
+  purpose: lung tumours segmented by five people, by hand and semi-automatically; non-commercial use only
   num_shards: 1
 lung_pet_ct_dx:
   title: Lung-PET-CT-Dx
@@ -134,7 +134,7 @@ nlst:
   num_series: 203111
   size_gb: 11139.6
   fetched_by: "download_images (public bucket)"
-  purpose: 26,000 screened people, for training without outlines
+  purpose: 26,000 screened people, for training without masks
   num_shards: 2800
 visible_human:
   title: Visible Human Project
@@ -172,7 +172,7 @@ drive:
   citation: Staal J et al. IEEE Transactions on Medical Imaging 23(4), 501-509, 2004.
   doi: 10.1109/tmi.2004.825627
   size_gb: 0.03
-  purpose: retinal vessels; list its images in a CSV to use them (HOWTO.md)
+  purpose: retinal vessels; list its images in a CSV to use them (docs/guides/own-images.md)
   holds:
     "training/images/*_training.tif": 20
     "training/1st_manual/*_manual1.gif": 20
@@ -195,7 +195,7 @@ isic_2018:
   citation: Codella N et al. Skin Lesion Analysis Toward Melanoma Detection 2018. arXiv 1902.03368.
   doi: 10.48550/arxiv.1902.03368
   size_gb: 10.4
-  purpose: outlined skin lesions
+  purpose: segmented skin lesions
   holds: {"ISIC_*.jpg": 2594, "ISIC_*_segmentation.png": 2594}
 chestxray14:
   title: ChestX-ray14
@@ -270,7 +270,7 @@ dsb_2017:
   citation: Kaggle and Booz Allen Hamilton. Data Science Bowl 2017.
   doi: null
   size_gb: null
-  purpose: scans with a diagnosis of lung cancer within a year, without outlines
+  purpose: scans with a diagnosis of lung cancer within a year, without masks
   holds: {"stage1/*/*.dcm": null, "stage1_labels.csv": 1}
 mnist:
   title: MNIST

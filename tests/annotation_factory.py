@@ -23,6 +23,11 @@ from quorum.steps.group_annotations import group_annotations
 from quorum.steps.list_series import list_series
 from quorum.steps.read_annotations import read_annotations
 
+SliceContour = tuple[float, np.ndarray, np.ndarray]
+"""z [mm], rows and columns."""
+Annotations = dict[str, tuple[str, list[SliceContour]]]
+"""Each annotation's series and contours, by its id."""
+
 SERIES = "1.2.3"
 NUM_SLICES = 40
 SPACING_MM = 2.0
@@ -74,7 +79,7 @@ def make_slices(uids=(SERIES,)) -> pd.DataFrame:
     return pd.DataFrame(rows)
 
 
-def ring(row: int, column: int, half: int) -> tuple:
+def ring(row: int, column: int, half: int) -> tuple[np.ndarray, np.ndarray]:
     """Return rows and columns along a square with an inner width of (2 half - 1) pixels."""
     side = np.arange(-half, half)
     rows = np.concatenate([np.full(2 * half, -half), side, np.full(2 * half, half), -side])
@@ -82,7 +87,9 @@ def ring(row: int, column: int, half: int) -> tuple:
     return row + rows, column + columns
 
 
-def cube_contours(slice_index: int, row: int, column: int, half: int, num_slices: int = 3) -> list:
+def cube_contours(
+    slice_index: int, row: int, column: int, half: int, num_slices: int = 3
+) -> list[SliceContour]:
     """Return the contours of a block of `num_slices` slices around `slice_index`."""
     first = slice_index - num_slices // 2
     return [
@@ -91,7 +98,7 @@ def cube_contours(slice_index: int, row: int, column: int, half: int, num_slices
     ]
 
 
-def make_contours(annotations: dict) -> pd.DataFrame:
+def make_contours(annotations: Annotations) -> pd.DataFrame:
     """Return the table `contours` of some annotations."""
     table = []
     for annotation_id, (uid, contours) in annotations.items():
@@ -100,7 +107,7 @@ def make_contours(annotations: dict) -> pd.DataFrame:
     return pd.DataFrame(table, columns=column_names("contours"))
 
 
-def make_marks(annotations: dict, series: pd.DataFrame) -> pd.DataFrame:
+def make_marks(annotations: Annotations, series: pd.DataFrame) -> pd.DataFrame:
     """Return the ids and the ratings (all 3) of some annotations."""
     patient_of = dict(zip(series["series_uid"], series["patient_id"], strict=True))
     marks = pd.DataFrame({"annotation_id": list(annotations)})
@@ -111,7 +118,7 @@ def make_marks(annotations: dict, series: pd.DataFrame) -> pd.DataFrame:
     return marks.assign(**dict.fromkeys(RATINGS, 3))
 
 
-def make_annotations(sizes=DEFAULT_SIZES) -> dict:
+def make_annotations(sizes=DEFAULT_SIZES) -> Annotations:
     """Return annotations of blocks, in the series 1.2.0, 1.2.1 and so on."""
     annotations = {}
     for series, readers_per_nodule in enumerate(sizes):
@@ -123,7 +130,7 @@ def make_annotations(sizes=DEFAULT_SIZES) -> dict:
     return annotations
 
 
-def write_tables(folder, annotations: dict, patients=None) -> dict[str, Path]:
+def write_tables(folder, annotations: Annotations, patients=None) -> dict[str, Path]:
     """Write series, slices, annotations and contours; return their paths by name."""
     uids = sorted({uid for uid, _ in annotations.values()})
     series = make_series(uids, patients)

@@ -59,7 +59,7 @@
   file: scripts/quorum/samples/reader_masks.py
   old: box_start - margin_vox)
   new: box_start - margin_vox + 1)
-  tests: [tests/datasets/test_nodules.py::test_masks_lie_on_the_image_that_they_outline]
+  tests: [tests/datasets/test_nodules.py::test_masks_lie_on_the_image_that_they_segment]
 
 - name: Nodules lose volume when their masks are resampled
   file: scripts/quorum/images/resampling.py

@@ -69,7 +69,7 @@ def ct_dataset(index: int, z_mm: float, pixels=None, **changes) -> FileDataset:
     return data
 
 
-def write_series(folder, z_values, pixels=None, **changes) -> list:
+def write_series(folder, z_values, pixels=None, **changes) -> list[Path]:
     """Write one file per z, named from top to bottom as in LIDC-IDRI; return their paths."""
     folder = Path(folder)
     folder.mkdir(parents=True, exist_ok=True)
@@ -196,7 +196,9 @@ def write_volume(
     return Path(path)
 
 
-def make_rtstruct(series_uid: str, corners: list, z_mm: float, roi_name="lesion") -> Dataset:
+def make_rtstruct(
+    series_uid: str, corners: list[list[float]], z_mm: float, roi_name="lesion"
+) -> Dataset:
     """Return an RTSTRUCT with one contour through points x, y of a slice."""
     study = _item(RTReferencedSeriesSequence=[_item(SeriesInstanceUID=series_uid)])
     contour = _item(ContourData=[value for x, y in corners for value in (x, y, z_mm)])
@@ -220,7 +222,7 @@ def _item(**elements) -> Dataset:
     return data
 
 
-def _apply_changes(data: Dataset, changes: dict) -> None:
+def _apply_changes(data: Dataset, changes: dict[str, object]) -> None:
     for keyword, value in changes.items():
         if value is None:
             delattr(data, keyword)

@@ -5,7 +5,7 @@ from collections import defaultdict
 import numpy as np
 
 
-def evaluation_rows(cubes, experiments, num_scored: int) -> dict[str, list[dict]]:
+def evaluation_rows(cubes, experiments, num_scored: int) -> dict[str, list[dict[str, object]]]:
     """Return the rows of each table, by the name of its schema."""
     generator = np.random.default_rng(1)
     tables = defaultdict(list)

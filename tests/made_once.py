@@ -4,10 +4,11 @@ import contextlib
 import fcntl
 import os
 import tempfile
+from collections.abc import Callable
 from pathlib import Path
 
 
-def made_once(name: str, make) -> Path:
+def made_once(name: str, make: Callable[[Path], object]) -> Path:
     """Return a folder for which `make` was called once, by whichever worker came first."""
     # conftest.py makes the folder shared by all workers, and removes it.
     shared = Path(os.environ.setdefault("QUORUM_TESTS_SHARE", tempfile.mkdtemp()))
@@ -28,7 +29,7 @@ def made_before(name: str) -> Path | None:
 
 @contextlib.contextmanager
 def only_worker(path: Path):
-    """Run one of pytest's parallel workers at a time."""
+    """Let one of pytest's parallel workers at a time into the block; `path` is the lock file."""
     with open(path, "w") as stream:
         fcntl.flock(stream, fcntl.LOCK_EX)
         yield

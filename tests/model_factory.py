@@ -11,6 +11,7 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import torch
 import yaml
 from shard_factory import make_shard
 
@@ -124,7 +125,7 @@ class Cohort:
         path.write_text(yaml.safe_dump(tiny_experiment(name, consensus, **changes).to_dict()))
         return path
 
-    def train_arguments(self, experiment: Path, out: Path, *, fold=0, seed=0) -> dict:
+    def train_arguments(self, experiment: Path, out: Path, *, fold=0, seed=0) -> dict[str, object]:
         """Return the arguments of the step train_model for one run that writes into `out`."""
         return {
             "experiment": experiment,
@@ -220,7 +221,7 @@ def make_images(folder: Path, shape=(12, 32, 36), *, num_channels=2, is_flat=Fal
     return Cohort(folder, [path], _write_splits(folder, patients, parts, num_nodules=1))
 
 
-def weights_of(out: Path) -> dict:
+def weights_of(out: Path) -> dict[str, torch.Tensor]:
     """Return the weights of the run in a folder."""
     from quorum.training.model_files import load_model
 

@@ -17,8 +17,11 @@ def require(condition: bool, reason: str):
     pytest.skip(reason)
 
 
-def quick_only(values, *quick) -> list:
-    """Return parameters for all values; those that aren't named run in `make test-full` only."""
-    words = [value if isinstance(value, tuple) else (value,) for value in values]
-    marks = [[] if value in quick else [pytest.mark.slow] for value in values]
-    return [pytest.param(*some, marks=mark) for some, mark in zip(words, marks, strict=True)]
+def quick_only(values, *quick) -> list[object]:
+    """Return parameters for all values; those not in `quick` run in `make test-full` only."""
+    parameters = []
+    for value in values:
+        arguments = value if isinstance(value, tuple) else (value,)
+        marks = [] if value in quick else [pytest.mark.slow]
+        parameters.append(pytest.param(*arguments, marks=marks))
+    return parameters

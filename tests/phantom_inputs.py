@@ -5,6 +5,7 @@ simulate_images(**paths, out_folder=..., out_files=..., config=SimulationConfig(
 """
 
 from pathlib import Path
+from typing import NotRequired, TypedDict
 
 import numpy as np
 import pandas as pd
@@ -18,18 +19,37 @@ from quorum.images.contours import Contour
 from quorum.samples.listing import write_listing
 
 
+class NoduleSpec(TypedDict):
+    """A nodule's centre and size; its texture is 5 (solid) unless given."""
+
+    row: int
+    column: int
+    z_mm: float
+    radius_mm: float
+    texture: NotRequired[float]
+
+
+class ScanSpec(TypedDict):
+    """A scan to simulate; `z_mm` has one value per slice."""
+
+    patient_id: str
+    z_mm: np.ndarray
+    pixel_mm: float
+    thickness_mm: float
+    nodules: list[NoduleSpec]
+
+
 def series_uid(patient_id: str) -> str:
     """Return an invented SeriesInstanceUID."""
     return f"1.2.3.{int(sha256_text(patient_id)[:8], 16)}"
 
 
-def write_inputs(folder: Path, scans: list[dict]) -> dict[str, Path]:
+def write_inputs(folder: Path, scans: list[ScanSpec]) -> dict[str, Path]:
     """Write the tables that simulate_images reads; return their paths by its arguments' names.
 
     Args:
         folder: Where to write them.
-        scans: Each has patient_id, z_mm (slices,), pixel_mm, thickness_mm and nodules. Each nodule
-            has row, column, z_mm, radius_mm and, if it isn't 5, texture.
+        scans: The scans to simulate.
     """
     slices = []
     nodules = []
@@ -58,7 +78,7 @@ def write_inputs(folder: Path, scans: list[dict]) -> dict[str, Path]:
     return paths
 
 
-def _series_row(scan: dict) -> dict:
+def _series_row(scan: ScanSpec) -> dict[str, object]:
     uid = series_uid(scan["patient_id"])
     return {
         "series_uid": uid,
@@ -72,7 +92,7 @@ def _series_row(scan: dict) -> dict:
     }
 
 
-def _reader_contours(scan: dict, nodule: dict, seed: int) -> list[Contour]:
+def _reader_contours(scan: ScanSpec, nodule: NoduleSpec, seed: int) -> list[Contour]:
     rng = np.random.default_rng(seed)
     contours = []
     for z_mm in scan["z_mm"]:
@@ -83,7 +103,7 @@ def _reader_contours(scan: dict, nodule: dict, seed: int) -> list[Contour]:
     return contours
 
 
-def _lumpy_section(nodule: dict, height: float, pixel_mm: float, rng) -> np.ndarray:
+def _lumpy_section(nodule: NoduleSpec, height: float, pixel_mm: float, rng) -> np.ndarray:
     """Return rows and columns around an asymmetric section, at a height from -1 to 1."""
     angle = np.linspace(0, 2 * np.pi, 72, endpoint=False)
     shape = 1 + 0.28 * np.cos(angle - 0.7 - height) + 0.15 * np.cos(2 * angle + 1.1)
@@ -98,7 +118,9 @@ def _lumpy_section(nodule: dict, height: float, pixel_mm: float, rng) -> np.ndar
     return points[is_new_point].T
 
 
-def _nodule_row(scan: dict, nodule: dict, annotations: dict[str, list[Contour]]) -> dict:
+def _nodule_row(
+    scan: ScanSpec, nodule: NoduleSpec, annotations: dict[str, list[Contour]]
+) -> dict[str, object]:
     """Return a row of the table `nodules`, with the ratings of a nodule without calcification."""
     uid = series_uid(scan["patient_id"])
     ids = list(annotations)

@@ -76,11 +76,11 @@ def make_data_set(folder, num_shards=1, spacing_mm=None, **source) -> tuple[Samp
     config = SamplesConfig(spacing_mm=spacing_mm, shape_vox=None)
     listed = folder / "listed.parquet"
     left_out = folder / "left_out.csv"
-    about = folder / "about.json"
+    description = folder / "about.json"
     list_samples(
         out_samples=listed,
         out_dropped=left_out,
-        out_about=about,
+        out_about=description,
         out_names=folder / "names.csv",
         source=DATASETS.parse(source),
         config=config,
@@ -95,13 +95,13 @@ def make_data_set(folder, num_shards=1, spacing_mm=None, **source) -> tuple[Samp
     )
     outputs = [shard_outputs(folder, assignment.stem) for assignment in assignments]
     for assignment, paths in zip(assignments, outputs, strict=True):
-        make_samples(assignment=assignment, about=about, config=config, **paths)
+        make_samples(assignment=assignment, about=description, config=config, **paths)
 
     shards = [paths["out_shard"] for paths in outputs]
     check_samples(
         listed=listed,
         left_out=left_out,
-        about=about,
+        about=description,
         shards=shards,
         samples=[paths["out_samples"] for paths in outputs],
         outlines=[paths["out_outlines"] for paths in outputs],

@@ -117,6 +117,7 @@ def freeze(folder: Path, plan: Path = ANALYSIS_PLAN) -> Path:
 
 
 def _dice_table(base: float, lift: float) -> pd.DataFrame:
+    """Return a nodule's Dice rows, all near `base`; the model beats each reader by `lift`."""
     rows = [("model", "consensus", 0.0, base + 0.15), ("model", "consensus", 8.0, base - 0.1)]
     for reader in range(1, 5):
         rows.append(("model", f"others{reader}", 0.0, base + lift + 0.01 * reader))

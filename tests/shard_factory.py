@@ -83,17 +83,20 @@ def cube_fields(data_kind="phantom"):
     return DATASETS.parse({"kind": "phantom" if data_kind == "phantom" else "idc"}).sample_fields()
 
 
-def make_cube(number, spec, radius_mm=None) -> Sample:
-    """Return one synthetic nodule."""
+def make_cube(number: int, spec: CubeSpec, radius_mm: float | None = None) -> Sample:
+    """Return a ball in noise, on a grid of 1 mm; each reader's mask is a slightly different ball.
+
+    Without `radius_mm`, radius and ratings are random. With it, balls above 5 mm are malignant.
+    """
     rng = np.random.default_rng([spec.seed, number])
     radius = rng.uniform(3, 8) if radius_mm is None else radius_mm
     center = (np.array(spec.shape) - 1) / 2 + rng.uniform(-0.5, 0.5, 3)
-    latent = ball(spec.shape, center, radius)
+    true_mask = ball(spec.shape, center, radius)
     readers = np.zeros(spec.shape, np.uint8)
     for reader in range(spec.num_readers):
         reader_center = center + rng.normal(0, 0.6, 3)
         readers |= ball(spec.shape, reader_center, radius * rng.uniform(0.85, 1.15)) << reader
-    image = np.where(latent, -100, -800) + rng.normal(0, 30, spec.shape)
+    image = np.where(true_mask, -100, -800) + rng.normal(0, 30, spec.shape)
 
     coverage = np.ones(spec.shape, np.uint8)
     if margin := spec.uncovered_slices:
@@ -107,7 +110,7 @@ def make_cube(number, spec, radius_mm=None) -> Sample:
         ratings[RATINGS.index("malignancy")] = 5 if radius > 5 else 1
     labels = _labels(number, spec, readers, ratings) | {"diameter_mm": 2 * radius}
     if spec.data_kind == "phantom":
-        labels["latent"] = latent
+        labels["latent"] = true_mask
 
     digest = hashlib.sha256(str(number).encode()).hexdigest()
     origin_lps_mm = -(np.array(spec.shape[::-1]) - 1) / 2

@@ -93,7 +93,7 @@ class GpuTensor(torch.Tensor):
             value = self.new_tensor(value)
         super().__setitem__(_lists_as_tensors(index), value)
 
-    def __deepcopy__(self, memo: dict) -> torch.Tensor:
+    def __deepcopy__(self, memo: dict[int, object]) -> torch.Tensor:
         copy = self.detach().clone()
         if isinstance(self, torch.nn.Parameter):
             copy = torch.nn.Parameter(copy, self.requires_grad)
@@ -116,7 +116,7 @@ def _tensors_in(arguments: Any) -> list[torch.Tensor]:
     return [leaf for leaf in tree_leaves(arguments) if isinstance(leaf, torch.Tensor)]
 
 
-def _refuse_mixed_devices(operation, args: tuple, kwargs: dict) -> None:
+def _refuse_mixed_devices(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> None:
     if operation is _aten.copy_.default:
         return
     if operation.overloadpacket in _INDEXING and isinstance(args[0], GpuTensor):
@@ -129,7 +129,7 @@ def _refuse_mixed_devices(operation, args: tuple, kwargs: dict) -> None:
         raise RuntimeError(f"Expected tensors on the same device (simulated): {operation}")
 
 
-def _compute(operation, args: tuple, kwargs: dict) -> Any:
+def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> Any:
     """Run an operation on the CPU, and put its results where CUDA would."""
     inputs = _tensors_in((args, kwargs))
     target = kwargs.get("device")

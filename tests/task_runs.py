@@ -156,7 +156,7 @@ def train_resume_score(device: str, task, store, folder: Path) -> tuple[list[flo
         return losses, task.score(predict, scored, model.calibration)
 
 
-def _create_task(name: str, changes: dict) -> AnyTask:
+def _create_task(name: str, changes: dict[str, object]) -> AnyTask:
     changes = merge(PLAIN, changes)
     if name == "features":
         # Without a label, nothing is probed.

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 
-from quorum.core.yaml_files import load_yaml, merge
+from quorum.core.yaml_files import Block, load_yaml, merge
 
 ROOT = Path(__file__).resolve().parent.parent
 PARTS = ("Snakefile", "Makefile", "config", "envs", "scripts", "workflow")
@@ -35,7 +35,7 @@ FEW_STEPS = yaml.safe_load(TINY)["train_model"]
 del FEW_STEPS["network"]
 
 
-def change(path: Path, settings: dict):
+def change(path: Path, settings: Block):
     """Merge settings into a YAML file."""
     path.write_text(yaml.safe_dump(merge(load_yaml(path), settings), sort_keys=False))
 
@@ -51,7 +51,7 @@ def copy_project(folder: Path) -> Path:
     return folder
 
 
-def environment_of(variables: dict) -> dict:
+def environment_of(variables: dict[str, str]) -> dict[str, str]:
     """Return the variables of an activated environment, and these."""
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     return {**os.environ, "PATH": path, "OMP_NUM_THREADS": "1", **variables}
@@ -60,7 +60,7 @@ def environment_of(variables: dict) -> dict:
 def call(folder: Path, *argv, **variables) -> subprocess.CompletedProcess:
     """Run a program of this environment in `folder` and return its output."""
     return subprocess.run(
-        [str(word) for word in argv],
+        [str(argument) for argument in argv],
         cwd=folder,
         env=environment_of(variables),
         text=True,
@@ -88,18 +88,19 @@ def tiny(folder: Path, *flags, **variables) -> subprocess.CompletedProcess:
     return snakemake(folder, *base, *flags, **variables)
 
 
-def planned_jobs(result: subprocess.CompletedProcess) -> set:
-    """Return the jobs listed by a dry run, as `rule` or `rule:shard`."""
+def planned_jobs(result: subprocess.CompletedProcess) -> set[str]:
+    """Return the jobs listed by a dry run, as `rule` or `rule:<its first wildcard>`."""
     assert result.returncode == 0, result.stdout
-    jobs, rule = set(), None
+    jobs = set()
+    rule = None
     for line in result.stdout.splitlines():
-        words = line.split()
         if line.startswith(("rule ", "checkpoint ", "localrule ", "localcheckpoint ")):
-            rule = words[1].rstrip(":")
+            rule = line.split()[1].rstrip(":")
             jobs.add(rule)
         elif line.startswith("    wildcards: "):
             jobs.discard(rule)
-            jobs.add(f"{rule}:{line.split(': ', 1)[1].split('=', 1)[1].split(',')[0]}")
+            first_wildcard = line.partition("=")[2].partition(",")[0]
+            jobs.add(f"{rule}:{first_wildcard}")
     return jobs - {"all"}
 
 
@@ -111,3 +112,12 @@ def failed_logs(folder: Path) -> str:
         if "Error" in text or "error:" in text:
             ends.append(f"\n--- {path}\n{text[-1500:]}")
     return "".join(ends)
+
+
+def run_tiny(folder: Path):
+    """Run the tiny configuration in a copy of the project."""
+    copy_project(folder)
+    (folder / "config" / "tiny.yaml").write_text(TINY)
+    result = tiny(folder)
+    assert result.returncode == 0, result.stdout[-6000:] + failed_logs(folder)
+    (folder / "output.txt").write_text(result.stdout)

@@ -54,7 +54,7 @@ def roi(z_mm, rows, columns, inclusion="TRUE") -> str:
     )
 
 
-def nodule(name: str, contours: list, ratings=(3,) * 9) -> str:
+def nodule(name: str, contours: list[str | tuple[object, ...]], ratings=(3,) * 9) -> str:
     """Return one nodule. A contour is XML, or the arguments of `roi`; `ratings` may be None."""
     content = f"<noduleID>{name}</noduleID>"
     if ratings is not None:
@@ -101,7 +101,7 @@ def message(
     )
 
 
-def write_folder(folder: Path, files: dict) -> Path:
+def write_folder(folder: Path, files: dict[str, str | bytes]) -> Path:
     """Write files (text or bytes, by name) into a folder."""
     for name, content in files.items():
         path = folder / name
@@ -110,7 +110,7 @@ def write_folder(folder: Path, files: dict) -> Path:
     return folder
 
 
-def write_zip(path: Path, files: dict) -> Path:
+def write_zip(path: Path, files: dict[str, str | bytes]) -> Path:
     """Write files into a zip, in the given order."""
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, content in files.items():
@@ -118,7 +118,7 @@ def write_zip(path: Path, files: dict) -> Path:
     return path
 
 
-def write_tar(path: Path, files: dict) -> Path:
+def write_tar(path: Path, files: dict[str, str | bytes]) -> Path:
     """Write files into a compressed tar, in the given order."""
     with tarfile.open(path, "w:gz") as archive:
         for name, content in files.items():

@@ -1,6 +1,6 @@
 # Published squared generalised energy distances (GED², lower is better) to LIDC-IDRI's readers.
 # Quoted by others, so check the original paper before citing them. The number of samples and the
-# crops differ between rows. nearest: our network that samples outlines.
+# crops differ between rows. nearest: our network that samples masks.
 topic: distribution
 rows:
   - {method: Probabilistic U-Net, metric: GED², value: 0.324, spread: null, nodules: unknown, readers: unknown, consensus: none, split: unknown, input: 2D crops, nearest: [prob_unet], source: unknown, url: null, read: second_hand, note: null}

@@ -33,7 +33,7 @@ PIXELS = 512
 LIMITED_VARIABLE = "QUORUM_BENCH_LINE_MBIT"
 
 
-def run(command) -> tuple[float, float]:
+def measure_command(command) -> tuple[float, float]:
     """Run a command; return its wall time [s] and the peak memory of it and its children [MB]."""
     start = time.perf_counter()
     peak = 0
@@ -102,7 +102,7 @@ def main():
         separate_cores()
         for _ in range(args.repeats + 1):
             shutil.rmtree(shard.results, ignore_errors=True)
-            times.append(run(command))
+            times.append(measure_command(command))
             print(f"{times[-1][0]:.2f} s, {times[-1][1]:.0f} MB", flush=True)
         seconds = statistics.median(wall_s for wall_s, _ in times[1:])
         size_mb = sum(row["num_bytes"] for row in shard.rows) / 1e6

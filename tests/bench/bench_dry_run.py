@@ -20,7 +20,7 @@ def main():
         files = project / "files" / "lidc-vois"
         files.mkdir(parents=True)
         root = files.parent
-        plans = {
+        flags_by_study = {
             "config.yaml": (),
             "sample.yaml": ("--configfile", "config/sample.yaml"),
             "lidc.yaml": (
@@ -28,16 +28,19 @@ def main():
                 *("--config", f"source={{kind: local, root: {root}}}"),
             ),
         }
-        for name, flags in plans.items():
-            times, cpu_times = [], []
+        for name, flags in flags_by_study.items():
+            wall_times_s = []
+            cpu_times_s = []
             for _ in range(3):
-                start, cpu_start = time.monotonic(), cpu_of_children_s()
+                start = time.monotonic()
+                cpu_start = cpu_of_children_s()
                 result = snakemake(project, "-n", *flags, QUORUM_REAL_DATA=str(root))
-                times.append(time.monotonic() - start)
-                cpu_times.append(cpu_of_children_s() - cpu_start)
+                wall_times_s.append(time.monotonic() - start)
+                cpu_times_s.append(cpu_of_children_s() - cpu_start)
                 if result.returncode != 0:
                     sys.exit(result.stdout)
-            best_s, cpu_s = min(times), min(cpu_times)
+            best_s = min(wall_times_s)
+            cpu_s = min(cpu_times_s)
             print(f"{name}: {best_s:.1f} s, {best_s / LIMIT_S:.2f} of the limit; CPU {cpu_s:.1f} s")
 
 

@@ -10,7 +10,6 @@ The first two need QUORUM_REAL_DATA.
 
 import os
 import shutil
-import os
 import subprocess
 import sys
 import tempfile
@@ -20,50 +19,59 @@ from pathlib import Path
 import numpy as np
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
+sys.path[:0] = [str(ROOT / folder) for folder in ("scripts", "tests", "workflow/tools")]
 
 from image_folders import write  # noqa: E402
-from summarize_benchmarks import job_rows  # noqa: E402
+from summarize_benchmarks import read_jobs  # noqa: E402
 
 from quorum.sources.any_series import open_series  # noqa: E402
 
-LIMIT_S, REAL = 600, Path(os.environ.get("QUORUM_REAL_DATA", ""))
+LIMIT_S = 600
+REAL = Path(os.environ.get("QUORUM_REAL_DATA", ""))
 
 
 def photographs(folder: Path):
     for name, ending in {"images": ".jpg", "masks_1": "1stHO*", "masks_2": "2ndHO*"}.items():
         (folder / name).mkdir(parents=True)
-        for k, path in enumerate(sorted((REAL / "chase-db1").rglob(f"*{ending}"))[:16:2]):
-            shutil.copy(path, folder / name / f"{k}{path.suffix}")
+        for number, path in enumerate(sorted((REAL / "chase-db1").rglob(f"*{ending}"))[:16:2]):
+            shutil.copy(path, folder / name / f"{number}{path.suffix}")
 
 
 def chests(folder: Path):
     hu = open_series(REAL / "lidc-dicom" / "LIDC-IDRI-0001")[0].voxels
     for name, values in {"images": hu, "masks": np.uint8((hu > -950) & (hu < -500))}.items():
         write(folder / name / "0.nii.gz", values, (0.7, 0.7, 2.5))
-        for k in range(1, 12):
-            shutil.copy(folder / name / "0.nii.gz", folder / name / f"{k}.nii.gz")
+        for number in range(1, 12):
+            shutil.copy(folder / name / "0.nii.gz", folder / name / f"{number}.nii.gz")
 
 
 def small(folder: Path):
-    for k, image in enumerate(np.random.default_rng(0).integers(0, 200, (10_000, 28, 28))):
-        write(folder / ("dark", "bright")[k % 2] / f"{k}.png", image + 20 * (k % 2))
+    for number, image in enumerate(np.random.default_rng(0).integers(0, 200, (10_000, 28, 28))):
+        write(folder / ("dark", "bright")[number % 2] / f"{number}.png", image + 20 * (number % 2))
 
 
-def main(fill, place: Path):
+def main(fill, workspace: Path):
     """Make a folder, plan it, run it, and print the longest jobs."""
-    fill(place / "own")
-    flags = ["--data", place / "own", "--config", f"pathvars={{results: {place / 'results'}}}"]
+    fill(workspace / "own")
+    flags = [
+        "--data",
+        workspace / "own",
+        "--config",
+        f"pathvars={{results: {workspace / 'results'}}}",
+    ]
     environment = os.environ | {"PYTHONPATH": str(ROOT / "scripts")}
     for command in ("plan", "train"):
         start = time.perf_counter()
-        subprocess.run([sys.executable, "-m", "quorum", command, *flags], cwd=ROOT, env=environment, check=True)
+        subprocess.run(
+            [sys.executable, "-m", "quorum", command, *flags], cwd=ROOT, env=environment, check=True
+        )
     seconds = time.perf_counter() - start
-    print(job_rows(place / "results").nlargest(8, "s").to_string(index=False))
+    print(read_jobs(workspace / "results").nlargest(8, "s").to_string(index=False))
     print(f"{fill.__name__}: {seconds:.0f} s, {seconds / LIMIT_S:.2f} of {LIMIT_S} s")
 
 
 if __name__ == "__main__":
+    fill_by_kind = {"photographs": photographs, "chests": chests, "small": small}
     for kind in sys.argv[1:]:
         with tempfile.TemporaryDirectory() as temporary:
-            main({one.__name__: one for one in (photographs, chests, small)}[kind], Path(temporary))
+            main(fill_by_kind[kind], Path(temporary))

@@ -29,19 +29,19 @@ from quorum.datasets.lidc.marks import AnnotationTables  # noqa: E402
 from quorum.datasets.lidc.pylidc_grouping import group_like_pylidc  # noqa: E402
 
 
-def clocks() -> tuple:
+def clocks() -> tuple[float, float]:
     """Return the wall and CPU seconds so far, including finished children."""
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
     used_s = time.process_time() + children.ru_utime + children.ru_stime
     return time.perf_counter(), used_s
 
 
-def since(start: tuple) -> tuple:
+def since(start: tuple[float, float]) -> tuple[float, ...]:
     """Return the wall and CPU seconds since `start`."""
     return tuple(now - then for now, then in zip(clocks(), start, strict=True))
 
 
-def run_script(name: str, **flags) -> tuple:
+def run_script(name: str, **flags) -> tuple[float, ...]:
     """Run a script with its flags; return its wall and CPU seconds."""
     command = [sys.executable, str(SCRIPTS / f"{name}.py")]
     for flag, value in flags.items():
@@ -51,7 +51,7 @@ def run_script(name: str, **flags) -> tuple:
     return since(start)
 
 
-def make_tables(folder: Path, num_scans: int) -> dict:
+def make_tables(folder: Path, num_scans: int) -> dict[str, Path]:
     """Make the input tables of group_annotations for evenly spaced scans; return their paths."""
     paths = {
         "series": folder / "series.csv",
@@ -76,7 +76,7 @@ def make_tables(folder: Path, num_scans: int) -> dict:
     return paths
 
 
-def pylidc_groups(series_uids: list) -> dict:
+def pylidc_groups(series_uids: list[str]) -> dict[str, set[frozenset[str]]]:
     """Return pylidc's groups by series, as sets of annotation ids."""
     pylidc = import_pylidc()
     groups = {}
@@ -87,7 +87,7 @@ def pylidc_groups(series_uids: list) -> dict:
     return groups
 
 
-def our_groups(paths: dict) -> dict:
+def our_groups(paths: dict[str, Path]) -> dict[str, set[frozenset[str]]]:
     """Return our groups by series, as sets of annotation ids, including reading the tables."""
     tables = {name: read_table(path, name) for name, path in paths.items()}
     annotations = tables["annotations"]

@@ -36,7 +36,7 @@ class Job:
     """A script with its flags. It is ended as soon as there is a checkpoint in `until`."""
 
     script: str
-    flags: dict
+    flags: dict[str, object]
     until: Path | None = None
 
 
@@ -101,7 +101,7 @@ def stages(root: Path, out: Path) -> list[list[Job]]:
     study = Study.from_config({"source": source, "train_model": {"checkpoint_every_steps": 1}})
     whole_images = {"spacing_mm": None, "shape_vox": None}
     listed = out / "listed.parquet"
-    about = out / "about.json"
+    description = out / "about.json"
     assignments = [out / "shard00.parquet", out / "shard01.parquet"]
     shards = [path.with_suffix(".h5") for path in assignments]
 
@@ -109,7 +109,7 @@ def stages(root: Path, out: Path) -> list[list[Job]]:
         "source": json.dumps(source),
         "threads": 2,
         "out_samples": listed,
-        "out_about": about,
+        "out_about": description,
         "out_dropped": out / "left_out.csv",
         "out_names": out / "names.csv",
         **whole_images,
@@ -118,7 +118,7 @@ def stages(root: Path, out: Path) -> list[list[Job]]:
     making = [
         {
             "assignment": assignment,
-            "about": about,
+            "about": description,
             "out_shard": shard,
             **{f"out_{name}": shard.with_suffix(f".{name}.csv") for name in SHARD_TABLES},
             **whole_images,
@@ -128,7 +128,7 @@ def stages(root: Path, out: Path) -> list[list[Job]]:
     checking = {
         "listed": listed,
         "left_out": out / "left_out.csv",
-        "about": about,
+        "about": description,
         "shards": shards,
         **{name: [flags[f"out_{name}"] for flags in making] for name in SHARD_TABLES},
         **{f"out_{name}": out / f"{name}.csv" for name in CHECKED_TABLES},

@@ -33,14 +33,14 @@ plan_shards: {{num_shards: {shards}}}
 """
 
 
-def run(project: Path, *targets):
+def build_targets(project: Path, *targets):
     """Build targets as `make run` does."""
     result = quorum(project, "train", *targets, "--configfile", "config/streamed.yaml")
     if result.returncode:
         raise SystemExit(result.stdout[-3000:])
 
 
-def disk_use(results: Path) -> tuple:
+def disk_use(results: Path) -> tuple[int, int, int]:
     """Return the bytes of images and of cubes, and the number of shards with images."""
     images = cubes = 0
     shards = set()
@@ -59,7 +59,7 @@ def disk_use(results: Path) -> tuple:
     return images, cubes, len(shards)
 
 
-def watch(results: Path, is_over: threading.Event, seen: list):
+def watch(results: Path, is_over: threading.Event, seen: list[tuple[int, int, int]]):
     """Record the disk use until the run has ended."""
     while not is_over.wait(0.05):
         seen.append(disk_use(results))
@@ -79,7 +79,7 @@ def main():
         project = copy_project(folder / "project")
         config = project / "config" / "streamed.yaml"
         config.write_text(CONFIG.format(endpoint=endpoint, index="null", budget="null", **values))
-        run(project, "results/plan_shards/shards.csv")
+        build_targets(project, "results/plan_shards/shards.csv")
         tables = real_tables()
         results = project / "results"
         uids = set()
@@ -93,7 +93,7 @@ def main():
         config.write_text(
             CONFIG.format(endpoint=endpoint, index=index, budget=args.budget_gb, **values)
         )
-        run(project, "results/plan_shards/shards.csv")
+        build_targets(project, "results/plan_shards/shards.csv")
         estimate = estimate_disk(
             read_table(results / "plan_shards" / "shards.csv", "shard_plan"),
             concurrent=args.at_once,
@@ -103,7 +103,7 @@ def main():
         watcher = threading.Thread(target=watch, args=(results, is_over, seen))
         watcher.start()
         shards = [f"results/make_samples/shard{k:02d}.h5" for k in range(args.shards)]
-        run(project, *shards)
+        build_targets(project, *shards)
         is_over.set()
         watcher.join()
         images, cubes, count = (max(column) for column in zip(*seen, strict=True))

@@ -55,7 +55,7 @@ def make_image() -> np.ndarray:
     return (image + noise).astype(np.int16)
 
 
-def other_layouts() -> dict[str, dict]:
+def other_layouts() -> dict[str, dict[str, object]]:
     """Return the options of `create_dataset` to compare with, by name."""
     layouts = {"one chunk": {"chunks": SHAPE, "compression": "gzip", "shuffle": True}}
     try:

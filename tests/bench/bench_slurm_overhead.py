@@ -5,6 +5,7 @@ Needs root and Debian's SLURM packages, like the tests.
 """
 
 import re
+import subprocess
 import sys
 import tempfile
 import time
@@ -27,7 +28,8 @@ def main():
     reason = missing_reason()
     if reason:
         sys.exit(reason)
-    seconds, jobs = {"local": [], "slurm": []}, 0
+    seconds = {"local": [], "slurm": []}
+    jobs = 0
     with tempfile.TemporaryDirectory(prefix=MARK) as temporary:
         for turn, kind in enumerate(ORDER):
             project = fresh_project(Path(temporary, f"project{turn}"))
@@ -46,7 +48,7 @@ def main():
     print(f"{jobs} jobs submitted; {slurm_s / local_s:.2f} of local; {each_s:.1f} s more a job")
 
 
-def timed(run) -> tuple:
+def timed(run) -> tuple[float, subprocess.CompletedProcess]:
     """Return the duration and the result of a call."""
     started = time.monotonic()
     result = run()

@@ -10,7 +10,8 @@ import sys
 import time
 
 if __name__ == "__main__":
-    target, seconds = sys.argv[1], []
+    target = sys.argv[1]
+    seconds = []
     for folder in sys.argv[2:]:
         start = time.perf_counter()
         status = subprocess.run(["make", "-C", folder, target], check=False).returncode

@@ -33,7 +33,7 @@ def results(tmp_path, monkeypatch):
     return tmp_path / "results"
 
 
-def files_in(folder) -> set:
+def files_in(folder) -> set[str]:
     """Return the files below a folder."""
     return {str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()}
 

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from quorum.core import table_schemas, tables
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
+from quorum.core.table_schemas import TableSchema
 from quorum.core.yaml_files import load_yaml
 
 SHARED = {
@@ -191,7 +192,7 @@ def test_a_list_with_a_wrong_member_is_one_sentence(tmp_path, rows):
 
 
 @pytest.fixture
-def shipped(root, monkeypatch) -> dict:
+def shipped(root, monkeypatch) -> dict[str, TableSchema]:
     """Return the project's own schemas by table."""
     monkeypatch.setattr(table_schemas, "SCHEMAS", root / "workflow" / "schemas")
     forget_schemas()

@@ -67,7 +67,7 @@ def test_both_observers_of_the_fundus_photographs_lie_on_the_vessels(real_data):
     assert np.percentile(evenly_lit[first], 75) < np.median(evenly_lit[~first])
 
 
-def write_x_rays(folder, parts: dict):
+def write_x_rays(folder, parts: dict[str, str]):
     """Write a republished part of the X-rays; `parts` has the part of each image."""
     rows = []
     for name, part in parts.items():

@@ -44,7 +44,7 @@ def keep_the_key_of_pseudonyms_apart(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def make_case(seed: int) -> tuple:
+def make_case(seed: int) -> tuple[np.ndarray, np.ndarray]:
     """Return an image and a mask with a liver and a tumour."""
     mask = np.zeros(SHAPE, np.uint8)
     mask[1:5, 4:16, 4:18] = 1
@@ -72,7 +72,7 @@ def describe(root: Path, **more):
     (root / "dataset.json").write_text(json.dumps(description))
 
 
-def run(root: Path, **source) -> Made:
+def make_folder_samples(root: Path, **source) -> Made:
     """Make a folder's samples, in the folder `out` beside it."""
     samples, out = make_data_set(root.parent / "out", 2, kind="folder", root=root, **source)
     return Made(
@@ -86,7 +86,7 @@ def run(root: Path, **source) -> Made:
 
 
 def test_nnunets_raw_format_is_taken_as_it_is(nnunet):
-    samples, table, dropped, grid, outlines, _ = run(nnunet)
+    samples, table, dropped, grid, outlines, _ = make_folder_samples(nnunet)
     assert (
         sorted(samples.sample_id) == sorted(table["sample_id"]) == [f"case_{k}" for k in range(6)]
     )
@@ -121,7 +121,7 @@ def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
         "labels": {"0": "background", "1": "edema", "2": "tumour"},
     }
     (root / "dataset.json").write_text(json.dumps(description))
-    samples = run(root).samples
+    samples = make_folder_samples(root).samples
     assert samples.arrays["image"] == (4, *SHAPE)
     assert samples.structures == ["edema", "tumour"]
     # Channels of MR have no unit: each is scaled separately.
@@ -133,11 +133,11 @@ def test_images_of_other_spacing_are_put_on_the_median_with_their_masks(nnunet):
     image, mask = (np.repeat(array, 2, axis=2) for array in make_case(0))
     write(nnunet / "imagesTr/case_0_0000.nii.gz", image, (0.5, 1.0, 3.0))
     write(nnunet / "labelsTr/case_0.nii.gz", mask, (0.5, 1.0, 3.0))
-    samples = run(nnunet).samples
+    samples = make_folder_samples(nnunet).samples
     index = list(samples.sample_id).index("case_0")
     assert samples.shape_vox == SHAPE
     assert samples.readers(index)[0].sum() == 4 * 12 * 14
-    samples = run(nnunet, spacing_mm=(3, 2, 2)).samples
+    samples = make_folder_samples(nnunet, spacing_mm=(3, 2, 2)).samples
     assert samples.shape_vox == (6, 10, 12)
 
 
@@ -156,7 +156,7 @@ def test_a_csv_names_readers_classes_boxes_and_more(tmp_path):
             f"{number}.png,p{number // 2},{first},{number}_bob.png,naevus,5 6 9 10,4{number},f"
         )
     (root / "images.csv").write_text("\n".join(rows))
-    made = run(root)
+    made = make_folder_samples(root)
     samples = made.samples
     assert made.table["patient_id"].nunique() == 2
     readers = dict(zip(samples.sample_id, samples.reader_bits.tolist(), strict=True))
@@ -190,7 +190,7 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
     top, bottom = -30 + 0.7 * np.array([9.5, 19.5])
     corners = [(left, top), (right, top), (right, bottom), (left, bottom)]
     make_rtstruct(uids[1], corners, 3.0).save_as(root / "rt.dcm", enforce_file_format=True)
-    samples, table, dropped, *_, names = run(root)
+    samples, table, dropped, *_, names = make_folder_samples(root)
     patient_of = names.set_index("sample_id")["original_patient_id"].to_dict()
     assert sorted(map(patient_of.get, table["sample_id"])) == uids[:2]
     assert [patient_of[name] for name in dropped["sample_id"]] == uids[2:]
@@ -215,7 +215,7 @@ def test_only_one_table_knows_who_the_patients_of_dicom_files_are(tmp_path):
     torn = root / "Poe (Ann)" / "1-002.dcm"
     torn.write_bytes(torn.read_bytes()[:-100])
 
-    made = run(root)
+    made = make_folder_samples(root)
     assert len(made.table) == 1
     assert len(made.dropped) == 2
     assert any("truncated: its file (only" in detail for detail in made.dropped["detail"])
@@ -244,7 +244,7 @@ def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
         for number in range(2):
             seg = make_seg(series, masks[..., number], f"1.2.5.{number}")
             seg.save_as(root / f"seg{number}.dcm")
-    samples = run(root, reader=reader).samples
+    samples = make_folder_samples(root, reader=reader).samples
     assert samples.num_readers.tolist() == [2]
     readers = samples.readers(0)[0]
     assert sorted((readers >> bit & 1).sum() for bit in range(3)) == [0, 100, 200]
@@ -311,7 +311,7 @@ def spoil_all(root):
 )
 def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason, message):
     spoil(nnunet)
-    made = run(nnunet)
+    made = make_folder_samples(nnunet)
     row = made.dropped.set_index("sample_id").loc["case_1"]
     assert row["reason"] == reason
     assert message in row["detail"]
@@ -328,7 +328,7 @@ def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason,
 def test_a_wrong_folder_ends_in_one_line(nnunet, spoil, message):
     spoil(nnunet)
     with pytest.raises(InputError, match=message) as error:
-        run(nnunet)
+        make_folder_samples(nnunet)
     assert "\n" not in str(error.value)
     assert not list((nnunet.parent / "out").glob("*.h5"))
 

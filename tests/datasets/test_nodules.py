@@ -27,7 +27,7 @@ from quorum.samples.shards import open_shards
 from quorum.steps.make_samples import make_samples
 
 
-def run(inputs):
+def make_cubes(inputs):
     """Run the step and return its cubes."""
     make_samples(**inputs)
     return open_shards([inputs["out_shard"]])
@@ -35,7 +35,7 @@ def run(inputs):
 
 @pytest.mark.parametrize("direction", [(1, 1), (-1, -1), (1, -1)])
 def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction):
-    cubes = run(make_inputs(tmp_path, direction=direction))
+    cubes = make_cubes(make_inputs(tmp_path, direction=direction))
     assert len(cubes) == 1
     assert np.array_equal(cubes.direction[0], np.eye(3).ravel())
     z, y, x = np.indices(cubes.shape_vox)
@@ -65,7 +65,7 @@ def box_mask(box, shape):
 
 
 @pytest.mark.parametrize("direction", [(1, 1), (-1, -1)])
-def test_masks_lie_on_the_image_that_they_outline(tmp_path, direction):
+def test_masks_lie_on_the_image_that_they_segment(tmp_path, direction):
     annotations = {str(k): (UID, block()) for k in range(1, 5)}
     hu, _ = volume_hu(direction)
     inside = np.zeros(hu.shape, bool)
@@ -73,7 +73,7 @@ def test_masks_lie_on_the_image_that_they_outline(tmp_path, direction):
     columns = COLUMN - COLUMN0
     slices = 20 - SLICE0
     inside[slices - 3 : slices + 4, rows - 7 : rows + 8, columns - 5 : columns + 6] = True
-    cubes = run(
+    cubes = make_cubes(
         make_inputs(
             tmp_path,
             direction=direction,
@@ -95,7 +95,7 @@ def test_masks_lie_on_the_image_that_they_outline(tmp_path, direction):
 def test_a_nodule_larger_than_the_cube_is_kept_and_marked(tmp_path):
     annotations = {str(k): (UID, block()) for k in range(1, 4)}
     inputs = make_inputs(tmp_path, annotations=annotations)
-    cubes = run(inputs | {"config": SamplesConfig(shape_vox=(10, 16, 16))})
+    cubes = make_cubes(inputs | {"config": SamplesConfig(shape_vox=(10, 16, 16))})
     assert cubes.columns["is_truncated"].tolist() == [True]
     assert cubes.shape_vox == (10, 16, 16)
     assert (cubes.readers(0)[0] > 0).sum() < cubes.columns["consensus_native_mm3"][0]
@@ -103,7 +103,7 @@ def test_a_nodule_larger_than_the_cube_is_kept_and_marked(tmp_path):
 
 
 def test_ratings_and_ids_travel_with_the_cube(tmp_path):
-    cubes = run(make_inputs(tmp_path))
+    cubes = make_cubes(make_inputs(tmp_path))
     assert cubes.columns["annotation_ids"][0] == "1 2 3 4"
     assert cubes.columns["ratings"][0, -1].tolist()[:4] == [3.0] * 4
     assert np.isnan(cubes.columns["ratings"][0, -1, 4:]).all()
@@ -123,7 +123,7 @@ def test_ratings_and_ids_travel_with_the_cube(tmp_path):
 )
 def test_no_nodule_vanishes_without_a_reason(tmp_path, findings, changes, reason):
     inputs = make_inputs(tmp_path, findings=findings, **changes)
-    assert len(run(inputs)) == 0
+    assert len(make_cubes(inputs)) == 0
     dropped = read_table(inputs["out_dropped"], "dropped_samples")
     assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["n1", reason]]
 
@@ -131,7 +131,7 @@ def test_no_nodule_vanishes_without_a_reason(tmp_path, findings, changes, reason
 def test_a_contour_without_a_voxel_is_dropped_with_its_reason(tmp_path):
     contours = [(Z_MM, np.array([ROW, ROW + 1]), np.array([COLUMN, COLUMN]))]
     inputs = make_inputs(tmp_path, annotations={"1": (UID, contours)})
-    assert len(run(inputs)) == 0
+    assert len(make_cubes(inputs)) == 0
     dropped = read_table(inputs["out_dropped"], "dropped_samples")
     assert dropped["reason"].tolist() == ["no voxel inside"]
 
@@ -139,7 +139,7 @@ def test_a_contour_without_a_voxel_is_dropped_with_its_reason(tmp_path):
 def test_an_empty_assignment_gives_an_empty_shard(tmp_path):
     inputs = make_inputs(tmp_path)
     write_listing([], inputs["assignment"])
-    cubes = run(inputs)
+    cubes = make_cubes(inputs)
     assert len(cubes) == 0
     assert len(read_table(inputs["out_dropped"], "dropped_samples")) == 0
 
@@ -153,7 +153,7 @@ def test_a_truncated_volume_stops_with_nothing_written(tmp_path):
     path = tmp_path / "v.nii.gz"
     path.write_bytes(path.read_bytes()[:200])
     with pytest.raises(InputError, match=r"v\.nii\.gz"):
-        run(inputs)
+        make_cubes(inputs)
     assert no_output(inputs)
 
 
@@ -162,7 +162,7 @@ def test_a_file_that_is_no_table_is_named(tmp_path, table):
     inputs = make_inputs(tmp_path)
     inputs[table].write_bytes(b"nothing")
     with pytest.raises(InputError, match=inputs[table].name):
-        run(inputs)
+        make_cubes(inputs)
     assert no_output(inputs)
 
 
@@ -174,7 +174,7 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path, monkeypatch):
         lambda _, *args, **more: ShardWriter("/dev/full", *args, **more),
     )
     with pytest.raises(InputError, match="disk filled up"):
-        run(inputs)
+        make_cubes(inputs)
     assert no_output(inputs)
 
 

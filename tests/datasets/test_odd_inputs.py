@@ -27,6 +27,7 @@ from quorum.datasets.folder import FolderSource
 from quorum.samples.context import ReadContext
 from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.measuring import measure_listed
+from quorum.samples.sample import Sample
 
 Z_MM = [3.0 * k for k in range(8)]
 BOX = np.s_[2:5, 10:20, 5:15]  # the lesion, on slices 2 to 4
@@ -35,7 +36,7 @@ MASK = np.zeros(VOLUME.shape, np.uint8)
 MASK[2:4, 5:9, 6:12] = 1
 
 
-def read(root, **settings) -> dict:
+def read(root, **settings) -> dict[str, Sample | Dropped]:
     """Return each sample of a folder by its name, or why it is dropped."""
     source = FolderSource(kind="folder", root=str(root), **settings)
     # Through a table, as another job gets them.
@@ -357,7 +358,7 @@ def test_grey_edges_of_a_mask_end_at_half_and_grey_areas_are_refused(tmp_path):
     assert samples["areas"].reason == "unclear mask"
 
 
-def write_table(root, lines: list, encoding="utf-8"):
+def write_table(root, lines: list[str], encoding="utf-8"):
     """Write two images, their masks, and a CSV of these lines."""
     write_pairs(root, "scans", "drawn", names=("a", "b", "c"))
     (root / "list.csv").write_bytes("\r\n".join(lines).encode(encoding))

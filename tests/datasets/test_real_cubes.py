@@ -18,7 +18,7 @@ from quorum.core.tables import read_table
 from quorum.images.contours import contours_by_annotation
 from quorum.images.geometry import flip_array
 from quorum.images.resampling import resample_image
-from quorum.images.scans import choose_scan, scans_of
+from quorum.images.scans import Scan, choose_scan, scans_of
 from quorum.samples.reader_masks import rasterize_readers
 from quorum.steps.check_images import check_images
 from quorum.steps.find_images import find_images
@@ -101,7 +101,7 @@ def extract(images, folder, assignment=None):
     return cubes
 
 
-def scans_by_path(images) -> dict:
+def scans_by_path(images) -> dict[str, Scan]:
     """Return the scan of every volume file, by its path."""
     slices = read_table(images.slices, "series_slices")
     scans = {}

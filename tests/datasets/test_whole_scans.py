@@ -38,11 +38,11 @@ def read(source, listed):
     return source.read_sample(listed, ReadContext())
 
 
-def center_voxel(box) -> tuple:
+def center_voxel(box) -> tuple[int, ...]:
     return tuple(box.reshape(2, 3).mean(axis=0).astype(int))
 
 
-def voxel_at(sample, lps_mm) -> tuple:
+def voxel_at(sample, lps_mm) -> tuple[int, ...]:
     return tuple(sample.geometry.lps_to_index(lps_mm).round().astype(int))
 
 

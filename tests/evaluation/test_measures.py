@@ -31,7 +31,7 @@ def blobs(seed: int, shape=(9, 14, 13)) -> np.ndarray:
     return mask
 
 
-def compare(a, b, spacing_mm=SPACING_MM, **options) -> dict:
+def compare(a, b, spacing_mm=SPACING_MM, **options) -> dict[str, float]:
     """Return every measure of two masks."""
     pair = MaskPair(GridMask(a, spacing_mm, **options), GridMask(b, spacing_mm, **options), 0.5)
     return {name: measure.value(pair) for name, measure in MEASURES.items()}

@@ -55,7 +55,7 @@ def test_alpha_is_the_librarys(values, level):
     assert krippendorff_alpha(coincidences(counts).sum(axis=0), level) == pytest.approx(expected)
 
 
-def pingouin_icc(values: list) -> float:
+def pingouin_icc(values: list[list[float]]) -> float:
     """Return pingouin's ICC1 for nodules with equally many values."""
     long = pd.DataFrame(values).stack().rename_axis(["nodule", "reader"]).reset_index(name="value")
     table = pingouin.intraclass_corr(long, targets="nodule", raters="reader", ratings="value")

@@ -36,7 +36,7 @@ class Proxy(socketserver.ThreadingTCPServer):
     allow_reuse_address = True
     daemon_threads = True
 
-    def __init__(self, upstream: tuple, port: int = 0):
+    def __init__(self, upstream: tuple[str, int], port: int = 0):
         super().__init__(("127.0.0.1", port), Handler)
         self.upstream = upstream
         self.fault = None
@@ -96,7 +96,7 @@ def read_head(connection) -> bytes:
     return data
 
 
-def forward(upstream: tuple, head: bytes) -> bytes:
+def forward(upstream: tuple[str, int], head: bytes) -> bytes:
     """Return the server's complete response to a request without a body."""
     lines = [line for line in head.split(b"\r\n") if not line.lower().startswith(b"connection:")]
     lines.insert(1, b"Connection: close")
@@ -108,7 +108,7 @@ def forward(upstream: tuple, head: bytes) -> bytes:
     return data
 
 
-def split(response: bytes) -> tuple:
+def split(response: bytes) -> tuple[bytes, bytes]:
     """Return head (with its empty line) and body of a response."""
     head, _, body = response.partition(b"\r\n\r\n")
     return head + b"\r\n\r\n", body

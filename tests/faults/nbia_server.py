@@ -81,7 +81,9 @@ class Handler(BaseHTTPRequestHandler):
         """Log nothing."""
 
 
-def make_zip(files: dict, *, hashes: dict | None = None, compression=zipfile.ZIP_STORED) -> bytes:
+def make_zip(
+    files: dict[str, bytes], *, hashes: dict[str, str] | None = None, compression=zipfile.ZIP_STORED
+) -> bytes:
     """Return a zip like the archive's: images, a licence, and md5hashes.csv."""
     stream = io.BytesIO()
     rows = ["fileName,MD5Hash"]

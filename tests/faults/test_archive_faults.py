@@ -31,7 +31,7 @@ def shard(server, tmp_path, monkeypatch):
     return shard
 
 
-def run(shard, attempts=3, stall_s=1):
+def run_download(shard, attempts=3, stall_s=1):
     shard.download(source="tcia", attempts=attempts, stall_s=stall_s)
 
 
@@ -71,13 +71,13 @@ TEMPORARY = {
 @pytest.mark.parametrize("name", TEMPORARY)
 def test_a_temporary_fault_of_the_archive_ends_with_all_files(server, shard, name):
     server.spoil(TEMPORARY[name])
-    run(shard)
+    run_download(shard)
     assert count_files(shard) == NUM_FILES
 
 
 def test_a_stalled_archive_is_asked_again(server, shard):
     server.spoil(lambda body, uid: body, stall_s=5.0)
-    run(shard, stall_s=0.5)
+    run_download(shard, stall_s=0.5)
     assert count_files(shard) == NUM_FILES
 
 
@@ -85,14 +85,14 @@ def test_the_archives_md5_is_held_against_every_file(server, shard):
     files = server.series[UID]
     server.spoil(lambda body, uid: make_zip(files, hashes=dict.fromkeys(files, "0" * 32)), 9)
     with pytest.raises(InputError, match="different MD5"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)
 
 
 def test_a_member_that_leaves_the_folder_is_refused(server, shard, tmp_path):
     first = next(iter(server.series[UID].values()))
     server.spoil(lambda body, uid: make_zip({"../../escape.dcm": first}), 9)
     with pytest.raises(InputError, match=r"contains the file name '\.\./\.\./escape\.dcm'"):
-        run(shard)
+        run_download(shard)
     assert not list(tmp_path.rglob("escape.dcm"))
 
 
@@ -101,29 +101,29 @@ def test_a_zip_that_grows_without_end_is_refused(server, shard, tmp_path):
     assert len(bomb) < 1 << 20
     server.spoil(lambda body, uid: bomb, 9)
     with pytest.raises(InputError, match="unpacks to more than"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)
     assert sum(path.stat().st_size for path in (tmp_path / "work").rglob("*.dcm")) < 1 << 20
 
 
 def test_an_answer_larger_than_the_series_is_ended(server, shard):
     server.spoil(lambda body, uid: body + bytes(40 << 20), 9)
     with pytest.raises(InputError, match="sends more than"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)
 
 
 def test_a_series_that_the_archive_lacks_is_told(server, shard):
     server.series = {}
     with pytest.raises(InputError, match="lists no images"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)
 
 
 def test_a_series_with_fewer_images_than_the_index_is_told(server, shard):
     server.series[UID].popitem()
     with pytest.raises(InputError, match="lists 2 images of the series, but the index 3"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)
 
 
 def test_a_series_with_other_bytes_than_the_index_is_told(shard):
     shard.rows[0]["num_bytes"] += 1
     with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
-        run(shard, attempts=1)
+        run_download(shard, attempts=1)

@@ -4,7 +4,9 @@ import io
 import os
 import tarfile
 import zipfile
+from pathlib import Path
 
+import pandas as pd
 import pytest
 import xml_factory
 from annotation_factory import SERIES, cube_contours, ring
@@ -31,7 +33,9 @@ def refused(tmp_path, files, expected: str):
     assert not (tmp_path / "out" / "annotations.csv").exists()
 
 
-def remarks_of(tmp_path, files: dict) -> tuple:
+def remarks_of(
+    tmp_path, files: dict[str, str | bytes]
+) -> tuple[dict[tuple[str, str, bool], int], pd.DataFrame, dict[str, Path]]:
     """Return the remarks' counts by (level, reason, is_used), the annotations, and all paths."""
     paths = xml_factory.read(tmp_path / "out", write_folder(tmp_path / "xml", files))
     remarks = read_table(paths["remarks"], "xml_remarks")
@@ -96,7 +100,8 @@ def test_a_tar_whose_member_leaves_it(tmp_path):
 def test_a_tar_with_a_link(tmp_path):
     with tarfile.open(tmp_path / "a.tar", "w") as opened:
         entry = tarfile.TarInfo("1.xml")
-        entry.type, entry.linkname = tarfile.SYMTYPE, "/etc/passwd"
+        entry.type = tarfile.SYMTYPE
+        entry.linkname = "/etc/passwd"
         opened.addfile(entry)
     refused(tmp_path, tmp_path / "a.tar", "a link or device")
 
@@ -141,7 +146,7 @@ def test_a_file_that_is_not_used_is_counted(tmp_path, text, reason):
     assert len(annotations) == 1
 
 
-def reading(*marks) -> dict:
+def reading(*marks) -> dict[str, str]:
     return {"1.xml": message([session(marks)])}
 
 

@@ -31,7 +31,7 @@ def network(tmp_path_factory):
         shard = RemoteShard(folder / "sound", endpoint)
         for uid in UIDS:
             shard.add(uid, write_files(folder / uid, uid))
-        assert run(shard).returncode == 0
+        assert run_download(shard).returncode == 0
         yield proxy, address, shard, shard.digests()
 
 
@@ -40,7 +40,9 @@ def write_files(folder: Path, uid: str) -> Path:
     return folder
 
 
-def run(shard: RemoteShard, attempts=3, stall_s=LONG_STALL_S) -> subprocess.CompletedProcess:
+def run_download(
+    shard: RemoteShard, attempts=3, stall_s=LONG_STALL_S
+) -> subprocess.CompletedProcess:
     command = shard.command(attempts=attempts, stall_s=stall_s)
     return subprocess.run(command, capture_output=True, text=True)
 
@@ -131,7 +133,7 @@ def test_a_temporary_fault_ends_with_the_same_content(network, tmp_path, name):
     shard = through_endpoint(sound, tmp_path, address)
     fault, times, listing = TEMPORARY[name]
     proxy.spoil(fault, times=times, listing=listing)
-    result = run(shard, attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
+    result = run_download(shard, attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
     num_hits = proxy.num_hits
     assert num_hits, "the fault was never met"
     proxy.spoil(None, times=0)
@@ -155,12 +157,12 @@ def test_a_permanent_fault_ends_in_one_sentence_and_mends(network, tmp_path, nam
     shard = through_endpoint(sound, tmp_path, address)
     fault, listing, message = PERMANENT[name]
     proxy.spoil(fault, times=ALWAYS, listing=listing)
-    result = run(shard, attempts=1)
+    result = run_download(shard, attempts=1)
     proxy.spoil(None, times=0)
     assert_one_line_error(result, message)
     reasons = logged_reasons(result)
     assert not (tmp_path / "results" / "shard00").exists()
-    result = run(shard)
+    result = run_download(shard)
     assert result.returncode == 0, result.stderr
     assert shard.digests() == expected
     assert shard.stray_files() == []
@@ -188,7 +190,7 @@ def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
     (half / files[1].name).write_bytes(flip(files[1].read_bytes()))
     (half / f"{files[3].name}1234").write_bytes(b"half")
     (half / "stray.dcm").write_bytes(b"stray")
-    result = run(shard)
+    result = run_download(shard)
     assert result.returncode == 0, result.stderr
     assert shard.digests() == expected
     assert shard.stray_files() == []
@@ -200,13 +202,13 @@ def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
 
 def test_a_server_that_is_not_there_ends_in_one_sentence(network, tmp_path):
     shard = through_endpoint(network[2], tmp_path, "http://127.0.0.1:9")
-    assert_one_line_error(run(shard, attempts=1), "Connection refused")
+    assert_one_line_error(run_download(shard, attempts=1), "Connection refused")
 
 
 @pytest.mark.slow
 def test_a_host_that_nobody_knows_ends_in_one_sentence(network, tmp_path):
     shard = through_endpoint(network[2], tmp_path, "http://no-such-host.invalid")
-    assert_one_line_error(run(shard, attempts=1), "no-such-host.invalid")
+    assert_one_line_error(run_download(shard, attempts=1), "no-such-host.invalid")
 
 
 @pytest.mark.slow
@@ -241,9 +243,9 @@ def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
     key = f"{row['crdc_series_uuid']}/{files[0].name}"
     put = {"Bucket": row["bucket"], "Key": key, "ACL": "public-read"}
     client(endpoint).put_object(**put, Body=files[1].read_bytes())
-    assert_one_line_error(run(shard, attempts=1), "belongs to another series")
+    assert_one_line_error(run_download(shard, attempts=1), "belongs to another series")
     client(endpoint).put_object(**put, Body=files[0].read_bytes())
-    assert run(shard).returncode == 0
+    assert run_download(shard).returncode == 0
     assert shard.digests() == expected
 
 
@@ -257,4 +259,4 @@ def test_two_files_of_one_instance_are_told(network, tmp_path):
     paths = sorted(folder.glob("*.dcm"))
     paths[1].write_bytes(paths[0].read_bytes())
     shard.add(uid, folder)
-    assert_one_line_error(run(shard, attempts=1), "are the same instance")
+    assert_one_line_error(run_download(shard, attempts=1), "are the same instance")

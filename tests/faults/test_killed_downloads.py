@@ -40,8 +40,8 @@ plan_shards: {{num_shards: 3}}
 class FinishedRun(NamedTuple):
     project: Path
     duration_s: float
-    cubes: dict
-    names: set
+    cubes: dict[tuple[str, str], np.ndarray]
+    names: set[str]
     shards_on_disk: list[int]
 
 
@@ -72,7 +72,7 @@ def finished(tmp_path_factory):
         yield FinishedRun(project, seconds, cubes_of(project), names_in(project), on_disk)
 
 
-def watch_shards(project, on_disk: list, is_over: threading.Event):
+def watch_shards(project, on_disk: list[int], is_over: threading.Event):
     """Record, a hundred times per second, how many shards have images on the disk."""
     results = project / "results"
     while not is_over.wait(0.005):
@@ -120,7 +120,7 @@ def kill_something(process, generator: random.Random) -> str:
     return ""
 
 
-def cubes_of(project) -> dict:
+def cubes_of(project) -> dict[tuple[str, str], np.ndarray]:
     """Return all arrays of the three shards, by shard and name."""
     cubes = {}
     for target in TARGETS:
@@ -130,7 +130,7 @@ def cubes_of(project) -> dict:
     return cubes
 
 
-def names_in(project) -> set:
+def names_in(project) -> set[str]:
     """Return the names below the results folder, except logs and timings."""
     results = project / "results"
     names = {str(path.relative_to(results)) for path in results.rglob("*")}

@@ -74,7 +74,7 @@ def check_ball(mask, geometry):
     )
 
 
-def tilted(angle_deg: float) -> tuple:
+def tilted(angle_deg: float) -> tuple[float, ...]:
     """Return the orientation of slices from a gantry tilted around the patient's x axis."""
     angle = np.radians(angle_deg)
     return (1, 0, 0, 0, np.cos(angle), np.sin(angle))

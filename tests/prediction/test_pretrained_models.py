@@ -1,5 +1,6 @@
 """The pretrained models: their files, their card, and what they find in real scans."""
 
+import os
 import subprocess
 import sys
 from collections import defaultdict
@@ -13,7 +14,7 @@ from image_folders import write_resliced
 import quorum
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
-from quorum.core.paths import PRETRAINED
+from quorum.core.paths import PACKAGE, PRETRAINED
 from quorum.core.tables import read_table
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.reading import ReadingConfig
@@ -91,7 +92,10 @@ def test_a_real_scan_is_read_with_one_command_and_few_imports(real_data, tmp_pat
     """The final detector has learned from this scan: this shows that all parts work together."""
     image = real_data / "lidc-dicom" / "LIDC-IDRI-0001"
     command = [sys.executable, "-X", "importtime", "-m", "quorum", "read", "--image", image]
-    process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    env = os.environ | {"PYTHONPATH": str(PACKAGE.parent)}
+    process = subprocess.run(
+        command, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
+    )
     assert process.returncode == 0, process.stderr[-2000:]
     imported = {line.rpartition("|")[2].strip() for line in process.stderr.splitlines()}
     assert "torch" in imported
@@ -120,13 +124,16 @@ def test_a_nodule_is_found_and_measured_in_thin_and_thick_slices(real_data, tmp_
     assert finding.segmentation.measurements.volume_mm3 == pytest.approx(expected_mm3, rel=0.25)
 
 
-def planes_of(path, segment=None) -> dict:
+def planes_of(path, segment=None) -> dict[float, np.ndarray]:
     """Return a DICOM SEG's planes by their z: bool (row, column)."""
     seg = pydicom.dcmread(path)
     frames = seg.pixel_array.reshape(-1, seg.Rows, seg.Columns)
     planes = defaultdict(bool)
     for groups, frame in zip(seg.PerFrameFunctionalGroupsSequence, frames, strict=True):
-        if segment in (None, groups.SegmentIdentificationSequence[0].ReferencedSegmentNumber):
+        if (
+            not segment
+            or groups.SegmentIdentificationSequence[0].ReferencedSegmentNumber == segment
+        ):
             z_mm = round(float(groups.PlanePositionSequence[0].ImagePositionPatient[2]), 1)
             planes[z_mm] |= frame > 0
     return planes

@@ -39,7 +39,7 @@ def test_without_any_mask_the_click_is_the_cubes_centre():
 def test_a_crop_stays_in_the_cube(point):
     (start,) = crop_starts([point], CROP_VOX, CUBE_VOX)
     assert (start >= 0).all()
-    assert (start <= (4, 8, 8)).all()
+    assert (start + CROP_VOX <= CUBE_VOX).all()
 
 
 def test_a_crop_is_centred_on_the_click():

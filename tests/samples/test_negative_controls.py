@@ -23,7 +23,7 @@ AXES = "zyx"
 PLACES = ((280, 120), (230, 160), (270, 385))
 
 
-def scan_of(number: int) -> dict:
+def scan_of(number: int) -> dict[str, object]:
     """Return a synthetic scan with three nodules; one in four has reversed x and y axes."""
     patient_id = "LIDC-IDRI-0291" if number == 0 else f"LIDC-IDRI-{number:04d}"
     spacing_mm = (1.25, 2.0, 2.5, 3.0)[number % 4]
@@ -77,7 +77,7 @@ def arrays(cubes):
     }
 
 
-def failed(arrays, masks) -> set:
+def failed(arrays, masks) -> set[str]:
     """Return the names of the checks that fail for these masks."""
     checks = judge_alignment(arrays["images"], masks, arrays["coverages"])
     assert all(np.isfinite(check.value) for check in checks)

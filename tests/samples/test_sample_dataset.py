@@ -28,13 +28,14 @@ def paths(tmp_path_factory):
 def test_a_crop_is_the_middle_of_the_samples_and_the_label_the_readers_vote(paths):
     data = quorum.SampleDataset(paths, crop_vox=(8, 16, 16), columns=["diameter_mm"])
     item = data[4]
-    whole = data.samples
+    samples = data.samples
     assert len(data) == 5
     assert item["image"].shape == item["label"].shape == (1, 8, 16, 16)
-    inside = np.bitwise_count(whole.readers(4)[:, 1:9, 2:18, 2:18]) >= 2
-    assert torch.equal(item["label"].bool(), torch.from_numpy(inside))
-    assert item["sample_id"] == whole.sample_id[4]
-    assert item["diameter_mm"] == whole.columns["diameter_mm"][4]
+    reader_bits = samples.readers(4)[:, 1:9, 2:18, 2:18]  # the middle of 10 x 20 x 20
+    has_two_votes = np.bitwise_count(reader_bits) >= 2
+    assert torch.equal(item["label"].bool(), torch.from_numpy(has_two_votes))
+    assert item["sample_id"] == samples.sample_id[4]
+    assert item["diameter_mm"] == samples.columns["diameter_mm"][4]
 
 
 def test_every_opinion_can_be_learned(paths):

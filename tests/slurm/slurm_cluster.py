@@ -17,13 +17,15 @@ import socket
 import subprocess
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 import psutil
 
 DEFAULT_CONF = Path("/etc/slurm/slurm.conf")
 PROGRAMS = ("munged", "slurmctld", "slurmd", "sbatch", "squeue", "sinfo", "scontrol")
 DATABASE_PROGRAMS = (*PROGRAMS, "slurmdbd", "sacct", "mariadbd", "mariadb-install-db")
-CPUS, MEMORY_MB = 2, 8000
+CPUS = 2
+MEMORY_MB = 8000
 MARK = "quorum_slurm"  # part of the name of each test cluster's folder
 
 SLURM_CONF = """
@@ -89,7 +91,7 @@ StorageLoc=slurm_acct_db
 ACCOUNT = "science"
 
 
-def missing_reason(programs: tuple = PROGRAMS) -> str:
+def missing_reason(programs: tuple[str, ...] = PROGRAMS) -> str:
     """Return why no cluster can be started here; empty if one can."""
     if os.geteuid() != 0:
         return "a test cluster needs root"
@@ -111,14 +113,25 @@ def search_path() -> str:
     return f"{os.environ.get('PATH', '')}:/usr/sbin:/sbin"
 
 
+class Job(NamedTuple):
+    """A line of squeue."""
+
+    id: str
+    name: str
+    state: str
+    partition: str
+
+
 class Cluster:
     """A running cluster in its own folder; use `start_cluster`."""
 
     def __init__(self, folder: Path, num_nodes: int = 1, has_accounting: bool = False):
-        self.folder, self.num_nodes = Path(folder), num_nodes
+        self.folder = Path(folder)
+        self.num_nodes = num_nodes
         self.host = socket.gethostname().split(".")[0]
         self.processes: dict[str, subprocess.Popen] = {}
-        self.ctld_port, self.slurmd_port = free_port(), free_port()
+        self.ctld_port = free_port()
+        self.slurmd_port = free_port()
         self.dbd_port = free_port() if has_accounting else None
         self.environment = {
             **os.environ,
@@ -135,18 +148,23 @@ class Cluster:
         """Write slurm.conf, gres.conf and munge's key."""
         for name in ("state", "munge"):
             (self.folder / name).mkdir(parents=True, exist_ok=True)
-        last = self.slurmd_port + self.num_nodes - 1
-        several = f"[{self.slurmd_port}-{last}]"
-        ports = f"Port={several if self.num_nodes > 1 else self.slurmd_port}"
+        if self.num_nodes == 1:
+            nodes = "node1"
+            ports = f"Port={self.slurmd_port}"
+        else:
+            nodes = f"node[1-{self.num_nodes}]"
+            last_port = self.slurmd_port + self.num_nodes - 1
+            ports = f"Port=[{self.slurmd_port}-{last_port}]"
+        accounting_lines = WITHOUT_ACCOUNTING
+        if self.dbd_port:
+            accounting_lines = WITH_ACCOUNTING.format(port=self.dbd_port, folder=self.folder)
         text = SLURM_CONF.format(
             host=self.host,
             folder=self.folder,
             ctld_port=self.ctld_port,
             slurmd_port=self.slurmd_port,
-            accounting_lines=WITH_ACCOUNTING.format(port=self.dbd_port, folder=self.folder)
-            if self.dbd_port
-            else WITHOUT_ACCOUNTING,
-            nodes="node1" if self.num_nodes == 1 else f"node[1-{self.num_nodes}]",
+            accounting_lines=accounting_lines,
+            nodes=nodes,
             ports=ports,
             cpus=CPUS,
             memory=MEMORY_MB,
@@ -162,41 +180,42 @@ class Cluster:
         """Put the configuration at SLURM's default location."""
         DEFAULT_CONF.parent.mkdir(parents=True, exist_ok=True)
         for name in ("slurm.conf", "gres.conf"):
-            place = DEFAULT_CONF.with_name(name)
-            place.unlink(missing_ok=True)
-            place.symlink_to(self.folder / name)
+            link = DEFAULT_CONF.with_name(name)
+            link.unlink(missing_ok=True)
+            link.symlink_to(self.folder / name)
 
     def unlink_files(self):
         """Remove the links if they still belong to this cluster."""
         for name in ("slurm.conf", "gres.conf"):
-            place = DEFAULT_CONF.with_name(name)
-            if place.is_symlink() and place.readlink() == self.folder / name:
-                place.unlink()
+            link = DEFAULT_CONF.with_name(name)
+            if link.is_symlink() and link.readlink() == self.folder / name:
+                link.unlink()
 
-    def spawn(self, name: str, *words: str):
+    def spawn(self, name: str, *argv: str):
         """Start a daemon in the foreground of its own process group."""
         with open(self.folder / f"{name}.out", "ab") as log:
             self.processes[name] = subprocess.Popen(
-                words, stdout=log, stderr=log, env=self.environment, start_new_session=True
+                argv, stdout=log, stderr=log, env=self.environment, start_new_session=True
             )
 
     def start_munge(self):
         """Start munge with its own socket."""
         folder = self.folder / "munge"
-        words = ["munged", "--foreground", "--force", f"--key-file={folder}/munge.key"]
-        words += [f"--socket={folder}/socket", f"--pid-file={folder}/munged.pid"]
-        words += [f"--log-file={folder}/munged.log", f"--seed-file={folder}/munged.seed"]
-        self.spawn("munged", *words)
+        argv = ["munged", "--foreground", "--force", f"--key-file={folder}/munge.key"]
+        argv += [f"--socket={folder}/socket", f"--pid-file={folder}/munged.pid"]
+        argv += [f"--log-file={folder}/munged.log", f"--seed-file={folder}/munged.seed"]
+        self.spawn("munged", *argv)
         wait_for(lambda: (folder / "socket").exists(), 20, "munge did not start")
 
     def start_database(self):
         """Start MariaDB and slurmdbd, and register the cluster, an account and its user."""
-        data, sql_port = self.folder / "mariadb", free_port()
-        words = ["--no-defaults", "--user=root", f"--datadir={data}"]
-        self.run("mariadb-install-db", *words, "--skip-test-db", timeout_s=120)
-        words += [f"--port={sql_port}", "--bind-address=127.0.0.1", "--skip-grant-tables"]
-        words += [f"--socket={data}/socket", f"--pid-file={data}/pid"]
-        self.spawn("mariadbd", "mariadbd", *words)
+        data = self.folder / "mariadb"
+        sql_port = free_port()
+        argv = ["--no-defaults", "--user=root", f"--datadir={data}"]
+        self.run("mariadb-install-db", *argv, "--skip-test-db", timeout_s=120)
+        argv += [f"--port={sql_port}", "--bind-address=127.0.0.1", "--skip-grant-tables"]
+        argv += [f"--socket={data}/socket", f"--pid-file={data}/pid"]
+        self.spawn("mariadbd", "mariadbd", *argv)
         wait_for((data / "socket").exists, 60, f"MariaDB did not start; see {self.folder}")
         conf = self.folder / "slurmdbd.conf"
         conf.write_text(
@@ -208,14 +227,14 @@ class Cluster:
         self.spawn("slurmdbd", "slurmdbd", "-D")
 
         def has_answered():
-            words = ("sacctmgr", "-i", "add", "cluster", "quorumtest")
-            return self.run(*words, check=False).returncode == 0
+            argv = ("sacctmgr", "-i", "add", "cluster", "quorumtest")
+            return self.run(*argv, check=False).returncode == 0
 
         wait_for(has_answered, 60, f"slurmdbd did not start; see {self.folder}")
         self.run("sacctmgr", "-i", "add", "account", ACCOUNT)
         self.run("sacctmgr", "-i", "add", "user", "root", f"account={ACCOUNT}")
-        words = ("modify", "user", "where", "name=root", "set", f"DefaultAccount={ACCOUNT}")
-        self.run("sacctmgr", "-i", *words)
+        argv = ("modify", "user", "where", "name=root", "set", f"DefaultAccount={ACCOUNT}")
+        self.run("sacctmgr", "-i", *argv)
 
     def start_controller(self):
         """Start slurmctld."""
@@ -223,11 +242,11 @@ class Cluster:
 
     def start_node(self, node: str, hidden: Path | None = None):
         """Start one slurmd; it and its jobs see the folder `hidden` as empty."""
-        words = ["slurmd", "-D", "-N", node]
+        argv = ["slurmd", "-D", "-N", node]
         if hidden:
             script = 'mount -t tmpfs none "$0" && exec "$@"'
-            words = ["unshare", "--mount", "sh", "-c", script, str(hidden), *words]
-        self.spawn(node, *words)
+            argv = ["unshare", "--mount", "sh", "-c", script, str(hidden), *argv]
+        self.spawn(node, *argv)
 
     def crash_node(self, node: str):
         """Kill a node's slurmd and all its jobs, as in a power failure."""
@@ -255,14 +274,15 @@ class Cluster:
 
     def is_ready(self) -> bool:
         """Return whether all nodes are idle or allocated."""
-        states = self.run("sinfo", "-h", "-N", "-o", "%N %t", check=False).stdout.split("\n")
-        good = {line.split()[0] for line in states if line and line.split()[1] in ("idle", "mix")}
-        return good == set(self.nodes)
+        listing = self.run("sinfo", "-h", "-N", "-o", "%N %t", check=False).stdout
+        rows = [line.split() for line in listing.splitlines() if line]
+        ready_nodes = {node for node, state in rows if state in ("idle", "mix")}
+        return ready_nodes == set(self.nodes)
 
-    def run(self, *words: str, check: bool = True, timeout_s: float = 60):
+    def run(self, *argv: str, check: bool = True, timeout_s: float = 60):
         """Run one of SLURM's commands on this cluster."""
         return subprocess.run(
-            words,
+            argv,
             env=self.environment,
             capture_output=True,
             text=True,
@@ -270,10 +290,10 @@ class Cluster:
             timeout=timeout_s,
         )
 
-    def jobs(self) -> list[list[str]]:
-        """Return id, name, state and partition of every job in squeue."""
+    def jobs(self) -> list[Job]:
+        """Return every job in squeue."""
         lines = self.run("squeue", "-h", "--states=all", "-o", "%i|%j|%T|%P").stdout.splitlines()
-        return [line.split("|") for line in lines]
+        return [Job(*line.split("|")) for line in lines]
 
     def log_of(self, node: str) -> str:
         """Return the log of a node's slurmd."""
@@ -309,14 +329,14 @@ def free_port() -> int:
         return probe.getsockname()[1]
 
 
-def wait_for(condition, timeout_s: float, what: str):
-    """Return when `condition()` holds; raise RuntimeError with `what` after the timeout."""
+def wait_for(condition, timeout_s: float, message: str):
+    """Return when `condition()` holds; raise RuntimeError with `message` after the timeout."""
     end = time.monotonic() + timeout_s
     while time.monotonic() < end:
         if condition():
             return
         time.sleep(0.3)
-    raise RuntimeError(what)
+    raise RuntimeError(message)
 
 
 @contextlib.contextmanager

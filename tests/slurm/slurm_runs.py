@@ -1,18 +1,16 @@
 """Fixtures for the tests on SLURM: a one-node cluster, and the tiny pipeline's run on it."""
 
 import contextlib
-import os
 import re
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 
 import pytest
 from needs import require
-from slurm_cluster import MARK, missing_reason, start_cluster, wait_for
-from workflow_copy import TINY, call, copy_project, failed_logs
+from slurm_cluster import MARK, Job, missing_reason, start_cluster, wait_for
+from workflow_copy import TINY, call, copy_project, environment_of, failed_logs
 
 PROFILE = "workflow/profiles/slurm"
 # Check a job's state early, to keep tests short.
@@ -34,13 +32,13 @@ ON_CPU = {"QUORUM_DEVICE": "cpu"}
 
 def submit(folder: Path, *flags, has_accounting: bool = False, **variables):
     """Run the tiny configuration with the project's SLURM profile."""
-    return call(folder, *submit_words(has_accounting), *flags, **(ON_CPU | variables))
+    return call(folder, *submit_argv(has_accounting), *flags, **(ON_CPU | variables))
 
 
-def submit_words(has_accounting: bool = False) -> tuple:
+def submit_argv(has_accounting: bool = False) -> tuple[str, ...]:
     """Return the command line of `submit`."""
-    words = ("snakemake", "--workflow-profile", PROFILE, "--configfile", "config/tiny.yaml")
-    return (*words, *QUICK, *(WITH_ACCOUNTING if has_accounting else WITHOUT_ACCOUNTING))
+    argv = ("snakemake", "--workflow-profile", PROFILE, "--configfile", "config/tiny.yaml")
+    return (*argv, *QUICK, *(WITH_ACCOUNTING if has_accounting else WITHOUT_ACCOUNTING))
 
 
 def fresh_project(folder: Path) -> Path:
@@ -52,31 +50,30 @@ def fresh_project(folder: Path) -> Path:
 
 def wait_for_state(cluster, state: str, timeout_s: float = PATIENCE_S) -> str:
     """Return the id of the first job with `state` in SLURM."""
-    found = []
+    job_ids = []
 
-    def is_there():
-        found[:] = [job[0] for job in cluster.jobs() if job[2] == state]
-        return bool(found)
+    def has_such_a_job():
+        job_ids[:] = [job.id for job in cluster.jobs() if job.state == state]
+        return bool(job_ids)
 
-    wait_for(is_there, timeout_s, f"no job got {state}")
-    return found[0]
+    wait_for(has_such_a_job, timeout_s, f"no job got {state}")
+    return job_ids[0]
 
 
-def training(max_steps: int) -> tuple:
+def training_flags(max_steps: int) -> tuple[str, ...]:
     """Return the flags for a training with many short steps, and a checkpoint every 10."""
     small = "training_crop_vox: [8, 16, 16], batch_size: 1"
-    rhythm = f"checkpoint_every_steps: 10, validate_every_steps: {max_steps}"
-    return ("--config", f"train_model={{max_steps: {max_steps}, {rhythm}, {small}}}")
+    intervals = f"checkpoint_every_steps: 10, validate_every_steps: {max_steps}"
+    return ("--config", f"train_model={{max_steps: {max_steps}, {intervals}, {small}}}")
 
 
 @contextlib.contextmanager
 def submitting(folder: Path, *flags, has_accounting: bool = False, **variables):
     """Run `submit` during the block; if it is still running at the end, stop it like Ctrl-C."""
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path, "OMP_NUM_THREADS": "1", **ON_CPU, **variables}
+    environment = environment_of(ON_CPU | variables)
     with open(folder / "submit.txt", "w") as stream:
         process = subprocess.Popen(
-            [str(word) for word in (*submit_words(has_accounting), *flags)],
+            [str(argument) for argument in (*submit_argv(has_accounting), *flags)],
             cwd=folder,
             env=environment,
             stdout=stream,
@@ -97,7 +94,7 @@ def interrupt(process):
     process.wait(timeout=PATIENCE_S)
 
 
-def end_well(process, folder: Path):
+def wait_for_success(process, folder: Path):
     """Wait until a run has ended, and check that it succeeded."""
     code = process.wait(timeout=PATIENCE_S)
     assert code == 0, (folder / "submit.txt").read_text()[-4000:] + failed_logs(folder)
@@ -109,9 +106,9 @@ def submissions(folder: Path) -> list[str]:
     return re.findall(r"has been submitted with SLURM jobid (\w+)", text)
 
 
-def active(cluster) -> list:
+def active(cluster) -> list[Job]:
     """Return the pending and running jobs."""
-    return [job for job in cluster.jobs() if job[2] in ACTIVE]
+    return [job for job in cluster.jobs() if job.state in ACTIVE]
 
 
 def wait_until_idle(cluster):
@@ -121,8 +118,8 @@ def wait_until_idle(cluster):
 
 def wait_for_checkpoint(folder: Path):
     """Wait until the training has written a checkpoint."""
-    place = folder / "results" / ".checkpoints"
-    wait_for(lambda: any(place.rglob("*.pt")), PATIENCE_S, "no checkpoint was written")
+    checkpoints = folder / "results" / ".checkpoints"
+    wait_for(lambda: any(checkpoints.rglob("*.pt")), PATIENCE_S, "no checkpoint was written")
 
 
 @pytest.fixture(scope="module")

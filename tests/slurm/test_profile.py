@@ -17,7 +17,7 @@ from quorum.jobs.estimate import count_jobs
 from quorum.jobs.launch import SnakemakeCall
 
 
-def read_local_rules() -> set:
+def read_local_rules() -> set[str]:
     """Return the rules that run on a cluster's head node."""
     text = "\n".join(path.read_text() for path in (ROOT / "workflow" / "rules").glob("*.smk"))
     blocks = re.split(r"^(?:rule|checkpoint) (\w+):", text, flags=re.M)[1:]
@@ -35,8 +35,8 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch): 
     assert counts["make_samples"] == 32
     assert counts["train_model"] == 5
     grouped = set(load_yaml(ROOT / PROFILE / "config.yaml")["groups"])
-    single = sum(counts[rule] for rule in set(counts) - read_local_rules() - grouped)
-    assert single + counts["make_samples"] < 120
+    num_ungrouped_jobs = sum(counts[rule] for rule in set(counts) - read_local_rules() - grouped)
+    assert num_ungrouped_jobs + counts["make_samples"] < 120
 
 
 def test_a_shards_rules_are_one_group():
@@ -73,7 +73,7 @@ def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):
 
 
 @pytest.fixture(scope="module")
-def resources() -> dict:
+def resources() -> dict[str, dict[str, int]]:
     """Resources requested by each rule of the default run, from a dry run on a cluster."""
     result = snakemake(ROOT, "-n", "--forceall", "--executor", "slurm", "--jobs", "1")
     blocks = re.findall(r"^rule (\w+):.*?^    resources: (.*?)$", result.stdout, re.M | re.S)
@@ -83,12 +83,14 @@ def resources() -> dict:
 
 def test_the_profiles_name_the_rules_that_can_use_a_gpu(resources):
     """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
-    can = {rule for rule, asked in resources.items() if "gpu" in asked}
-    assert "train_model" in can
+    gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
+    assert "train_model" in gpu_rules
     for name in ("slurm", "kubernetes"):
         named = load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
-        assert can <= set(named)
-        assert name == "slurm" or all(named[rule]["gpu_manufacturer"] == "nvidia" for rule in can)
+        assert gpu_rules <= set(named)
+        assert name == "slurm" or all(
+            named[rule]["gpu_manufacturer"] == "nvidia" for rule in gpu_rules
+        )
 
 
 def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):

@@ -5,7 +5,7 @@ import shutil
 import pytest
 from needs import require
 from slurm_cluster import ACCOUNT, DATABASE_PROGRAMS, MARK, missing_reason, start_cluster
-from slurm_runs import ACCEPTED, TOO_LITTLE_MEMORY, end_well, submissions, submitting
+from slurm_runs import ACCEPTED, TOO_LITTLE_MEMORY, submissions, submitting, wait_for_success
 from workflow.conftest import tiny_copy, tiny_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -25,9 +25,9 @@ def test_jobs_are_looked_after_by_sacct(accounting, tiny_copy):  # noqa: F811
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
     with submitting(tiny_copy, ACCEPTED, *TOO_LITTLE_MEMORY, has_accounting=True) as process:
-        end_well(process, tiny_copy)
-    words = ("sacct", "-n", "-X", "-P", "-o", "JobID,State,Account", "-j")
-    lines = accounting.run(*words, ",".join(submissions(tiny_copy))).stdout.splitlines()
+        wait_for_success(process, tiny_copy)
+    argv = ("sacct", "-n", "-X", "-P", "-o", "JobID,State,Account", "-j")
+    lines = accounting.run(*argv, ",".join(submissions(tiny_copy))).stdout.splitlines()
     rows = [line.split("|") for line in lines]
     assert [row[1].split()[0] for row in rows] == ["FAILED", "COMPLETED"]
     assert {row[2] for row in rows} == {ACCOUNT}

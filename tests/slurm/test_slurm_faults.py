@@ -13,16 +13,16 @@ from slurm_runs import (
     TRAINED,
     TRAINING_LOG,
     cluster,  # noqa: F401
-    end_well,
     fresh_project,
     interrupt,
     submissions,
     submit,
-    submit_words,
+    submit_argv,
     submitting,
-    training,
+    training_flags,
     wait_for_checkpoint,
     wait_for_state,
+    wait_for_success,
     wait_until_idle,
 )
 from workflow.conftest import project, tiny_copy, tiny_run  # noqa: F401
@@ -58,14 +58,14 @@ def test_a_cancelled_job_starts_again_and_daemons_may_go_and_come(
         cluster.kill("node1")
         cluster.start_controller()
         cluster.start_node("node1")
-        end_well(process, unchecked)
+        wait_for_success(process, unchecked)
     assert (unchecked / ACCEPTED).is_file()
     assert submissions(unchecked) == [first, second]
 
 
 def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):  # noqa: F811
     with submitting(unchecked, ACCEPTED, *TOO_LITTLE_MEMORY) as process:
-        end_well(process, unchecked)
+        wait_for_success(process, unchecked)
     first, _ = submissions(unchecked)
     # The step, or the batch step that starts it: SLURM kills whichever it measures first.
     assert re.search(rf"StepId={first}\.\w+ exceeded memory limit", cluster.log_of("node1"))
@@ -77,7 +77,7 @@ def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):  # no
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["requeued", "preempted"])
 def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):  # noqa: F811
-    with submitting(untrained, TRAINED, *training(120)) as process:
+    with submitting(untrained, TRAINED, *training_flags(120)) as process:
         job = wait_for_state(cluster, "RUNNING")
         assert "TresPerJob=gres:gpu:1" in cluster.run("scontrol", "show", "job", job).stdout
         wait_for_checkpoint(untrained)
@@ -85,7 +85,7 @@ def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):  #
             cluster.run("scontrol", "requeue", job)
         else:
             cluster.run("sbatch", "-p", "urgent", f"--mem={MEMORY_MB}", "--wrap=true", "-D", "/")
-        end_well(process, untrained)
+        wait_for_success(process, untrained)
     assert has_resumed(untrained)
     assert submissions(untrained) == [job]
 
@@ -100,7 +100,7 @@ def has_resumed(folder) -> bool:
 
 @pytest.mark.slow
 def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):  # noqa: F811
-    with submitting(untrained, TRAINED, *training(1000000)) as process:
+    with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
         job = wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
         cluster.run("scontrol", "update", f"JobId={job}", "TimeLimit=1")
@@ -109,10 +109,10 @@ def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):  
         wait_for(lambda: has_resumed(untrained), PATIENCE_S, "no training was resumed")
         interrupt(process)
         wait_until_idle(cluster)
-    asked = re.findall(
+    runtimes_min = re.findall(
         r"slurm_partition=gpu, runtime=(\d+)", (untrained / "submit.txt").read_text()
     )
-    assert int(asked[1]) == 2 * int(asked[0])
+    assert int(runtimes_min[1]) == 2 * int(runtimes_min[0])
 
 
 @pytest.mark.slow
@@ -120,7 +120,7 @@ def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):  # noqa: F811
     scores = [f"results/score_predictions/{name}/fold0_seed0.csv" for name in ("ball", "unet3d")]
     shutil.rmtree(tiny_copy / "results" / "score_predictions")
     with submitting(tiny_copy, *scores, "--slurm-array-jobs", "all") as process:
-        end_well(process, tiny_copy)
+        wait_for_success(process, tiny_copy)
     assert all((tiny_copy / path).is_file() for path in scores)
     text = (tiny_copy / "submit.txt").read_text()
     assert "Submitted array job with Snakemake IDs" in text
@@ -131,7 +131,7 @@ def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
     cluster,  # noqa: F811
     untrained,
 ):
-    with submitting(untrained, TRAINED, *training(1000000)) as process:
+    with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
         wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
         status = quorum(untrained, "status").stdout
@@ -152,7 +152,7 @@ def test_a_job_that_a_dead_head_left_is_refused_until_it_has_ended(
     cluster,  # noqa: F811
     untrained,
 ):
-    with submitting(untrained, TRAINED, *training(1000000)) as process:
+    with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
         job = wait_for_state(cluster, "RUNNING")
         process.kill()
         process.wait()
@@ -179,7 +179,7 @@ def test_what_slurm_can_never_run_is_refused_before_the_first_job(
     reason,
 ):
     folder = fresh_project(tmp_path / "project")
-    result = quorum(folder, "train", *submit_words()[1:], *flags)
+    result = quorum(folder, "train", *submit_argv()[1:], *flags)
     assert result.returncode != 0
     last = result.stdout.splitlines()[-1]
     assert last.startswith("error: SLURM can't run "), result.stdout[-3000:]

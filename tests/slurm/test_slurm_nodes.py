@@ -9,11 +9,11 @@ from slurm_runs import (
     ACCEPTED,
     TRAINED,
     TRAINING_LOG,
-    end_well,
     submissions,
     submitting,
-    training,
+    training_flags,
     wait_for_state,
+    wait_for_success,
 )
 from workflow.conftest import tiny_copy, tiny_run  # noqa: F401
 
@@ -33,10 +33,10 @@ def test_a_training_spans_two_nodes(two_nodes, tiny_copy):  # noqa: F811
     shutil.rmtree(tiny_copy / "results" / "train_model" / "unet3d")
     spread = ("mpi=srun", "nodes=2", "tasks=2", "gpu=0", "slurm_partition=cpu")
     flags = ["--set-resources", *(f"train_model:{value}" for value in spread)]
-    flags += ["--set-threads", "train_model=1", *training(40)]
+    flags += ["--set-threads", "train_model=1", *training_flags(40)]
     # Only SLURM knows the nodes' names here, so the first process' address is set.
     with submitting(tiny_copy, TRAINED, *flags, MASTER_ADDR="127.0.0.1") as process:
-        end_well(process, tiny_copy)
+        wait_for_success(process, tiny_copy)
     (job,) = submissions(tiny_copy)
     for node in two_nodes.nodes:
         assert f"launch task StepId={job}.0" in two_nodes.log_of(node)
@@ -52,7 +52,7 @@ def test_a_job_of_a_dead_node_goes_to_another(two_nodes, tiny_copy):  # noqa: F8
         job = wait_for_state(two_nodes, "RUNNING")
         first = two_nodes.run("squeue", "-h", "-j", job, "-o", "%N").stdout.strip()
         two_nodes.crash_node(first)
-        end_well(process, tiny_copy)
+        wait_for_success(process, tiny_copy)
     (other,) = set(two_nodes.nodes) - {first}
     assert submissions(tiny_copy) == [job]
     assert f"Launching batch job {job} " in two_nodes.log_of(first)

@@ -9,15 +9,15 @@ from workflow.conftest import tiny_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
 # Wall times and memory differ between runs.
-CLOCKS = {"duration_s", "training_s", "training_s_mean", "minutes", "total_s", "longest_s"}
-CLOCKS |= {"peak_memory_mb", "max_rss_mb", "energy_j", "total_duration_s"}
-CLOCKS |= {"peak_memory_children_mb", "gpu_peak_memory_mb", "cpu_s"}
+COST_COLUMNS = {"duration_s", "training_s", "training_s_mean", "minutes", "total_s", "longest_s"}
+COST_COLUMNS |= {"peak_memory_mb", "max_rss_mb", "energy_j", "total_duration_s"}
+COST_COLUMNS |= {"peak_memory_children_mb", "gpu_peak_memory_mb", "cpu_s"}
 
 
-def tables(folder) -> list:
+def tables(folder) -> list[str]:
     """Return the paths of all tables below `results`, relative to it."""
-    found = (folder / "results").rglob("*.csv")
-    return sorted(str(path.relative_to(folder / "results")) for path in found)
+    paths = (folder / "results").rglob("*.csv")
+    return sorted(str(path.relative_to(folder / "results")) for path in paths)
 
 
 def test_the_pipeline_runs_to_its_report(slurm_run):  # noqa: F811
@@ -34,15 +34,19 @@ def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):  # noqa: F8
         if paths[0].read_bytes() == paths[1].read_bytes():
             num_equal += 1
             continue
-        mine, other = (pd.read_csv(path) for path in paths)
+        on_slurm, local = (pd.read_csv(path) for path in paths)
         if name.endswith("checklists.csv"):  # one of DOME's items states the training time
-            mine, other = (table[table["topic"] != "Execution time"] for table in (mine, other))
+            on_slurm, local = (
+                table[table["topic"] != "Execution time"] for table in (on_slurm, local)
+            )
         else:
-            assert CLOCKS & set(mine.columns), name
+            assert COST_COLUMNS & set(on_slurm.columns), name
         if name.endswith("times.csv"):  # the longest first
-            mine, other = (table.sort_values("rule", ignore_index=True) for table in (mine, other))
-        kept = [column for column in mine.columns if column not in CLOCKS]
-        pd.testing.assert_frame_equal(mine[kept], other[kept], check_exact=True, obj=name)
+            on_slurm, local = (
+                table.sort_values("rule", ignore_index=True) for table in (on_slurm, local)
+            )
+        kept = [column for column in on_slurm.columns if column not in COST_COLUMNS]
+        pd.testing.assert_frame_equal(on_slurm[kept], local[kept], check_exact=True, obj=name)
     assert num_equal >= len(names) - 10
 
 
@@ -50,7 +54,7 @@ def test_its_shards_and_predictions_hold_what_the_local_runs_hold(slurm_run, tin
     names = sorted(p.relative_to(tiny_run) for p in (tiny_run / "results").rglob("*.h5"))
     assert len(names) >= 4
     for name in names:
-        with h5py.File(slurm_run / name) as mine, h5py.File(tiny_run / name) as other:
-            assert sorted(mine) == sorted(other)
-            for dataset in mine:
-                np.testing.assert_array_equal(mine[dataset][()], other[dataset][()], f"{name}")
+        with h5py.File(slurm_run / name) as on_slurm, h5py.File(tiny_run / name) as local:
+            assert sorted(on_slurm) == sorted(local)
+            for dataset in on_slurm:
+                np.testing.assert_array_equal(on_slurm[dataset][()], local[dataset][()], f"{name}")

@@ -18,7 +18,7 @@ from quorum.steps.plan_shards import shard_of
 GB = 1_000_000_000
 
 
-def shard_table(sizes_gb: list, num_nodules: int = 0) -> pd.DataFrame:
+def shard_table(sizes_gb: list[float], num_nodules: int = 0) -> pd.DataFrame:
     rows = [
         {
             "shard": f"shard{number:02d}",
@@ -95,7 +95,7 @@ def test_what_is_on_the_disk_is_counted(tmp_path):
     check_disk(shard_table([0.001, 0.003]), paths, concurrent_shards=1, budget_gb=None)
 
 
-def peak_of_a_run(sizes_gb: list, durations_s: list, concurrent: int) -> float:
+def peak_of_a_run(sizes_gb: list[float], durations_s: list[float], concurrent: int) -> float:
     """Return the maximum images on the disk if a shard starts once the previous one is cubes."""
     ends = []
     events = []

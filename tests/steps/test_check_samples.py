@@ -60,13 +60,13 @@ def make_inputs(folder, shards=(7, 6), *, dropped=()):
     }
 
 
-def run(files) -> pd.DataFrame:
+def run_check_samples(files) -> pd.DataFrame:
     """Run the step, and return the table of checks."""
     check_samples(**files)
     return read_table(files["out_checks"], "checks")
 
 
-def failed(checks) -> set:
+def failed(checks) -> set[str]:
     """Return the names of the failed checks, with those of alignment combined."""
     names = checks.loc[~checks["is_passed"].astype(bool), "check"]
     return {name.split(",")[0] for name in names}
@@ -74,7 +74,7 @@ def failed(checks) -> set:
 
 def test_sound_cubes_pass(tmp_path):
     files = make_inputs(tmp_path)
-    checks = run(files)
+    checks = run_check_samples(files)
     assert failed(checks) == set()
     volumes = read_table(files["out_volumes"], "volumes")
     assert len(volumes) == 13 * 5
@@ -83,13 +83,15 @@ def test_sound_cubes_pass(tmp_path):
 
 
 def test_an_empty_shard_passes_but_not_a_run_without_samples(tmp_path):
-    assert failed(run(make_inputs(tmp_path, shards=(3, 0)))) == set()
+    assert failed(run_check_samples(make_inputs(tmp_path, shards=(3, 0)))) == set()
     (tmp_path / "none").mkdir()
-    assert failed(run(make_inputs(tmp_path / "none", shards=(0, 0)))) == {"some are usable"}
+    assert failed(run_check_samples(make_inputs(tmp_path / "none", shards=(0, 0)))) == {
+        "some are usable"
+    }
 
 
 def test_dropped_samples_are_told_with_their_reason(tmp_path):
-    checks = run(make_inputs(tmp_path, dropped=["x-1", "x-2"])).set_index("check")
+    checks = run_check_samples(make_inputs(tmp_path, dropped=["x-1", "x-2"])).set_index("check")
     assert checks["is_passed"].all()
     assert checks.loc["some are usable", "detail"] == "2 no images"
 
@@ -98,7 +100,7 @@ def test_a_nodule_that_vanished_fails(tmp_path):
     files = make_inputs(tmp_path, dropped=["x-1"])
     empty = fill_rows("dropped_samples", [])
     write_table(empty, files["dropped"][0], "dropped_samples")
-    checks = run(files)
+    checks = run_check_samples(files)
     assert failed(checks) == {"none vanishes"}
     row = checks[checks["check"] == "none vanishes"].iloc[0]
     assert "x-1" in row["detail"]
@@ -109,14 +111,14 @@ def test_a_patient_in_two_parts_fails(tmp_path):
     splits = read_table(files["splits"], "splits")
     twice = pd.concat([splits, splits.iloc[:1].assign(part="test")])
     write_table(twice, files["splits"], "splits")
-    assert failed(run(files)) == {"patients in one part"}
+    assert failed(run_check_samples(files)) == {"patients in one part"}
 
 
 def test_a_patient_in_no_part_fails(tmp_path):
     files = make_inputs(tmp_path)
     splits = read_table(files["splits"], "splits")
     write_table(splits.iloc[1:], files["splits"], "splits")
-    assert failed(run(files)) == {"patients in the split"}
+    assert failed(run_check_samples(files)) == {"patients in the split"}
 
 
 def empty_readers(shard):
@@ -168,7 +170,7 @@ def test_each_damage_fails_its_own_check(tmp_path, damage, checks):
     files = make_inputs(tmp_path)
     with h5py.File(files["shards"][0], "a") as shard:
         damage(shard)
-    assert checks <= failed(run(files)) <= checks | {"volume", "alignment"}
+    assert checks <= failed(run_check_samples(files)) <= checks | {"volume", "alignment"}
 
 
 def test_bounds_on_bias_are_those_of_many_nodules_and_wider_for_few():

@@ -1,6 +1,7 @@
 """What identifies a patient is removed from DICOM files before they leave."""
 
 import numpy as np
+import pandas as pd
 import pydicom
 import pytest
 from dicom_factory import recode, write_series
@@ -27,7 +28,7 @@ IDENTITY = {
 }
 
 
-def run(folder, out) -> tuple:
+def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Return the tables of removed elements and of files held back."""
     clean_dicom(
         images=folder,
@@ -50,7 +51,7 @@ def test_nothing_in_the_files_names_the_patient(tmp_path):
     item.FrameAcquisitionDateTime = "20200102101112"
     item.OperatorsName = "Doe^Jim"
     write_series(tmp_path / "Doe_Jane", range(3), **IDENTITY, SharedFunctionalGroupsSequence=[item])
-    removed, held_back = run(tmp_path / "Doe_Jane", tmp_path)
+    removed, held_back = run_clean_dicom(tmp_path / "Doe_Jane", tmp_path)
     assert held_back.empty
     paths = sorted((tmp_path / "clean").rglob("*.dcm"))
     assert len(paths) == 3
@@ -74,7 +75,7 @@ def test_a_file_without_preamble_is_cleaned_too(tmp_path):
     data.save_as(path)
     content = path.read_bytes()
     path.write_bytes(content[content.index(b"\x08\x00\x16\x00") :])
-    assert run(tmp_path / "in", tmp_path)[1].empty
+    assert run_clean_dicom(tmp_path / "in", tmp_path)[1].empty
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     assert pydicom.dcmread(path).PatientName == "P0001"
     assert not [word for word in (b"doe", b"jane", b"4711-a") if word in path.read_bytes().lower()]
@@ -88,7 +89,7 @@ def test_short_names_and_numbers_with_signs_are_found(tmp_path):
         "Manufacturer": "Wulf, 2019",
     }
     write_series(tmp_path / "in", [0.0], **identity, **kept)
-    run(tmp_path / "in", tmp_path)
+    run_clean_dicom(tmp_path / "in", tmp_path)
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     cleaned = pydicom.dcmread(path)
     assert "ManufacturerModelName" not in cleaned
@@ -112,7 +113,7 @@ def test_a_name_is_found_in_any_script(tmp_path, name, text):
     identity = {"SpecificCharacterSet": "ISO_IR 192", "PatientName": name}
     identity |= {"ManufacturerModelName": text, "Manufacturer": "機器 Прибор"}
     write_series(tmp_path / "in", [0.0], **identity)
-    run(tmp_path / "in", tmp_path)
+    run_clean_dicom(tmp_path / "in", tmp_path)
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     cleaned = pydicom.dcmread(path)
     assert "ManufacturerModelName" not in cleaned
@@ -141,7 +142,7 @@ def test_nothing_drawn_beside_the_pixels_survives(tmp_path, syntax, is_signed):
     data.add_new((0x0018, 0x0007), "UN", b"Doe^Jane")  # not in the standard
     data.add_new((0xFFFC, 0xFFFC), "OB", b"Doe^Jane")
     data.save_as(path)
-    _, held_back = run(tmp_path / "in", tmp_path)
+    _, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
     assert held_back.empty
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     cleaned = pydicom.dcmread(path)
@@ -158,7 +159,7 @@ def test_images_with_text_and_files_without_an_image_stay(tmp_path):
     write_series(tmp_path / "in", range(2), pixels)
     (tmp_path / "in" / "notes.txt").write_text("Jane Doe")
     write_series(tmp_path / "in" / "nobody", [0.0], PatientID=None)
-    _, held_back = run(tmp_path / "in", tmp_path)
+    _, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
     assert sorted(held_back["reason"]) == ["incomplete", "not DICOM", "text in the image"]
     assert len(list((tmp_path / "clean").rglob("*.dcm"))) == 1
 

@@ -37,7 +37,7 @@ def test_the_share_of_a_mixture():
     assert inverted_share(np.array([100, 5, 100, 70, 5.0])) == pytest.approx(0.0)
 
 
-def simulated_ratings(share_inverted: float) -> tuple:
+def simulated_ratings(share_inverted: float) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Annotations and nodules of 600 cases; a fraction of the early 399 is inverted."""
     rng = np.random.default_rng(1)
     rows = []
@@ -73,7 +73,7 @@ def test_none_are_found_where_none_are():
     assert (shares["low"] < 0.0).all()
 
 
-def run(tables, folder) -> tuple:
+def run_compare_ratings(tables, folder) -> tuple[pd.DataFrame, pd.DataFrame]:
     compare_ratings(
         annotations=tables["annotations"],
         nodules=tables["nodules"],
@@ -86,13 +86,13 @@ def run(tables, folder) -> tuple:
 
 
 def test_a_tiny_cohort(tmp_path):
-    cases, _ = run(make_tables(tmp_path), tmp_path)
+    cases, _ = run_compare_ratings(make_tables(tmp_path), tmp_path)
     assert len(cases) == 3
     assert not cases["is_suspect"].any()
 
 
 def test_the_collection_has_no_hundred_inverted_cases(real_data, tmp_path):
-    cases, summary = run(real_tables(), tmp_path)
+    cases, summary = run_compare_ratings(real_tables(), tmp_path)
     shares = summary[summary["statistic"] == "inverted_share_of_early"].set_index("rating")
     assert (shares["high"] < 0.07).all()  # TCIA's 100 of 399 would be 0.25
     later = cases[~cases["is_early"]]["is_suspect"].mean()

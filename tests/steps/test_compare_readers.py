@@ -12,7 +12,7 @@ from quorum.steps.compare_readers import compare_readers
 Z_MM = np.arange(-100.0, -20.0, 2.0)
 
 
-def reader(row: int, half: int) -> list:
+def reader(row: int, half: int) -> list[Contour]:
     return [Contour(z, True, rows, cols) for z, rows, cols in cube_contours(20, row, 100, half)]
 
 
@@ -20,7 +20,7 @@ def nodule(*readers, slice_z_mm=Z_MM):
     return DrawnNodule("n", list(readers), slice_z_mm, spacing_mm=(2.0, 0.5, 0.5))
 
 
-def run(tables, nodules, out, threads=1):
+def run_compare_readers(tables, nodules, out, threads=1):
     geometry = {name: tables[name] for name in ("series", "slices", "contours")}
     compare_readers(**geometry, nodules=nodules, out_agreement=out, threads=threads)
     return read_table(out, "agreement")
@@ -64,7 +64,7 @@ def test_one_empty_mask_is_zero_and_counted():
 
 def test_a_single_reader_has_nobody_to_compare_with(tmp_path):
     tables = make_tables(tmp_path)
-    agreement = run(tables, tables["nodules"], tmp_path / "agreement.csv")
+    agreement = run_compare_readers(tables, tables["nodules"], tmp_path / "agreement.csv")
     nodules = read_table(tables["nodules"], "nodules")
     counts = agreement.groupby("sample_id").size().reindex(nodules["sample_id"]).fillna(0)
     readers = nodules["num_annotations"].to_numpy(int)
@@ -86,7 +86,7 @@ def test_uneven_slices_use_their_own_z():
 def test_processes_change_nothing(tmp_path):
     tables = make_tables(tmp_path)
     for threads in (1, 2):
-        run(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
+        run_compare_readers(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
     assert (tmp_path / "1.csv").read_bytes() == (tmp_path / "2.csv").read_bytes()
 
 
@@ -94,7 +94,7 @@ def test_an_empty_cohort_gives_an_empty_table(tmp_path):
     tables = make_tables(tmp_path)
     nodules = read_table(tables["nodules"], "nodules").iloc[:0]
     write_table(nodules, tmp_path / "none.csv", "nodules")
-    assert len(run(tables, tmp_path / "none.csv", tmp_path / "agreement.csv")) == 0
+    assert len(run_compare_readers(tables, tmp_path / "none.csv", tmp_path / "agreement.csv")) == 0
 
 
 @pytest.mark.slow
@@ -103,7 +103,9 @@ def test_the_published_means_over_the_897(tmp_path):
     nodules = read_table(tables["nodules"], "nodules")
     four = nodules[nodules["num_annotations"] == 4]
     write_table(four, tmp_path / "nodules.csv", "nodules")
-    agreement = run(tables, tmp_path / "nodules.csv", tmp_path / "agreement.csv", threads=2)
+    agreement = run_compare_readers(
+        tables, tmp_path / "nodules.csv", tmp_path / "agreement.csv", threads=2
+    )
     pairs = agreement[agreement["kind"] == "pair"]
     others = agreement[agreement["kind"] == "against_others"]
     assert (len(pairs), len(others)) == (897 * 6, 897 * 4)

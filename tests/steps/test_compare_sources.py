@@ -2,7 +2,7 @@
 
 import pandas as pd
 import pytest
-from annotation_factory import cube_contours, make_contours, make_marks, make_series
+from annotation_factory import SliceContour, cube_contours, make_contours, make_marks, make_series
 from xml_factory import real_xml
 
 from quorum.core.errors import InputError
@@ -15,7 +15,7 @@ from quorum.steps.compare_sources import compare_sources
 UID = "1.2.3"
 
 
-def source(contours_of: dict, **changes) -> AnnotationSource:
+def source(contours_of: dict[str, list[SliceContour]], **changes) -> AnnotationSource:
     """Return the annotations with these contours, one per session; `changes` sets columns."""
     annotations = {name: (UID, contours) for name, contours in contours_of.items()}
     marks = make_marks(annotations, make_series((UID,)))

@@ -25,14 +25,15 @@ PUBLISHED = CONFIG / "published" / "counts.yaml"
 
 def test_luna_keeps_thin_even_series_with_one_slice_at_each_z():
     uids = ("1.1", "1.2", "1.3", "1.4")
-    series, slices = make_series(uids), make_slices(uids)
+    series = make_series(uids)
+    slices = make_slices(uids)
     series["slice_thickness_mm"] = [2.5, 3.0, 1.0, 1.0]
     series.loc[2, "num_instances"] += 1
     slices.loc[(slices["series_uid"] == "1.4") & (slices["slice_index"] > 9), "z_mm"] += 1.0
     assert luna16_series(series, slices) == {"1.1"}
 
 
-def ball(row: int, diameter_mm: float, session: int) -> dict:
+def ball(row: int, diameter_mm: float, session: int) -> dict[str, object]:
     """An annotation with a ball's volume at a row (0.5 mm per pixel)."""
     annotation = {
         "series_uid": "1.2.3",
@@ -106,7 +107,7 @@ def test_the_nearest_definition_is_marked_and_the_remainder_shown():
     assert table["note"].tolist()[2] == "of four readers: +10"
 
 
-def run(folder, published=PUBLISHED, **tables):
+def run_count_nodules(folder, published=PUBLISHED, **tables):
     count_nodules(
         series=real_tables()["series"],
         slices=real_tables()["slices"],
@@ -120,7 +121,7 @@ def run(folder, published=PUBLISHED, **tables):
 @pytest.mark.slow
 def test_the_collections_funnel(real_data, tmp_path):
     names = ("annotations", "contours", "points", "sessions", "files", "matches")
-    run(tmp_path, **{name: real_xml(real_data)[name] for name in names})
+    run_count_nodules(tmp_path, **{name: real_xml(real_data)[name] for name in names})
     funnel = read_table(tmp_path / "funnel.csv", "funnel").set_index(["branch", "definition"])
     num = funnel["num"].to_dict()
     assert num["marks", "outlined nodules, one per mark"] == 6861
@@ -149,7 +150,9 @@ def test_the_collections_funnel(real_data, tmp_path):
 @pytest.mark.slow
 def test_without_the_xml_pylidcs_counts_stay(tmp_path):
     real = real_tables()
-    run(tmp_path, pylidc_annotations=real["annotations"], pylidc_contours=real["contours"])
+    run_count_nodules(
+        tmp_path, pylidc_annotations=real["annotations"], pylidc_contours=real["contours"]
+    )
     funnel = read_table(tmp_path / "funnel.csv", "funnel")
     assert set(funnel["branch"]) == {"pylidc", "Armato", "Reeves", "LUNA16"}
     assert len(read_table(tmp_path / "four-readers.csv", "four_readers")) == 0
@@ -160,4 +163,4 @@ def test_published_counts_must_name_all_four(tmp_path):
     path = tmp_path / "counts.yaml"
     path.write_text(yaml.safe_dump(only_armato))
     with pytest.raises(InputError, match="starts with pylidc"):
-        run(tmp_path, published=path)
+        run_count_nodules(tmp_path, published=path)

@@ -40,12 +40,12 @@ HEADERS = {
 }
 
 
-def header(values: dict) -> str:
+def header(values: dict[str, object]) -> str:
     """Return a header as DICOM JSON."""
     return json.dumps({tag: {"vr": "LO", "Value": value} for tag, value in values.items()})
 
 
-def score_rows(seed: int) -> list:
+def score_rows(seed: int) -> list[dict[str, object]]:
     """Return one run's scores, including a larger click offset, a reader and another reference."""
     run = {"experiment": "net", "fold": 0, "seed": seed, "part": "fold0", "data_kind": "scan"}
     comparison = {"subject": "model", "reference": "consensus", "offset_mm": 0.0}

@@ -48,12 +48,12 @@ def shard(endpoint, tmp_path, monkeypatch):
     return shard
 
 
-def run(shard, paths=None, attempts=1):
+def run_download(shard, paths=None, attempts=1):
     shard.download(paths, attempts=attempts, stall_s=5)
 
 
 def test_a_shard_comes_whole_with_manifest_and_index(shard):
-    run(shard)
+    run_download(shard)
     assert len(shard.digests()) == 6
     assert shard.stray_files() == []
     assert not (shard.results / ".partial").exists()
@@ -69,25 +69,25 @@ def test_a_shard_comes_whole_with_manifest_and_index(shard):
 
 def test_an_empty_shard_is_an_empty_folder(endpoint, tmp_path):
     shard = RemoteShard(tmp_path, endpoint)
-    run(shard)
+    run_download(shard)
     assert shard.digests() == {}
     assert (tmp_path / "results" / SHARD).is_dir()
 
 
 def test_a_second_run_fetches_nothing(shard, monkeypatch):
-    run(shard)
+    run_download(shard)
     before = shard.digests()
     os.replace(shard.results / SHARD, shard.folder / "kept")
     partial = shard.results / ".partial" / SHARD
     partial.parent.mkdir()
     os.replace(shard.folder / "kept", partial)
     monkeypatch.setattr(HttpClient, "fetch", None)
-    run(shard)
+    run_download(shard)
     assert shard.digests() == before
 
 
 def test_a_verified_file_that_was_damaged_since_is_fetched_again(shard, monkeypatch):
-    run(shard)
+    run_download(shard)
     before = shard.digests()
     partial = shard.results / ".partial" / SHARD
     partial.parent.mkdir()
@@ -103,7 +103,7 @@ def test_a_verified_file_that_was_damaged_since_is_fetched_again(shard, monkeypa
         fetch(self, url, target, **options)
 
     monkeypatch.setattr(HttpClient, "fetch", recording_fetch)
-    run(shard)
+    run_download(shard)
     assert shard.digests() == before
     assert fetched == [(path.parent.name, path.name)]
 
@@ -115,12 +115,12 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
 
     monkeypatch.setattr("quorum.sources.shard_download._parent_snakemake", Dead)
     with pytest.raises(InputError, match="the run that started this job has died"):
-        run(shard)
+        run_download(shard)
     assert not (shard.results / SHARD).exists()
     assert not (shard.results / f"{SHARD}.csv").exists()
     monkeypatch.setattr("quorum.sources.shard_download._parent_snakemake", lambda: None)
     monkeypatch.setattr(HttpClient, "fetch", None)
-    run(shard)
+    run_download(shard)
     assert len(shard.digests()) == 6
 
 
@@ -137,7 +137,7 @@ def test_its_child_dies_with_a_killed_job_and_the_next_one_goes_on(shard):
             ["pgrep", "-f", str(shard.folder)], capture_output=True, text=True
         )
         assert survivors.stdout == ""
-    run(shard)
+    run_download(shard)
     assert len(shard.digests()) == 6
     assert shard.stray_files() == []
 
@@ -146,7 +146,7 @@ def test_a_table_that_a_killed_job_half_wrote_is_removed(shard):
     leftover = shard.results / f".{SHARD}.manifest.csv.1234.tmp.csv"
     leftover.parent.mkdir(parents=True)
     leftover.write_text("series_uid,")
-    run(shard)
+    run_download(shard)
     assert shard.stray_files() == []
 
 
@@ -156,7 +156,7 @@ def test_a_series_that_the_index_lacks(shard):
     shorter.write_text("".join(lines[:-1]))
     shutil.copy(shard.folder / "series.csv-metadata.json", f"{shorter}-metadata.json")
     with pytest.raises(InputError, match=r"1 series of .* are not in the index"):
-        run(shard, {"series": shorter})
+        run_download(shard, {"series": shorter})
 
 
 @pytest.mark.parametrize("uid", ["../../etc", "1..2", "1.02", "", "1" * 65, "1.2/3"])
@@ -165,7 +165,7 @@ def test_an_invalid_uid_never_becomes_a_path(endpoint, tmp_path, uid):
     shard = RemoteShard(tmp_path / "work", endpoint)
     shard.add(uid or "x", tmp_path / "source")
     with pytest.raises(InputError, match="contains the UID"):
-        run(shard)
+        run_download(shard)
     made = {path.name for path in (tmp_path / "work").rglob("*")}
     assert "etc" not in made
     assert not list((tmp_path / "work").rglob("*.dcm"))
@@ -176,24 +176,24 @@ def test_an_invalid_location_is_refused(shard, location):
     row = shard.rows[0]
     row["crdc_series_uuid"] = location or "-"
     with pytest.raises(InputError, match="as the location of the series"):
-        run(shard)
+        run_download(shard)
 
 
 def test_an_unknown_bucket(shard):
     for row in shard.rows:
         row["bucket"] = "no-such-bucket"
     with pytest.raises(InputError, match="NoSuchBucket"):
-        run(shard)
+        run_download(shard)
 
 
 def test_files_or_bytes_that_the_index_does_not_tell(shard):
     shard.rows[0]["num_bytes"] += 1
     with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
-        run(shard)
+        run_download(shard)
     shard.rows[0]["num_bytes"] -= 1
     shard.rows[0]["num_instances"] += 1
     with pytest.raises(InputError, match="lists 3 files, but the index 4"):
-        run(shard)
+        run_download(shard)
 
 
 @pytest.mark.parametrize(
@@ -213,7 +213,7 @@ def test_an_object_that_is_no_dicom(shard, endpoint, tmp_path, damage, message):
     key = f"{row['crdc_series_uuid']}/{path.name}"
     client(endpoint).put_object(Bucket=row["bucket"], Key=key, Body=data, ACL="public-read")
     with pytest.raises(InputError, match=message):
-        run(shard)
+        run_download(shard)
     unfinished = shard.results / ".partial" / SHARD
     num_files = {
         row["series_uid"]: len(list((unfinished / row["series_uid"]).iterdir()))
@@ -259,9 +259,9 @@ def test_a_disk_that_fills_ends_in_one_sentence(shard, small_disk, monkeypatch):
     monkeypatch.setattr("quorum.sources.shard_download.check_disk", lambda *args, **kwargs: None)
     (small_disk / "filler").write_bytes(bytes((1 << 20) - 12_000))
     with pytest.raises(InputError, match="the disk filled up"):
-        run(shard, paths_on(small_disk), attempts=9)
+        run_download(shard, paths_on(small_disk), attempts=9)
     (small_disk / "filler").unlink()
-    run(shard, paths_on(small_disk), attempts=9)
+    run_download(shard, paths_on(small_disk), attempts=9)
     assert len(list((small_disk / SHARD).rglob("*.dcm"))) == 6
 
 
@@ -269,7 +269,7 @@ def test_a_disk_that_fills_ends_in_one_sentence(shard, small_disk, monkeypatch):
 def test_too_little_free_space_is_told_before_the_first_byte(shard, small_disk):
     (small_disk / "filler").write_bytes(bytes((1 << 20) - 20_000))
     with pytest.raises(InputError, match="GB are free"):
-        run(shard, paths_on(small_disk))
+        run_download(shard, paths_on(small_disk))
     assert not list(small_disk.rglob("*.dcm"))
 
 
@@ -277,7 +277,7 @@ def test_too_little_free_space_is_told_before_the_first_byte(shard, small_disk):
 def test_a_folder_without_write_permission(shard, small_disk):
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     with pytest.raises(InputError, match="can't be read or written"):
-        run(shard, paths_on(small_disk))
+        run_download(shard, paths_on(small_disk))
 
 
 def test_permission_by_its_number(shard, monkeypatch):
@@ -286,7 +286,7 @@ def test_permission_by_its_number(shard, monkeypatch):
 
     monkeypatch.setattr("quorum.sources.shard_download.Download.run", refuse)
     with pytest.raises(InputError, match="can't be read or written"):
-        run(shard)
+        run_download(shard)
 
 
 @pytest.mark.slow

@@ -148,7 +148,7 @@ def child_named(container: pydicom.Dataset, concept: str) -> pydicom.Dataset:
     return next(item for item in container.ContentSequence if concept_of(item) == concept)
 
 
-def reported_numbers(report: pydicom.Dataset) -> dict:
+def reported_numbers(report: pydicom.Dataset) -> dict[tuple[str, str], tuple[float, str]]:
     """Return a report's (value, unit) by (tracking identifier, concept)."""
     numbers = {}
     for group in child_named(report, "Imaging Measurements").ContentSequence:

@@ -1,5 +1,7 @@
 """Annotations are grouped exactly as by pylidc."""
 
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -33,7 +35,7 @@ def nodules():
     return read_table(real_tables()["nodules"], "nodules")
 
 
-def pylidc_rule(points: list, tolerance: float) -> np.ndarray:
+def pylidc_rule(points: list[np.ndarray], tolerance: float) -> np.ndarray:
     """pylidc 0.2.3's loop, unchanged, on all distances."""
     number = len(points)
     distances = np.zeros((number, number))
@@ -49,7 +51,7 @@ def pylidc_rule(points: list, tolerance: float) -> np.ndarray:
     return labels
 
 
-def as_sets(labels) -> set:
+def as_sets(labels) -> set[frozenset[int]]:
     return {frozenset(np.flatnonzero(labels == label)) for label in np.unique(labels)}
 
 
@@ -128,7 +130,7 @@ def test_ratings_keep_their_reader_and_missing_ones(tmp_path):
     assert (nodule["malignancy_median"], nodule["malignancy_spread"]) == (2.5, 3)
 
 
-def group(paths: dict, out) -> pd.DataFrame:
+def group(paths: dict[str, Path], out) -> pd.DataFrame:
     group_annotations(**paths, out_nodules=out, config=GroupingConfig())
     return read_table(out, "nodules")
 
@@ -176,7 +178,7 @@ def test_two_runs_write_the_same_bytes(tmp_path):
     assert (tmp_path / "nodules.csv").read_bytes() == real_tables()["nodules"].read_bytes()
 
 
-def differing_series(uids, nodules) -> list:
+def differing_series(uids, nodules) -> list[str]:
     """Return the series whose groups differ from pylidc's, which is run here."""
     pylidc = import_pylidc()
     ours = nodules.groupby("series_uid")["annotation_ids"].agg(lambda ids: set(map(frozenset, ids)))

@@ -1,6 +1,7 @@
 """Labels by suspicion of malignancy for each rule, and the table of diagnoses."""
 
 import numpy as np
+import pandas as pd
 import pytest
 from annotation_factory import make_tables, real_tables
 from hypothesis import given
@@ -39,7 +40,7 @@ def test_mirrored_ratings_get_the_other_label(ratings):
         assert mirrored == other[decide(np.array(ratings, float))]
 
 
-def run(nodules, folder, diagnosis=None) -> dict:
+def run_label_malignancy(nodules, folder, diagnosis=None) -> dict[str, pd.DataFrame]:
     schemas = {"labels": "malignancy_labels", "counts": "label_counts", "diagnoses": "diagnoses"}
     outputs = {f"out_{name}": folder / f"{name}.csv" for name in schemas}
     label_malignancy(nodules=nodules, diagnosis=diagnosis, **outputs)
@@ -48,7 +49,7 @@ def run(nodules, folder, diagnosis=None) -> dict:
 
 def test_every_nodule_gets_one_label_a_rule(tmp_path):
     tables = make_tables(tmp_path)
-    result = run(tables["nodules"], tmp_path)
+    result = run_label_malignancy(tables["nodules"], tmp_path)
     count = len(read_table(tables["nodules"], "nodules"))
     assert result["labels"].groupby("rule").size().tolist() == [count] * 5
     assert result["counts"].groupby("rule")["num_nodules"].sum().tolist() == [count] * 5
@@ -59,7 +60,7 @@ def test_the_897_and_the_157(real_data, tmp_path):
     nodules = read_table(real_tables()["nodules"], "nodules")
     write_table(nodules[nodules["num_annotations"] == 4], tmp_path / "four.csv", "nodules")
     diagnosis = real_data / "lidc-xml" / "tcia-diagnosis-data-2012-04-20.xls"
-    result = run(tmp_path / "four.csv", tmp_path, diagnosis)
+    result = run_label_malignancy(tmp_path / "four.csv", tmp_path, diagnosis)
 
     counts = result["counts"].set_index(["rule", "label"])["num_nodules"]
     assert counts["median_without_3"].to_dict() == {

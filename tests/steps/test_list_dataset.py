@@ -16,7 +16,7 @@ DOWNLOADABLE = {
 }
 
 
-def run(tmp_path, name, *, datasets=CATALOG, index=None):
+def run_list_dataset(tmp_path, name, *, datasets=CATALOG, index=None):
     list_dataset(datasets=datasets, dataset=name, index=index, out_series=tmp_path / "series.csv")
     return read_table(tmp_path / "series.csv", "dataset_series")
 
@@ -31,7 +31,7 @@ def test_every_entry_names_the_release_that_the_environment_pins():
 @pytest.mark.parametrize("name", quick_only(DOWNLOADABLE, "rider_lung_ct"))
 def test_an_entry_is_as_the_pinned_index_has_it(tmp_path, name):
     entry = DOWNLOADABLE[name]
-    series = run(tmp_path, name)
+    series = run_list_dataset(tmp_path, name)
     assert len(series) == entry.num_series
     assert series["num_bytes"].sum() / 1e9 == pytest.approx(entry.size_gb, abs=0.06)
     assert set(series["license"]) == {entry.licence}
@@ -50,7 +50,7 @@ def test_another_collection_is_one_entry(tmp_path):
     )
     new = new.replace("collection: rider_pet", "collection: rider_lung_ct")
     (tmp_path / "datasets.yaml").write_text(text + new)
-    assert len(run(tmp_path, "rider_pet", datasets=tmp_path / "datasets.yaml")) == 561
+    assert len(run_list_dataset(tmp_path, "rider_pet", datasets=tmp_path / "datasets.yaml")) == 561
 
 
 def test_unknown_names_get_the_closest_one():
@@ -71,13 +71,13 @@ def test_an_index_that_lacks_a_column(tmp_path):
     path = tmp_path / "index.parquet"
     pd.DataFrame({"collection_id": ["x"]}).to_parquet(path)
     with pytest.raises(InputError, match="lacks the columns Manufacturer, Modality"):
-        run(tmp_path, "lidc_idri", index=path)
+        run_list_dataset(tmp_path, "lidc_idri", index=path)
     path.write_bytes(b"<html>")
     with pytest.raises(InputError, match="can't be read"):
-        run(tmp_path, "lidc_idri", index=path)
+        run_list_dataset(tmp_path, "lidc_idri", index=path)
 
 
 def test_a_collection_that_must_be_requested_says_where(tmp_path):
     name = next(name for name in read_catalog(CATALOG) if name not in DOWNLOADABLE)
     with pytest.raises(InputError, match="get it at http"):
-        run(tmp_path, name)
+        run_list_dataset(tmp_path, name)

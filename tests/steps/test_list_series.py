@@ -42,7 +42,7 @@ def tiny_index(**changes) -> pd.DataFrame:
     return pd.DataFrame(other_columns | columns | changes)
 
 
-def tiny_scans() -> tuple:
+def tiny_scans() -> tuple[pd.DataFrame, pd.DataFrame]:
     scans = pd.DataFrame(
         {
             "pylidc_scan_id": [1, 2],
@@ -128,7 +128,7 @@ def test_an_index_that_is_no_parquet(tmp_path):
         collection_series(path, "lidc_idri", "CT")
 
 
-def run(folder):
+def run_list_series(folder):
     list_series(out_series=folder / "series.csv", out_slices=folder / "slices.parquet")
 
 
@@ -137,7 +137,7 @@ def test_a_database_of_something_else(tmp_path, monkeypatch):
     sqlite3.connect(path).execute("CREATE TABLE things (id INTEGER)").connection.commit()
     monkeypatch.setattr(pylidc_database, "database_path", lambda: path)
     with pytest.raises(InputError, match="no such table"):
-        run(tmp_path)
+        run_list_series(tmp_path)
     assert not (tmp_path / "series.csv").exists()
 
 
@@ -145,7 +145,7 @@ def test_a_database_of_something_else(tmp_path, monkeypatch):
 def test_two_runs_write_the_same_bytes_and_name_what_they_read(tmp_path):
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
-        run(tmp_path / name)
+        run_list_series(tmp_path / name)
     for file in ("series.csv", "slices.parquet", "series.csv-metadata.json"):
         assert (tmp_path / "a" / file).read_bytes() == (tmp_path / "b" / file).read_bytes()
     metadata = json.loads((tmp_path / "a" / "series.csv-metadata.json").read_text())

@@ -16,7 +16,7 @@ from quorum.sources.disk_space import CUBE_MB
 from quorum.steps.plan_shards import plan_shards, shard_name, shard_of
 
 
-def run(tables, folder, num_shards=4, names=None, nodules=None):
+def run_plan_shards(tables, folder, num_shards=4, names=None, nodules=None):
     """Return each shard's samples, and the table `shard_plan`."""
     names = names or [shard_name(number) for number in range(num_shards)]
     paths = [folder / f"{name}.parquet" for name in names]
@@ -38,7 +38,7 @@ def run(tables, folder, num_shards=4, names=None, nodules=None):
 
 
 def test_every_sample_is_in_one_shard_and_a_patient_in_one(tmp_path):
-    shards, summary = run(real_tables(), tmp_path, 8)
+    shards, summary = run_plan_shards(real_tables(), tmp_path, 8)
     nodules = read_table(real_tables()["nodules"], "nodules")
     joined = [sample.sample_id for shard in shards for sample in shard]
     assert sorted(joined) == sorted(nodules["sample_id"])
@@ -49,7 +49,7 @@ def test_every_sample_is_in_one_shard_and_a_patient_in_one(tmp_path):
 
 
 def test_bytes_and_disk(tmp_path):
-    shards, summary = run(make_tables(tmp_path), tmp_path)
+    shards, summary = run_plan_shards(make_tables(tmp_path), tmp_path)
     for shard, row in zip(shards, summary.itertuples(), strict=True):
         assert row.num_bytes == 21_000_000 * len({sample.series_uids for sample in shard})
         assert row.disk_mb == row.num_bytes / 1e6 + len(shard) * CUBE_MB
@@ -59,12 +59,12 @@ def test_the_log_tells_how_much_is_to_be_fetched(tmp_path, caplog):
     caplog.set_level("INFO", "quorum")
     tables = real_tables()
     nodules = read_table(tables["nodules"], "nodules")
-    run(tables, tmp_path, 32, nodules=nodules[nodules["num_annotations"] == 4])
+    run_plan_shards(tables, tmp_path, 32, nodules=nodules[nodules["num_annotations"] == 4])
     assert "to download from a public source: 559 of 1018 series, 71.1 GB" in caplog.text
 
 
 def test_empty_shards_are_valid(tmp_path):
-    shards, summary = run(make_tables(tmp_path, sizes=((4,),)), tmp_path, 6)
+    shards, summary = run_plan_shards(make_tables(tmp_path, sizes=((4,),)), tmp_path, 6)
     assert sorted(map(len, shards)) == [0, 0, 0, 0, 0, 1]
     assert summary["num_bytes"].eq(0).sum() == 5
 
@@ -72,8 +72,8 @@ def test_empty_shards_are_valid(tmp_path):
 def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
     tables = make_tables(tmp_path, sizes=((4,), (4,), (4,), (4,), (4,), (4,)))
     nodules = read_table(tables["nodules"], "nodules")
-    before, _ = run(tables, tmp_path / "all")
-    after, _ = run(tables, tmp_path / "fewer", nodules=nodules.iloc[1:])
+    before, _ = run_plan_shards(tables, tmp_path / "all")
+    after, _ = run_plan_shards(tables, tmp_path / "fewer", nodules=nodules.iloc[1:])
     changed_shard = shard_of(nodules["patient_id"].iloc[0], 4)
     for number in range(4):
         is_untouched = number != changed_shard
@@ -94,7 +94,7 @@ def test_a_shard_depends_on_the_patient_alone(tmp_path):
     tables = make_tables(tmp_path)
     nodules = read_table(tables["nodules"], "nodules")
     for cohort in (nodules, nodules.iloc[:1]):
-        shards, _ = run(tables, tmp_path, 7, nodules=cohort)
+        shards, _ = run_plan_shards(tables, tmp_path, 7, nodules=cohort)
         for number, shard in enumerate(shards):
             assert all(shard_of(sample.patient_id, 7) == number for sample in shard)
 
@@ -108,4 +108,4 @@ def test_a_known_shard():
 @pytest.mark.parametrize("names", [["shard00"], ["shard01", "shard00"], ["a", "b"]])
 def test_files_that_are_not_one_a_shard_are_refused(tmp_path, names):
     with pytest.raises(InputError, match="shard00 to shard01"):
-        run(make_tables(tmp_path), tmp_path, 2, names)
+        run_plan_shards(make_tables(tmp_path), tmp_path, 2, names)

@@ -115,7 +115,7 @@ def test_a_mark_without_contour_is_named():
         describe_annotations(make_marks(annotations, series), make_contours(annotations), series)
 
 
-def run(folder, series):
+def run_read_annotations(folder, series):
     annotations = folder / "annotations.csv"
     contours = folder / "contours.parquet"
     read_annotations(
@@ -131,7 +131,7 @@ def run(folder, series):
 def test_two_runs_write_the_same_bytes(tmp_path):
     tables = real_tables()
     before = [tables["annotations"].read_bytes(), tables["contours"].read_bytes()]
-    assert run(tmp_path, tables["series"]) == before
+    assert run_read_annotations(tmp_path, tables["series"]) == before
 
 
 def test_series_that_are_not_listed(tmp_path):
@@ -139,7 +139,7 @@ def test_series_that_are_not_listed(tmp_path):
     series = read_table(real_tables()["series"], "series")
     write_table(series.iloc[:10], path, "series")
     with pytest.raises(InputError, match="not in the series table"):
-        run(tmp_path, path)
+        run_read_annotations(tmp_path, path)
     assert not (tmp_path / "annotations.csv").exists()
 
 

@@ -127,7 +127,7 @@ def report_in(folder) -> str:
     return (folder / "report.html").read_text(encoding="utf-8")
 
 
-def provenance_in(folder) -> dict:
+def provenance_in(folder) -> dict[str, object]:
     return json.loads((folder / "findings.csv-metadata.json").read_text())["made_by"]
 
 

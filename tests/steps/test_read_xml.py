@@ -3,6 +3,7 @@
 import itertools
 
 import numpy as np
+import pandas as pd
 import pytest
 from annotation_factory import SERIES, cube_contours
 from hypothesis import given, settings
@@ -36,7 +37,7 @@ READING = message(
 )
 
 
-def read_all(paths) -> dict:
+def read_all(paths) -> dict[str, pd.DataFrame]:
     names = {"sessions": "xml_sessions", "files": "xml_files", "remarks": "xml_remarks"}
     return {name: read_table(path, names.get(name, name)) for name, path in paths.items()}
 
@@ -87,7 +88,7 @@ FILES = {
 }
 
 
-def csv_bytes(paths) -> dict:
+def csv_bytes(paths) -> dict[str, bytes]:
     return {name: p.read_bytes() for name, p in paths.items() if p.suffix == ".csv"}
 
 
@@ -190,7 +191,8 @@ def real(real_data):
 @pytest.mark.slow
 def test_the_collection_has_its_known_counts(real):
     result = read_all({name: real[name] for name in ("files", "sessions", "points", "annotations")})
-    files, sessions = result["files"], result["sessions"]
+    files = result["files"]
+    sessions = result["sessions"]
     assert len(files) == 1319
     assert (files["root"] == "LidcReadMessage").sum() == 1036
     assert files["is_used"].sum() == 1018

@@ -37,7 +37,7 @@ def write(path, mask, *, spacing=1.0, origin=ORIGIN, flips=(1, 1, 1)):
     return path
 
 
-def predicted(folder, regions: dict):
+def predicted(folder, regions: dict[str, tuple[np.ndarray, tuple[int, ...] | None]]):
     """Write the regions of read_scan: region to (mask, click in voxels or None)."""
     folder.mkdir()
     rows = []

@@ -1,5 +1,7 @@
 """select_nodules: the cohort, and a count for every criterion."""
 
+from pathlib import Path
+
 import pandas as pd
 import pytest
 from annotation_factory import LOWEST_Z_MM, SPACING_MM, make_tables, real_tables
@@ -16,7 +18,9 @@ from quorum.steps.select_nodules import select_nodules
 ALL_PATIENTS = CohortConfig(num_patients=None)
 
 
-def run(tables: dict, folder, files=None, splits=None, **criteria) -> tuple:
+def run_select_nodules(
+    tables: dict[str, Path], folder, files=None, splits=None, **criteria
+) -> tuple[pd.DataFrame, pd.DataFrame]:
     selected = folder / "selected.csv"
     attrition = folder / "attrition.csv"
     select_nodules(
@@ -52,7 +56,7 @@ def local_files(series_uids, **volume) -> pd.DataFrame:
 
 
 def test_the_default_keeps_897_and_says_where_the_others_went(tmp_path):
-    selected, attrition = run(real_tables(), tmp_path)
+    selected, attrition = run_select_nodules(real_tables(), tmp_path)
     assert len(selected) == 897
     assert adds_up(attrition)
     assert list(attrition["num_dropped"]) == [14, 1740]
@@ -62,7 +66,7 @@ def test_the_default_keeps_897_and_says_where_the_others_went(tmp_path):
 
 def test_the_count_of_thin_series(tmp_path):
     bounds = {"min_annotations": 3, "max_annotations": 8, "max_slice_thickness_mm": 2.5}
-    selected, attrition = run(real_tables(), tmp_path, **bounds)
+    selected, attrition = run_select_nodules(real_tables(), tmp_path, **bounds)
     assert len(selected) == 1192
     assert adds_up(attrition)
 
@@ -70,15 +74,19 @@ def test_the_count_of_thin_series(tmp_path):
 def test_only_the_patients_whom_another_study_held_out(tmp_path):
     rows = [{"patient_id": f"LIDC-IDRI-000{n}", "part": f"fold{n % 3}"} for n in (1, 3, 4)]
     write_table(fill_rows("splits", rows), tmp_path / "splits.csv", "splits")
-    selected, attrition = run(real_tables(), tmp_path, splits=tmp_path / "splits.csv")
+    selected, attrition = run_select_nodules(
+        real_tables(), tmp_path, splits=tmp_path / "splits.csv"
+    )
     assert set(selected["patient_id"]) == {"LIDC-IDRI-0003"}
     with pytest.raises(InputError, match="without --splits"):
-        run(real_tables(), tmp_path, held_out_in="splits.csv")
+        run_select_nodules(real_tables(), tmp_path, held_out_in="splits.csv")
     assert adds_up(attrition)
 
 
 def test_diameters(tmp_path):
-    selected, attrition = run(real_tables(), tmp_path, min_diameter_mm=8, max_diameter_mm=20)
+    selected, attrition = run_select_nodules(
+        real_tables(), tmp_path, min_diameter_mm=8, max_diameter_mm=20
+    )
     assert selected["diameter_mm"].between(8, 20).all()
     assert adds_up(attrition)
     assert list(attrition["criterion"])[2:] == [
@@ -89,11 +97,14 @@ def test_diameters(tmp_path):
 
 def test_a_larger_draw_contains_the_smaller(tmp_path):
     drawn = [
-        set(run(real_tables(), tmp_path, num_patients=n)[0]["patient_id"]) for n in (5, 30, 31)
+        set(run_select_nodules(real_tables(), tmp_path, num_patients=n)[0]["patient_id"])
+        for n in (5, 30, 31)
     ]
     assert [len(patients) for patients in drawn] == [5, 30, 31]
     assert drawn[0] < drawn[1] < drawn[2]
-    other = set(run(real_tables(), tmp_path, num_patients=30, seed=1)[0]["patient_id"])
+    other = set(
+        run_select_nodules(real_tables(), tmp_path, num_patients=30, seed=1)[0]["patient_id"]
+    )
     assert other != drawn[1]
 
 
@@ -106,19 +117,19 @@ def test_a_patients_place_in_the_draw_never_depends_on_the_others(names, number,
 
 def test_a_list_of_patients(tmp_path):
     patients = ["LIDC-IDRI-0001", "LIDC-IDRI-0003"]
-    selected, _ = run(real_tables(), tmp_path, patients=patients)
+    selected, _ = run_select_nodules(real_tables(), tmp_path, patients=patients)
     assert sorted(set(selected["patient_id"])) == patients
 
 
 def test_an_unknown_patient_is_named_with_the_nearest(tmp_path):
     with pytest.raises(InputError, match=r"LIDC-IDRI-1101.*LIDC-IDRI-\d{4}'"):
-        run(real_tables(), tmp_path, patients=["LIDC-IDRI-1101"])
+        run_select_nodules(real_tables(), tmp_path, patients=["LIDC-IDRI-1101"])
 
 
 def test_series_that_are_not_at_hand_are_dropped_with_the_reason(tmp_path):
     tables = make_tables(tmp_path)
     write_table(local_files(["1.2.0"]), tmp_path / "files.csv", "files")
-    selected, attrition = run(tables, tmp_path, tmp_path / "files.csv")
+    selected, attrition = run_select_nodules(tables, tmp_path, tmp_path / "files.csv")
     assert list(selected["series_uid"]) == ["1.2.0", "1.2.0"]
     assert adds_up(attrition)
     row = attrition[attrition["criterion"] == "series among the local files"].iloc[0]
@@ -131,7 +142,7 @@ def test_a_cut_out_volume_holds_only_the_nodules_whose_centre_is_in_it(tmp_path)
     box = {"row0": 90, "column0": 140, "slice0": 18}
     size = {"num_rows": 21, "num_columns": 21, "num_slices": 5}
     write_table(local_files(["1.2.0"], **box, **size), tmp_path / "files.csv", "files")
-    selected, _ = run(tables, tmp_path, tmp_path / "files.csv")
+    selected, _ = run_select_nodules(tables, tmp_path, tmp_path / "files.csv")
     assert list(selected["center_row_px"]) == [100.0]
 
 
@@ -159,7 +170,7 @@ def test_the_real_volumes_hold_their_own_nodules_and_no_other(tmp_path, real_dat
     boxes = volumes[["row0", "slice0", "num_rows", "num_columns", "num_slices"]].to_dict("list")
     files = local_files(volumes["series_uid"], column0=list(volumes["col0"]), **boxes)
     write_table(files, tmp_path / "files.csv", "files")
-    selected, attrition = run(real_tables(), tmp_path, tmp_path / "files.csv")
+    selected, attrition = run_select_nodules(real_tables(), tmp_path, tmp_path / "files.csv")
     four = volumes[volumes["num_annotations"] == 4]
     assert len(selected) == 476
     assert set(selected["annotation_ids"].map(" ".join)) == set(four["annotation_ids"])
@@ -169,22 +180,27 @@ def test_the_real_volumes_hold_their_own_nodules_and_no_other(tmp_path, real_dat
 def test_groups_of_more_than_four_only_when_asked_for(tmp_path):
     tables = make_tables(tmp_path)
     bounds = {"min_annotations": 1}
-    assert run(tables, tmp_path, **bounds)[0]["num_annotations"].max() == 4
-    assert run(tables, tmp_path, **bounds, max_annotations=8)[0]["num_annotations"].max() == 5
-    few, attrition = run(tables, tmp_path, **bounds, max_annotations=2)
+    assert run_select_nodules(tables, tmp_path, **bounds)[0]["num_annotations"].max() == 4
+    assert (
+        run_select_nodules(tables, tmp_path, **bounds, max_annotations=8)[0][
+            "num_annotations"
+        ].max()
+        == 5
+    )
+    few, attrition = run_select_nodules(tables, tmp_path, **bounds, max_annotations=2)
     assert list(few["num_annotations"]) == [1]
     assert adds_up(attrition)
 
 
 def test_an_empty_cohort_names_the_criterion(tmp_path):
     with pytest.raises(InputError, match="mean diameter at least 500 mm"):
-        run(make_tables(tmp_path), tmp_path, min_diameter_mm=500)
+        run_select_nodules(make_tables(tmp_path), tmp_path, min_diameter_mm=500)
     assert not (tmp_path / "selected.csv").exists()
 
 
 def test_an_unknown_criterion_is_refused(tmp_path):
     with pytest.raises(InputError, match="has the unknown key 'min_readers'"):
-        run(make_tables(tmp_path), tmp_path, min_readers=4)
+        run_select_nodules(make_tables(tmp_path), tmp_path, min_readers=4)
 
 
 @given(st.lists(st.integers(1, 8)), st.integers(1, 8), st.integers(1, 8))
@@ -200,6 +216,6 @@ def test_two_runs_write_the_same_bytes(tmp_path):
     files = ("selected.csv", "attrition.csv", "selected.csv-metadata.json")
     written = []
     for _ in range(2):
-        run(real_tables(), tmp_path, num_patients=30)
+        run_select_nodules(real_tables(), tmp_path, num_patients=30)
         written.append([(tmp_path / file).read_bytes() for file in files])
     assert written[0] == written[1]

@@ -42,7 +42,7 @@ THICK = "LIDC-IDRI-0001"
 UNEVEN = "LIDC-IDRI-0002"
 
 
-def made_up_scans() -> list:
+def made_up_scans() -> list[dict[str, object]]:
     """Return three scans: rotated rows and columns, thick slices, and slices with a gap."""
     gap = np.concatenate([np.arange(-300, -210, 2.0), np.arange(-190, -150, 2.0)])
     shared = {"pixel_mm": 0.7, "thickness_mm": 2.5}
@@ -69,7 +69,7 @@ def made_up_scans() -> list:
     ]
 
 
-def simulate(paths: dict, folder):
+def simulate(paths: dict[str, Path], folder):
     """Run the step, and return its table `files`."""
     outputs = {"out_folder": folder / "shard00", "out_files": folder / "shard00.csv"}
     simulate_images(**paths, **outputs, config=SimulationConfig(noise_hu=25.0))

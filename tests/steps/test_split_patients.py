@@ -24,7 +24,7 @@ from quorum.samples.sample import ListedSample
 from quorum.steps.split_patients import split_patients
 
 
-def run(nodules, out, test_fraction=0.2, num_folds=5, seed=0) -> pd.DataFrame:
+def run_split_patients(nodules, out, test_fraction=0.2, num_folds=5, seed=0) -> pd.DataFrame:
     config = SplitConfig(test_fraction=test_fraction, num_folds=num_folds, seed=seed)
     samples = write_plan(out.with_suffix(".parquet"), read_table(nodules, "nodules"))
     split_patients(samples=samples, out_splits=out, config=config)
@@ -39,7 +39,7 @@ def four(tmp_path_factory):
     return path
 
 
-def random_nodules(numbers: list, seed: int) -> pd.DataFrame:
+def random_nodules(numbers: list[int], seed: int) -> pd.DataFrame:
     rng = np.random.default_rng(seed)
     patients = [f"P{k:03d}" for k, number in enumerate(numbers) for _ in range(number)]
     nodules = pd.DataFrame(
@@ -53,7 +53,7 @@ def random_nodules(numbers: list, seed: int) -> pd.DataFrame:
 
 
 def test_the_897_are_balanced_and_a_patient_is_in_one_part(tmp_path, four):
-    splits = run(four, tmp_path / "splits.csv")
+    splits = run_split_patients(four, tmp_path / "splits.csv")
     nodules = read_table(four, "nodules")
     assert splits["patient_id"].is_unique
     assert set(splits["patient_id"]) == set(nodules["patient_id"])
@@ -75,7 +75,7 @@ def test_patients_with_two_scans_are_in_one_part(tmp_path):
     sizes = ((4,),) * 12
     patients = [f"PATIENT-{k // 2:04d}" for k in range(12)]
     tables = make_tables(tmp_path, sizes, patients)
-    splits = run(tables["nodules"], tmp_path / "splits.csv", 0.25, 3)
+    splits = run_split_patients(tables["nodules"], tmp_path / "splits.csv", 0.25, 3)
     assert len(splits) == 6
     assert set(splits["num_nodules"]) == {2}
 
@@ -98,14 +98,14 @@ def test_every_part_holds_a_patient_and_every_patient_is_in_one(numbers, folds, 
 
 
 def test_the_seed_alone_changes_the_split(tmp_path, four):
-    first = run(four, tmp_path / "a.csv")
+    first = run_split_patients(four, tmp_path / "a.csv")
     assert (tmp_path / "a.csv").read_bytes() == bytes_of(four, tmp_path / "b.csv", seed=0)
-    other = run(four, tmp_path / "c.csv", seed=1)
+    other = run_split_patients(four, tmp_path / "c.csv", seed=1)
     assert (first["part"] != other["part"]).sum() > 100
 
 
 def bytes_of(nodules, out, seed) -> bytes:
-    run(nodules, out, seed=seed)
+    run_split_patients(nodules, out, seed=seed)
     return out.read_bytes()
 
 
@@ -113,8 +113,8 @@ def test_order_of_rows_changes_nothing(tmp_path, four):
     nodules = read_table(four, "nodules")
     shuffled = nodules.sample(frac=1, random_state=3)
     write_table(shuffled, tmp_path / "shuffled.csv", "nodules")
-    same = run(tmp_path / "shuffled.csv", tmp_path / "b.csv")
-    pd.testing.assert_frame_equal(run(four, tmp_path / "a.csv"), same)
+    same = run_split_patients(tmp_path / "shuffled.csv", tmp_path / "b.csv")
+    pd.testing.assert_frame_equal(run_split_patients(four, tmp_path / "a.csv"), same)
 
 
 def test_published_folds_are_kept():
@@ -129,7 +129,7 @@ def test_published_folds_are_kept():
 def test_as_many_patients_as_folds_leave_no_test_set(tmp_path, caplog):
     caplog.set_level("INFO")
     tables = make_tables(tmp_path, ((4,),) * 5, list("abcde"))
-    splits = run(tables["nodules"], tmp_path / "splits.csv")
+    splits = run_split_patients(tables["nodules"], tmp_path / "splits.csv")
     assert sorted(splits["part"]) == [f"fold{k}" for k in range(5)]
     assert "no test set: only 5 patients for 5 folds" in caplog.text
 
@@ -137,7 +137,7 @@ def test_as_many_patients_as_folds_leave_no_test_set(tmp_path, caplog):
 def test_too_few_patients_say_how_many_are_needed(tmp_path):
     tables = make_tables(tmp_path)
     with pytest.raises(InputError, match=r"3 patients.*at least 5 patients"):
-        run(tables["nodules"], tmp_path / "splits.csv")
+        run_split_patients(tables["nodules"], tmp_path / "splits.csv")
     assert not (tmp_path / "splits.csv").exists()
 
 

@@ -12,7 +12,7 @@ from quorum.steps.select_nodules import select_nodules
 from quorum.steps.summarize_agreement import summarize_agreement
 
 
-def run(tables, folder, cohort=None):
+def run_summarize_agreement(tables, folder, cohort=None):
     """Compare the readers of a cohort, by default of all nodules; return summary and extremes."""
     shared = {
         "nodules": cohort or tables["nodules"],
@@ -40,7 +40,7 @@ def value_of(summary, measure: str) -> float:
 
 
 def test_a_tiny_cohort(tmp_path):
-    summary, extremes = run(make_tables(tmp_path), tmp_path)
+    summary, extremes = run_summarize_agreement(make_tables(tmp_path), tmp_path)
     assert set(summary["stratum"]) >= {"all", "diameter_mm", "slice_spacing_mm"}
     assert value_of(summary, "diversity") == pytest.approx(1 - value_of(summary, "iou"))
     flagged = summary[summary["measure"].isin(["alpha_spiculation", "alpha_lobulation"])]
@@ -65,7 +65,7 @@ def test_the_897(real_data, tmp_path):
         out_attrition=tmp_path / "attrition.csv",
         config=CohortConfig(min_annotations=4, max_annotations=4, num_patients=None),
     )
-    summary, _ = run(tables, tmp_path, cohort)
+    summary, _ = run_summarize_agreement(tables, tmp_path, cohort)
     measured = {"dice": 0.773, "iou": 0.642, "diversity": 0.358}
     for measure, expected in measured.items():
         assert value_of(summary, measure) == pytest.approx(expected, abs=1e-3)

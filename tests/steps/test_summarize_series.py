@@ -14,7 +14,7 @@ def write_findings(path, rows):
     return path
 
 
-def run(tmp_path, *parts):
+def run_summarize_series(tmp_path, *parts):
     paths = [write_findings(tmp_path / f"{k}.csv", rows) for k, rows in enumerate(parts)]
     out = tmp_path / "series.csv"
     summarize_series(findings=paths, out_series=out)
@@ -22,7 +22,7 @@ def run(tmp_path, *parts):
 
 
 def test_all_shards_are_one_table_sorted_by_patient(tmp_path):
-    series = run(
+    series = run_summarize_series(
         tmp_path,
         [{"series_uid": "1.3", "patient_id": "C"}],
         [],
@@ -36,13 +36,13 @@ def test_all_shards_are_one_table_sorted_by_patient(tmp_path):
 
 
 def test_no_series_at_all_is_an_empty_table(tmp_path):
-    assert run(tmp_path, [], []).empty
+    assert run_summarize_series(tmp_path, [], []).empty
 
 
 def test_a_series_in_two_shards_is_refused(tmp_path):
     row = {"series_uid": "1.1", "patient_id": "A"}
     with pytest.raises(InputError, match=r"1\.1 is in two shards"):
-        run(tmp_path, [row], [row])
+        run_summarize_series(tmp_path, [row], [row])
 
 
 def summarize_local_copy(tmp_path, file_uids):

@@ -32,6 +32,7 @@ def store(tmp_path_factory):
 
 
 def draw_of(store, settings, number, *, seed=0, rank=0, world_size=1):
+    """Return the random choices of the batch with this number: its samples, crops and readers."""
     key = BatchKey(seed, number, rank, world_size)
     return random_draw(store, sample_by_epoch(store, settings.batch_size, key), settings, key)
 
@@ -41,11 +42,11 @@ def is_same_draw(first, second) -> bool:
     return all(torch.equal(torch.as_tensor(a), torch.as_tensor(b)) for a, b in pairs)
 
 
-def masks_of(crops) -> list:
+def masks_of(crops) -> list[torch.Tensor]:
     return [*crops.masks.values(), crops.is_valid]
 
 
-def tensors_of(crops) -> list:
+def tensors_of(crops) -> list[torch.Tensor]:
     return [crops.inputs, *masks_of(crops)]
 
 
@@ -209,8 +210,8 @@ def test_every_reader_that_a_nodule_has_is_drawn_and_no_other(store):
     drawn_readers = [set() for _ in counts]
     for number in range(200):
         draw = draw_of(store, settings, number)
-        for cube, reader in zip(draw.sample.tolist(), draw.reader.tolist(), strict=True):
-            drawn_readers[cube].add(reader)
+        for sample, reader in zip(draw.sample.tolist(), draw.reader.tolist(), strict=True):
+            drawn_readers[sample].add(reader)
     assert drawn_readers == [set(range(count)) for count in counts]
 
 

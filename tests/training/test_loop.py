@@ -35,18 +35,18 @@ SGD = {"name": "sgd", "learning_rate": 1.0, "weight_decay": 0.0, "momentum": 0.9
 FIRST_STEP = 1.99
 
 
-def train(cohort, out, *, max_steps, **changes) -> dict:
+def train(cohort, out, *, max_steps, **changes) -> dict[str, torch.Tensor]:
     """Return the weights of a run that is only validated after its last step."""
     settings = PLAIN | changes | {"max_steps": max_steps, "validate_every_steps": max_steps}
     cohort.train(cohort.write_experiment(**settings), out)
     return weights_of(out)
 
 
-def initial_weights() -> dict:
+def initial_weights() -> dict[str, torch.Tensor]:
     return tiny_task(**PLAIN).build_network(0).state_dict()
 
 
-def distance_moved(weights: dict) -> float:
+def distance_moved(weights: dict[str, torch.Tensor]) -> float:
     """Return the distance of all weights from their initial values."""
     initial = initial_weights()
     squares = [(weights[name] - initial[name]).double().square().sum() for name in initial]

@@ -37,10 +37,11 @@ MASK = np.zeros((3, ROWS, COLUMNS), np.uint8)
 MASK[1:, 10:20, 5:15] = 1
 
 
-def index_row(folder, collection: str) -> dict:
+def index_row(folder, collection: str) -> dict[str, object]:
     """Return the index's row of a series, by column."""
     files = sorted(folder.glob("*.dcm"))
-    header, key = pydicom.dcmread(files[0]), folder.name.replace(".", "-")
+    header = pydicom.dcmread(files[0])
+    key = folder.name.replace(".", "-")
     return {
         "collection_id": collection,
         "SeriesInstanceUID": header.SeriesInstanceUID,
@@ -79,10 +80,11 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
     register = project / "config" / "datasets.yaml"
     register.write_text(register.read_text() + yaml.safe_dump({"new_ct": ENTRY}))
     for number in range(1, 7):
-        uid, masks = f"1.2.826.6.{number}", tmp_path / "made" / f"1.2.826.6.{number}.9"
-        about = {"PatientID": f"P{number}", "StudyInstanceUID": f"{uid}.1"}
-        about |= {"FrameOfReferenceUID": "1.2.4", "SeriesInstanceUID": uid}
-        paths = write_series(tmp_path / "made" / uid, [0.0, 1.0, 2.0], **about)
+        uid = f"1.2.826.6.{number}"
+        masks = tmp_path / "made" / f"{uid}.9"
+        tags = {"PatientID": f"P{number}", "StudyInstanceUID": f"{uid}.1"}
+        tags |= {"FrameOfReferenceUID": "1.2.4", "SeriesInstanceUID": uid}
+        paths = write_series(tmp_path / "made" / uid, [0.0, 1.0, 2.0], **tags)
         masks.mkdir()
         if is_new:
             drawn = make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1")
@@ -90,8 +92,8 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
             # As many pixels as MASK has, in one slice.
             corners = np.array([(4.5, 9.5), (24.5, 9.5), (24.5, 19.5), (4.5, 19.5)]) * 0.7
             drawn = make_rtstruct(uid, (corners - (20, 30)).round(2).tolist(), 1.0, "GTV-1")
-            drawn.update(about | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
-        drawn.save_as(masks / "outlines.dcm", enforce_file_format=True)
+            drawn.update(tags | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
+        drawn.save_as(masks / "masks.dcm", enforce_file_format=True)
     collection = ENTRY["collection"] if is_new else "nsclc_radiomics"
     with public_collection(tmp_path / "made", collection, 5785) as source:
         if is_new:

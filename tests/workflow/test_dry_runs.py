@@ -5,13 +5,19 @@ import re
 import pytest
 from workflow_copy import planned_jobs, snakemake
 
-BOTH = {"make_samples", "check_images", "train_model", "score_predictions", "write_report"}
+RULES_OF_EVERY_SOURCE = {
+    "make_samples",
+    "check_images",
+    "train_model",
+    "score_predictions",
+    "write_report",
+}
 
 
 def test_the_default_plans_the_phantom_source(project):
     result = snakemake(project, "-n")
     rules = {job.split(":")[0] for job in planned_jobs(result)}
-    assert BOTH | {"simulate_images"} <= rules
+    assert RULES_OF_EVERY_SOURCE | {"simulate_images"} <= rules
     assert "find_images" not in rules
     assert "score_experiment" not in rules
     assert not (project / "results").exists()
@@ -24,7 +30,7 @@ def test_the_sample_plans_the_local_source(project, tmp_path):
         job.split(":")[0]
         for job in planned_jobs(snakemake(project, *flags, QUORUM_REAL_DATA=str(tmp_path)))
     }
-    assert BOTH | {"find_images"} <= rules
+    assert RULES_OF_EVERY_SOURCE | {"find_images"} <= rules
     assert "simulate_images" not in rules
 
 

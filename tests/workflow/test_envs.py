@@ -40,68 +40,71 @@ SOURCE_FILES = [*PACKAGE.rglob("*.py"), *ROOT.glob("workflow/extensions/*/quorum
 EXPORTS = [PACKAGE / "export", *PACKAGE.glob("steps/export_*.py")]
 
 
-def plain(name: str) -> str:
+def normalized(name: str) -> str:
     """Return a package's normalised name."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def read_pins(lines) -> dict:
+def read_pins(lines) -> dict[str, str]:
     """Return the version of each pinned package; a package pinned twice fails."""
     pins = {}
     for line in lines:
         if line and not line.startswith("#"):
             match = PIN.match(line)
             assert match, f"not a plain pin: {line}"
-            assert plain(match[1]) not in pins, f"pinned twice: {line}"
-            pins[plain(match[1])] = match[2]
+            assert normalized(match[1]) not in pins, f"pinned twice: {line}"
+            pins[normalized(match[1])] = match[2]
     return pins
 
 
-def required(*names: str) -> set:
+def required(*names: str) -> set[str]:
     """Return the packages that the files envs/<name>.txt name."""
     lines = [
         line for name in names for line in (ROOT / f"envs/{name}.txt").read_text().splitlines()
     ]
-    return {plain(Requirement(line).name) for line in lines if line and line[0] != "#"}
+    return {normalized(Requirement(line).name) for line in lines if line and line[0] != "#"}
 
 
 WORKFLOW_LISTS = ("requirements-read", "requirements")
 CONSTRAINTS = read_pins((ROOT / "envs" / "constraints.txt").read_text().splitlines())
+FLOWER_LIST = ROOT / "workflow" / "extensions" / "federated" / "envs" / "requirements.txt"
+FLOWER_PACKAGES = set(read_pins(FLOWER_LIST.read_text().splitlines()))
 
 
-def closure(names) -> set:
+def with_dependencies(names) -> set[str]:
     """Return packages and all their dependencies, by the metadata of installed packages."""
-    packages, left = set(), [(name, ()) for name in names]
+    packages = set()
+    pending = [(name, ()) for name in names]
     done = set()
-    while left:
-        name, extras = left.pop()
-        if (plain(name), extras) in done:
+    while pending:
+        name, extras = pending.pop()
+        if (normalized(name), extras) in done:
             continue
-        if plain(name).startswith(GPU_LIBRARIES) or plain(name) in LEFT_OUT:
+        if normalized(name).startswith(GPU_LIBRARIES) or normalized(name) in LEFT_OUT:
             continue
-        done.add((plain(name), extras))
-        packages.add(plain(name))
+        done.add((normalized(name), extras))
+        packages.add(normalized(name))
         for text in importlib.metadata.requires(name) or []:
             need = Requirement(text)
             if need.marker is None or any(
                 need.marker.evaluate({"extra": extra}) for extra in ("", *extras)
             ):
-                left.append((need.name, tuple(need.extras)))
+                pending.append((need.name, tuple(need.extras)))
     return packages
 
 
 def test_every_package_that_is_installed_is_pinned():
-    assert closure(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
-    assert closure(required("requirements-export")) <= set(CONSTRAINTS)
+    assert with_dependencies(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
+    assert with_dependencies(required("requirements-export")) <= set(CONSTRAINTS)
     lines = (ROOT / "envs" / "requirements-test.txt").read_text().splitlines()
     for line in lines:
         if line and not line.startswith("#"):
             need = Requirement(line)
-            assert plain(need.name) in CONSTRAINTS
+            assert normalized(need.name) in CONSTRAINTS
 
 
 def test_what_is_installed_is_what_is_pinned():
-    for name in closure(required(*WORKFLOW_LISTS)):
+    for name in with_dependencies(required(*WORKFLOW_LISTS)):
         installed = importlib.metadata.version(name).split("+")[0]
         assert installed == CONSTRAINTS[name], name
 
@@ -115,7 +118,7 @@ def test_conda_environments_carry_the_same_versions(path):
     if path.stem == "quorum":
         # The file is for Python 3.11, which needs one backport more.
         backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
-        assert set(pins) - LEFT_OUT - backports == closure(required(*WORKFLOW_LISTS))
+        assert set(pins) - LEFT_OUT - backports == with_dependencies(required(*WORKFLOW_LISTS))
         assert environment["channels"][0] == "conda-forge"
 
 
@@ -128,7 +131,7 @@ def test_what_scripts_import_is_required():
         if path.name == "measure_radiomics.py":
             needed = needed | required("requirements-radiomics")
         if "quorum_federated" in path.parts:
-            needed = needed | {"flwr", "grpcio", "cryptography"}
+            needed = needed | FLOWER_PACKAGES
         if path.name == "nnunet_job.py":
             needed = required("requirements-nnunet")
         for node in ast.walk(ast.parse(path.read_text())):
@@ -138,14 +141,16 @@ def test_what_scripts_import_is_required():
             elif isinstance(node, ast.ImportFrom) and node.module:
                 names = [node.module]
             for top in {name.split(".")[0] for name in names} - ours - sys.stdlib_module_names:
-                assert plain(DISTRIBUTIONS.get(top, top)) in needed, f"{path.name} imports {top}"
+                assert normalized(DISTRIBUTIONS.get(top, top)) in needed, (
+                    f"{path.name} imports {top}"
+                )
 
 
 def test_what_is_required_is_used():
     # Experiments name packages of weights.
     paths = (*SOURCE_FILES, *(ROOT / "config" / "experiments").iterdir())
     source = "".join(path.read_text() for path in paths)
-    modules = {plain(name): module for module, name in DISTRIBUTIONS.items()}
+    modules = {normalized(name): module for module, name in DISTRIBUTIONS.items()}
     modules["pydantic"] = "pydantic"
     for name in (
         required(*WORKFLOW_LISTS) - PLUGINS - {"snakemake", "snakemake-executor-plugin-slurm"}
@@ -220,7 +225,7 @@ def test_nnunet_gets_torch_with_the_libraries_of_its_build():
 def test_what_snakemakes_report_needs_is_required():
     needs = map(Requirement, importlib.metadata.requires("snakemake"))
     extra = {"extra": "reports"}
-    names = {plain(need.name) for need in needs if need.marker and need.marker.evaluate(extra)}
+    names = {normalized(need.name) for need in needs if need.marker and need.marker.evaluate(extra)}
     assert "pygments" in names
     assert names <= required(*WORKFLOW_LISTS)
 

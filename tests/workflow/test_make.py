@@ -30,7 +30,7 @@ def fake_environment(folder):
     binary.chmod(0o755)
 
 
-def calls(folder) -> list:
+def calls(folder) -> list[str]:
     """Return the calls of the fake Python."""
     path = folder / "calls.txt"
     return path.read_text().splitlines() if path.exists() else []

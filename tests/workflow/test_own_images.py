@@ -1,4 +1,4 @@
-"""Folders of your own images, from `make run DATA=...` to the report; HOWTO.md has nnU-Net's."""
+"""Folders of your own images, from `make run DATA=...` to the report."""
 
 import numpy as np
 import pytest
@@ -13,7 +13,7 @@ from quorum.core.tables import read_table
 SHAPE = (8, 40, 36)
 
 
-def make_case(number: int, width: int = 12) -> tuple:
+def make_case(number: int, width: int = 12) -> tuple[np.ndarray, np.ndarray]:
     """Return a noisy CT with a bright box, and the box's mask."""
     mask = np.zeros(SHAPE, np.uint8)
     mask[2:6, 10:22, 10 : 10 + width] = 1
@@ -23,32 +23,32 @@ def make_case(number: int, width: int = 12) -> tuple:
 
 def table_of_two_readers(root):
     rows = ["image,patient,mask_ann,mask_bob,class,age"]
-    for k in range(8):
-        image, mask = make_case(k)
-        write(root / f"{k}.nii.gz", image)
-        write(root / f"{k}_ann.nii.gz", mask)
-        write(root / f"{k}_bob.nii.gz", make_case(k, width=9)[1])
-        names = f"{k}.nii.gz,p{k},{k}_ann.nii.gz,{k}_bob.nii.gz"
-        rows.append(f"{names},{('cyst', 'solid')[k % 2]},{40 + k}")
+    for number in range(8):
+        image, mask = make_case(number)
+        write(root / f"{number}.nii.gz", image)
+        write(root / f"{number}_ann.nii.gz", mask)
+        write(root / f"{number}_bob.nii.gz", make_case(number, width=9)[1])
+        names = f"{number}.nii.gz,p{number},{number}_ann.nii.gz,{number}_bob.nii.gz"
+        rows.append(f"{names},{('cyst', 'solid')[number % 2]},{40 + number}")
     (root / "images.csv").write_text("\n".join(rows))
 
 
 def series_with_segmentations(root):
-    for k in range(8):
-        uid = f"1.2.826.77.{k + 1}"
-        about = {"SeriesInstanceUID": uid, "PatientID": uid, "FrameOfReferenceUID": "1.2.4"}
-        image, mask = make_case(k)
-        paths = write_series(root / uid, range(0, 24, 3), image, **about)
-        make_seg(paths, mask, f"1.2.5.{k}").save_as(root / f"{k}.dcm")
+    for number in range(8):
+        uid = f"1.2.826.77.{number + 1}"
+        tags = {"SeriesInstanceUID": uid, "PatientID": uid, "FrameOfReferenceUID": "1.2.4"}
+        image, mask = make_case(number)
+        paths = write_series(root / uid, range(0, 24, 3), image, **tags)
+        make_seg(paths, mask, f"1.2.5.{number}").save_as(root / f"{number}.dcm")
     paths[-2].unlink()
 
 
 def folder_per_class(root):
-    for k in range(12):
-        image, mask = make_case(k)
-        name = root / ("benign", "malignant")[k % 2] / f"{k}"
-        write(name.with_name(f"{k}.png"), (image[3] + 900) / 4)
-        write(name.with_name(f"{k}_mask.png"), mask[3] * 255)
+    for number in range(12):
+        image, mask = make_case(number)
+        name = root / ("benign", "malignant")[number % 2] / f"{number}"
+        write(name.with_name(f"{number}.png"), (image[3] + 900) / 4)
+        write(name.with_name(f"{number}_mask.png"), mask[3] * 255)
 
 
 @pytest.mark.slow
@@ -66,8 +66,8 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     change(project / "config" / "experiments" / "classes.yaml", FEW_STEPS)
-    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
-    result = quorum(project, *words)
+    argv = ("train", "--data", tmp_path / "mine", "--cores", "2")
+    result = quorum(project, *argv)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     assert result.stdout.splitlines()[-1].endswith("results/studies/mine/write_report/index.html")
@@ -82,31 +82,33 @@ def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
     # Neither where the files are, nor a hospital's ids.
     secrets = [str(tmp_path).encode(), b"1.2.826.77"]
     for path in (path for path in (results / "write_report").rglob("*") if path.is_file()):
-        assert not [word for word in secrets if word in path.read_bytes()], path
+        assert not [secret for secret in secrets if secret in path.read_bytes()], path
     scores = read_table(results / "score_predictions/unet3d/fold0_seed0.csv", "scores")
-    among = scores[(scores["subject"] == "reader1") & (scores["reference"] == "reader2")]
-    # Bob's outline is three quarters of Ann's; the other folders have one reader.
+    between_readers = scores[(scores["subject"] == "reader1") & (scores["reference"] == "reader2")]
+    # Bob's mask is three quarters of Ann's; the other folders have one reader.
     # The fold has three of the eight patients.
-    np.testing.assert_allclose(among["dice"], [6 / 7] * 3 if fill is table_of_two_readers else [])
+    np.testing.assert_allclose(
+        between_readers["dice"], [6 / 7] * 3 if fill is table_of_two_readers else []
+    )
 
 
 @pytest.mark.slow
 def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     require((ROOT / ".venv-nnunet/.installed").is_file(), "nnU-Net: run `make env-nnunet`")
     (project / ".venv-nnunet").symlink_to(ROOT / ".venv-nnunet")
-    for k in range(5):
-        for name, values in zip(("images", "masks"), make_case(k), strict=True):
-            write(tmp_path / "mine" / name / f"{k}.nii.gz", values)
+    for number in range(5):
+        for name, values in zip(("images", "masks"), make_case(number), strict=True):
+            write(tmp_path / "mine" / name / f"{number}.nii.gz", values)
     small = {"train_model": FEW_STEPS, "train_nnunet": {"epochs": 1, "iterations_per_epoch": 2}}
     small |= {"predict_samples": {"flips": False}}
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
-    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
-    result = quorum(project, *words, "--config", "train_nnunet={schedules: [small]}")
+    argv = ("train", "--data", tmp_path / "mine", "--cores", "2")
+    result = quorum(project, *argv, "--config", "train_nnunet={schedules: [small]}")
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     assert set(read_table(results / "split_patients/splits.csv", "splits")["part"]) == {
-        f"fold{k}" for k in range(5)
+        f"fold{number}" for number in range(5)
     }
     pairs = read_table(results / "compare_experiments/pairs.csv", "pairs")
     compared = pairs[["experiment_a", "experiment_b"]].drop_duplicates().to_numpy().tolist()
@@ -119,7 +121,7 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
 def test_encoders_learn_from_any_folder(few, has_classes, project, tmp_path):
     folder_per_class(tmp_path / "mine")
     if not has_classes:
-        names = [f"{('benign', 'malignant')[k % 2]}/{k}" for k in range(12)]
+        names = [f"{('benign', 'malignant')[number % 2]}/{number}" for number in range(12)]
         rows = "\n".join(f"{name}.png,{name}_mask.png" for name in names)
         (tmp_path / "mine" / "images.csv").write_text(f"image,mask\n{rows}")
     small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
@@ -130,9 +132,9 @@ def test_encoders_learn_from_any_folder(few, has_classes, project, tmp_path):
         change(project / "config" / "experiments" / f"{name}.yaml", FEW_STEPS)
     fewer = {"sweep": {"training_patients": [0.5]}}
     change(project / "config" / "experiments" / f"{few}.yaml", fewer)
-    words = ("train", "--data", tmp_path / "mine", "--cores", "2")
+    argv = ("train", "--data", tmp_path / "mine", "--cores", "2")
     chosen = f"experiments=[{','.join(names)}]"
-    result = quorum(project, *words, "--config", chosen)
+    result = quorum(project, *argv, "--config", chosen)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
     card = (results / "export_encoder/encoder.md").read_text()

@@ -104,7 +104,7 @@ def test_each_job_gives_its_step_the_flags_that_it_takes(commands):
     assert {rule for rule, _ in commands} == RULES
     for rule, flags in commands:
         # Before a checkpoint has run, Snakemake leaves out what depends on it.
-        flags = [word.replace("<TBD>", "1") for word in flags]
+        flags = [flag.replace("<TBD>", "1") for flag in flags]
         arguments = parse_flags(step_of(rule), flags, program=rule)
         assert any(name.startswith("out_") for name in arguments), rule
 

@@ -87,12 +87,12 @@ def folder(tmp_path):
             process.kill()
 
 
-def live_runs(folder) -> list:
+def live_runs(folder) -> list[psutil.Process]:
     """Return the Snakemake processes working in a folder."""
     return live_processes(folder).runs
 
 
-def live_jobs(folder) -> list:
+def live_jobs(folder) -> list[psutil.Process]:
     """Return the job processes working in a folder."""
     return live_processes(folder).jobs
 
@@ -110,18 +110,19 @@ def start(folder, *flags) -> subprocess.Popen:
     )
 
 
-def run(folder, *flags):
+def train(folder, *flags):
     """Run `quorum train` until it ends."""
     return quorum(folder, "train", "--cores", "1", *flags)
 
 
-def wait_until(condition, what: str):
+def wait_until(condition, event: str, timeout_s: float = 120):
     """Wait until `condition()` holds; the timeout only matters if a test is broken."""
-    for _ in range(1200):
+    deadline_s = time.monotonic() + timeout_s
+    while time.monotonic() < deadline_s:
         if condition():
             return
         time.sleep(0.05)
-    pytest.fail(f"waited in vain for: {what}")
+    pytest.fail(f"waited in vain for: {event}")
 
 
 def num_starts(folder) -> int:
@@ -147,7 +148,7 @@ def kill_in_the_middle(folder, *, job_too: bool):
 
 def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     (folder / "go").touch()
-    first = run(folder)
+    first = train(folder)
     assert first.returncode == 0, first.stdout
     page = folder / "results" / "write_report" / "index.html"
     lines = first.stdout.splitlines()
@@ -155,7 +156,7 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     assert re.fullmatch(r"\d of 3 steps done.*: The page, after a while \(second\)", lines[1])
     assert lines[-1] == f"report: {page}"
     before = page.stat().st_mtime_ns
-    second = run(folder)
+    second = train(folder)
     assert second.returncode == 0, second.stdout
     assert "Nothing to be done" in second.stdout
     assert second.stdout.splitlines()[-1] == f"report: {page}"
@@ -169,7 +170,7 @@ def test_a_run_after_a_crash_clears_the_lock_and_goes_on(folder):
     assert list((folder / ".snakemake" / "locks").glob("*.lock"))
     first = (folder / "results" / "first.txt").stat().st_mtime_ns
     (folder / "go").touch()
-    result = run(folder)
+    result = train(folder)
     assert result.returncode == 0, result.stdout
     assert "clearing the lock of a run that died" in result.stdout
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
@@ -197,7 +198,7 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
 def test_a_job_that_does_not_end_is_one_sentence(folder):
     kill_in_the_middle(folder, job_too=False)
     pids = " ".join(str(job.pid) for job in live_jobs(folder))
-    result = run(folder, "--wait-s", "0.2")
+    result = train(folder, "--wait-s", "0.2")
     assert result.returncode == 1
     assert f"error: a job of an earlier run is still writing in {folder}" in result.stdout
     assert f"kill {pids}" in result.stdout
@@ -210,7 +211,7 @@ def test_a_live_run_is_refused_and_left_alone(folder):
     wait_until(lambda: num_starts(folder) == 1, "the second step")
     locks = sorted((folder / ".snakemake" / "locks").iterdir())
     assert locks
-    result = run(folder)
+    result = train(folder)
     assert result.returncode == 1
     assert "error: another run is active" in result.stdout
     assert sorted((folder / ".snakemake" / "locks").iterdir()) == locks
@@ -221,7 +222,7 @@ def test_a_live_run_is_refused_and_left_alone(folder):
 
 
 @pytest.mark.slow
-def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_told(folder):
+def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_shown(folder):
     with open(folder / "output.txt", "w") as stream:
         by_hand = subprocess.Popen(
             [sys.executable, "-m", "snakemake", "--cores", "1", "--quiet", "rules"],
@@ -231,7 +232,7 @@ def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_tol
             stderr=stream,
         )
         wait_until(lambda: num_starts(folder) == 1, "the second step")
-        result = run(folder)
+        result = train(folder)
         assert result.returncode == 1
         assert f"error: another run is active in {folder} (process {by_hand.pid})" in result.stdout
         status = quorum(folder, "status").stdout.splitlines()
@@ -272,7 +273,7 @@ def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_gr
     assert not list((folder / ".snakemake").glob("locks/*.lock"))
     assert not (folder / "results" / ".lock").exists()
     (folder / "go").touch()
-    assert run(folder).returncode == 0
+    assert train(folder).returncode == 0
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
 
 
@@ -283,7 +284,7 @@ def test_two_clones_dont_write_to_one_results_folder(folder, tmp_path_factory):
     starter = start(folder)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
     (clone / "results").symlink_to(folder / "results")
-    result = run(clone, "--forceall")
+    result = train(clone, "--forceall")
     assert result.returncode == 1
     assert re.search(f"another run writes to results: on .*, in {folder}", result.stdout)
     (folder / "go").touch()
@@ -292,7 +293,7 @@ def test_two_clones_dont_write_to_one_results_folder(folder, tmp_path_factory):
 
 def test_the_error_of_a_failed_step_is_the_last_line(folder):
     (folder / "scripts" / "step.py").write_text("raise SystemExit('error: no such key.')\n")
-    result = run(folder)
+    result = train(folder)
     assert result.returncode == 1
     assert result.stdout.splitlines()[-2:] == [
         "failed: second (results/second.log)",
@@ -304,7 +305,7 @@ def test_the_error_of_a_failed_step_is_the_last_line(folder):
 @pytest.mark.slow
 def test_a_step_that_crashes_names_its_log(folder):
     (folder / "scripts" / "step.py").write_text("{}['0']\n")
-    last = run(folder).stdout.splitlines()[-1]
+    last = train(folder).stdout.splitlines()[-1]
     assert last.startswith("error: second ended with \"KeyError: '0'\"; expected")
     assert "results/second.log" in last
 
@@ -312,16 +313,16 @@ def test_a_step_that_crashes_names_its_log(folder):
 @pytest.mark.slow
 def test_a_step_that_was_killed_says_what_kills(folder):
     (folder / "scripts" / "step.py").write_text("import os\nos.kill(os.getpid(), 9)\n")
-    assert "was killed, probably because memory ran out" in run(folder).stdout.splitlines()[-1]
+    assert "was killed, probably because memory ran out" in train(folder).stdout.splitlines()[-1]
 
 
 @pytest.mark.slow
 def test_the_error_of_the_configuration_is_the_last_line(folder):
     (folder / "Snakefile").write_text("import sys\nsys.exit('error: an unknown key.')\n")
-    assert run(folder).stdout == "error: an unknown key.\n"
+    assert train(folder).stdout == "error: an unknown key.\n"
 
 
-def own_terminal():
+def attach_terminal():
     """Start a session with the terminal as standard input, which its Ctrl-C reaches.
 
     If the tests run in the background, interrupts are ignored, and children inherit that.
@@ -333,23 +334,23 @@ def own_terminal():
 
 @pytest.mark.slow
 def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
-    ours, theirs = pty.openpty()
+    terminal, child_terminal = pty.openpty()
     starter = subprocess.Popen(
         TRAIN,
         cwd=folder,
         env=environment_of({"PYTHONPATH": "scripts", "TERM": "xterm"}),
-        stdin=theirs,
-        stdout=theirs,
-        stderr=theirs,
-        preexec_fn=own_terminal,
+        stdin=child_terminal,
+        stdout=child_terminal,
+        stderr=child_terminal,
+        preexec_fn=attach_terminal,
     )
-    os.close(theirs)
+    os.close(child_terminal)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
     time.sleep(1.5)
-    os.write(ours, b"\x03")
+    os.write(terminal, b"\x03")
     shown = b""
     with contextlib.suppress(OSError):  # reading returns this once the other side has closed
-        while part := os.read(ours, 4096):
+        while part := os.read(terminal, 4096):
             shown += part
     assert starter.wait() == 130
     text = shown.decode()
@@ -358,7 +359,7 @@ def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     assert text.splitlines()[-1] == "interrupted; run again to continue"
     assert "Traceback" not in text
     (folder / "go").touch()
-    assert run(folder).returncode == 0
+    assert train(folder).returncode == 0
     assert num_starts(folder) == 2
 
 
@@ -372,7 +373,7 @@ def test_a_full_disk_is_one_line(folder):
         pytest.skip("this machine lets nobody mount a small disk")
     try:
         (folder / "go").touch()
-        result = run(folder)
+        result = train(folder)
     finally:
         subprocess.run(["umount", notes], check=True)
     assert result.returncode == 1
@@ -393,7 +394,7 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
 @pytest.mark.slow
 def test_a_home_that_nobody_may_write_to_is_one_line(folder, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", "/sys/cache")
-    result = run(folder)
+    result = train(folder)
     assert result.returncode == 1
     assert result.stdout.startswith("error: /sys/cache")
     assert "can't be written" in result.stdout

@@ -96,8 +96,8 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     result = snakemake(project, *flags, QUORUM_REAL_DATA=str(real_data))
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
-    owners = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
-    assert re.findall(r"Too few (\w+) for conclusions", page) == owners.get(study, [])
+    units_by_study = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
+    assert re.findall(r"Too few (\w+) for conclusions", page) == units_by_study.get(study, [])
 
 
 @pytest.mark.slow
@@ -107,10 +107,9 @@ def test_networks_of_three_manufacturers_meet_in_one_report(project, real_data):
     change(config, {"train_model": FEW_STEPS, "select_nodules": {"num_patients": 80}})
     for name in load_yaml(config)["experiments"]:
         path = experiment_file(project, name)
-        rounds = (
-            {"strategy": {"rounds": 2}} if "rounds" in load_yaml(path).get("strategy", {}) else {}
-        )
-        change(path, FEW_STEPS | rounds)
+        change(path, FEW_STEPS)
+        if "rounds" in load_yaml(path).get("strategy", {}):
+            change(path, {"strategy": {"rounds": 2}})
     flags = ("--configfile", config, "--cores", "2")
     result = snakemake(project, *flags, QUORUM_REAL_DATA=str(real_data))
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
@@ -152,12 +151,12 @@ def test_digits_are_read_as_well_as_by_scikit_learn(project):
     config = study_file(project, "digits")
     change(config, {"run_folds": [0, 1, 2, 3, 4], "experiments": list(known)})
     change(experiment_file(project, "hidden_units"), {"network": {"dense": [64]}})
-    wanted = [f"results/studies/digits/score_experiment/{name}" for name in known]
-    flags = ("--configfile", config, "--cores", "2", "--", *wanted)
+    targets = [f"results/studies/digits/score_experiment/{name}" for name in known]
+    flags = ("--configfile", config, "--cores", "2", "--", *targets)
     result = snakemake(project, *flags)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     accuracy = {}
-    for name, path in zip(known, wanted, strict=True):
+    for name, path in zip(known, targets, strict=True):
         table = "probe_summary" if name == "rbm" else "classifier_summary"
         rows = read_table(project / path / f"{table}.csv", table).query("measure == 'accuracy'")
         if name == "rbm":

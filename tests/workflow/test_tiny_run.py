@@ -17,7 +17,7 @@ MODELS = {
 }
 SCORES = {"score_predictions:ball", "score_predictions:unet3d"}
 TRAININGS = {"train_model:ball", "train_model:unet3d"}
-PLANS = {"plan_experiment:ball", "plan_experiment:unet3d"}
+EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet3d"}
 SERIES = {
     f"{rule}:{shard}"
     for rule in ("simulate_images", "check_images", "make_samples")
@@ -25,14 +25,13 @@ SERIES = {
 }
 CHECKS = {"check_samples", "accept_samples"}
 PAGES = {"write_cards", "write_summary", "write_report"}
-COMPARED = {"compare_experiments", "compare_papers:papers", "describe_splits"} | PAGES
-# Rules that depend on new scores, and on new predictions.
-ENDS = COMPARED | {"compare_with_readers"}
-PREDICTED = ENDS | {"explain_predictions:unet3d"}
-TRAINED = PREDICTED | {"list_runs"}
+AFTER_COMPARISON = {"compare_experiments", "compare_papers:papers", "describe_splits"} | PAGES
+AFTER_SCORES = AFTER_COMPARISON | {"compare_with_readers"}
+AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet3d"}
+AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
 
 
-def results_of(folder: Path) -> list:
+def results_of(folder: Path) -> list[Path]:
     """Return the files of a results folder, except logs and benchmarks."""
     results = folder / "results"
     others = ("logs", "benchmarks")
@@ -43,7 +42,7 @@ def results_of(folder: Path) -> list:
     ]
 
 
-def dry_run(folder: Path, *flags) -> set:
+def dry_run(folder: Path, *flags) -> set[str]:
     """Return the jobs that would run in `folder`."""
     return planned_jobs(tiny(folder, "-n", *flags))
 
@@ -75,9 +74,11 @@ def test_each_table_names_what_made_it(tiny_run):
     tables = [p for p in results_of(tiny_run) if p.suffix == ".csv" and "assets" not in p.parts]
     assert len(tables) > 15
     for path in tables:
-        notes = json.loads(path.with_name(f"{path.name}-metadata.json").read_text())
-        assert notes["made_by"]["script"] == path.relative_to(tiny_run / "results").parts[0]
-        assert [column["name"] for column in notes["columns"]] == list(pd.read_csv(path, nrows=0))
+        metadata = json.loads(path.with_name(f"{path.name}-metadata.json").read_text())
+        assert metadata["made_by"]["script"] == path.relative_to(tiny_run / "results").parts[0]
+        assert [column["name"] for column in metadata["columns"]] == list(
+            pd.read_csv(path, nrows=0)
+        )
 
 
 def test_the_results_belong_to_their_source(tiny_run):
@@ -138,8 +139,8 @@ def test_touched_files_and_edited_comments_rerun_nothing(tiny_copy):
     ("script", "jobs"),
     [
         ("compare_experiments", {"compare_experiments"} | PAGES),
-        ("split_patients", {"split_patients"} | CHECKS | MODELS | TRAINED),
-        ("compare_readers", {"compare_readers", "summarize_agreement"} | SCORES | ENDS),
+        ("split_patients", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
+        ("compare_readers", {"compare_readers", "summarize_agreement"} | SCORES | AFTER_SCORES),
     ],
 )
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
@@ -160,11 +161,14 @@ def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
 @pytest.mark.parametrize(
     ("setting", "jobs"),
     [
-        ("compare_experiments={seed: 5}", COMPARED),
-        ("predict_samples={seed: 5}", MODELS - TRAININGS | PREDICTED),
-        ("train_model={batch_size: 2}", PLANS | MODELS | TRAINED),
-        ("split_patients={seed: 5}", {"split_patients"} | CHECKS | MODELS | TRAINED),
-        ("simulate_images={seed: 5}", SERIES | {"summarize_series"} | CHECKS | MODELS | TRAINED),
+        ("compare_experiments={seed: 5}", AFTER_COMPARISON),
+        ("predict_samples={seed: 5}", MODELS - TRAININGS | AFTER_PREDICTIONS),
+        ("train_model={batch_size: 2}", EXPERIMENTS | MODELS | AFTER_TRAINING),
+        ("split_patients={seed: 5}", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
+        (
+            "simulate_images={seed: 5}",
+            SERIES | {"summarize_series"} | CHECKS | MODELS | AFTER_TRAINING,
+        ),
     ],
 )
 def test_a_changed_key_reruns_the_rules_of_its_block_and_what_follows(tiny_run, setting, jobs):
@@ -174,17 +178,17 @@ def test_a_changed_key_reruns_the_rules_of_its_block_and_what_follows(tiny_run, 
 @pytest.mark.slow
 def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy):
     results = tiny_copy / "results"
-    plans = {
+    patients_by_shard = {
         shard: pd.read_parquet(results / "plan_shards" / f"{shard}.parquet")["patient_id"]
         for shard in SHARDS
     }
-    changed = max(SHARDS, key=lambda shard: plans[shard].nunique())
+    changed = max(SHARDS, key=lambda shard: patients_by_shard[shard].nunique())
     kept = next(shard for shard in SHARDS if shard != changed)
-    assert plans[changed].nunique() > 1
-    assert plans[kept].nunique() > 0
-    dropped = plans[changed].iloc[0]
-    assert dropped not in set(plans[kept])
-    patients = sorted(set(pd.concat(plans.values())) - {dropped})
+    assert patients_by_shard[changed].nunique() > 1
+    assert patients_by_shard[kept].nunique() > 0
+    dropped = patients_by_shard[changed].iloc[0]
+    assert dropped not in set(patients_by_shard[kept])
+    patients = sorted(set(pd.concat(patients_by_shard.values())) - {dropped})
     before = {shard: (results / "make_samples" / f"{shard}.h5").stat() for shard in SHARDS}
     targets = [f"results/make_samples/{shard}.h5" for shard in SHARDS]
     setting = f"select_nodules={{num_patients: null, patients: [{', '.join(patients)}]}}"

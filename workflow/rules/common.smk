@@ -23,7 +23,7 @@ from quorum.jobs.params import (
 )
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
-from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES
+from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES, report_template_folders
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = workflow.pathvars.apply
@@ -88,7 +88,7 @@ def all_shards(pattern):
 
 
 def shard_assignment(wildcards):
-    """Return one shard's samples. Behind the checkpoint, an unchanged list reruns nothing."""
+    """Return the path of a shard's list of samples. Behind the checkpoint, an unchanged list reruns nothing."""
     checkpoints.plan_shards.get()
     return f"<results>/plan_shards/{wildcards.shard}.parquet"
 

@@ -3,14 +3,25 @@
 #     - run                                # experiment, fold, seed and data_kind
 #     - {name: fold, nullable: true}       # the same column, but values may be missing
 run: [experiment, fold, seed, data_kind]
-measures: [dice, iou, hd95_mm, hd95_pooled_mm, assd_mm, surface_dice_1mm, surface_dice_readers, center_distance_mm, volume_error_mm3, absolute_volume_error_mm3, volume_error_share]
+measures:
+  - dice
+  - iou
+  - hd95_mm
+  - hd95_pooled_mm
+  - assd_mm
+  - surface_dice_1mm
+  - surface_dice_readers
+  - center_distance_mm
+  - volume_error_mm3
+  - absolute_volume_error_mm3
+  - volume_error_share
 experiment: {dtype: string, unit: null, nullable: false, meaning: name of the experiment}
 fold: {dtype: integer, unit: null, nullable: false, meaning: "the run's held-out fold, from 0; -1 for an ensemble"}
 seed: {dtype: integer, unit: null, nullable: false, meaning: "seed of the run's weights and batches; -1 for an ensemble"}
 data_kind: {dtype: string, unit: null, nullable: false, meaning: "kind of images: phantom, scan, cut_out (around the readers' annotations) or pasted (nodules in other lungs)"}
 sample_id: {dtype: string, unit: null, nullable: false, meaning: "id of the sample, for example of a nodule"}
 patient_id: {dtype: string, unit: null, nullable: false, meaning: "id of the patient, PatientID in DICOM files"}
-structure: {dtype: string, unit: null, nullable: false, meaning: "what is outlined, as named in the data set; nodule for nodules"}
+structure: {dtype: string, unit: null, nullable: false, meaning: "what is segmented, as named in the data set; nodule for nodules"}
 series_uid: {dtype: string, unit: null, nullable: false, meaning: SeriesInstanceUID of the annotated series}
 images_uid: {dtype: string, unit: null, nullable: false, meaning: "SeriesInstanceUID of the image files; under 2.25 for a phantom, otherwise equal to series_uid"}
 num_patients: {dtype: integer, unit: null, nullable: false, meaning: patients with a value}

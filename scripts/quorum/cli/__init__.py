@@ -145,7 +145,7 @@ def _show_overview(argv: list[str]) -> None:
     parser.add_argument("--version", action="version", version=f"quorum {__version__}")
     _, unknown = parser.parse_known_args(argv)
     parser.print_help()
-    words = [word for word in unknown[:2] if not word.startswith("-")]
-    is_group = any(name.startswith(f"{' '.join(words)} ") for name in SUBCOMMANDS)
-    if words and not (is_group and "--help" in argv):
-        parser.exit(2, f"\nerror: {' '.join(words)!r} is no command; choose one of those above.\n")
+    command = " ".join(argument for argument in unknown[:2] if not argument.startswith("-"))
+    is_group = any(name.startswith(f"{command} ") for name in SUBCOMMANDS)
+    if command and not (is_group and "--help" in argv):
+        parser.exit(2, f"\nerror: {command!r} is no command; choose one of those above.\n")

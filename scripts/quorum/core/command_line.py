@@ -95,9 +95,9 @@ def json_flag(parse: Callable[[object], object]) -> object:
         parse: Validates the object, and returns the parameter's value.
     """
 
-    def from_flag(words: list[str]) -> object:
-        with reading(f"the flag's value {words[0]!r}", "JSON", "correct it"):
-            content = json.loads(words[0])
+    def from_flag(values: list[str]) -> object:
+        with reading(f"the flag's value {values[0]!r}", "JSON", "correct it"):
+            content = json.loads(values[0])
         return parse(content)
 
     return tyro.constructors.PrimitiveConstructorSpec(
@@ -137,17 +137,17 @@ def as_command() -> Iterator[None]:
 
 def _separate_flags(argv: list[str], own_flags: set[str]) -> tuple[list[str], list[str]]:
     """Split a command line into these flags, with one value each, and all the rest."""
-    own: list[str] = []
+    matching: list[str] = []
     others: list[str] = []
     remaining = iter(argv)
-    for word in remaining:
-        if word in own_flags:
-            own += [word, *itertools.islice(remaining, 1)]
-        elif word.partition("=")[0] in own_flags or word in ("-h", "--help"):
-            own.append(word)
+    for argument in remaining:
+        if argument in own_flags:
+            matching += [argument, *itertools.islice(remaining, 1)]
+        elif argument.partition("=")[0] in own_flags or argument in ("-h", "--help"):
+            matching.append(argument)
         else:
-            others.append(word)
-    return own, others
+            others.append(argument)
+    return matching, others
 
 
 @contextlib.contextmanager

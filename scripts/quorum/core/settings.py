@@ -52,7 +52,7 @@ class Settings(BaseModel):
         except ValidationError as error:
             raise explain_error(type(self), error, origin="the call") from error
 
-    # Tells pydantic not to call this for nested blocks, whose errors would lose their place.
+    # Tells pydantic not to call this for nested blocks, whose errors would lose their key path.
     __init__.__pydantic_base_init__ = True  # type: ignore[attr-defined]
 
     @classmethod
@@ -118,12 +118,12 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     # A misspelled key often causes other errors too, so it is reported first.
     problem = min(error.errors(), key=lambda problem: problem["type"] != "extra_forbidden")
     keys, owner, field = _locate(model, problem["loc"])
-    place = ".".join(keys) or "the top level"
+    key_path = ".".join(keys) or "the top level"
 
     if problem["type"] == "extra_forbidden":
         unknown_key = str(problem["loc"][-1])
         return InputError(
-            f"{origin} has the unknown key {unknown_key!r} at {place}",
+            f"{origin} has the unknown key {unknown_key!r} at {key_path}",
             suggest_name(unknown_key, sorted(owner.model_fields)),
             f"correct its spelling or remove it ({_REFERENCE} lists every key)",
         )
@@ -140,7 +140,7 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
         return InputError(f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add it")
 
     return InputError(
-        f"{origin} has {problem['input']!r} at {place}",
+        f"{origin} has {problem['input']!r} at {key_path}",
         f"{meaning} ({reason})",
         f"correct it ({_REFERENCE} lists every key with its values)",
     )

@@ -184,16 +184,16 @@ def _frame_from_rows(rows: Sequence[Mapping[str, object]], table: str) -> pd.Dat
 
 
 def _check_column(values: pd.Series, column: Column, origin: str, fix: str) -> pd.Series:
-    place = f"column {column.name} of the table {origin}"
+    location = f"column {column.name} of the table {origin}"
     pandas_dtype = _PANDAS_DTYPES.get(column.dtype)
     if pandas_dtype and values.dtype != pandas_dtype:
         try:
             values = values.astype(pandas_dtype)
         except (TypeError, ValueError) as error:
-            what = f"{place} has a value that is no {column.dtype} ({error})"
+            what = f"{location} has a value that is no {column.dtype} ({error})"
             raise InputError(what, f"{column.dtype} everywhere", fix) from error
     if not column.nullable and values.array.isna().any():
-        what = f"{place} lacks {int(values.isna().sum())} values"
+        what = f"{location} lacks {int(values.isna().sum())} values"
         raise InputError(what, "a value in every row", fix)
     return values
 
@@ -257,7 +257,7 @@ def _join_list(value: object) -> str:
 
 def _split_lists(texts: pd.Series, column: Column, origin: str) -> pd.Series:
     item_type = _ITEM_TYPES[column.dtype]
-    place = f"column {column.name} of the table {origin}"
-    with reading(place, column.dtype, "recreate the table with its rule"):
+    location = f"column {column.name} of the table {origin}"
+    with reading(location, column.dtype, "recreate the table with its rule"):
         lists = [list(map(item_type, text.split())) for text in texts.to_numpy(object, na_value="")]
     return pd.Series(lists, dtype=object, index=texts.index)

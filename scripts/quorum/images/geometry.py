@@ -343,10 +343,17 @@ def flip_array(array: NDArray[_Scalar], flips: Flips) -> NDArray[_Scalar]:
 def cube_geometry(
     series: Geometry, center_lps_mm: ArrayLike, *, shape: Sequence[int], spacing_mm: float
 ) -> Geometry:
-    """Return the grid of a cube centred on a point, along the series' axes, but canonical."""
+    """Return the grid of a cube centred on a point, along the series' axes, but canonical.
+
+    Args:
+        series: The grid whose axes the cube follows.
+        center_lps_mm: The cube's centre, (x, y, z).
+        shape: Its number of voxels, (z, y, x).
+        spacing_mm: The side of its isotropic voxels.
+    """
     direction = series.canonical().direction
-    corner_mm = [(length - 1) * spacing_mm / 2 for length in shape]
-    origin = np.asarray(center_lps_mm, float) - direction @ np.array(corner_mm[::-1])
+    half_extent_xyz_mm = np.array([(length - 1) * spacing_mm / 2 for length in reversed(shape)])
+    origin = np.asarray(center_lps_mm, float) - direction @ half_extent_xyz_mm
     return Geometry.regular(shape, (spacing_mm,) * 3, origin, direction)
 
 

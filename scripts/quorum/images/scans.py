@@ -50,12 +50,12 @@ class Raster:
         return float(self.geometry.vector(0)[2] + self.lean[2])
 
     def position_to_z(self, positions_mm: ArrayLike) -> FloatArray:
-        """Return the z (LPS) of slices at these positions."""
+        """Return the z (LPS) [mm] of slices at these positions along the normal."""
         origin_z_mm = float(self.geometry.origin_lps_mm[2])
         return origin_z_mm + self.rise * np.asarray(positions_mm, np.float64)
 
     def z_to_position(self, z_mm: ArrayLike) -> FloatArray:
-        """Return the positions of slices at these z (LPS)."""
+        """Return the positions [mm along the normal] of slices at these z (LPS)."""
         origin_z_mm = float(self.geometry.origin_lps_mm[2])
         return (np.asarray(z_mm, np.float64) - origin_z_mm) / self.rise
 

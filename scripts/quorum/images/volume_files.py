@@ -91,6 +91,7 @@ def read_voxels(path: Path, box: Box | None = None) -> tuple[Array, Geometry]:
             array = _read_nifti(path, math.prod(reader.GetSize()), box)
         else:
             if shape != geometry.shape:
+                # SimpleITK counts (x, y, z).
                 reader.SetExtractIndex([int(start) for start, _ in box[::-1]])
                 reader.SetExtractSize(shape[::-1])
             array = sitk.GetArrayFromImage(reader.Execute())

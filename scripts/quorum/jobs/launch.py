@@ -151,7 +151,10 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
 
 
 def _with_first_value(flags: list[str], flag: str, value: str) -> list[str]:
-    """Snakemake keeps only a flag's last occurrence, so a value joins the existing ones."""
+    """Return the flags with `value` as the first of `flag`'s values; the flag is added if missing.
+
+    It can't be given twice, as Snakemake keeps only a flag's last occurrence.
+    """
     if flag in flags:
         position = flags.index(flag) + 1
         return [*flags[:position], value, *flags[position:]]

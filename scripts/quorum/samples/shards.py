@@ -3,7 +3,7 @@
     samples = open_shards(["results/make_samples/shard00.h5", ...])
     samples.sample_id[0], samples.image(0), samples.readers(0), samples.columns["diameter_mm"][0]
 
-workflow/schemas/shard.md lists every dataset, and shows how to read it with plain h5py.
+docs/explanations/shards.md lists every dataset, and shows how to read it with plain h5py.
 """
 
 import math
@@ -295,8 +295,8 @@ class SampleSet:
             path = self.paths[number]
             with _reading_shard(path):
                 whole_datasets[number] = self._datasets(path)[name][()]
-        places = zip(shard_numbers, self._rows[indices], strict=True)
-        return np.stack([whole_datasets[number][row] for number, row in places])
+        shards_and_rows = zip(shard_numbers, self._rows[indices], strict=True)
+        return np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
 
     def table(self) -> "pd.DataFrame":
         """Return one row per sample: the columns that hold one value each, and its `shard`."""

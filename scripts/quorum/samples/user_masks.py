@@ -85,8 +85,10 @@ def read_readers(paths: Sequence[str | Path]) -> tuple[ReaderBits, Geometry]:
 
 def covered_by(geometry: Geometry, grid: Geometry) -> BoolArray:
     """Return which voxels of a parallel grid lie inside an image's extent: (z, y, x)."""
-    axes_with_places = zip(geometry.axes, geometry.positions_of(grid), strict=True)
-    inside_z, inside_y, inside_x = (axis.contains(places) for axis, places in axes_with_places)
+    axes_and_positions = zip(geometry.axes, geometry.positions_of(grid), strict=True)
+    inside_z, inside_y, inside_x = (
+        axis.contains(positions) for axis, positions in axes_and_positions
+    )
     is_covered: BoolArray = inside_z[:, None, None] & inside_y[:, None] & inside_x
     return is_covered
 

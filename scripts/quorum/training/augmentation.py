@@ -12,7 +12,7 @@ from torch.nn import functional
 from quorum.training.batches import Draw
 
 
-def deform(places: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
+def deform(coordinates: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
     """Return where each voxel of the deformed crops comes from.
 
     The deformation is invertible as long as the displacement is below half the distance between
@@ -21,30 +21,30 @@ def deform(places: Sequence[Tensor], displacement: Tensor) -> list[Tensor]:
     Source: Simard 2003 (10.1109/ICDAR.2003.1227801), on a coarse grid.
 
     Args:
-        places: The voxels' coordinates along z, y and x; they broadcast to (batch, z, y, x).
+        coordinates: The voxels' coordinates along z, y and x; they broadcast to (batch, z, y, x).
         displacement: Of the control points [voxels], (batch, 3, gz, gy, gx).
 
     Returns:
         The coordinates along z, y and x: three float32 (batch, z, y, x).
     """
-    crop_vox = torch.broadcast_tensors(*places)[0].shape[1:]
+    crop_vox = torch.broadcast_tensors(*coordinates)[0].shape[1:]
     field = functional.interpolate(
         displacement, size=crop_vox, mode="trilinear", align_corners=True
     )
-    return [coordinate + field[:, axis] for axis, coordinate in enumerate(places)]
+    return [coordinate + field[:, axis] for axis, coordinate in enumerate(coordinates)]
 
 
-def interpolate_image(images: Tensor, places: Sequence[Tensor], margin_vox: int) -> Tensor:
+def interpolate_image(images: Tensor, coordinates: Sequence[Tensor], margin_vox: int) -> Tensor:
     """Return the images' values between voxels, float32 (batch, channel, z, y, x).
 
     Args:
         images: Crops with a margin on every side.
-        places: The result of `deform`, relative to the crops without their margin.
+        coordinates: The result of `deform`, relative to the crops without their margin.
         margin_vox: The width of the margin.
     """
     grid = [
         (coordinate + margin_vox) * (2 / max(1, side - 1)) - 1
-        for coordinate, side in zip(places, images.shape[2:], strict=True)
+        for coordinate, side in zip(coordinates, images.shape[2:], strict=True)
     ]
     grid_xyz = torch.stack(grid[::-1], dim=-1)
     return functional.grid_sample(

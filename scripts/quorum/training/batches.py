@@ -133,11 +133,11 @@ def plain_draw(
 def sample_by_epoch(store: Store, batch_size: int, key: BatchKey) -> IntArray:
     """Return the rows of a batch, such that each epoch visits every sample once, in a new order."""
     visits = key.global_number * batch_size + np.arange(batch_size)
-    epochs, places = np.divmod(visits, len(store))
+    epochs, offsets = np.divmod(visits, len(store))
     rows = np.empty(batch_size, np.int64)
     for epoch in np.unique(epochs).tolist():
         order = np.random.default_rng([key.seed, epoch, int(Stream.ORDER)]).permutation(len(store))
-        rows[epochs == epoch] = order[places[epochs == epoch]]
+        rows[epochs == epoch] = order[offsets[epochs == epoch]]
     return rows
 
 

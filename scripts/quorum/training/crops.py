@@ -89,26 +89,26 @@ def crop_batch(
     """
     images = store.arrays["image"]
     cropper = _Cropper(store, draw, images.device)
-    places = _flipped_coordinates(crop_vox, draw.is_flipped, images.device)
+    coordinates = _flipped_coordinates(crop_vox, draw.is_flipped, images.device)
 
     if draw.displacement.numel():
         margin = _deformation_margin(draw)
         padded_vox = [side + 2 * margin for side in crop_vox]
-        padded_places = [axis - margin for axis in _coordinates(padded_vox, images.device)]
-        padded = cropper.gather(images, cropper.flat_index(padded_places, cropper.visible))
-        deformed = deform(places, draw.displacement.to(images.device))
+        padded_coordinates = [axis - margin for axis in _coordinates(padded_vox, images.device)]
+        padded = cropper.gather(images, cropper.flat_index(padded_coordinates, cropper.visible))
+        deformed = deform(coordinates, draw.displacement.to(images.device))
         hu = interpolate_image(padded, deformed, margin)
-        places = [coordinate.round().long() for coordinate in deformed]
+        coordinates = [coordinate.round().long() for coordinate in deformed]
     else:
-        hu = cropper.gather(images, cropper.flat_index(places, cropper.visible)).float()
+        hu = cropper.gather(images, cropper.flat_index(coordinates, cropper.visible)).float()
 
-    index = cropper.flat_index(places, cropper.whole)
+    index = cropper.flat_index(coordinates, cropper.whole)
     masks = {
         name: cropper.gather(array, index)
         for name, array in store.arrays.items()
         if name != "image"
     }
-    is_valid = cropper.visible.contains(places) & masks.pop("coverage").bool()
+    is_valid = cropper.visible.contains(coordinates) & masks.pop("coverage").bool()
 
     if settings.inputs == "coverage":
         inputs = is_valid[:, None].float() * 2 - 1
@@ -124,9 +124,9 @@ class _Box(NamedTuple):
     lower: Tensor
     upper: Tensor
 
-    def contains(self, places: Sequence[Tensor]) -> Tensor:
+    def contains(self, coordinates: Sequence[Tensor]) -> Tensor:
         z, y, x = (
-            (places[axis] >= self.lower[axis]) & (places[axis] < self.upper[axis])
+            (coordinates[axis] >= self.lower[axis]) & (coordinates[axis] < self.upper[axis])
             for axis in range(3)
         )
         return z & (y & x)
@@ -154,9 +154,9 @@ class _Cropper:
         self._stored_vox = store.arrays["image"].shape[-3:]
         self._rows = draw.sample.to(device)
 
-    def flat_index(self, places: Sequence[Tensor], box: _Box) -> Tensor:
+    def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
         """Return the nearest voxels in a box, in a flattened volume: int32 (batch, z, y, x)."""
-        z, y, x = (self._stored_coordinate(places[axis], box, axis) for axis in range(3))
+        z, y, x = (self._stored_coordinate(coordinates[axis], box, axis) for axis in range(3))
         _, height, width = self._stored_vox
         return z * (height * width) + (y * width + x)
 

@@ -12,4 +12,4 @@ columns:
   - {name: bin_high, dtype: number, unit: null, nullable: false, meaning: "upper limit of the bin, exclusive except for 1"}
   - {name: num_voxels, dtype: integer, unit: null, nullable: false, meaning: voxels in the bin}
   - {name: mean_probability, dtype: number, unit: null, nullable: true, meaning: mean probability of the model; missing for an empty bin}
-  - {name: mean_share, dtype: number, unit: null, nullable: true, meaning: mean fraction of readers who outlined the voxel}
+  - {name: mean_share, dtype: number, unit: null, nullable: true, meaning: mean fraction of readers who segmented the voxel}

@@ -1,6 +1,6 @@
 table: contours
 made_by: read_annotations
-meaning: one row per outline in one slice; its points lie on the first voxel outside the nodule
+meaning: one row per contour in one slice; its points lie on the first voxel outside the nodule
 columns:
   - {name: annotation_id, dtype: string, unit: null, nullable: false, meaning: the annotation}
   - series_uid

@@ -7,8 +7,8 @@ columns:
   - sample_id
   - patient_id
   - structure
-  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's outline extends beyond the cube}
-  - {name: band_mm, dtype: number, unit: mm, nullable: false, meaning: "width of the band, which contains covered voxels inside any reader's outline or within this distance"}
+  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's mask extends beyond the cube}
+  - {name: band_mm, dtype: number, unit: mm, nullable: false, meaning: "width of the band, which contains covered voxels inside any reader's mask or within this distance"}
   - {name: num_band_voxels, dtype: integer, unit: null, nullable: false, meaning: covered voxels in the band}
   - {name: brier_band, dtype: number, unit: null, nullable: true, meaning: mean over the band of (probability minus fraction of readers) squared; missing for an empty band}
   - {name: bias_band, dtype: number, unit: null, nullable: true, meaning: mean over the band of probability minus fraction of readers}

@@ -1,6 +1,6 @@
 table: extremes
 made_by: summarize_agreement
-meaning: one row per outline, in one slice of the nodules with the best and worst agreement
+meaning: one row per contour, in one slice of the nodules with the best and worst agreement
 columns:
   - {name: kind, dtype: string, unit: null, nullable: false, meaning: most or least agreement}
   - {name: rank, dtype: integer, unit: null, nullable: false, meaning: "1 is the most extreme"}

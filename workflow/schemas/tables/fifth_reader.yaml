@@ -19,11 +19,11 @@ columns:
   - high
   - {name: seed_smallest, dtype: number, unit: null, nullable: true, meaning: smallest difference for a single seed; missing for an ensemble}
   - {name: seed_largest, dtype: number, unit: null, nullable: true, meaning: largest difference for a single seed}
-  - {name: margin, dtype: number, unit: null, nullable: false, meaning: non-inferiority margin in the plan}
+  - {name: margin, dtype: number, unit: null, nullable: false, meaning: non-inferiority margin in the analysis plan}
   - {name: p_non_inferior, dtype: number, unit: null, nullable: true, meaning: "one-sided: (1 + resampled means at or below -margin) / (resamples + 1), from the same resamples as the interval; below 0.025 if low is above -margin (to within two resamples)"}
   - {name: is_above_margin, dtype: boolean, unit: null, nullable: true, meaning: "low is above -margin; a calculation, not a verdict"}
   - {name: verdict, dtype: string, unit: null, nullable: false, meaning: "not_inferior, not_shown, or none; the same for all endpoints"}
-  - {name: no_verdict_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no verdict: phantom images, cut-out volumes, not the test set, an exploratory look, fewer than 3 seeds, a plan other than the frozen one, too few patients"}
-  - {name: look, dtype: integer, unit: null, nullable: true, meaning: "number of this look at the test set, over all experiments; missing for cross-validation"}
+  - {name: no_verdict_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no verdict: phantom images, cut-out volumes, not the test set, an exploratory test-set access, fewer than 3 seeds, an analysis plan other than the frozen one, too few patients"}
+  - {name: look, dtype: integer, unit: null, nullable: true, meaning: "number of this access to the test set, over all experiments; missing for cross-validation"}
   - {name: plan_sha256, dtype: string, unit: null, nullable: false, meaning: digest of the analysis plan}
   - {name: num_resamples, dtype: integer, unit: null, nullable: false, meaning: bootstrap resamples of patients}

@@ -7,5 +7,5 @@ columns:
   - {name: decision, dtype: string, unit: null, nullable: false, meaning: "joined_pieces, outlined_twice (the first is kept), refused_link or override"}
   - {name: annotation_ids, dtype: strings, unit: null, nullable: false, meaning: "the annotations"}
   - {name: iou, dtype: number, unit: null, nullable: true, meaning: "IoU of the two"}
-  - {name: gap_mm, dtype: number, unit: mm, nullable: true, meaning: smallest distance between their outlines; empty if far apart}
+  - {name: gap_mm, dtype: number, unit: mm, nullable: true, meaning: smallest distance between their contours; empty if far apart}
   - {name: is_open, dtype: boolean, unit: null, nullable: false, meaning: a refused link that is nearly as good as an accepted one}

@@ -1,6 +1,6 @@
 table: lesion_summary
 made_by: score_series
-meaning: "one row per series: how many of the readers' lesions were found, and how well they were outlined; model and series are missing if nothing was marked"
+meaning: "one row per series: how many of the readers' lesions were found, and how well they were segmented; model and series are missing if nothing was marked"
 columns:
   - {name: experiment, nullable: true}
   - {name: fold, nullable: true, meaning: held-out fold of the model's run}

@@ -2,8 +2,8 @@ table: looks
 made_by: compare_with_readers or score_experiment
 meaning: one row per use of the test set, that is, per scoring of predictions on it
 columns:
-  - {name: look, dtype: integer, unit: null, nullable: false, meaning: "number of the look, from 1, over all experiments; scoring the same predictions again is the same look"}
-  - {name: is_exploratory, dtype: boolean, unit: null, nullable: false, meaning: "every look except the first, if that is at the network named in the analysis plan"}
+  - {name: look, dtype: integer, unit: null, nullable: false, meaning: "number of the test-set access, from 1, over all experiments; scoring the same predictions again is the same access"}
+  - {name: is_exploratory, dtype: boolean, unit: null, nullable: false, meaning: "every access except the first, if that is by the network named in the analysis plan"}
   - {name: time_utc, dtype: string, unit: null, nullable: false, meaning: "when, ISO 8601"}
   - experiment
   - {name: predictions_sha256, dtype: string, unit: null, nullable: false, meaning: "digest of the arrays that were scored, or of the models"}

@@ -15,12 +15,12 @@ columns:
   - {name: center_z_mm, dtype: number, unit: mm, nullable: false, meaning: midpoint of min_z_mm and max_z_mm (LPS)}
   - {name: diameter_mm, dtype: number, unit: mm, nullable: false, meaning: mean of its annotations' diameters}
   - {name: volume_mm3, dtype: number, unit: mm3, nullable: false, meaning: mean of its annotations' volumes}
-  - {name: min_row, dtype: integer, unit: pixel, nullable: false, meaning: minimum row index of the outlines}
-  - {name: max_row, dtype: integer, unit: pixel, nullable: false, meaning: maximum row index of the outlines}
-  - {name: min_column, dtype: integer, unit: pixel, nullable: false, meaning: minimum column index of the outlines}
-  - {name: max_column, dtype: integer, unit: pixel, nullable: false, meaning: maximum column index of the outlines}
-  - {name: min_z_mm, dtype: number, unit: mm, nullable: false, meaning: lowest z of any outline}
-  - {name: max_z_mm, dtype: number, unit: mm, nullable: false, meaning: highest z of any outline}
+  - {name: min_row, dtype: integer, unit: pixel, nullable: false, meaning: minimum row index of the contours}
+  - {name: max_row, dtype: integer, unit: pixel, nullable: false, meaning: maximum row index of the contours}
+  - {name: min_column, dtype: integer, unit: pixel, nullable: false, meaning: minimum column index of the contours}
+  - {name: max_column, dtype: integer, unit: pixel, nullable: false, meaning: maximum column index of the contours}
+  - {name: min_z_mm, dtype: number, unit: mm, nullable: false, meaning: lowest z of any contour}
+  - {name: max_z_mm, dtype: number, unit: mm, nullable: false, meaning: highest z of any contour}
   - {name: subtlety_values, dtype: numbers, unit: null, nullable: true, meaning: "subtlety, one per reader, in the order of annotation_ids; nan if missing"}
   - {name: subtlety_median, dtype: number, unit: null, nullable: true, meaning: median over the readers}
   - {name: subtlety_spread, dtype: number, unit: null, nullable: true, meaning: maximum minus minimum over the readers}

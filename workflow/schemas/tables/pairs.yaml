@@ -14,11 +14,11 @@ columns:
   - {name: low, unit: "the measure's", meaning: lower end of the 95 % bootstrap interval over patients}
   - {name: high, unit: "the measure's"}
   - {name: test, dtype: string, unit: null, nullable: false, meaning: "patient_sign_flip: the sign of each patient's summed differences flipped at random, two-sided"}
-  - {name: num_resamples, dtype: integer, unit: null, nullable: false, meaning: "number of flips: at least the plan's resamples, or all possible ones if there are fewer"}
+  - {name: num_resamples, dtype: integer, unit: null, nullable: false, meaning: "number of flips: at least the analysis plan's resamples, or all possible ones if there are fewer"}
   - {name: p_value, dtype: number, unit: null, nullable: true, meaning: uncorrected p value; missing with fewer than 6 patients}
   - {name: p_adjusted, dtype: number, unit: null, nullable: true, meaning: corrected for all tests in this table (every pair of experiments and every measure)}
-  - {name: correction, dtype: string, unit: null, nullable: false, meaning: "correction method: holm, or the plan's, by its name in statsmodels"}
+  - {name: correction, dtype: string, unit: null, nullable: false, meaning: "correction method: holm, or the analysis plan's, by its name in statsmodels"}
   - {name: num_tests, dtype: integer, unit: null, nullable: false, meaning: number of tests corrected together}
-  - {name: is_different, dtype: boolean, unit: null, nullable: true, meaning: p_adjusted below the plan's two-sided level; missing if no claim is made}
+  - {name: is_different, dtype: boolean, unit: null, nullable: true, meaning: p_adjusted below the analysis plan's two-sided level; missing if no claim is made}
   - {name: no_claim_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no claim: phantom images, cut-out volumes, too few patients"}
   - data_kind

@@ -7,9 +7,9 @@ columns:
   - {name: class, dtype: string, unit: null, nullable: true, meaning: "its class, or several separated by |, if the data set has classes; the split is balanced by class"}
   - {name: published_part, dtype: string, unit: null, nullable: true, meaning: "its part of the published split, if there is one; `test` and folds (fold0, ..) are kept"}
   - {name: site, dtype: string, unit: null, nullable: true, meaning: "where it was made, if the data set knows"}
-  - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: number of readers who outlined it}
+  - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: number of readers who segmented it}
   - data_kind
   - {name: size_vox, dtype: integers, unit: voxel, nullable: false, meaning: "its size along z, y, x"}
-  - {name: window, dtype: numbers, unit: null, nullable: false, meaning: "range of intensities inside the outlines, or of the whole image: 0.5th and 99.5th percentile"}
+  - {name: window, dtype: numbers, unit: null, nullable: false, meaning: "range of intensities inside the masks, or of the whole image: 0.5th and 99.5th percentile"}
   - {name: repairs, dtype: string, unit: null, nullable: true, meaning: "what was wrong with a whole DICOM series that is used all the same: gaps, copies of slices, a localizer, a tilt"}
   - {name: about_*, dtype: any, unit: null, nullable: true, meaning: "anything else that is known about it, to compare subgroups by"}

@@ -1,13 +1,13 @@
 table: scores
 made_by: score_predictions
-meaning: "one row per sample, structure, click offset, subject and reference; readers are scored like the model, on the same grid and covered region. Definitions: workflow/schemas/evaluation.md"
+meaning: "one row per sample, structure, click offset, subject and reference; readers are scored like the model, on the same grid and covered region. Definitions: docs/explanations/evaluation.md"
 columns:
   - run
   - {name: part, dtype: string, unit: null, nullable: false, meaning: "part of the split that was scored: fold0, fold1, .. or test"}
   - sample_id
   - patient_id
   - structure
-  - {name: offset_mm, dtype: number, unit: mm, nullable: false, meaning: distance of the click from the centre of one reader's outline; 0 for readers and whole images}
+  - {name: offset_mm, dtype: number, unit: mm, nullable: false, meaning: distance of the click from the centre of one reader's mask; 0 for readers and whole images}
   - {name: subject, dtype: string, unit: null, nullable: false, meaning: "owner of the scored mask: model, reader1, reader2, .."}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "mask to compare with: consensus, reader1, .., others1, .. (majority of all readers except that one), latent (the phantom's true surface); a reader is part of the consensus, so this comparison is never shown next to a model's"}
   - measures
@@ -16,5 +16,5 @@ columns:
   - {name: volume_mm3, dtype: number, unit: mm3, nullable: false, meaning: volume of the subject within the covered region}
   - {name: is_empty, dtype: boolean, unit: null, nullable: false, meaning: the subject's or the reference's mask is empty within the covered region}
   - {name: is_penalized, dtype: boolean, unit: null, nullable: false, meaning: "only one of the two masks is empty: Dice 0, distances are the penalty"}
-  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's outline extends beyond the cube}
+  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's mask extends beyond the cube}
   - {name: diameter_mm, dtype: number, unit: mm, nullable: true, meaning: the nodule's mean diameter over its readers; missing for whole images}

@@ -1,6 +1,6 @@
 table: xml_remarks
 made_by: read_xml
-meaning: one row per file, session, mark, outline or rating that is unused or unusual
+meaning: one row per file, session, mark, contour or rating that is unused or unusual
 columns:
   - {name: level, dtype: string, unit: null, nullable: false, meaning: "file, session, mark, outline or rating"}
   - {name: file, dtype: string, unit: null, nullable: false, meaning: file that contains it}

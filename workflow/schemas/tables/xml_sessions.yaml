@@ -7,7 +7,7 @@ columns:
   - {name: session, dtype: integer, unit: null, nullable: false, meaning: "number of the session in its file, from 1"}
   - {name: file, dtype: string, unit: null, nullable: false, meaning: file that contains it}
   - {name: reader, dtype: string, unit: null, nullable: true, meaning: "servicingRadiologistID as released; anonymous nearly everywhere"}
-  - {name: num_annotations, dtype: integer, unit: null, nullable: false, meaning: "nodules of at least 3 mm, outlined"}
+  - {name: num_annotations, dtype: integer, unit: null, nullable: false, meaning: "nodules of at least 3 mm, with contours"}
   - {name: num_small_nodules, dtype: integer, unit: null, nullable: false, meaning: "nodules under 3 mm, a point each"}
   - {name: num_non_nodules, dtype: integer, unit: null, nullable: false, meaning: "other marks of at least 3 mm, a point each"}
   - {name: is_blank, dtype: boolean, unit: null, nullable: false, meaning: "the radiologist marked nothing"}

@@ -130,6 +130,7 @@ class NoisyReLU(nn.Module):
 
     @override
     def forward(self, values: Tensor) -> Tensor:
+        """Return the activations, in the shape of `values`."""
         if self.training:
             values = values + torch.randn_like(values) * values.sigmoid().sqrt()
         return values.relu()

@@ -64,4 +64,5 @@ class Inception(nn.Module):
 
     @override
     def forward(self, features: Tensor) -> Tensor:
+        """Return the paths' outputs side by side as channels: (batch, channel, z, y, x)."""
         return torch.cat([path(features) for path in self.paths], dim=1)

@@ -56,6 +56,7 @@ class OctaveConv(nn.Module):
 
     @override
     def forward(self, fine: Tensor, low: Tensor | None = None) -> Octaves:
+        """Return both resolutions: (batch, channel, z, y, x), with `low` at half the size."""
         new_fine = self.fine_to_fine(fine)
         new_low = self.fine_to_low(self.halve(fine))
         if low is not None:
@@ -77,5 +78,6 @@ class OctaveUnit(nn.Module):
 
     @override
     def forward(self, features: Tensor) -> Tensor:
+        """Return both resolutions as channels at the full size: (batch, channel, z, y, x)."""
         fine, low = self.second(*self.first(features))
         return torch.cat([fine, resize_to(low, fine.shape[2:])], dim=1)

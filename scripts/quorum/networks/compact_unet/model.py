@@ -28,6 +28,7 @@ class CompactUNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         blocks = space_to_channels(image)
         features, *skips = reversed(self.features(blocks))
         for narrow, up, skip in zip(self.narrow, self.up, skips, strict=True):

@@ -38,6 +38,7 @@ class DeepLab(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         stem = self.stem(image)
         features = self.encoder(stem)
         branches = [branch(features) for branch in self.pyramid]

@@ -20,5 +20,6 @@ class EncoderUNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = self.decoder(self.features.levels(image))
         return resize_to(self.head(features), image.shape[2:])

@@ -31,6 +31,7 @@ class FCN(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = image
         levels = []
         for stage in self.stages:

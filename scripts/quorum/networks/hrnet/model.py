@@ -33,6 +33,7 @@ class HRNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         finest = self.stem(image)
         branches = [finest, *self.start(finest)]
         for blocks, exchange in zip(self.blocks, self.exchanges, strict=True):

@@ -48,6 +48,7 @@ class MCTrans(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         levels = self.down(image)
         levels[-_NUM_SCALES:] = self._attend_across(levels[-_NUM_SCALES:])
         return self.score(self.up(levels))

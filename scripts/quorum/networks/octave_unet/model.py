@@ -34,6 +34,7 @@ class OctaveUNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         first_stage, *deeper_stages = self.down
         features = first_stage(image)
         skips = []

@@ -33,6 +33,7 @@ class PSPNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = self.encoder(image)
         context = [resize_to(pool(features), features.shape[2:]) for pool in self.pyramid]
         merged = self.merge(torch.cat([features, *context], dim=1))

@@ -148,6 +148,7 @@ class _FeaturePyramid(nn.Module):
         self.pyramid = FeaturePyramidNetwork(3, [fine, coarse], config.width)
 
     def forward(self, image: Tensor) -> list[Tensor]:
+        """Return both levels, the finer first: each (batch, channel, z, y, x)."""
         fine = self.fine(self.start(image))
         return list(self.pyramid({"fine": fine, "coarse": self.coarse(fine)}).values())
 

@@ -23,6 +23,7 @@ class SegNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = image
         indices_per_level = []
         for stage in self.down:

@@ -37,6 +37,7 @@ class TransFuse(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         patches = self.embed(image)
         size = patches.shape[2:]
         positions = position_encoding(size, patches.shape[1], image.device)
@@ -67,6 +68,7 @@ class _BiFusion(nn.Module):
         self.merge = layers.residual_block(3 * width, width)
 
     def forward(self, conv: Tensor, tokens: Tensor) -> Tensor:
+        """Return the fused features; all three are (batch, channel, z, y, x), of one size."""
         product = self.product(self.from_conv(conv) * self.from_tokens(tokens))
         max_and_mean = torch.cat([conv.amax(1, keepdim=True), conv.mean(1, keepdim=True)], dim=1)
         attended_conv = conv * self.spatial(max_and_mean)

@@ -21,7 +21,7 @@ class UNetPlusPlus(BasicUNetPlusPlus):  # type: ignore[misc]
 
     def forward(self, image: Tensor) -> Tensor | list[Tensor]:
         """Return the logits; in training with deep supervision a list, the final ones first."""
-        columns = super().forward(image)[::-1]
+        logits_final_first = super().forward(image)[::-1]
         if self.training and self.deep_supervision:
-            return columns
-        return columns[0]
+            return logits_final_first
+        return logits_final_first[0]

@@ -231,7 +231,10 @@ def _average_reader(tables: Luna16Tables) -> pd.DataFrame:
 
 
 def _is_seen_by(nodules: pd.DataFrame, reader: int) -> pd.Series:
-    """A nodule of n readers counts as seen by the first n, which doesn't change any average."""
+    """Return which nodules a reader (from 0) saw.
+
+    A nodule of n readers counts as seen by the first n, which doesn't change any average.
+    """
     return nodules["num_readers"] > reader
 
 

@@ -14,7 +14,7 @@ from quorum.core.tables import read_table
 from quorum_architecture_search.evolution import Trial, choose_trial, evolve
 from quorum_architecture_search.networks.bixnas import BiXNetConfig, Skip
 from quorum_architecture_search.settings import SearchSkipsConfig
-from quorum_architecture_search.steps.search_skips import draw_nodules, search_skips
+from quorum_architecture_search.steps.search_skips import choose_nodules, search_skips
 from quorum_architecture_search.supernet import SupernetTask, preferred_skips
 
 EXPERIMENTS = Path(__file__).parents[1] / "config" / "experiments"
@@ -121,12 +121,12 @@ def test_the_search_refuses_another_network(tmp_path):
 
 
 def test_nodules_that_score_are_drawn_once_and_never_more_than_there_are():
-    assert draw_nodules([5, 6, 7], 9, seed=0) == [5, 6, 7]
+    assert choose_nodules([5, 6, 7], 9, seed=0) == [5, 6, 7]
     nodules = list(range(50))
-    drawn = draw_nodules(nodules, 8, seed=0)
+    drawn = choose_nodules(nodules, 8, seed=0)
     assert len(set(drawn)) == 8
-    assert drawn == draw_nodules(nodules, 8, seed=0)
-    assert drawn != draw_nodules(nodules, 8, seed=1)
+    assert drawn == choose_nodules(nodules, 8, seed=0)
+    assert drawn != choose_nodules(nodules, 8, seed=1)
 
 
 @pytest.mark.parametrize("name", ["bixnas", "bixnas_searched"])

@@ -17,7 +17,7 @@ from quorum_federated.averaging import next_weights
 from quorum_federated.sites import site_task
 
 
-def federated(**settings) -> dict:
+def federated(**settings) -> dict[str, object]:
     """Return an experiment's changes for a federated training."""
     return {"strategy": {"name": "federated", **settings}, "has_validation_fold": False}
 

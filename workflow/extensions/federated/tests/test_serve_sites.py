@@ -55,7 +55,7 @@ SHORT_LIMIT_MINUTES = 0.3
 class Training(NamedTuple):
     """How a training of scripted sites has ended."""
 
-    record: dict | None
+    record: dict[str, object] | None
     server_error: str | None
     sites: dict[str, list[float] | str]
     """The distinct values of each site's final weights, or its error."""

@@ -104,7 +104,7 @@ def search_skips(
     log_counts("architectures", came_in=len(trials), went_out=len(trials))
 
 
-def draw_nodules(indices: list[int], count: int, *, seed: int) -> list[int]:
+def choose_nodules(indices: list[int], count: int, *, seed: int) -> list[int]:
     """Return at most `count` of the nodules, drawn without replacement, in ascending order."""
     rng = np.random.default_rng([seed, _SCORED_NODULES_STREAM])
     return sorted(rng.choice(indices, min(count, len(indices)), replace=False).tolist())
@@ -116,7 +116,7 @@ def _load_stores(
     parts = run_parts(task.run.fold, task.run.num_folds)
     training = samples_of(samples, splits, parts.train)
     validation = samples_of(samples, splits, parts.validate)
-    scored = draw_nodules(validation, num_scored, seed=task.run.seed)
+    scored = choose_nodules(validation, num_scored, seed=task.run.seed)
     return Stores(
         train=load_store(samples, training, arrays=task.arrays),
         validation=load_store(samples, scored, arrays=task.arrays),

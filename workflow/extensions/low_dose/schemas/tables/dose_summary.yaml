@@ -12,7 +12,7 @@ columns:
   - {name: num_scans, dtype: integer, unit: null, nullable: true, meaning: held-out scans}
   - {name: num_nodules, nullable: true, meaning: "nodules to be found; for the share given back, those that the dose cost"}
   - {name: num_erased, dtype: integer, unit: null, nullable: true, meaning: nodules found at full dose only}
-  - {name: num_invented, dtype: integer, unit: null, nullable: true, meaning: "false marks without one within 5 mm at full dose"}
+  - {name: num_invented, dtype: integer, unit: null, nullable: true, meaning: "false candidates without one within 5 mm at full dose"}
   - {name: false_positives_per_scan, dtype: number, unit: null, nullable: true, meaning: "about one: each version has its own limit for the probability"}
   - {name: volume_error, dtype: number, unit: null, nullable: true, meaning: "median relative difference from the volume at full dose, by voxels above -500 HU"}
   - {name: suspicion, dtype: number, unit: null, nullable: true, meaning: "mean suspicion of the nodules, 1 to 5, by a rating network"}

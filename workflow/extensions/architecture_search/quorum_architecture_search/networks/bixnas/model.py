@@ -40,6 +40,7 @@ class BiXNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         stem = self.enter(image)
         decoded: list[Tensor] = []
         for iteration in range(self.config.num_iterations):

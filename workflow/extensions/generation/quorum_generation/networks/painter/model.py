@@ -38,6 +38,7 @@ class ConditionalUNet(nn.Module):
 
     @override
     def forward(self, inputs: Tensor) -> Tensor:
+        """Return (batch, output, z, y, x); the condition follows the image's input channels."""
         condition = inputs[:, NUM_IMAGE_CHANNELS:].flatten(2)[:, :, 0]
         embedding = self.words(condition)
         features = inputs[:, :NUM_IMAGE_CHANNELS]
@@ -64,6 +65,7 @@ class _FiLMBlock(nn.Module):
         self.say = nn.Linear(_EMBEDDING_WIDTH, 4 * num_out)
 
     def forward(self, features: Tensor, embedding: Tensor) -> Tensor:
+        """Return features (batch, channel, z, y, x), modulated by an embedding (batch, width)."""
         modulation = self.say(embedding)
         one_voxel = [1] * (features.ndim - 2)
         gains, shifts = modulation.reshape(*modulation.shape, *one_voxel).chunk(2, dim=1)
