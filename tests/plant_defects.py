@@ -1,80 +1,103 @@
-"""Plant known defects one by one and show which test catches each.
+"""Plant known defects one by one, and show which test catches each.
 
-    PYTHONPATH=scripts python tests/plant_defects.py
+    PYTHONPATH=scripts python tests/plant_defects.py [WORD ...]
 
-Words limit it to the defects whose names contain one of them: `plant_defects.py patient mirrored`.
-
-Reads
-    tests/defects.yaml: small code changes that would harm a user.
-Writes
-    A Markdown table, printed. The exit status is 1 unless every defect is caught.
-Method
-    All changes are made in a temporary copy. The tests must pass there without a defect; then each
-    defect is planted alone, and one of its tests must fail.
+The defects in tests/defects.yaml are small changes to the code that would harm a user. Words limit
+the run to those whose names contain one of them. All changes are made in a temporary copy, where
+the tests must first pass without a defect. The exit status is 1 unless every defect is caught.
 """
 
 import re
 import shutil
 import sys
 import tempfile
+from dataclasses import dataclass
 from pathlib import Path
 
-import yaml
 from workflow_copy import ROOT, call, copy_project
 
-FILES = ("pyproject.toml", "CONTRIBUTING.md")
+from quorum.core.yaml_files import load_yaml
+
 # Hypothesis' profile `ci` draws the same examples each time and has no deadline.
 PYTEST = ("-m", "pytest", "-xq", "-m", "not slow", "--timeout=300", "--hypothesis-profile=ci")
 
 
-def copy_with_tests(folder: Path):
-    """Copy the project and its tests."""
+@dataclass(frozen=True)
+class Defect:
+    """In `file`, the text `old` becomes `new`. One of `tests` must then fail."""
+
+    name: str
+    file: str
+    old: str
+    new: str
+    tests: list[str]
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """Whether a test failed, and its name, or else pytest's last line."""
+
+    has_failed: bool
+    summary: str
+
+
+def copy_with_tests(folder: Path) -> None:
     copy_project(folder)
-    shutil.copytree(ROOT / "tests", folder / "tests", ignore=shutil.ignore_patterns("__pycache__"))
-    for name in FILES:
+    shutil.copytree(ROOT / "tests", folder / "tests")
+    for name in ("pyproject.toml", "conftest.py"):
         shutil.copy2(ROOT / name, folder / name)
 
 
-def run_tests(folder: Path, tests: list) -> tuple:
-    """Run tests until one fails; return whether one did, and its name or pytest's last line."""
-    # Compiled files are distinguished by size and second, so a change could be missed.
-    done = call(folder, sys.executable, *PYTEST, *tests, PYTHONDONTWRITEBYTECODE="1")
-    failed = re.search(r"^(?:FAILED|ERROR) (.+?)(?: - |$)", done.stdout, re.M)
+def run_tests(folder: Path, tests: list[str]) -> Outcome:
+    result = call(folder, sys.executable, *PYTEST, *tests)
+    failure = re.search(r"^(?:FAILED|ERROR) (.+?)(?: - |$)", result.stdout, re.MULTILINE)
+    if failure is None:
+        return Outcome(False, result.stdout.strip().splitlines()[-1])
     # A timeout doesn't prove that a test has caught the defect.
-    has_failed = done.returncode == 1 and failed and "from pytest-timeout" not in done.stdout
-    return bool(has_failed), failed[1] if failed else done.stdout.strip().splitlines()[-1]
+    has_timed_out = "from pytest-timeout" in result.stdout
+    return Outcome(result.returncode == 1 and not has_timed_out, failure[1])
 
 
-def plant(folder: Path, defect: dict) -> tuple:
-    """Run a defect's tests on the copy with this defect; return the result of `run_tests`."""
-    path = folder / defect["file"]
-    text = path.read_text()
-    path.write_text(text.replace(defect["old"], defect["new"]))
-    found = run_tests(folder, defect["tests"])
+def rewrite(path: Path, text: str) -> None:
+    """Write a module. Python would miss a change of equal size within the same second."""
     path.write_text(text)
-    return found
+    for compiled in path.parent.glob(f"__pycache__/{path.stem}.*.pyc"):
+        compiled.unlink()
 
 
-def main(words: list):
-    """Check the list, run its tests without a defect, plant each defect, print the table."""
-    defects = yaml.safe_load((ROOT / "tests" / "defects.yaml").read_text())
-    defects = [one for one in defects if not words or any(word in one["name"] for word in words)]
+def plant(folder: Path, defect: Defect) -> Outcome:
+    path = folder / defect.file
+    original = path.read_text()
+    rewrite(path, original.replace(defect.old, defect.new))
+    outcome = run_tests(folder, defect.tests)
+    rewrite(path, original)
+    return outcome
+
+
+def main(keywords: list[str]) -> None:
+    defects = [Defect(**entry) for entry in load_yaml(ROOT / "tests" / "defects.yaml")]
+    if keywords:
+        defects = [each for each in defects if any(word in each.name for word in keywords)]
     for defect in defects:
-        if (count := (ROOT / defect["file"]).read_text().count(defect["old"])) != 1:
-            sys.exit(f"{defect['file']} holds {defect['old']!r} {count} times, not once")
-    with tempfile.TemporaryDirectory() as folder:
-        copy_with_tests(Path(folder))
-        tests = sorted({test for one in defects for test in one["tests"]})
-        has_failed, told = run_tests(Path(folder), tests)
-        if has_failed or " passed" not in told:
-            sys.exit(f"the tests do not pass without a defect ({told}): fix that first")
+        count = (ROOT / defect.file).read_text().count(defect.old)
+        if count != 1:
+            sys.exit(f"{defect.file} holds {defect.old!r} {count} times, not once")
+
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = Path(temporary)
+        copy_with_tests(folder)
+        all_tests = sorted({test for defect in defects for test in defect.tests})
+        without_defect = run_tests(folder, all_tests)
+        if without_defect.has_failed or " passed" not in without_defect.summary:
+            sys.exit(f"the tests don't pass without a defect ({without_defect.summary})")
+
         print("| | defect | test |\n|---|---|---|", flush=True)
         num_caught = 0
         for defect in defects:
-            is_caught, told = plant(Path(folder), defect)
-            num_caught += is_caught
-            word = "caught" if is_caught else "MISSED"
-            print(f"| {word} | {defect['name']} | {told} |", flush=True)
+            outcome = plant(folder, defect)
+            num_caught += outcome.has_failed
+            verdict = "caught" if outcome.has_failed else "MISSED"
+            print(f"| {verdict} | {defect.name} | {outcome.summary} |", flush=True)
     print(f"\n{num_caught} of {len(defects)} defects are caught.")
     sys.exit(num_caught < len(defects))
 

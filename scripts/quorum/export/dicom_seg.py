@@ -213,21 +213,19 @@ def make_seg(
         sample_id: The nodule's name.
         number: Its number in the series, from 1.
     """
-    series_uid = str(headers[0].SeriesInstanceUID)
     labels = [subject.label for subject in subjects]
-    content = [series_uid, sample_id, *labels, str(masks.tobytes())]
     prefix = _phantom_prefix(labels[0])
     segmentation = highdicom.seg.Segmentation(
         source_images=headers,
         pixel_array=np.moveaxis(masks, 0, -1).astype(np.uint8),
         segmentation_type=highdicom.seg.SegmentationTypeValues.BINARY,
         segment_descriptions=[
-            _describe_segment(segment_number, subject, sample_id, series_uid)
+            _describe_segment(segment_number, subject, sample_id)
             for segment_number, subject in enumerate(subjects, start=1)
         ],
-        series_instance_uid=_derive_uid(*content, "series"),
+        series_instance_uid=_new_uid(),
         series_number=_SEG_SERIES_NUMBER + number,
-        sop_instance_uid=_derive_uid(*content, "instance"),
+        sop_instance_uid=_new_uid(),
         instance_number=1,
         manufacturer=_MANUFACTURER,
         manufacturer_model_name="export_masks",
@@ -273,9 +271,9 @@ def _parse_header(dicom_json: str) -> Dataset:
     return header
 
 
-def _derive_uid(*content: str) -> UID:
-    # Without a prefix, pydicom ignores the content and returns a random UID below 2.25.
-    return generate_uid(prefix=None, entropy_srcs=[_MANUFACTURER, *content])
+def _new_uid() -> UID:
+    """Return a random UID below 2.25, the root that needs no registration (PS3.5 B.2)."""
+    return generate_uid(prefix=None)
 
 
 def _phantom_prefix(label: str) -> str:
@@ -284,7 +282,7 @@ def _phantom_prefix(label: str) -> str:
 
 
 def _describe_segment(
-    number: int, subject: Subject, sample_id: str, series_uid: str
+    number: int, subject: Subject, sample_id: str
 ) -> highdicom.seg.SegmentDescription:
     types = highdicom.seg.SegmentAlgorithmTypeValues
     algorithm = highdicom.AlgorithmIdentificationSequence(
@@ -299,7 +297,7 @@ def _describe_segment(
         segmented_property_type=_NODULE,
         algorithm_type=types.AUTOMATIC if subject.is_automatic else types.SEMIAUTOMATIC,
         algorithm_identification=algorithm,
-        tracking_uid=_derive_uid(series_uid, sample_id, subject.label),
+        tracking_uid=_new_uid(),
         tracking_id=f"{sample_id} {subject.label}"[:MAX_LABEL_LENGTH],
         anatomic_regions=[_LUNG],
     )
@@ -341,9 +339,7 @@ def _make_report(
     comment: str,
 ) -> highdicom.sr.Comprehensive3DSR:
     """Return a measurement report (TID 1500) for the segmentations of one series."""
-    device = highdicom.sr.DeviceObserverIdentifyingAttributes(
-        uid=_derive_uid(__version__), name=_MANUFACTURER
-    )
+    device = highdicom.sr.DeviceObserverIdentifyingAttributes(uid=_new_uid(), name=_MANUFACTURER)
     observer = highdicom.sr.ObserverContext(
         observer_type=codes.DCM.Device, observer_identifying_attributes=device
     )
@@ -356,13 +352,12 @@ def _make_report(
     if comment:
         report[0].ContentSequence.append(_comment_item(comment))
 
-    content = [str(headers[0].SeriesInstanceUID), *sorted(str(seg.SOPInstanceUID) for seg in segs)]
     document = highdicom.sr.Comprehensive3DSR(
         evidence=[*segs, *headers],
         content=report[0],
-        series_instance_uid=_derive_uid(*content, "report"),
+        series_instance_uid=_new_uid(),
         series_number=_SR_SERIES_NUMBER,
-        sop_instance_uid=_derive_uid(*content, "report instance"),
+        sop_instance_uid=_new_uid(),
         instance_number=1,
         manufacturer=_MANUFACTURER,
         is_complete=True,
