@@ -128,7 +128,7 @@ def make_cube(number: int, spec: CubeSpec, radius_mm: float | None = None) -> Sa
 
 
 def ball(shape, center, radius) -> np.ndarray:
-    """Return a ball: uint8 (z, y, x), 1 inside."""
+    """Return a ball: uint8 (z, y, x), 1 inside. Centre and radius are in voxels."""
     axes = np.ogrid[tuple(slice(length) for length in shape)]
     squared_distance = sum((axis - middle) ** 2 for axis, middle in zip(axes, center, strict=True))
     return (squared_distance <= radius**2).astype(np.uint8)

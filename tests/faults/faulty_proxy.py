@@ -40,7 +40,7 @@ class Proxy(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", port), Handler)
         self.upstream = upstream
         self.fault = None
-        self.num_left = 0
+        self.num_faults_left = 0
         self.on_listing = False
         self.num_hits = 0
         self.log = []
@@ -52,7 +52,7 @@ class Proxy(socketserver.ThreadingTCPServer):
     def spoil(self, fault, *, times: int, listing: bool = False):
         """Apply a fault to the next responses to object requests, or to listings."""
         self.fault = fault
-        self.num_left = times
+        self.num_faults_left = times
         self.on_listing = listing
         self.num_hits = 0
         self.log = []
@@ -61,8 +61,8 @@ class Proxy(socketserver.ThreadingTCPServer):
         """Return the fault for this request, or None, and count down."""
         with self.lock:
             self.log.append(request.path)
-            if self.num_left > 0 and request.is_listing == self.on_listing:
-                self.num_left -= 1
+            if self.num_faults_left > 0 and request.is_listing == self.on_listing:
+                self.num_faults_left -= 1
                 self.num_hits += 1
                 return self.fault
         return None

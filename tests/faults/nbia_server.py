@@ -24,7 +24,7 @@ class Archive(ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.series = {}
         self.fault = None
-        self.num_left = 0
+        self.num_faults_left = 0
         self.stall_s = 0.0
         self.log = []
 
@@ -34,7 +34,7 @@ class Archive(ThreadingHTTPServer):
 
     def spoil(self, fault, times: int = 1, stall_s: float = 0.0):
         self.fault = fault
-        self.num_left = times
+        self.num_faults_left = times
         self.stall_s = stall_s
 
     def handle_error(self, request, client_address):
@@ -55,8 +55,8 @@ class Handler(BaseHTTPRequestHandler):
         if not address.path.endswith("/getImageWithMD5Hash") or files is None:
             return self.send_error(404)
         body = make_zip(files)
-        if self.server.fault is not None and self.server.num_left > 0:
-            self.server.num_left -= 1
+        if self.server.fault is not None and self.server.num_faults_left > 0:
+            self.server.num_faults_left -= 1
             body = self.server.fault(body, uid)
             if isinstance(body, int):
                 return self.send_error(body)

@@ -55,6 +55,7 @@ def squeue(tmp_path, monkeypatch):
 def test_jobs_of_an_earlier_run_are_refused_by_their_ids(squeue, monkeypatch, tmp_path):
     with pytest.raises(InputError, match=r"2 SLURM jobs .* scancel 12 13_4"):
         slurm.check_slurm(workflow_of("slurm"))
+    # Neither a local run nor one in another folder is refused.
     slurm.check_slurm(workflow_of("local"))
     monkeypatch.chdir(tmp_path)
     slurm.check_slurm(workflow_of("slurm"))

@@ -214,7 +214,7 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "where",
+    "failing_function",
     [
         pytest.param("quorum.tasks.segmentation.task.crop_batch", id="in a step"),
         pytest.param("quorum.training.loop.Trainer._move_average", id="beside the weights"),
@@ -238,23 +238,23 @@ def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch,
         assert phrase in str(caught.value)
 
 
-@pytest.mark.parametrize("is_search", [False, True])
+@pytest.mark.parametrize("find_batch_size", [False, True])
 @pytest.mark.parametrize(
-    "where",
+    "failing_function",
     [
         pytest.param("quorum.training.fit.load_store", id="when the cubes are read"),
         pytest.param("quorum.training.task.Task.build_network", id="when the network is built"),
     ],
 )
 def test_memory_that_runs_out_before_the_first_step(
-    cohort, tmp_path, monkeypatch, where, is_search
+    cohort, tmp_path, monkeypatch, failing_function, find_batch_size
 ):
     def fail(*_, **__):
         raise MemoryError("Unable to allocate 99 bytes")
 
-    monkeypatch.setattr(where, fail)
+    monkeypatch.setattr(failing_function, fail)
     with pytest.raises(InputError) as caught:
-        cohort.train(cohort.write_experiment(), tmp_path, find_batch_size=is_search)
+        cohort.train(cohort.write_experiment(), tmp_path, find_batch_size=find_batch_size)
     for phrase in ("99 bytes", "16 samples", "enough cpu memory", "MiB free", "--loading workers"):
         assert phrase in str(caught.value)
 

@@ -43,6 +43,7 @@ IS_CUT_OUT = CONFIG.make_samples.shape_vox is not None
 
 
 def optional_path(path, key):
+    """Return the expanded path of the setting `key`, or None if it is empty."""
     return str(expand_path(path, key)) if path else None
 
 
@@ -84,6 +85,7 @@ def config_file(path):
 
 
 def all_shards(pattern):
+    """Return one path per shard; other wildcards stay open."""
     return expand(pattern, shard=SHARDS, allow_missing=True)
 
 
@@ -120,6 +122,7 @@ def settings_of(experiment):
 
 
 def is_encoder(experiment):
+    """Return whether an experiment's network is an encoder whose features others can use."""
     network = settings_of(experiment).network
     return network.kind == "encoder" and isinstance(network, FeatureSourceConfig)
 
@@ -177,6 +180,7 @@ def experiment_files():
 
 
 def experiment_flag(wildcards):
+    """Return an experiment as one JSON flag, with its settings as written, so `auto` stays."""
     experiment = STUDY.experiment(wildcards.experiment)
     content = experiment.to_dict() | {"settings": experiment.settings.as_written()}
     return format_flags(experiment=content)
@@ -335,6 +339,7 @@ def outputs_of_needed_study(paths):
 
 
 def weights_of_needed_study(wildcards):
+    """Return an experiment's starting weights if the needed study makes them."""
     weights = settings_of(wildcards.experiment).start_from.weights
     return outputs_of_needed_study([weights]) if weights else []
 

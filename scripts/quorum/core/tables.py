@@ -178,6 +178,7 @@ def csv_text(frame: pd.DataFrame) -> str:
 
 
 def _frame_from_rows(rows: Sequence[Mapping[str, object]], table: str) -> pd.DataFrame:
+    """Return the rows as a frame with the columns of the table's schema, in its order."""
     frame = pd.DataFrame(rows)
     columns = load_schema(table).columns_for(frame.columns)
     return frame.reindex(columns=[column.name for column in columns])

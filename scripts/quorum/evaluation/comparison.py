@@ -259,6 +259,7 @@ def _drop_incomplete_pairs(
 
 
 def _paired_means(model: pd.DataFrame, readers: pd.DataFrame, measure: str) -> pd.DataFrame:
+    """Return `model`, `reader` and their `difference` for each run and sample that has both."""
     model_means = run_means(model, measure).rename(columns={"value": "model"})
     reader_means = run_means(readers, measure).rename(columns={"value": "reader"})
     paired = model_means.merge(reader_means, on=_RUN_AND_SAMPLE).dropna()

@@ -119,7 +119,10 @@ def score_distribution(
 
 
 def band_around(readers: ReaderBits, coverage: BoolArray, spacing_mm: Sequence[float]) -> Band:
-    """Return the covered voxels inside any reader's mask, or within `BAND_MM` of one."""
+    """Return the covered voxels inside any reader's mask, or within `BAND_MM` of one.
+
+    `readers`, `coverage` and `spacing_mm` are in the order (z, y, x).
+    """
     union = readers > 0
     window = tight_box(union, margin=int(np.ceil(BAND_MM / min(spacing_mm))))
     if not union.any():

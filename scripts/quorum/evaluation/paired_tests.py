@@ -206,6 +206,7 @@ def _side_by_side(
 def _pair_rows(
     values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
 ) -> list[Row]:
+    """Return one row of the table `pairs` per two experiments, with its sign-flip test."""
     table, patients = _side_by_side(values, key)
     pairs = list(itertools.combinations(table.columns, 2))
     if not pairs or table.empty:

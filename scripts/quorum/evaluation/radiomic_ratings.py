@@ -108,6 +108,10 @@ def predict_ratings(features: FeatureTable, nodules: RatedNodules, parts: Array)
 def _predict_fold(
     values: FloatArray, nodules: RatedNodules, is_held_out: BoolArray
 ) -> pd.DataFrame:
+    """Fit a ridge regression to the other nodules, and score the held-out ones.
+
+    `values` is (nodules, features). Nodules that lack a feature are left out.
+    """
     from sklearn.linear_model import RidgeCV
     from sklearn.pipeline import make_pipeline
     from sklearn.preprocessing import PowerTransformer

@@ -140,6 +140,7 @@ def _strata(cohort: pd.DataFrame) -> Iterator[tuple[str, str, pd.DataFrame]]:
 
 
 def _stratum_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
+    """Yield the readers' agreement on some nodules: overlap, alpha of ratings, ICC of sizes."""
     patients = nodules["patient_id"].to_numpy(str)
     for measure in OVERLAP_MEASURES:
         yield _row(measure, bootstrap.mean(nodules[measure], patients))

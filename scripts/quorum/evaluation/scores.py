@@ -136,6 +136,7 @@ def _names(offset_mm: float, subject: str, reference: str) -> Row:
 
 
 def _score_pair(pair: MaskPair, penalty_mm: float, *, has_distances: bool = True) -> Row:
+    """Return the columns of the table `scores` that compare two masks."""
     values = dict.fromkeys(MEASURES, np.nan)
     for name, measure in MEASURES.items():
         if has_distances or not (measure.is_of_surface or measure.is_distance):

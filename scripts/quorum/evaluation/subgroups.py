@@ -137,6 +137,7 @@ def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
 
 
 def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the model's and the readers' results at central clicks, indexed by sample."""
     central = central_clicks(scores)
     model = model_against(central)
     results = model.groupby(["sample_id", "patient_id"]).agg(
@@ -168,6 +169,7 @@ def _text_levels(values: pd.Series) -> pd.DataFrame:
 
 
 def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
+    """Return each value's bin between the edges, as `level_order` and the label `level`."""
     order = np.digitize(values.astype(float), edges)
     labels = [level_label(edges, position) for position in order]
     return pd.DataFrame({"level_order": order, "level": labels}, values.index)
@@ -182,6 +184,7 @@ def _thirds(values: pd.Series) -> list[float]:
 
 
 def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
+    """Return each sample's level in the group `is_truncated`."""
     is_truncated = samples["is_truncated"].astype(bool)
     return pd.DataFrame(
         {
@@ -194,6 +197,7 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
 
 
 def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+    """Return a subgroup's mean results, with intervals from resampling its patients."""
     consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
     difference = bootstrap.mean(samples["difference"], samples["patient_id"])
     return {

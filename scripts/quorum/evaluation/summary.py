@@ -142,6 +142,7 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
 def _subset_rows(
     scores: pd.DataFrame, values: SampleValues, subsets: list[str], bootstrap: Bootstrap
 ) -> list[Row]:
+    """Return one row of the table `summary` per subset and measure that has samples."""
     data_kind = scores["data_kind"].iloc[0]
     num_runs = len(scores[["fold", "seed"]].drop_duplicates())
     penalized = _penalized_samples(scores)

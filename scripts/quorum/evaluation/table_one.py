@@ -163,6 +163,7 @@ def _value_per_unit(nodules: pd.DataFrame, characteristic: Characteristic) -> pd
 
 
 def _describe_number(nodules: pd.DataFrame, characteristic: Characteristic) -> list[Row]:
+    """Return Table 1's one row for a numeric characteristic: its quantiles where it is known."""
     values = _value_per_unit(nodules, characteristic)
     known = values.dropna().astype(float)
     row = _count(nodules[nodules[characteristic.name].notna()])
@@ -171,6 +172,7 @@ def _describe_number(nodules: pd.DataFrame, characteristic: Characteristic) -> l
 
 
 def _describe_text(nodules: pd.DataFrame, characteristic: Characteristic) -> list[Row]:
+    """Return Table 1's rows for a categorical characteristic, one per level."""
     values = _value_per_unit(nodules, characteristic)
     rows = []
     for level, count in values.value_counts().sort_index().items():

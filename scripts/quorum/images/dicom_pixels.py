@@ -195,6 +195,7 @@ def _read_planes(
 
 
 def _read_file(path: Path, rows: list[_SliceRow]) -> Iterator[tuple[_SliceRow, Array, BoolArray]]:
+    """Yield each slice of a file: its row, its stored pixels, and which of them are padding."""
     with (
         reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile),
         open_header(path, _SIZE_KEYWORDS) as (_, header),

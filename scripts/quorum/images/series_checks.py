@@ -102,6 +102,7 @@ def check_dicom(
 
 
 def _measure_headers(headers: list[SliceHeader]) -> Row:
+    """Return a series' columns from its headers: the first slice's, or the most frequent value."""
     first = headers[0]
     has_orientation = bool(np.all(np.isfinite(first.orientation))) and any(first.orientation)
     return {
@@ -122,6 +123,7 @@ def _measure_headers(headers: list[SliceHeader]) -> Row:
 
 
 def _measure_stack(stack: Stack) -> Row:
+    """Return a series' columns that describe the positions of its slices."""
     return {
         "num_slices": len(stack.headers),
         "num_missing": stack.num_missing,

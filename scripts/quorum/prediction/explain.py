@@ -60,6 +60,8 @@ class PooledLogit(nn.Module):
         super().__init__()
         self.network = network
         self.mask = torch.as_tensor(mask)
+        # MONAI's occlusion ends by restoring this module's mode, and passes it on to the network.
+        self.eval()
 
     def forward(self, inputs: Tensor) -> Tensor:
         """Return the mean logit: (batch, 1)."""
@@ -103,7 +105,10 @@ def explain_crop(
     methods: Iterable[ExplanationMethod],
     patch_vox: Sequence[int],
 ) -> HeatMaps:
-    """Return a crop's map by each of the methods that the network supports."""
+    """Return a crop's map by each of the methods that the network supports.
+
+    `inputs` is (1, channel, z, y, x); `mask` and each heat map are (z, y, x).
+    """
     maps: HeatMaps = {}
     for method in methods:
         match method:

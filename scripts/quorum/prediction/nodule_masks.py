@@ -97,6 +97,8 @@ def measure_nodule(
 def plane_axes(mask: BoolArray, spacing_mm: float) -> PlaneAxes:
     """Return the axes of a mask's largest part in one axial slice; 0 if the mask is empty.
 
+    `mask` is (z, y, x), with square pixels of `spacing_mm`.
+
     Separate parts are never measured as one. The axes are those of the ellipse with the same second
     moments, so single voxels at the edge hardly matter.
     """

@@ -85,6 +85,8 @@ def judge_alignment(
 def alignment_score(image: Array, mask: Array, coverage: Array | None = None) -> float:
     """Return the contrast across a mask's surface: the mean one voxel inside minus one outside.
 
+    All arrays are (z, y, x), on one grid. The image and the result are in HU.
+
     Values are clipped to -1000 to 100 HU, and voxels without coverage are ignored. If either side
     has no voxel, the result is nan.
     """

@@ -57,6 +57,7 @@ def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame 
 
 
 def _to_row(sample: ListedSample) -> Row:
+    """Return a sample as a row; what has no column of its own goes into `recipe`, as JSON."""
     details = {
         "recipe": sample.recipe,
         "mask_uids": sample.mask_uids,

@@ -451,6 +451,7 @@ def _dataset_fault(
 
 
 def _content_faults(file: h5py.File, datasets: _Datasets) -> dict[str, str]:
+    """Return what is wrong with a shard's values, by the name of the dataset."""
     if (datasets["size_vox"][()] > file.attrs["shape_vox"]).any():
         return {"size_vox": "is more than the arrays have"}
     return {

@@ -30,14 +30,14 @@ _MAX_MEMBERS = 20_000
 def fetch_archive(
     client: HttpClient, endpoint: str | None, series: RemoteSeries, folder: Path
 ) -> list[StoredFile]:
-    """Download a series' zip, unpack its DICOM files into a folder, and return what they should be.
+    """Download a series' zip, unpack its DICOM files to a folder, and return their sizes and MD5s.
 
     Raises:
         TransferError: If the archive's series isn't the index's, or the zip is damaged.
         InputError: If a member's name isn't safe to use.
     """
     # A killed job may have completed them.
-    present = [StoredFile(path.name, path.stat().st_size, "") for path in folder.glob("*.dcm")]
+    present = [StoredFile(path.name, path.stat().st_size, md5="") for path in folder.glob("*.dcm")]
     present_bytes = sum(file.num_bytes for file in present)
     if (len(present), present_bytes) == (series.num_instances, series.num_bytes):
         return sorted(present, key=lambda file: file.name)

@@ -56,6 +56,7 @@ def index_volumes(root: Path, volume_list: Path, series: pd.DataFrame) -> FileIn
 
 
 def _read_list(path: Path) -> pd.DataFrame:
+    """Read a user's list of volumes; optional columns are added, and numbers are checked."""
     table = read_foreign_csv(path, ("file", "series_uid"))
     table = table.reindex(columns=["file", "series_uid", "patient_id", *_NUMBER_COLUMNS])
     for column in _NUMBER_COLUMNS:

@@ -92,6 +92,7 @@ def _experiments_of(path: Path, base: TrainingConfig) -> list[Experiment]:
 
 
 def _describe(experiment: Experiment) -> Row:
+    """Build an experiment's network, and return its size, cost and inputs as a row."""
     settings = complete_experiment(experiment).settings
     num_inputs = count_inputs(settings.inputs)
     network = settings.network.build(num_inputs, num_heads(settings.target))

@@ -100,6 +100,7 @@ def compare_with_readers(
 
 
 def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:
+    """Return the table `samples`, with each patient's `site` if the splits have any."""
     cohort = read_table(samples, "samples")
     if splits is not None:
         sites = read_table(splits, "splits").set_index("patient_id")["site"]
@@ -143,6 +144,7 @@ def _runs_of(experiment: str, folds: pd.DataFrame) -> pd.DataFrame:
 def _test_rows(
     scores: pd.DataFrame, part: str, runs: pd.DataFrame, accesses: pd.DataFrame, frozen: FrozenPlan
 ) -> list[Row]:
+    """Return one row of the table `fifth_reader` per endpoint of the analysis plan."""
     trial = Trial(
         data_kind=scores["data_kind"].iloc[0],
         part=part,

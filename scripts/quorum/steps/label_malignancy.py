@@ -59,6 +59,7 @@ def label_malignancy(
 
 
 def _label_nodules(nodules: pd.DataFrame) -> pd.DataFrame:
+    """Return the table `malignancy_labels`: one row per nodule and rule."""
     rows = []
     for nodule in nodules.itertuples():
         for name, rule in RULES.items():

@@ -92,6 +92,7 @@ def _require_shard_files(paths: list[Path], num_shards: int) -> None:
 
 
 def _summarize(number: int, samples: list[ListedSample], bytes_by_series: Mapping[str, int]) -> Row:
+    """Return a shard's row of the table `shard_plan`."""
     series_uids = {series_uid for sample in samples for series_uid in sample.series_uids}
     num_bytes = sum(bytes_by_series.get(series_uid, 0) for series_uid in series_uids)
     return {

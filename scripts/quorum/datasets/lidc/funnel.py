@@ -263,6 +263,11 @@ def _count_by_readers(xml: XmlGroupings, pylidc_sizes: pd.Series) -> list[Count]
 def _count_like_luna16(
     kept_series: set[str], pylidc_sizes: pd.Series, xml: XmlGroupings | None
 ) -> list[Count]:
+    """Count the nodules of three or more readers in LUNA16's series, by each definition.
+
+    A *size* is the number of marks or readers in a group; sizes are indexed by their series.
+    """
+
     def count(definition: str, sizes: pd.Series, note: str | None = None) -> Count:
         kept_sizes = sizes[sizes.index.isin(kept_series)]
         return Count(definition, int((kept_sizes >= _LUNA16_MIN_READERS).sum()), note)

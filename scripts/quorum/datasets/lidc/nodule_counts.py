@@ -161,6 +161,7 @@ def _why_not_four_in_pylidc(marks: _Marks, pylidc_groups: dict[_Marks, _Group]) 
 
 
 def _four_readers_row(marks: _Marks, group: _Group, reason: str, *, is_in_pylidc: bool) -> Row:
+    """Return a row of `four_readers`: a group of four that only one of both groupings has."""
     return {
         "series_uid": group.series_uid,
         "patient_id": group.patient_id,

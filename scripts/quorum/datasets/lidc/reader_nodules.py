@@ -172,6 +172,7 @@ def add_readers(
 
 
 def _points_near(nodule: pd.Series, points: pd.DataFrame, pixel_mm: float) -> pd.DataFrame:
+    """Return the rows of `points` inside a nodule's box, widened by `_POINT_REACH_MM`."""
     reach_px = _POINT_REACH_MM / pixel_mm
     for axis, reach in (("row", reach_px), ("column", reach_px), ("z_mm", _POINT_REACH_MM)):
         low = nodule[f"min_{axis}"] - reach

@@ -77,6 +77,7 @@ def _pair_by(column: str, pylidc: pd.DataFrame, xml: pd.DataFrame) -> pd.DataFra
 
 
 def _compare_partners(pairs: pd.DataFrame) -> pd.DataFrame:
+    """Add whether both sources agree on contours, ratings and id; missing without a partner."""
     pylidc_ratings = pairs[list(RATINGS)].fillna(0).to_numpy()
     xml_ratings = pairs[_XML_RATINGS].fillna(0).to_numpy()
 

@@ -304,6 +304,7 @@ def _oddity_of(contour: Roi) -> str | None:
 
 
 def _file_row(decision: FileDecision) -> Row:
+    """Return a row of the table `xml_files`."""
     message = decision.message
     return {
         "file": message.name,
@@ -318,6 +319,7 @@ def _file_row(decision: FileDecision) -> Row:
 
 
 def _file_remark(decision: FileDecision) -> Row:
+    """Return the row of the table `xml_remarks` that says why a file is unused."""
     return {
         "level": "file",
         "file": decision.message.name,

@@ -62,7 +62,10 @@ class Warp:
 
 
 def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
-    """Return an image with patches of denser or clearer lung, and wider or thinner vessels."""
+    """Return an image with patches of denser or clearer lung, and wider or thinner vessels.
+
+    The image and the result are (z, y, x) [HU].
+    """
     air = ((TISSUE_HU - image_hu) / (TISSUE_HU - _LUNG_HU)).clip(min=0)
     coarse_haze = (rng.uniform(*_HAZE_RANGE) * rng.uniform(0, 2, (3, 3, 3))).astype(np.float32)
     haze = ndimage.zoom(coarse_haze, np.array(image_hu.shape) / 3, order=1, mode="nearest")
@@ -72,7 +75,10 @@ def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
 
 
 def vary_slice_thickness(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
-    """Return an image as it is, or sometimes blurred along z."""
+    """Return an image as it is, or sometimes blurred along z.
+
+    The image and the result are (z, y, x) [HU].
+    """
     if rng.random() < _THICK_SLICES_SHARE:
         sigma_vox = rng.uniform(*_THICK_SLICES_SIGMA_VOX)
         image_hu = ndimage.gaussian_filter1d(image_hu, sigma_vox, axis=0)

@@ -72,7 +72,10 @@ def render_slices(
 
 
 def interpolate_nodes(nodes: FloatArray, step_px: int = NODE_STEP_PX) -> FloatArray:
-    """Return float32 values at every pixel, interpolated linearly between a slice's nodes."""
+    """Return float32 values at every pixel, interpolated linearly between a slice's nodes.
+
+    `nodes` is (rows, columns), `step_px` apart. The pixels end before the last node of each axis.
+    """
     num_rows, num_columns = ((num_nodes - 1) * step_px for num_nodes in nodes.shape)
     node_rows = np.empty((len(nodes), num_columns), np.float32)
     increments = np.diff(nodes, axis=1)

@@ -29,6 +29,8 @@ def spread_like(values: Tensor, maps: Tensor) -> Tensor:
 def highest_near(maps: Tensor, width: int) -> Tensor:
     """Return the highest value in a cube of an odd width around each voxel of 3D maps.
 
+    `maps` and the result are (batch, channel, z, y, x).
+
     On a CPU, this is faster than `max_pool3d`.
     """
     radius = width // 2

@@ -50,7 +50,10 @@ def space_to_channels(image: Tensor) -> Tensor:
 
 
 def channels_to_space(maps: Tensor) -> Tensor:
-    """Undo `space_to_channels`."""
+    """Undo `space_to_channels`.
+
+    (batch, 8 * channels, z, y, x) becomes (batch, channels, 2 * z, 2 * y, 2 * x).
+    """
     batch, channels, z, y, x = maps.shape
     split = maps.reshape(batch, channels // _VOXELS_PER_BLOCK, 2, 2, 2, z, y, x)
     return split.permute(0, 1, 5, 2, 6, 3, 7, 4).reshape(batch, -1, 2 * z, 2 * y, 2 * x)

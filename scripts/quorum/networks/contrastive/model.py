@@ -41,7 +41,10 @@ class ContrastiveEncoder(ConvEncoder):
 
 
 def random_view(image: Tensor) -> Tensor:
-    """Return images with axes swapped and flipped, scaled, shifted, changed in contrast, noisy."""
+    """Return images with axes swapped and flipped, scaled, shifted, changed in contrast, noisy.
+
+    The images and the result are (batch, channel, z, y, x), without z in 2D.
+    """
     batch = len(image)
     dimensions = image.ndim - 2
     device = image.device

@@ -37,6 +37,8 @@ class SegNet(nn.Module):
 def unpool(maxima: Tensor, indices: Tensor) -> Tensor:
     """Return maps of twice the size, with the maxima where they were before pooling, else 0.
 
+    `maxima` and `indices` are a max pooling's results: (batch, channel, z, y, x), without z in 2D.
+
     Unlike `nn.MaxUnpool3d`, this is deterministic.
     """
     size = [2 * side for side in maxima.shape[2:]]

@@ -67,7 +67,10 @@ def fit_diameter(
 
 
 def choose_threshold(probabilities: FloatArray, labels: Array) -> float:
-    """Return the threshold with the highest accuracy; of several, the one nearest to 0.5."""
+    """Return the threshold with the highest accuracy; of several, the one nearest to 0.5.
+
+    Both arguments are (samples,); a label is true for a positive sample.
+    """
     values = np.unique(probabilities)
     thresholds = np.array([0.0, *((values[1:] + values[:-1]) / 2), 1.0])
     accuracies = np.array([np.mean((probabilities >= value) == labels) for value in thresholds])

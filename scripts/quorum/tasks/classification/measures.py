@@ -101,7 +101,11 @@ def confusion_matrix(scores: pd.DataFrame, is_exclusive: bool) -> pd.DataFrame:
 def measure_class(
     is_true: BoolArray, probability: FloatArray, is_called: BoolArray, weights: IntArray
 ) -> _Measures:
-    """Return `MEASURES` of one class for each row of the weights; nan if no sample has it."""
+    """Return `MEASURES` of one class for each row of the weights; nan if no sample has it.
+
+    The first three arguments are (samples,); `weights` is (1 + resamples, samples), from
+    `Bootstrap.weights`.
+    """
     if not is_true.any():
         return dict.fromkeys(MEASURES, np.full(len(weights), np.nan))
     total = weights.sum(1)
@@ -119,6 +123,8 @@ def measure_class(
 def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
     """Return the root mean square gap between probability and observed share, over the bins.
 
+    Both arguments are (samples,).
+
     Chance alone makes gaps, in small samples larger ones than a network does, so their expected
     part is subtracted. Resamples have more of it, which is why there is no interval. The result is
     nan if no bin has two samples.
@@ -135,6 +141,9 @@ def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
 
 def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntArray) -> FloatArray:
     """Return the mean precision over the steps of recall, for each row of the weights.
+
+    `is_true` and `probability` are (samples,); `weights` is (1 + resamples, samples), from
+    `Bootstrap.weights`.
 
     It is nan for a row without a positive sample.
     """
@@ -160,6 +169,7 @@ def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
 
 
 def _overall_accuracy(scores: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+    """Return the row with the share of samples whose predicted class is the true one."""
     called = scores[scores["is_called"]]
     num_samples = called["sample_id"].nunique()
     return {

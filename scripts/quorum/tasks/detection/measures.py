@@ -161,6 +161,7 @@ def _scan_ids(scores: pd.DataFrame) -> pd.Series:
 
 
 def _as_submission(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the network's candidates in the first run, with the LUNA16 challenge's columns."""
     candidates = of_first_run(scores).query("subject == 'network'")
     candidates = candidates.rename(columns={"sample_id": "seriesuid"} | TO_LUNA16)
     return candidates[["seriesuid", *COORDINATES, "probability", "data_kind"]]

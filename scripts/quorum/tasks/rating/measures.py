@@ -127,7 +127,10 @@ def by_diagnosis(scores: pd.DataFrame, diagnoses: pd.DataFrame) -> list[Row]:
 
 
 def correlation(first: ArrayLike, second: ArrayLike, weights: IntArray) -> FloatArray:
-    """Return Pearson's correlation for each row of the weights; nan if one side is constant."""
+    """Return Pearson's correlation for each row of the weights; nan if one side is constant.
+
+    Both sides are (nodules,); `weights` is (1 + resamples, nodules), from `Bootstrap.weights`.
+    """
     x = np.asarray(first, float)
     y = np.asarray(second, float)
     total = weights.sum(1)
@@ -183,7 +186,10 @@ def _average_runs(results: tuple[_Measure, ...]) -> Row:
 
 
 def _agreement_with_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Measure]:
-    """Compare the predicted rating with the readers' mean, and the predicted spread with theirs."""
+    """Compare the predicted rating with the readers' mean, and the predicted spread with theirs.
+
+    `weights` is (1 + resamples, rows of `scores`), from `Bootstrap.weights`.
+    """
     reader_values = [np.array(values, float) for values in scores["reader_values"]]
     means = np.array([values.mean() for values in reader_values])
     spreads = np.array([values.std() for values in reader_values])
@@ -216,6 +222,8 @@ def _aurocs_for_median(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[_Meas
 
 def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Measure]:
     """Return how well the model, a reader, and the size that this reader drew predict the others.
+
+    `weights` is (1 + resamples, rows of `scores`), from `Bootstrap.weights`.
 
     Each reader is left out in turn, and all of them share one draw of patients. If each had its
     own, their chance errors would cancel out in the mean, and the intervals would be too narrow.

@@ -121,6 +121,7 @@ class _Predictions:
 
 
 def _compare(with_step: FloatArray, without_step: FloatArray) -> Row:
+    """Return a step's mean gain, given one score per nodule with it and without it."""
     gain = with_step - without_step
     return {
         "with_step": float(np.nanmean(with_step)),
@@ -133,6 +134,7 @@ def _compare(with_step: FloatArray, without_step: FloatArray) -> Row:
 
 
 def _temperature_row(batches: Sequence[PredictedCrops], temperature: float) -> Row:
+    """Return how much temperature scaling lowers the cross-entropy."""
     with_step = nodules.cross_entropy(batches, temperature)
     without_step = nodules.cross_entropy(batches, 1.0)
     return {

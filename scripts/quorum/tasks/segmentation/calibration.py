@@ -145,7 +145,10 @@ def calibrate_whole_images(
 
 
 def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
-    """Return whether a Dice is lower by at most two standard errors of the mean difference."""
+    """Return whether a Dice is lower by at most two standard errors of the mean difference.
+
+    Both have one Dice per sample, in the same order; pairs with a nan are left out.
+    """
     losses = best_dice - dice
     losses = losses[~losses.isnan()]
     if not len(losses):

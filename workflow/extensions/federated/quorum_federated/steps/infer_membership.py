@@ -77,6 +77,7 @@ def infer_membership(
 def _attack(
     model: TrainedModel, samples: SampleSet, splits: pd.DataFrame, bootstrap: Bootstrap
 ) -> Row:
+    """Return how well a low loss tells a run's training samples from its held-out ones."""
     run = model.run
     task = model.create_task()
     parts = run_samples(

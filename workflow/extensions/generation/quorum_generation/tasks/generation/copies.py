@@ -26,7 +26,10 @@ def thumbnails(images: Tensor) -> Tensor:
 
 
 def nearest_neighbours(new: Tensor, known: Tensor) -> Neighbours:
-    """Compare `thumbnails` with known ones, and with all their mirror images."""
+    """Compare `thumbnails` with known ones, and with all their mirror images.
+
+    Both are (images, z, y, x); the result has one entry per new image.
+    """
     known_directions = normalize(known.flatten(1))
     correlations = []
     for flip in flip_sets("zyx").tolist():

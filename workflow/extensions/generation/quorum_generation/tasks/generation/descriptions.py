@@ -31,7 +31,10 @@ def describe(store: Store) -> Tensor:
 
 
 def scale_descriptions(descriptions: Tensor) -> Tensor:
-    """Return descriptions as numbers of about -1 to 1, with the logarithm of the diameter."""
+    """Return descriptions as numbers of about -1 to 1, with the logarithm of the diameter.
+
+    Both are (n, 6): the diameter [mm], then five ratings, which are centred on the middle level.
+    """
     diameters = (descriptions[:, :1] / _TYPICAL_DIAMETER_MM).log()
     ratings = (descriptions[:, 1:] - MIDDLE) / 2
     return torch.cat([diameters, ratings], 1)

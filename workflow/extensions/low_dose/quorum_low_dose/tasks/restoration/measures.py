@@ -84,6 +84,7 @@ def _read(scores: pd.DataFrame) -> _Reading:
 
 
 def _compare_with_full_dose(reading: _Reading, full: _Reading, num_runs: float) -> Row:
+    """Return the nodules erased and invented per run, and the errors of size and suspicion."""
     volume_mm3 = reading.tables.nodules["volume_mm3"].to_numpy(float)
     true_volume_mm3 = full.tables.nodules["volume_mm3"].to_numpy(float)
     has_volume = true_volume_mm3 > 0
@@ -102,7 +103,10 @@ def _compare_with_full_dose(reading: _Reading, full: _Reading, num_runs: float) 
 
 
 def _share_given_back(readings: dict[str, _Reading], weights: IntArray, num_runs: float) -> Row:
-    """Return how much of the sensitivity that low dose loses is regained by restoration."""
+    """Return how much of the sensitivity that low dose loses is regained by restoration.
+
+    `weights` is (1 + resamples, nodules), from `Bootstrap.weights`.
+    """
     found_at_low_dose = readings[LOW].is_found.astype(float)
     lost = weights @ (readings[FULL].is_found - found_at_low_dose) / weights.sum(1)
     regained = weights @ (readings[RESTORED].is_found - found_at_low_dose) / weights.sum(1)
