@@ -76,9 +76,10 @@ lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats 
 viewer: env  ## download the viewers, if `make env` couldn't
 	@$(QUORUM) fetch --page True
 
-docs: env  ## generate the pages of all settings and tables from the schemas
-	$(BIN)/python scripts/describe_config.py --out-config config/README.md \
-	  --out-tables workflow/schemas/tables/README.md --out-evaluation workflow/schemas/evaluation.md
+docs: test-env  ## write the reference pages, and build the site in build/site
+	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py
+	$(BIN)/python -m mkdocs build
+	@echo 'site: build/site/index.html'
 
 clean:  ## remove checkpoints, partial downloads, stale locks
 	@[ ! -x $(BIN)/python ] || $(QUORUM) clean $(ARGS)

@@ -2,8 +2,8 @@
 # anything is predicted on the test set, and refuses a different plan once it has been used.
 question: Does the model agree with the readers as well as they agree with each other?
 part: test
-# The experiment that gets the verdict, for its first look at the test set. Name yours before the test
-# set is used; the looks of all others, and all later ones, are exploratory.
+# The experiment that gets the verdict, for its first access to the test set. Name yours before the test
+# set is used; the accesses of all others, and all later ones, are exploratory.
 network: unet3d
 # All must pass, so no correction for multiple tests is needed.
 co_primary:

@@ -1,6 +1,6 @@
 # Brain tumours in four MR channels, as three nested regions: UPENN-GBM, downloaded a few shards at a
 # time (48 GB):
-#   make run ARGS="--configfile config/brain.yaml"
+#   quorum train --study brain
 # To use your own copy, or the NIfTI files of BraTS, add: --config 'source={root: my_folder}'
 pathvars:
   results: results/studies/brain

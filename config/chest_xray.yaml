@@ -1,9 +1,9 @@
 # Chest X-rays, normal or abnormal: 1,000 images of ChestX-ray14 at 64 x 64 pixels, only to test the
 # software. Their published split has patients in several parts and would be refused, so patients are
 # split here.
-#   make run ARGS="--configfile config/chest_xray.yaml"
+#   quorum train --study chest_xray
 # For real results, download the whole collection. To use its official split and its 14 findings:
-#   --config 'source={root: /data/chestxray14, published_split: true}' experiments=[findings]
+#   --config 'source={root: /data/chestxray14, published_split: true}' 'experiments=[findings]'
 pathvars:
   results: results/studies/chest_xray
 

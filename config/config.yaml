@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
 #
 # The default study: phantom DICOM series, simulated from the real readers' contours.
+#
 # A configuration lists only what it changes. Every setting, with its default, unit and meaning, is
 # declared in scripts/quorum/config, and listed in docs/reference/settings.md. For example:
 #

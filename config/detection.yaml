@@ -1,6 +1,6 @@
 # Find nodules in whole lungs. Phantoms only: their lungs are simpler than patients', so the scores say
 # that the software works, not how well it detects nodules.
-#   make run ARGS="--configfile config/detection.yaml"
+#   quorum train --study detection
 pathvars:
   results: results/studies/detection
 

@@ -1,7 +1,7 @@
 # A folder of your own images. Settings that are auto are chosen from the images.
-#   make run DATA=my_folder
+#   quorum train --data my_folder
 # Results are in results/studies, in a folder of the same name. The experiments are unet3d if there are
-# masks, and classes if there are classes; for others, add ARGS="--config experiments=[vnet]".
+# masks, and classes if there are classes; for others, add --config 'experiments=[vnet]'.
 # This is a first run of minutes; its report says how to train in full.
 make_samples:
   max_megavoxels: 100

@@ -1,7 +1,7 @@
-# What the trained reader is worth as a start, with about 40 nodules of one's own. The reader in the box has seen
-# all patients, so this takes its run of fold 0, and the patients whom that run held out. reader.yaml
+# What pretraining is worth, with about 40 nodules of one's own. The pretrained models have seen all
+# patients, so this takes their run of fold 0, and the patients whom that run held out. reader.yaml
 # runs first, which takes hours unless its results are there.
-#   make run ARGS="--configfile config/from_reader.yaml"
+#   quorum train --study from_reader
 pathvars:
   results: results/studies/from_reader
 

@@ -1,5 +1,5 @@
 # The full training on your own images, for a GPU: their own resolution, all folds, many steps.
-#   make run DATA=my_folder ARGS="--configfile config/full.yaml"
+#   quorum train --data my_folder --study full
 make_samples:
   max_megavoxels: null
 

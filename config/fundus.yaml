@@ -1,5 +1,5 @@
-# Retinal vessels in colour photographs, outlined by two observers: CHASE_DB1, in 2D.
-#   make run ARGS="--configfile config/fundus.yaml"
+# Retinal vessels in colour photographs, segmented by two readers: CHASE_DB1, in 2D.
+#   quorum train --study fundus
 pathvars:
   results: results/studies/fundus
 
@@ -19,7 +19,7 @@ plan_shards:
 split_patients:
   test_fraction: 0.0
 
-# The first observer is the reference, as in most papers on this data set.
+# The first reader is the reference, as in most papers on this data set.
 consensus: reader1
 
 train_model:

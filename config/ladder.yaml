@@ -1,7 +1,7 @@
 # What are labels worth? Encoders learn from real nodules without labels, and are probed with 10 to 100 % of
-# the patients' ratings. Networks that start from them learn ratings from 10 % and outlines from 10 to 100 %,
+# the patients' ratings. Networks that start from them learn ratings from 10 % and masks from 10 to 100 %,
 # beside the same ones from scratch. One fold.
-#   make run ARGS="--configfile config/ladder.yaml"
+#   quorum train --study ladder
 pathvars:
   results: results/studies/ladder
 

@@ -1,6 +1,6 @@
 # All nodules of LIDC-IDRI that four readers marked, with the full training, downloaded a few shards
 # at a time:
-#   make run ARGS="--configfile config/lidc.yaml"
+#   quorum train --study lidc
 # To use your own copy, add: --config 'source={kind: local, root: /path/to/LIDC-IDRI}'
 pathvars:
   results: results/studies/lidc

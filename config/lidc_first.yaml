@@ -1,5 +1,5 @@
 # First run on real scans: 20 patients of LIDC-IDRI, a download of 2.4 GB.
-#   make run ARGS="--configfile config/lidc_first.yaml"
+#   quorum train --study lidc_first
 pathvars:
   results: results/studies/lidc_first
 

@@ -1,5 +1,5 @@
-# Lung tumours outlined by hand on chest CT: NSCLC-Radiomics, downloaded a few shards at a time (27 GB):
-#   make run ARGS="--configfile config/lung_tumours.yaml"
+# Lung tumours segmented by hand on chest CT: NSCLC-Radiomics, downloaded a few shards at a time (27 GB):
+#   quorum train --study lung_tumours
 # To start with some patients, or to use your own copy, add: --config 'source={root: my_folder}'
 pathvars:
   results: results/studies/lung_tumours

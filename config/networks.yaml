@@ -1,7 +1,7 @@
 # Ten different networks on the real nodule volumes in $QUORUM_REAL_DATA, with the same split and a
 # small budget: 600 steps of 8 crops, far from convergence. Compare them only with each other, not
 # with fully trained networks (config/sample.yaml: 4000 steps).
-#   make run ARGS="--configfile config/networks.yaml"
+#   quorum train --study networks
 pathvars:
   results: results/studies/networks
 

@@ -1,6 +1,6 @@
 # Find nodules in whole scans, learned from few of them: real nodules are pasted into their lungs. Needs
 # whole scans of at least three patients in $QUORUM_REAL_DATA; see `lungs`, `known` and `unsure` below.
-#   make run ARGS="--configfile config/pasted_nodules.yaml"
+#   quorum train --study pasted_nodules
 # Pasted nodules are easier to find than nodules where they grew.
 pathvars:
   results: results/studies/pasted_nodules
@@ -10,9 +10,9 @@ source:
   root: $QUORUM_REAL_DATA
   volumes: lidc-vois/volumes.csv
   lungs: [lidc-dicom/*, chest-ct/*.nii.gz, qin-lung-ct/*.tar.xz]
-  # From the nine outlines that come with this scan.
+  # From the nine masks that come with this scan.
   known: {QIN-LSC-0064: [[52.3, -85.8, 277.4, 39]]}
-  # An earlier detector marked these spots, and they look like nodules. No radiologist has read them.
+  # An earlier detector found these spots, and they look like nodules. No radiologist has read them.
   unsure:
     LCTSC-Test-S1-101: [[-90, -142, -489, 16]]
     QIN-LSC-0064: [[-99, -96, 221, 6], [71, -209, 247, 6], [-91, -76, 179, 6], [51, -140, 174, 6],

@@ -1,6 +1,6 @@
 # Predict the radiologists' ratings of the real nodule volumes in $QUORUM_REAL_DATA. Five folds and no
 # test set: every nodule is rated by a network that never saw its patient.
-#   make run ARGS="--configfile config/rating.yaml"
+#   quorum train --study rating
 pathvars:
   results: results/studies/rating
 

@@ -1,12 +1,12 @@
-# The trained reader in the box: outlines and ratings from the real nodule volumes in $QUORUM_REAL_DATA,
-# after the detector of pasted_nodules.yaml.
-#   make run ARGS="--configfile config/reader.yaml"
+# Make the pretrained models again: segmentation and ratings from the real nodule volumes in
+# $QUORUM_REAL_DATA, after the detector of pasted_nodules.yaml.
+#   quorum train --study reader
 #   cp results/studies/reader/write_reader/* workflow/pretrained
 # On two cores with bf16, the detector took 84 minutes and the rest about 30; expect twice that without.
-# That was with these flags in ARGS, which train two runs at a time:
+# That was with these flags, which train two runs at a time:
 #   --set-threads train_model=1 predict_samples=1 score_experiment=1 --set-resources train_model:mem_mb=8000
 # On all of LIDC-IDRI, with the detector of lidc_scans.yaml, on a GPU:
-#   make run ARGS="--configfile config/reader.yaml --config 'source={kind: idc, root: null, volumes: null}' 'plan_shards={num_shards: 32}' 'train_model={max_steps: 20000}'"
+#   quorum train --study reader --config 'source={kind: idc, root: null, volumes: null}' 'plan_shards={num_shards: 32}' 'train_model={max_steps: 20000}'
 pathvars:
   results: results/studies/reader
 

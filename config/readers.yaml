@@ -1,6 +1,6 @@
 # Use the original XML files as the source, and group annotations by reading session. All else is as in
 # the default. To only count nodules, without images:
-#   make run ARGS="count_nodules --configfile config/readers.yaml"
+#   quorum train count_nodules --study readers
 pathvars:
   results: results/studies/readers
 

@@ -1,5 +1,5 @@
 # The real nodule volumes in $QUORUM_REAL_DATA, from images to report; about an hour on 2 cores.
-#   make run ARGS="--configfile config/sample.yaml"
+#   quorum train --study sample
 pathvars:
   results: results/studies/sample
 

@@ -1,7 +1,7 @@
 # Diagnosis of skin lesions from a photograph and the patient's age, sex and body site (HAM10000).
 # $QUORUM_REAL_DATA has only 26 photographs, to test the software. For real results, download the
 # whole collection and set source.root.
-#   make run ARGS="--configfile config/skin.yaml"
+#   quorum train --study skin
 pathvars:
   results: results/studies/skin
 
@@ -28,7 +28,7 @@ train_model:
   intensity: {max_shift_hu: 15.0, max_scale: 0.2, noise_hu: 5.0}
   postprocess: []
 
-# Testing a map takes hundreds of predictions, and occlusion thousands; photographs are large.
+# Testing a heat map takes hundreds of predictions, and occlusion thousands; photographs are large.
 explain_predictions:
   num_nodules: 1
   methods: [cam]

@@ -1,6 +1,6 @@
 # Suspicion of malignancy on the real nodule volumes in $QUORUM_REAL_DATA: classic networks from LeNet to
 # EfficientNet, and weights pretrained on photographs. One fold each.
-#   make run ARGS="--configfile config/suspicion.yaml"
+#   quorum train --study suspicion
 pathvars:
   results: results/studies/suspicion
 

@@ -1,6 +1,6 @@
 # Breast ultrasound, normal or with a benign or malignant tumour: BUSI. Callipers and letters drawn on
 # the images would reveal the class, so they are hidden; `hides_marks: false` shows their effect.
-#   make run ARGS="--configfile config/ultrasound.yaml"
+#   quorum train --study ultrasound
 pathvars:
   results: results/studies/ultrasound
 

@@ -1,4 +1,4 @@
-# Nodules in whole scans: a map of their centres, learned from crops of 64 mm.
+# Nodules in whole scans: a heat map of their centres, learned from crops of 64 mm.
 task: {name: detection}
 network: {name: centre_map}
 crop_vox: [32, 32, 32]

@@ -1,4 +1,4 @@
-# Sweep: outlines from about 40 nodules, from scratch and from the reader's run of fold 0.
+# Sweep: masks from about 40 nodules, from scratch and from reader_outline's run of fold 0.
 sweep:
   start_from.weights: [results/studies/reader/train_model/reader_outline/fold0_seed0/model.pt, null]
 training_patients: 19

@@ -1,4 +1,4 @@
-# Nodules in whole scans that were corrected in the browser, starting from the reader's outlines.
+# Nodules in whole scans that were corrected in the browser, starting from the pretrained model.
 network: {name: compact_unet}
 start_from: {weights: pretrained}
 crop_vox: [40, 48, 48]

@@ -1,3 +1,3 @@
-# A U-Net with the crop's position in the chest as an extra input (the weekly report of 2021).
+# A U-Net with the crop's position in the chest as an extra input.
 inputs: position
 network: {name: position_unet}

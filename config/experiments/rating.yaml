@@ -1,4 +1,4 @@
-# All nine ratings, from the image and an outline by the readers or by unet3d.
+# All nine ratings, from the image and a mask by the readers or by unet3d.
 task: {name: rating, outlines: unet3d}
 network:
   name: class_map

@@ -1,4 +1,4 @@
-# Control: the ratings, only from the coverage of a cut-out volume, without image and outline.
+# Control: the ratings, only from the coverage of a cut-out volume, without image and mask.
 task: {name: rating}
 inputs: coverage
 network: {name: class_map, dropout: 0.0, block: plain}

@@ -1,4 +1,4 @@
-# The reader's detector: a map of nodule centres, learned from crops of 80 mm. Its study sets the steps.
+# The pretrained detector: a heat map of nodule centres, learned from crops of 80 mm. Its study sets the steps.
 task: {name: detection}
 network: {name: centre_map}
 crop_vox: [40, 40, 40]

@@ -1,4 +1,4 @@
-# The reader's outlines. It is trained on the crop that it is used on, so it learns where the click is.
+# The pretrained segmentation. It trains on the crop that it is used on, so it learns where the click is.
 task: {name: segmentation, favours_ground_glass: true}
 network: {name: compact_unet}
 target: soft

@@ -1,4 +1,4 @@
-# The reader's nine ratings, from what is measured in an outline by the readers or by reader_outline.
+# The pretrained nine ratings, from what is measured in a mask by the readers or by reader_outline.
 task: {name: rating, outlines: reader_outline}
 network: {name: measured}
 crop_vox: [32, 32, 32]

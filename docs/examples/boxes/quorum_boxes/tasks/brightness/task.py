@@ -1,0 +1,53 @@
+"""Training and scoring of the task `brightness`."""
+
+from typing import NamedTuple
+
+import pandas as pd
+from torch import Tensor
+from torch.nn.functional import mse_loss
+
+from quorum.training.batches import Draw
+from quorum.training.loop import Trainer
+from quorum.training.precision import Predict
+from quorum.training.store import Store
+from quorum.training.task import Calibration, Metrics, Task
+
+_SCALE_HU = 100
+
+
+class BoxBatch(NamedTuple):
+    """Images (batch, 1, z, y, x) and their labels (batch,)."""
+
+    image_hu: Tensor
+    is_bright: Tensor
+
+
+class BrightnessTask(Task[BoxBatch, Calibration]):
+    """One number per box: 1 for bright, 0 for dark."""
+
+    arrays = ("image",)
+    columns = ("is_bright",)
+
+    def make_batch(self, store: Store, draw: Draw) -> BoxBatch:
+        """Return whole boxes, without augmentation."""
+        image_hu = store.arrays["image"][draw.sample]
+        is_bright = store.columns["is_bright"][draw.sample]
+        return BoxBatch(image_hu, is_bright.to(image_hu.device))
+
+    def loss(self, trainer: Trainer, batch: BoxBatch) -> Tensor:
+        """Return the mean squared error."""
+        return mse_loss(_brightness(trainer.predict, batch.image_hu), batch.is_bright.float())
+
+    def validate(self, predict: Predict, store: Store) -> Metrics:
+        """Return the same error on the validation samples."""
+        brightness = _brightness(predict, store.arrays["image"]).cpu()
+        return {"loss": float(mse_loss(brightness, store.columns["is_bright"].float()))}
+
+    def score(self, predict: Predict, store: Store, calibration: Calibration) -> pd.DataFrame:
+        """Return the rows of the table `brightness_scores`."""
+        brightness = _brightness(predict, store.arrays["image"]).cpu()
+        return pd.DataFrame({"sample_id": store.sample_id, "brightness": brightness.numpy()})
+
+
+def _brightness(predict: Predict, image_hu: Tensor) -> Tensor:
+    return predict(image_hu / _SCALE_HU).flatten(1).mean(1)

@@ -1,0 +1,97 @@
+# `make docs` builds the site. It loads nothing from a network, so it also works from a disk.
+site_name: Quorum
+site_description: From readers' marks on medical images to trained and evaluated models
+site_dir: build/site
+strict: true
+exclude_docs: /examples/
+hooks: [workflow/tools/site_hooks.py]
+use_directory_urls: false
+
+validation:
+  omitted_files: warn
+  anchors: warn
+  unrecognized_links: warn
+
+theme:
+  name: material
+  font: false
+  features: [content.code.copy, navigation.footer, navigation.sections, navigation.tabs]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default, primary: teal}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: teal}
+extra_css: [site.css]
+
+markdown_extensions:
+  - attr_list
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - pymdownx.snippets: {base_path: !relative $config_dir, check_paths: true}
+  - toc: {permalink: true, toc_depth: 3}
+
+plugins:
+  - search
+  - mkdocstrings:
+      handlers:
+        python:
+          paths: [scripts]
+          options:
+            members_order: source
+            show_root_heading: true
+            show_source: false
+
+nav:
+  - Start:
+      - index.md
+      - install.md
+      - tutorial.md
+      - Changelog: changelog.md
+  - How to:
+      - Use models:
+          - guides/read-a-ct.md
+          - guides/read-in-a-browser.md
+          - guides/score.md
+          - guides/export.md
+          - guides/deidentify.md
+      - Train:
+          - guides/own-images.md
+          - guides/public-data.md
+          - guides/compare-settings.md
+          - guides/classifier.md
+          - guides/notebook.md
+      - Run:
+          - guides/manage-runs.md
+          - guides/snakemake.md
+          - guides/slurm.md
+          - guides/cloud.md
+      - Extend:
+          - guides/extension.md
+          - guides/add-a-network.md
+          - guides/add-a-loss.md
+          - guides/add-a-data-set.md
+          - guides/add-a-task.md
+          - guides/add-a-rule.md
+          - guides/add-a-measure.md
+  - Reference:
+      - Commands: reference/commands.md
+      - Settings: reference/settings.md
+      - Studies and experiments: reference/studies.md
+      - Tables: reference/tables.md
+      - Measures: reference/measures.md
+      - reference/api.md
+      - reference/steps.md
+      - reference/plugins.md
+      - Pretrained models: model-card.md
+  - Explanations:
+      - explanations/architecture.md
+      - explanations/evaluation.md
+      - explanations/shards.md
+      - explanations/glossary.md
+      - explanations/tested.md
+  - Extensions:
+      - extensions/textbook.md
+      - extensions/generation.md
+      - extensions/low_dose.md
+      - extensions/federated.md
+      - extensions/architecture_search.md
+      - extensions/prototypes.md
+  - Contributing: contributing.md

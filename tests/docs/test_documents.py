@@ -1,0 +1,113 @@
+"""The site builds, and what the documents name exists."""
+
+import re
+import sys
+import tomllib
+
+import pytest
+import yaml
+from guides import DOCS
+from workflow_copy import ROOT, call
+
+from quorum.cli import SUBCOMMANDS
+from quorum.jobs.launch import study_paths
+
+README = (ROOT / "README.md").read_text(encoding="utf-8")
+# The site's build checks the links of its own pages.
+OUTSIDE_THE_SITE = [
+    "README.md",
+    "config/README.md",
+    "envs/README.md",
+    "workflow/profiles/slurm/README.md",
+    "workflow/notebooks/first_steps.ipynb",
+]
+DOCUMENTS = [
+    *(ROOT / path for path in OUTSIDE_THE_SITE),
+    ROOT / "CONTRIBUTING.md",
+    *DOCS.rglob("*.md"),
+    *ROOT.glob("config/*.yaml"),
+]
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("site")
+    result = call(ROOT, sys.executable, "-m", "mkdocs", "build", "--strict", "--site-dir", folder)
+    assert result.returncode == 0, result.stdout
+    return folder
+
+
+def test_the_site_has_the_public_names_with_their_docstrings(site):
+    page = (site / "reference/api.html").read_text(encoding="utf-8")
+    for name in ("read_scan", "load_model", "SampleDataset", "InputError"):
+        assert re.search(rf'id="quorum[\w.]+\.{name}"', page), name
+    assert "No file is written" in page
+
+
+def test_the_site_loads_nothing_from_a_network(site):
+    for path in site.rglob("*.html"):
+        page = path.read_text(encoding="utf-8")
+        assert not re.search(r'<(script|link|img)\b[^>]*(src|href)="(https?:)?//', page), path
+
+
+def test_the_commands_that_documents_name_exist():
+    makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
+    targets = set(re.findall(r"^([a-z-]+):", makefile, re.M))
+    subcommands = {name.split()[0] for name in SUBCOMMANDS}
+    start = r"(?:^|`|\$ |#   )"
+    for path in DOCUMENTS:
+        text = path.read_text(encoding="utf-8")
+        assert set(re.findall(rf"{start}make ([a-z-]+)", text, re.M)) <= targets, path
+        assert set(re.findall(rf"{start}quorum ([a-z]+)", text, re.M)) <= subcommands, path
+        assert set(re.findall(r"--study ([a-z_]+)", text)) <= {*study_paths(), "clinic", "boxes"}
+
+
+@pytest.mark.parametrize("path", OUTSIDE_THE_SITE)
+def test_links_lead_somewhere(path):
+    document = ROOT / path
+    targets = re.findall(r"\]\(([^)#:]+)[)#]", document.read_text(encoding="utf-8"))
+    assert targets
+    for target in targets:
+        assert (document.parent / target).exists(), target
+
+
+@pytest.mark.parametrize(
+    "path", ["README.md", "CONTRIBUTING.md", "docs/explanations/architecture.md"]
+)
+def test_files_that_a_document_names_exist(path):
+    text = (ROOT / path).read_text(encoding="utf-8")
+    for named in re.findall(r"\b(?:config|workflow|scripts|envs|tests)/[\w./-]+\w", text):
+        assert (ROOT / named).exists(), named
+
+
+def test_the_architecture_lists_the_layers_in_their_order():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    layers = project["tool"]["importlinter"]["contracts"][0]["layers"]
+    page = (DOCS / "explanations/architecture.md").read_text(encoding="utf-8")
+    assert re.findall(r"^\| `(\w+)` \|", page, re.M) == layers[::-1]
+
+
+def test_licence_and_citations_are_named():
+    for phrase in ("Apache-2.0", "CC BY 3.0", "10.1118/1.3528204", "10.7937/k9/tcia.2015.lo9ql9sx"):
+        assert phrase in README
+    assert yaml.safe_load((ROOT / "CITATION.cff").read_text())["license"] == "Apache-2.0"
+    assert (ROOT / "LICENSE").read_text().lstrip().startswith("Apache License")
+
+
+def test_test_data_has_its_provenance():
+    listed = (ROOT / "tests" / "data" / "README.md").read_text()
+    for path in sorted((ROOT / "tests" / "data").rglob("*")):
+        if path.is_file() and path.name != "README.md":
+            assert path.name in listed, path
+
+
+def test_the_readme_starts_with_how_to_run_with_make_snakemake_and_slurm():
+    introduction = README.partition("\n## ")[0]
+    for command in (
+        "make run",
+        "make test",
+        "snakemake --cores",
+        "snakemake reproduce_papers",
+        "snakemake --workflow-profile workflow/profiles/slurm",
+    ):
+        assert f"\n{command} " in introduction, command

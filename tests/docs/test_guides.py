@@ -1,0 +1,144 @@
+"""The files, commands and code of the documentation, run exactly as written."""
+
+import json
+import shutil
+import sys
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+import SimpleITK as sitk
+import yaml
+from dicom_factory import write_series
+from guides import DOCS, is_runnable, run_page
+from workflow_copy import FEW_STEPS, ROOT, TINY, change, copy_project
+
+# These take seconds, and need no results.
+QUICK = ["guides/deidentify.md", "guides/score.md"]
+# These start from nothing. All other pages start from a finished run.
+WITHOUT_RESULTS = [
+    "guides/add-a-data-set.md",
+    "guides/own-images.md",
+    "guides/public-data.md",
+    "guides/read-in-a-browser.md",
+    "guides/slurm.md",
+    "guides/snakemake.md",
+]
+WITH_OWN_TEST = [
+    "guides/classifier.md",
+    "guides/extension.md",
+    "guides/read-a-ct.md",
+    "reference/api.md",
+]
+RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
+AFTER_A_RUN = sorted(set(RUNNABLE) - {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST})
+
+PIXELS = np.random.default_rng(0).integers(-900, 100, (40, 80, 80)).astype(np.int16)
+MASK = np.zeros(PIXELS.shape, np.uint8)
+MASK[15:20, 30:40, 30:36] = 1
+
+
+@pytest.fixture
+def clone(tmp_path) -> Path:
+    """A clone without results, whose studies are tiny, with the files that a user would have."""
+    folder = copy_project(tmp_path / "quorum")
+    prepare_clone(folder)
+    write_users_files(folder)
+    return folder
+
+
+@pytest.fixture
+def finished_clone(tiny_run, tmp_path) -> Path:
+    """A clone after its first run."""
+    folder = shutil.copytree(tiny_run, tmp_path / "quorum", symlinks=True)
+    prepare_clone(folder)
+    return folder
+
+
+@pytest.mark.parametrize("page", QUICK)
+def test_a_quick_guide_works_as_written(page, clone):
+    run_page(DOCS / page, clone)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", WITHOUT_RESULTS)
+def test_a_guide_works_in_a_fresh_clone(page, clone):
+    run_page(DOCS / page, clone)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", AFTER_A_RUN)
+def test_a_page_works_after_the_first_run(page, finished_clone):
+    run_page(DOCS / page, finished_clone)
+
+
+@pytest.mark.slow
+def test_the_guide_to_classifiers_works(finished_clone):
+    # Each of these has a suspicious nodule and an unsuspicious one; the default four don't.
+    patients = ["LIDC-IDRI-0052", "LIDC-IDRI-0031", "LIDC-IDRI-0067", "LIDC-IDRI-0188"]
+    change(finished_clone / "config/config.yaml", {"select_nodules": {"patients": patients}})
+    change(finished_clone / "config/experiments/suspicion.yaml", FEW_STEPS)
+    run_page(DOCS / "guides/classifier.md", finished_clone)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", ["guides/read-a-ct.md", "reference/api.md"])
+def test_a_page_works_on_a_real_scan(page, finished_clone, real_data):
+    (finished_clone / "my_scan").symlink_to(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
+    run_page(DOCS / page, finished_clone)
+
+
+@pytest.mark.slow
+def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
+    project = copy_project(tmp_path / "quorum")
+    shutil.copytree(DOCS / "examples", project / "docs" / "examples")
+    run_page(DOCS / "guides/extension.md", project)
+
+    results = tmp_path / "my_work" / "results"
+    scores = pd.read_csv(results / "score_experiment/brightness/brightness_scores.csv")
+    assert len(scores) == 4
+    page = (results / "write_report/models.html").read_text(encoding="utf-8")
+    assert "4 boxes were judged." in page
+    assert "Brightness of the held-out boxes" in page
+    assert not (project / "results").exists()
+
+
+def test_the_pages_that_these_tests_name_have_something_to_run():
+    assert {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST} <= set(RUNNABLE)
+    assert "tutorial.md" in AFTER_A_RUN
+
+
+def prepare_clone(folder: Path):
+    """Make a copy's default study tiny, and give it the environment of `make env`."""
+    change(folder / "config/config.yaml", yaml.safe_load(TINY))
+    change(folder / "config/folder.yaml", {"train_model": FEW_STEPS})
+    shutil.copy(ROOT / "LICENSE", folder)
+    environment = folder / ".venv"
+    environment.mkdir()
+    for part in ("bin", "lib", "share", "pyvenv.cfg"):
+        (environment / part).symlink_to(Path(sys.prefix) / part)
+    (environment / ".installed").touch()
+
+
+def write_users_files(folder: Path):
+    write_series(folder / "my_scan", range(40), PIXELS)
+    for reader in ("ann", "bob"):
+        write_volume(folder / f"my_masks/{reader}.nii.gz", MASK)
+    for patient in ("p1", "p2", "p3", "p4", "p5", "p6"):
+        write_volume(folder / f"my_images/{patient}_image.nii.gz", PIXELS)
+        write_volume(folder / f"my_images/{patient}_mask.nii.gz", MASK)
+        write_volume(folder / f"my_folder/imagesTr/{patient}_0000.nii.gz", PIXELS)
+        write_volume(folder / f"my_folder/labelsTr/{patient}.nii.gz", MASK)
+    write_volume(folder / "new_images/p7.nii.gz", PIXELS)
+    description = {"channel_names": {"0": "CT"}, "labels": {"background": 0, "lesion": 1}}
+    (folder / "my_folder/dataset.json").write_text(json.dumps(description))
+
+
+def write_volume(path: Path, values):
+    """Write an array (z, y, x) as a volume at the position of `write_series`' scan."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    image = sitk.GetImageFromArray(values)
+    image.SetSpacing((0.7, 0.7, 1.0))
+    image.SetOrigin((-20.0, -30.0, 0.0))
+    sitk.WriteImage(image, path)

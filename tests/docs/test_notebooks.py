@@ -1,0 +1,34 @@
+"""The notebooks run unchanged on the results of `make run`."""
+
+import json
+
+import matplotlib
+import pytest
+from shard_factory import make_shard
+from workflow_copy import ROOT
+
+
+@pytest.fixture
+def first_steps(tmp_path, monkeypatch) -> str:
+    """The first notebook's code. It starts in its folder, in a clone with two shards."""
+    shards = tmp_path / "results" / "make_samples"
+    shards.mkdir(parents=True)
+    for number in range(2):
+        make_shard(shards / f"shard0{number}.h5", 6, first=6 * number)
+    folder = tmp_path / "workflow" / "notebooks"
+    folder.mkdir(parents=True)
+    monkeypatch.chdir(folder)
+    notebook = ROOT / "workflow" / "notebooks" / "first_steps.ipynb"
+    cells = json.loads(notebook.read_text(encoding="utf-8"))["cells"]
+    return "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
+
+
+def test_first_steps_show_four_masks_and_train(first_steps):
+    matplotlib.use("agg")
+    variables = {}
+    exec(first_steps, variables)
+    colours = {tuple(contour.get_edgecolor()[0]) for contour in variables["axes"].collections}
+    assert len(colours) == 4
+    losses = variables["losses"]
+    assert len(losses) == 10
+    assert losses[-1] < losses[0]

@@ -1,0 +1,123 @@
+"""The generated reference is current and complete, and the JSON Schema agrees with the settings."""
+
+import functools
+import re
+
+import pytest
+from jsonschema import Draft202012Validator
+from workflow_copy import ROOT
+from write_reference import GENERATED_FILES, config_schema, settings_page, studies_page
+
+from quorum.config.experiment import ExperimentFile, experiment_paths
+from quorum.config.study import StudyConfig
+from quorum.config.sweeps import nest_dotted_keys
+from quorum.config.training import AUTO_KEYS
+from quorum.core.yaml_files import load_yaml
+from quorum.jobs.launch import study_paths
+
+UNIT_BY_SUFFIX = {"_mm": "mm", "_hu": "HU", "_vox": "voxel", "_deg": "degree", "_gb": "GB"}
+
+
+@functools.cache
+def schema():
+    return config_schema()
+
+
+def schema_errors(config) -> list[str]:
+    return [error.message for error in Draft202012Validator(schema()).iter_errors(config)]
+
+
+def all_settings():
+    """Yield the class, key and schema of every setting, including those of the plugins."""
+    for owner, definition in {"StudyConfig": schema(), **schema()["$defs"]}.items():
+        for key, setting in definition.get("properties", {}).items():
+            is_block = "$ref" in setting
+            if not is_block:
+                yield owner, key, setting
+
+
+@pytest.mark.parametrize("path", GENERATED_FILES)
+def test_a_generated_file_is_current(path):
+    is_current = (ROOT / path).read_text(encoding="utf-8") == GENERATED_FILES[path]()
+    assert is_current, "run `make docs`"
+
+
+def test_every_setting_says_what_it_means():
+    # A task's name is declared again only for its default.
+    unexplained = [
+        f"{owner}.{key}"
+        for owner, key, setting in all_settings()
+        if key != "name" and not setting.get("description")
+    ]
+    assert unexplained == []
+
+
+def test_a_unit_in_a_key_is_the_unit_in_its_meaning():
+    wrong = [
+        f"{owner}.{key}"
+        for owner, key, setting in all_settings()
+        for suffix, unit in UNIT_BY_SUFFIX.items()
+        if key.endswith(suffix) and f"[{unit}" not in setting["description"]
+    ]
+    assert wrong == []
+
+
+def test_every_block_of_a_study_is_read_by_the_workflow():
+    paths = [
+        ROOT / "Snakefile",
+        *ROOT.glob("workflow/**/*.smk"),
+        *ROOT.glob("scripts/quorum/jobs/*.py"),
+        ROOT / "scripts/quorum/config/study.py",
+    ]
+    code = "".join(path.read_text(encoding="utf-8") for path in paths)
+    for name in StudyConfig.model_fields:
+        assert re.search(rf"\b(CONFIG|config|self)\.{name}\b", code), name
+
+
+def test_the_page_has_every_setting():
+    page = settings_page()
+    for owner, key, _ in all_settings():
+        assert re.search(rf"^\| `(\w+\.)?{key}` \|", page, re.M), f"{owner}.{key}"
+
+
+def test_the_page_describes_every_experiment():
+    page = studies_page()
+    for name, path in experiment_paths().items():
+        first_line = path.read_text(encoding="utf-8").splitlines()[0]
+        assert first_line.startswith("# "), path
+        assert f"{name}.yaml) | {first_line[2:].rstrip(':.')}" in page
+
+
+def test_the_schema_accepts_every_study_and_experiment():
+    Draft202012Validator.check_schema(schema())
+    for path in [*study_paths().values(), ROOT / "config/folder.yaml"]:
+        assert schema_errors(load_yaml(path)) == [], path
+    for name in experiment_paths():
+        assert schema_errors({"train_model": ExperimentFile.find(name).changes}) == [], name
+
+
+@pytest.mark.parametrize("key", AUTO_KEYS)
+def test_the_schema_allows_auto_where_the_settings_do(key):
+    network = "lenet" if key == "network.grid" else "unet3d"
+    block = nest_dotted_keys({"network.name": network, key: "auto"})
+    assert schema_errors({"train_model": block}) == []
+
+
+@pytest.mark.parametrize(
+    "config",
+    [
+        {"experimants": []},
+        {"split_patients": {"test_fraction": 1.5}},
+        {"train_model": {"optimizer": {"learning_rte": 0.1}}},
+        {"train_model": {"max_steps": "auto"}},
+        {"train_model": {"network": {"name": "unet3d", "chanels": [4, 8]}}},
+        {"train_model": {"task": {"name": "rating", "min_readers": 0}}},
+        {"source": {"kind": "phantom", "num_scans": 3}},
+    ],
+)
+def test_the_schema_refuses_a_wrong_setting(config):
+    assert schema_errors(config)
+
+
+def test_the_schema_accepts_a_plugin_that_it_doesnt_know():
+    assert schema_errors({"train_model": {"network": {"name": "mine", "width": 3}}}) == []

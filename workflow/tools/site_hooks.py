@@ -1,0 +1,55 @@
+"""MkDocs hooks that let the pages link to any file of the repository.
+
+Such links work where the repository is browsed. For the site, the documents that lie beside their
+code become pages too, and a link to any other file becomes plain text.
+"""
+
+import logging
+import posixpath
+import re
+from pathlib import Path
+
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import File, Files
+from mkdocs.structure.pages import Page
+
+_PROJECT = Path(__file__).resolve().parents[2]
+_PAGE_BY_DOCUMENT = {
+    "CHANGELOG.md": "changelog.md",
+    "CONTRIBUTING.md": "contributing.md",
+    "workflow/pretrained/card.md": "model-card.md",
+    "workflow/profiles/README.md": "guides/cloud.md",
+    **{
+        readme.relative_to(_PROJECT).as_posix(): f"extensions/{readme.parent.name}.md"
+        for readme in _PROJECT.glob("workflow/extensions/*/README.md")
+    },
+}
+_DOCUMENT_BY_PAGE = {page: document for document, page in _PAGE_BY_DOCUMENT.items()}
+_RELATIVE_LINK = re.compile(r"\[(?P<text>[^\]]+)\]\((?P<path>[\w./-]+)(?P<anchor>#[\w.-]+)?\)")
+# A warning below this name fails a strict build.
+_LOG = logging.getLogger("mkdocs.hooks")
+
+
+def on_files(files: Files, config: MkDocsConfig) -> Files:
+    """Add the documents from outside `docs`."""
+    for document, page in _PAGE_BY_DOCUMENT.items():
+        files.append(File.generated(config, page, abs_src_path=str(_PROJECT / document)))
+    return files
+
+
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    """Point a page's links at the site's pages, and check that all other targets exist."""
+    page_path = page.file.src_uri
+    document = _DOCUMENT_BY_PAGE.get(page_path, f"docs/{page_path}")
+
+    def rewrite(link: re.Match[str]) -> str:
+        target = posixpath.normpath(posixpath.join(posixpath.dirname(document), link["path"]))
+        target_page = _PAGE_BY_DOCUMENT.get(target, target.removeprefix("docs/"))
+        if files.get_file_from_path(target_page):
+            path = posixpath.relpath(target_page, posixpath.dirname(page_path) or ".")
+            return f"[{link['text']}]({path}{link['anchor'] or ''})"
+        if not (_PROJECT / target).exists():
+            _LOG.warning("%s links to %s, which doesn't exist", document, target)
+        return link["text"]
+
+    return _RELATIVE_LINK.sub(rewrite, markdown)

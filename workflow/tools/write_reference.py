@@ -1,0 +1,471 @@
+"""Maintainers' tool: write the reference pages and the JSON Schema from their declarations.
+
+`make docs` runs it, and a test checks that its files are current.
+"""
+
+import inspect
+import json
+import os
+import typing
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any, TypeAlias
+
+import docstring_parser
+from pydantic.json_schema import GenerateJsonSchema, models_json_schema
+
+from quorum.cli import SUBCOMMANDS, Subcommand
+from quorum.config.experiment import experiment_paths
+from quorum.config.losses import LOSSES
+from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.source import DATASETS, SourceConfig
+from quorum.config.strategy import STRATEGIES, StrategyConfig
+from quorum.config.study import StudyConfig
+from quorum.config.task import TASKS, TaskConfig
+from quorum.config.training import AUTO, AUTO_KEYS, TrainingConfig
+from quorum.core.command_line import run_step
+from quorum.core.extensions import EXTENSIONS_VARIABLE
+from quorum.core.files import write_text
+from quorum.core.paths import PROJECT
+from quorum.core.registry import ConfigRegistry
+from quorum.core.settings import Settings
+from quorum.core.table_schemas import load_schema, schema_paths
+from quorum.evaluation.measures import MEASURES, Measure
+from quorum.jobs.launch import study_paths
+
+JsonSchema: TypeAlias = dict[str, Any]
+"""A JSON Schema, as pydantic makes it."""
+
+_GENERATED = "Written by `make docs`; edit the declarations in the code, not this file."
+_SETTINGS_HEADINGS = ("Key", "Default", "Values", "Meaning")
+_REGISTRY_BY_BASE: dict[type[Settings], ConfigRegistry[Any]] = {
+    SourceConfig: DATASETS,
+    TaskConfig: TASKS,
+    NetworkConfig: NETWORKS,
+    StrategyConfig: STRATEGIES,
+}
+_TITLE_BY_BASE: dict[type[Settings], str] = {
+    SourceConfig: "Data sets",
+    TaskConfig: "Tasks",
+    NetworkConfig: "Networks",
+    StrategyConfig: "Strategies",
+}
+_SIGN_BY_LIMIT = {"minimum": "≥", "exclusiveMinimum": ">", "maximum": "≤", "exclusiveMaximum": "<"}
+_NOUN_BY_TYPE = {
+    "boolean": "`true`, `false`",
+    "integer": "integer",
+    "null": "`null`",
+    "number": "number",
+    "object": "mapping",
+    "string": "text",
+}
+
+
+def write_reference(*, out_folder: Path = PROJECT) -> None:
+    """Write the generated pages of docs/reference, and workflow/schemas/config.schema.json.
+
+    Args:
+        out_folder: The clone to write to.
+    """
+    # The reference describes Quorum as it is shipped.
+    os.environ.pop(EXTENSIONS_VARIABLE, None)
+    for path, make_text in GENERATED_FILES.items():
+        write_text(out_folder / path, make_text())
+
+
+# ---- The JSON Schema ----
+
+
+def config_schema() -> JsonSchema:
+    """Return the JSON Schema of a configuration file, for editors."""
+    plugins = [
+        plugin for registry in _REGISTRY_BY_BASE.values() for plugin in registry.all().values()
+    ]
+    references, schema = models_json_schema(
+        [(model, "validation") for model in (StudyConfig, *plugins)],
+        schema_generator=_PartialSchemaGenerator,
+    )
+    definitions = schema["$defs"]
+
+    def definition(reference: JsonSchema) -> JsonSchema:
+        target: JsonSchema = definitions[reference["$ref"].rpartition("/")[2]]
+        return target
+
+    training = definitions[TrainingConfig.__name__]["properties"]
+    del training["auto"]
+    for key in AUTO_KEYS:
+        block, _, name = key.rpartition(".")
+        if block == "network":
+            owners = [references[network, "validation"] for network in NETWORKS.all().values()]
+            blocks = [definition(owner)["properties"] for owner in owners]
+        elif block:
+            blocks = [definition(training[block])["properties"]]
+        else:
+            blocks = [training]
+        for properties in blocks:
+            if name in properties:
+                properties[name] = _or_auto(properties[name])
+
+    for base, registry in _REGISTRY_BY_BASE.items():
+        by_name = {name: references[each, "validation"] for name, each in registry.all().items()}
+        _select_plugin_by_name(definitions[base.__name__], registry.key, by_name)
+
+    study = definitions.pop(StudyConfig.__name__)
+    header = {"$schema": GenerateJsonSchema.schema_dialect, "$comment": _GENERATED}
+    return {**header, **study, "$defs": definitions}
+
+
+class _PartialSchemaGenerator(GenerateJsonSchema):
+    """Configuration files are merged, so a single one may lack any key."""
+
+    def field_is_required(self, field: object, total: bool) -> bool:
+        return False
+
+    def field_title_should_be_set(self, schema: object) -> bool:
+        return False
+
+
+def _or_auto(setting: JsonSchema) -> JsonSchema:
+    notes = {key: setting[key] for key in ("default", "description") if key in setting}
+    values = {key: value for key, value in setting.items() if key not in notes}
+    return {"anyOf": [values, {"const": AUTO}], **notes}
+
+
+def _select_plugin_by_name(block: JsonSchema, key: str, plugins: Mapping[str, JsonSchema]) -> None:
+    """Check a block as the plugin that it names. A user's own plugin may have any keys."""
+    del block["additionalProperties"]
+    block["properties"][key]["examples"] = list(plugins)
+    block["allOf"] = [
+        {"if": {"properties": {key: {"const": name}}, "required": [key]}, "then": reference}
+        for name, reference in plugins.items()
+    ]
+
+
+def _config_schema_text() -> str:
+    return json.dumps(config_schema(), indent=1, ensure_ascii=False) + "\n"
+
+
+# ---- Settings ----
+
+
+def settings_page() -> str:
+    """Return the page of all settings: the study's blocks, then the plugins."""
+    defaults = StudyConfig()
+    block_names = [name for name, value in defaults if isinstance(value, Settings)]
+    plain_names = [name for name in StudyConfig.model_fields if name not in block_names]
+    parts = [
+        "A study's configuration file lists only the settings that it changes. Pass it as "
+        "`--configfile my_study.yaml`, or pass single settings as "
+        "`--config 'select_nodules={num_patients: 8}'`. An experiment's file changes the block "
+        "`train_model`. Triples are along z, y and x.",
+        "Each block is named like the rule that reads it. Its class is in `scripts/quorum/config`.",
+        "## Top level",
+        _table(_SETTINGS_HEADINGS, _setting_rows(StudyConfig, plain_names, dict(defaults))),
+    ]
+    for name in block_names:
+        block = getattr(defaults, name)
+        model = _plugin_base(StudyConfig, name) or type(block)
+        parts += [
+            f"## {name}",
+            f"{_docstring(model)} Class: `{model.__module__}.{model.__name__}`.",
+            _table(_SETTINGS_HEADINGS, _setting_rows(model, model.model_fields, dict(block))),
+        ]
+    for base in _REGISTRY_BY_BASE:
+        parts += _plugin_sections(base)
+
+    losses = LOSSES.all().items()
+    loss_rows = [(f"`{name}`", _docstring(loss), loss.source) for name, loss in losses]
+    parts += ["## Losses", _table(("Key of `losses`", "Meaning", "Source"), loss_rows)]
+    return _page("Settings", parts)
+
+
+def _plugin_sections(base: type[Settings]) -> Iterator[str]:
+    registry = _REGISTRY_BY_BASE[base]
+    yield f"## {_TITLE_BY_BASE[base]}"
+    yield f"The key `{registry.key}` selects one. Each can have settings of its own."
+    common_names = [name for name in base.model_fields if name != registry.key]
+    if common_names and base is not SourceConfig:
+        yield "All of them have:"
+        yield _table(_SETTINGS_HEADINGS, _setting_rows(base, common_names, _defaults(base)))
+
+    for name, plugin in registry.all().items():
+        yield f"### `{registry.key}: {name}`"
+        yield _docstring(plugin)
+        source = plugin.citation if base is SourceConfig else getattr(plugin, "source", "")
+        if source:
+            yield f"Source: {source}."
+        yield f"Class: `{plugin.__module__}.{plugin.__name__}`."
+        if names := _changed_fields(plugin, base, registry.key):
+            yield _table(_SETTINGS_HEADINGS, _setting_rows(plugin, names, _defaults(plugin)))
+
+
+def _changed_fields(plugin: type[Settings], base: type[Settings], key: str) -> list[str]:
+    """Return the settings that a plugin adds, or gives another default."""
+    inherited = base.model_fields
+    return [
+        name
+        for name, field in plugin.model_fields.items()
+        if name != key and (name not in inherited or field.default != inherited[name].default)
+    ]
+
+
+def _setting_rows(
+    model: type[Settings], names: Iterable[str], defaults: Mapping[str, object], prefix: str = ""
+) -> Iterator[Sequence[str]]:
+    """Yield a row per setting, with those of nested blocks under dotted keys."""
+    properties = model.model_json_schema()["properties"]
+    for name in names:
+        if model is TrainingConfig and name == "auto":
+            continue
+        key = f"`{prefix}{name}`"
+        default = defaults.get(name)
+        meaning = model.model_fields[name].description or ""
+        if base := _plugin_base(model, name):
+            title = _TITLE_BY_BASE[base]
+            link = f"see [{title}](#{title.lower().replace(' ', '-')})"
+            given = default.model_dump(exclude_unset=True) if isinstance(default, base) else None
+            yield key, _as_code(given), link, meaning
+        elif isinstance(default, Settings):
+            inner = type(default)
+            yield from _setting_rows(inner, inner.model_fields, dict(default), f"{prefix}{name}.")
+        else:
+            shown_default = _as_code(default) if name in defaults else "required"
+            yield key, shown_default, _allowed_values(properties[name]), meaning
+
+
+def _plugin_base(model: type[Settings], name: str) -> type[Settings] | None:
+    """Return the base class of the plugins that a setting selects from, if it does."""
+    pending: list[object] = [model.model_fields[name].annotation]
+    while pending:
+        annotation = pending.pop()
+        for base in _REGISTRY_BY_BASE:
+            if annotation is base:
+                return base
+        pending += typing.get_args(annotation)
+    return None
+
+
+def _defaults(model: type[Settings]) -> dict[str, object]:
+    return {
+        name: field.get_default(call_default_factory=True)
+        for name, field in model.model_fields.items()
+        if not field.is_required()
+    }
+
+
+def _allowed_values(schema: JsonSchema) -> str:
+    if "anyOf" in schema:
+        return " or ".join(_allowed_values(choice) for choice in schema["anyOf"])
+    if "const" in schema:
+        return _as_code(schema["const"])
+    if "enum" in schema:
+        return ", ".join(_as_code(value) for value in schema["enum"])
+    if "prefixItems" in schema:
+        items = [_allowed_values(item) for item in schema["prefixItems"]]
+        return f"list of {len(items)}: {'; '.join(dict.fromkeys(items))}"
+    if "items" in schema:
+        return f"list: {_allowed_values(schema['items'])}"
+    limits = [f"{sign} {schema[key]:g}" for key, sign in _SIGN_BY_LIMIT.items() if key in schema]
+    noun = _NOUN_BY_TYPE.get(schema.get("type", "object"), "any")
+    return f"{noun} {' and '.join(limits)}".strip()
+
+
+# ---- Studies and experiments ----
+
+
+def studies_page() -> str:
+    """Return the page of all studies and experiments, each with the comment that heads its file."""
+    return _page(
+        "Studies and experiments",
+        [
+            "## Studies",
+            "Run one with `quorum train --study NAME`.",
+            _table(("Study", "Description"), _described_files(study_paths())),
+            "## Experiments",
+            "Run some with `quorum train --config 'experiments=[NAME, NAME]'`.",
+            _table(("Experiment", "Description"), _described_files(experiment_paths())),
+        ],
+    )
+
+
+def _described_files(paths: Mapping[str, Path]) -> Iterator[Sequence[str]]:
+    for name, path in sorted(paths.items()):
+        link = f"[`{name}`](../../{path.relative_to(PROJECT).as_posix()})"
+        yield link, _leading_comment(path)
+
+
+def _leading_comment(path: Path) -> str:
+    """Return the first sentences of a file's comment, up to an example or an empty line."""
+    lines: list[str] = []
+    for line in path.read_text(encoding="utf-8").splitlines():
+        is_prose = line.startswith("# ") and not line.startswith(("#  ", "# yaml-language-server"))
+        if is_prose:
+            lines.append(line.removeprefix("# "))
+        elif lines:
+            break
+    return " ".join(lines).rstrip(":.") + "."
+
+
+# ---- Commands ----
+
+
+def commands_page() -> str:
+    """Return the page of the subcommands of `quorum`, with all their flags."""
+    overview = [
+        (f"[`quorum {name}`](#quorum-{name.replace(' ', '-')})", subcommand.summary)
+        for name, subcommand in SUBCOMMANDS.items()
+    ]
+    parts = [
+        "`--help` prints the same for each command. A switch takes a value: `--whole-scan True`.",
+        _table(("Command", "Purpose"), overview),
+    ]
+    for name, subcommand in SUBCOMMANDS.items():
+        parts += [f"## quorum {name}", *_command_section(subcommand)]
+    return _page("Commands", parts)
+
+
+def _command_section(subcommand: Subcommand) -> Iterator[str]:
+    function = subcommand.load()
+    docstring = docstring_parser.parse(_docstring(function), docstring_parser.Style.GOOGLE)
+    yield docstring.short_description or ""
+    if docstring.long_description:
+        yield docstring.long_description
+    if subcommand.extra:
+        yield f"It needs [the extra](../install.md) `{subcommand.extra}`."
+    meanings = {parameter.arg_name: parameter.description or "" for parameter in docstring.params}
+    yield _table(("Flag", "Default", "Meaning"), _flag_rows(function, meanings))
+
+
+def _flag_rows(
+    function: Callable[..., object], meanings: Mapping[str, str]
+) -> Iterator[Sequence[str]]:
+    for name, parameter in inspect.signature(function, eval_str=True).parameters.items():
+        annotation = parameter.annotation
+        if isinstance(annotation, type) and issubclass(annotation, Settings):
+            for key, field in annotation.model_fields.items():
+                yield _flag(key), _flag_default(field.default), field.description or ""
+        elif name == "threads":
+            # Its default can depend on the machine.
+            yield _flag(name), "", meanings[name]
+        elif name != "snakemake_flags":
+            yield _flag(name), _flag_default(parameter.default), meanings[name]
+
+
+def _flag(name: str) -> str:
+    return f"`--{name.replace('_', '-')}`"
+
+
+def _flag_default(default: object) -> str:
+    if default is inspect.Parameter.empty:
+        return "required"
+    if default in (None, "", ()):
+        return ""
+    if isinstance(default, Path) and default.is_relative_to(PROJECT):
+        default = default.relative_to(PROJECT)
+    return f"`{default}`"
+
+
+# ---- Tables and measures ----
+
+
+def tables_page() -> str:
+    """Return the page of all tables, with their columns."""
+    parts = [
+        "The columns of every table in the results. Their schemas are in "
+        "`workflow/schemas/tables`, and are checked whenever a table is written or read."
+    ]
+    for name in sorted(schema_paths()):
+        schema = load_schema(name)
+        meaning = schema.meaning[0].upper() + schema.meaning[1:].rstrip(".")
+        rows = [
+            (
+                f"`{column.name}`",
+                f"{column.dtype}, or empty" if column.nullable else column.dtype,
+                column.unit or "",
+                _escape_html(column.meaning),
+            )
+            for column in schema.columns
+        ]
+        parts += [
+            f"## {name}",
+            f"{_escape_html(meaning)}. Made by `{schema.made_by}`.",
+            _table(("Column", "Type", "Unit", "Meaning"), rows),
+        ]
+    return _page("Tables", parts)
+
+
+def measures_page() -> str:
+    """Return the page of the measures that compare two masks."""
+    headings = ("Column", "Measure", "Definition", "If one mask is empty", "Best")
+    best = {True: "highest", False: "lowest", None: ""}
+    rows = [
+        (
+            f"`{measure.name}`",
+            measure.label,
+            measure.definition,
+            _value_if_empty(measure),
+            best[measure.larger_is_better],
+        )
+        for measure in MEASURES.values()
+    ]
+    introduction = (
+        "These compare two masks, A and B. [Evaluation](../explanations/evaluation.md) explains "
+        "how they are used, and you can [add one](../guides/add-a-measure.md)."
+    )
+    return _page("Measures", [introduction, _table(headings, rows)])
+
+
+def _value_if_empty(measure: Measure) -> str:
+    if measure.is_distance:
+        return "the image's diagonal"
+    return "0" if measure.is_overlap else ""
+
+
+# ---- Markdown ----
+
+
+def _page(title: str, parts: Iterable[str]) -> str:
+    return "\n\n".join([f"<!-- {_GENERATED} -->", f"# {title}", *parts]) + "\n"
+
+
+def _table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [headings, ["---"] * len(headings), *rows]
+    return "\n".join(f"| {' | '.join(map(_cell, line))} |" for line in lines)
+
+
+def _cell(text: str) -> str:
+    """Return text on one line, with its paragraphs and list items kept apart."""
+    text = text.replace("\n\n", "<br>").replace("\n- ", "<br>- ")
+    return " ".join(text.split()).replace("|", r"\|")
+
+
+def _escape_html(text: str) -> str:
+    """Keep placeholders such as <name> visible. Between backticks they are anyway."""
+    pieces = text.split("`")
+    pieces[::2] = [piece.replace("<", "&lt;") for piece in pieces[::2]]
+    return "`".join(pieces)
+
+
+def _as_code(value: object) -> str:
+    """Return a value as it is written in YAML."""
+    text = json.dumps(value, ensure_ascii=False).replace('"', "")
+    return f"`{text}`" if text else '`""`'
+
+
+def _docstring(documented: object) -> str:
+    """Return a docstring without its list of attributes, which is for programmers."""
+    return inspect.cleandoc(documented.__doc__ or "").partition("\n\nAttributes:")[0]
+
+
+GENERATED_FILES: dict[str, Callable[[], str]] = {
+    "docs/reference/settings.md": settings_page,
+    "docs/reference/studies.md": studies_page,
+    "docs/reference/tables.md": tables_page,
+    "docs/reference/measures.md": measures_page,
+    "docs/reference/commands.md": commands_page,
+    "workflow/schemas/config.schema.json": _config_schema_text,
+}
+"""What makes the text of each file, by its path in the repository."""
+
+if __name__ == "__main__":
+    run_step(write_reference)
