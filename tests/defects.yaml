@@ -216,10 +216,10 @@
 # Report and exports
 - name: The report of a phantom run doesn't say that its images are simulated
   file: workflow/report/page.html.j2
-  old: '{% if run.is_phantom %}<p class="banner phantom"'
+  old: '{% if is_phantom %}<p class="banner phantom"'
   new: '{% if false %}<p class="banner phantom"'
   tests:
-    - tests/unit/test_write_report.py::test_a_phantom_is_labelled_in_every_page_table_figure_and_picture
+    - tests/steps/test_write_report.py::test_a_phantom_is_labelled_in_every_page_table_figure_and_picture
 
 - name: Exported masks are mirrored in series with ImageOrientationPatient -1 0 0 0 -1 0
   file: scripts/quorum/samples/series_masks.py

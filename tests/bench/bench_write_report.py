@@ -4,6 +4,7 @@ Run: OMP_NUM_THREADS=1 python tests/bench/bench_write_report.py [small large]
 Prints seconds and peak memory for both sizes, and the ratio of CPU times per nodule.
 """
 
+import json
 import resource
 import subprocess
 import sys
@@ -24,9 +25,16 @@ MAX_SCORED = 144  # a fifth of 80 % of the 897: the size of one fold
 def timed(num_nodules: int) -> float:
     """Return the script's CPU seconds, including imports; print them with wall time and memory."""
     with tempfile.TemporaryDirectory() as folder:
-        flags = make_inputs(folder, num_nodules, num_scored=min(MAX_SCORED, num_nodules - 2))
+        inputs = make_inputs(folder, num_nodules, num_scored=min(MAX_SCORED, num_nodules - 2))
         report = Path(folder, "report")
-        command = [sys.executable, str(ROOT / "scripts" / "write_report.py"), *flags]
+        command = [
+            sys.executable,
+            str(ROOT / "scripts" / "write_report.py"),
+            "--study",
+            json.dumps(inputs["study"].to_dict()),
+        ]
+        for name in ("tables", "shards", "predictions"):
+            command += [f"--{name}", *map(str, inputs[name])]
         command += ["--viewer", str(NIIVUE), "--out-report", str(report)]
         start, before = time.monotonic(), cpu_seconds()
         subprocess.run(command, check=True, capture_output=True)

@@ -7,11 +7,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import write_report
 from browsers import BrowserLog, chromium
 from needs import quick_only
 from playwright.sync_api import Browser, Page
 from report_inputs import make_digits, make_inputs
+
+from quorum.steps.write_report import write_report
 
 DESKTOP = {"width": 1360, "height": 900}
 PHONE = {"width": 390, "height": 844}
@@ -35,8 +36,8 @@ DISPLAY = "element => getComputedStyle(element).display"
 def report(tmp_path_factory) -> Path:
     """A report on 30 phantoms: more than the gallery shows at first."""
     folder = tmp_path_factory.mktemp("browser")
-    flags = make_inputs(folder / "inputs", 30)
-    write_report.main([*flags, "--out-report", str(folder / "report")])
+    inputs = make_inputs(folder / "inputs", 30)
+    write_report(**inputs, out_report=folder / "report")
     return folder / "report"
 
 
@@ -260,7 +261,7 @@ def test_the_legends_of_the_dialog_and_the_page_agree(gallery):
 @pytest.mark.slow
 def test_a_cell_of_the_confusion_matrix_leads_to_its_images(browser, tmp_path):
     """With the keyboard: a 0 that was taken for a 2 is two cells to the right of the first."""
-    write_report.main([*make_digits(tmp_path), "--out-report", str(tmp_path / "report")])
+    write_report(**make_digits(tmp_path), out_report=tmp_path / "report")
     with open_page(browser, tmp_path / "report", "index") as page:
         page.locator(".chart a").first.focus()
         page.keyboard.press("ArrowRight")

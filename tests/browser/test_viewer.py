@@ -7,7 +7,6 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-import write_report
 from browsers import ACTION_TIMEOUT_MS, BrowserLog, chromium
 from needs import require
 from numpy.typing import NDArray
@@ -15,9 +14,11 @@ from PIL import Image
 from playwright.sync_api import Page
 from report_inputs import make_inputs, save
 
+from quorum.config.evaluation import ReportConfig
 from quorum.prediction.explanation_files import write_explanations
 from quorum.report import NIIVUE
 from quorum.samples.shards import open_shards
+from quorum.steps.write_report import write_report
 
 pytestmark = pytest.mark.slow  # WebGL without a graphics card
 SOFTWARE_WEBGL = (
@@ -37,8 +38,8 @@ def report(tmp_path_factory) -> Path:
     """A report on 4 phantoms, 3 of which open in the viewer; the first one has explanations."""
     require(NIIVUE.is_file(), "NiiVue is not installed (make viewer)")
     folder = tmp_path_factory.mktemp("viewer")
-    flags = make_inputs(folder / "inputs", 4)
-    cubes = open_shards(flags[flags.index("--shards") + 1 : flags.index("--predictions")])
+    inputs = make_inputs(folder / "inputs", 4)
+    cubes = open_shards(inputs["shards"])
     # One map is 1 in the readers' union and 0 elsewhere, the other is 0 everywhere.
     values = np.stack([np.stack([cubes.readers(k)[0] > 0]) for k in range(4)]).astype(float)
     run = {"experiment": "unet3d", "fold": 0, "seed": 0, "data_kind": "phantom"}
@@ -47,16 +48,17 @@ def report(tmp_path_factory) -> Path:
         maps,
         run | {"methods": ["grad_cam"], "made_by": {}},
         sample_id=list(cubes.sample_id),
-        found={"map": values, "random": values * 0},
+        trained=values,
+        randomised=values * 0,
     )
     rows = [
         run | {"sample_id": name, "method": "grad_cam", "randomised_share": 1.0, "spearman": 0.1}
         for name in cubes.sample_id
     ]
     sanity = save(folder, "sanity", rows, "explanation_sanity")
-    flags.insert(flags.index("--tables") + 1, sanity)
-    flags += ["--viewer", str(NIIVUE), "--max-viewer-nodules", "3", "--explanations", str(maps)]
-    write_report.main([*flags, "--out-report", str(folder / "report")])
+    inputs["tables"].append(sanity)
+    inputs.update(viewer=NIIVUE, explanations=[maps], config=ReportConfig(max_viewer_nodules=3))
+    write_report(**inputs, out_report=folder / "report")
     return folder / "report"
 
 

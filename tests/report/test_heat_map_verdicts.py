@@ -3,7 +3,7 @@
 import numpy as np
 import pandas as pd
 
-from quorum.report.sections.explanations import judge_maps
+from quorum.report.sections.explanations import judge_heat_maps
 
 
 def test_the_report_says_which_maps_explain_nothing():
@@ -15,7 +15,7 @@ def test_the_report_says_which_maps_explain_nothing():
             patients.assign(method="occlusion", control=0.5),
         ]
     )
-    verdicts = {row["method"]: row["is_better"] for row in judge_maps(tests)[0].rows}
+    verdicts = {row["method"]: row["is_better"] for row in judge_heat_maps(tests)}
     assert verdicts == {"class activation map": "yes", "occlusion": "no: it explains nothing"}
-    of_few = judge_maps(tests[tests["patient_id"] < "h"])[0].rows
+    of_few = judge_heat_maps(tests[tests["patient_id"] < "h"])
     assert {row["is_better"] for row in of_few} == {"too few patients"}

@@ -261,7 +261,7 @@ const SIDEWAYS_PENALTY = 3;
 function setUpArrowKeys(chart) {
   const links = queryAll("a", SVGAElement, chart);
   /** @param {SVGAElement} link */
-  const positionOf = (link) => query("rect", SVGRectElement, link).getBBox();
+  const positionOf = (link) => link.getBBox();
 
   /**
    * @param {SVGAElement} from

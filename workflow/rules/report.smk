@@ -83,7 +83,7 @@ rule write_report:
     params:
         script=script("write_report"),
         code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
-        templates=files_digest(REPORT_TEMPLATES),
+        templates=files_digest(*report_template_folders()),
         flags=as_flags(CONFIG.write_report, study=STUDY.shareable_config(), viewer=NIIVUE if NIIVUE.is_file() else None, benchmarks=resolve("<benchmarks>")),
     shell:
         "python {params.script:q}"

@@ -38,6 +38,7 @@ class NetworkConfig(Settings):
     implements `total_stride`.
 
     Attributes:
+        title: What papers call the architecture, without its dimensions; empty for its `name`.
         source: The publication of the architecture.
         kind: What the network returns.
         supported_dimensions: The values that `dimensions` may have.
@@ -47,6 +48,7 @@ class NetworkConfig(Settings):
         unused_parameters: Glob patterns of a library's parameters that never get a gradient.
     """
 
+    title: ClassVar[str] = ""
     source: ClassVar[str]
     kind: ClassVar[NetworkKind] = "segmenter"
     supported_dimensions: ClassVar[tuple[Dimensions, ...]] = (2, 3)
@@ -75,6 +77,10 @@ class NetworkConfig(Settings):
     def num_sampled_masks(self) -> int:
         """The number of masks that `quorum.networks.SamplesMasks.sample` draws; 0 for none."""
         return 0
+
+    def display_name(self, dimensions: Dimensions | None = None) -> str:
+        """Return what reports call the network, such as `2D U-Net`, in its own or other dimensions."""
+        return f"{dimensions or self.dimensions}D {self.title or self.name}"
 
     def build(self, num_inputs: int, num_outputs: int) -> nn.Module:
         """Return the network, initialised from torch's global random generator.

@@ -33,6 +33,10 @@ INDEX_TABLE = "index"
 class SourceConfig(Settings):
     """Where the images come from. Each data set subclasses this, with settings of its own."""
 
+    title: ClassVar[str] = ""
+    """What reports call the data set; empty for its `kind`."""
+    structure_labels: ClassVar[Mapping[str, str]] = {}
+    """What reports call a structure, where its name in `structure_names` says too little."""
     citation: ClassVar[str] = ""
     """What to cite, and the licence."""
     sample_noun: ClassVar[str] = "image"

@@ -47,6 +47,10 @@ class Estimate:
         low, high = np.nanpercentile(values[1:], INTERVAL)
         return Estimate(float(values[0]), float(low), float(high))
 
+    def scaled(self, factor: float) -> "Estimate":
+        """Return the value and its interval times a positive factor, such as 100 for percent."""
+        return Estimate(factor * self.value, factor * self.low, factor * self.high)
+
     def as_row(self) -> Row:
         """Return the fields as columns of a table."""
         return dataclasses.asdict(self)

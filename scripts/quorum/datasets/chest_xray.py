@@ -59,6 +59,7 @@ class ChestXRaySource(SourceConfig):
     parts have a labels.csv with the columns file, label and split_as_found.
     """
 
+    title = "ChestX-ray14, chest radiographs"
     citation = (
         "Wang et al. 2017, ChestX-ray8, CVPR, arXiv 1705.02315; NIH Clinical Center, free to use"
     )

@@ -16,6 +16,7 @@ _TUMOUR = "GTV-1"
 class LungTumoursSource(CaseSource):
     """NSCLC-Radiomics: lung tumours in chest CT, downloaded or in `root`."""
 
+    title = "NSCLC-Radiomics, lung tumours in CT"
     citation = (
         "Aerts et al. 2014, Nature Communications 5, 4006, doi 10.1038/ncomms5006; collection doi "
         "10.7937/k9/tcia.2015.pf0m9rei; CC BY-NC 3.0"

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 class AttentionUNetConfig(NetworkConfig):
     """U-Net with attention gates on the skip connections."""
 
+    title = "Attention U-Net"
     source = "Oktay 2018, Attention U-Net (arXiv 1804.03999)"
 
     channels: UNetChannels = (16, 32, 64, 128)

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 class ClassMapConfig(StackConfig):
     """A small classifier whose logit is the mean of a class activation map."""
 
+    title = "class-map CNN"
     source = "Zhou 2016, class activation maps (arXiv 1512.04150); He 2016 (arXiv 1512.03385)"
     kind = "classifier"
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class HighResNetConfig(NetworkConfig):
     """Dilated residual blocks, at full resolution throughout."""
 
+    title = "HighResNet"
     source = "Li 2017, HighRes3DNet (arXiv 1707.01992)"
 
     dropout: Dropout = 0.0

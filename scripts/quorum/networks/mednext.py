@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 class MedNeXtConfig(NetworkConfig):
     """U-Net of ConvNeXt blocks."""
 
+    title = "MedNeXt"
     source = "Roy 2023, MedNeXt (arXiv 2303.09975)"
 
     channels: PositiveInt = 16

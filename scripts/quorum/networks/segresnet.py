@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 class SegResNetConfig(NetworkConfig):
     """A residual encoder that is larger than its decoder."""
 
+    title = "SegResNet"
     source = "Myronenko 2018, 3D MRI brain tumor segmentation (arXiv 1810.11654)"
     allows_one_voxel = True
 

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 class UNetConfig(NetworkConfig):
     """U-Net with strided convolutions and residual units, in 2D or 3D."""
 
+    title = "U-Net"
     source = "Ronneberger 2015 (arXiv 1505.04597); Kerfoot 2018 (10.1007/978-3-030-12029-0_40)"
 
     channels: UNetChannels = (8, 16, 32, 64)

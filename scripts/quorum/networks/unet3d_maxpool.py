@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 class MaxPoolUNetConfig(NetworkConfig):
     """U-Net with max-pooling, as first published, in 2D or 3D."""
 
+    title = "U-Net with max-pooling"
     source = "Cicek 2016, 3D U-Net (arXiv 1606.06650); Falk 2019 (10.1038/s41592-018-0261-2)"
 
     channels: Annotated[Channels, Field(min_length=6, max_length=6)] = (16, 16, 32, 64, 128, 16)

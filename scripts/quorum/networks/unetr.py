@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 class UNETRConfig(NetworkConfig):
     """A vision transformer as the encoder, and a convolutional decoder."""
 
+    title = "UNETR"
     source = "Hatamizadeh 2022, UNETR (arXiv 2103.10504)"
     # MONAI's normalisation for cross-attention, which is disabled.
     unused_parameters = ("vit.blocks.*.norm_cross_attn.*",)

@@ -1,124 +1,149 @@
-"""Cards, checklists and references: fill in the templates of workflow/handover."""
+"""The model card, data card, methods and checklists, from the templates in workflow/cards."""
 
-import functools
 import re
+from typing import NamedTuple
 
 import jinja2
 import markdown
-import pandas as pd
 
-from quorum.core.plugs import NETWORKS
+from quorum.core.settings import Settings
+from quorum.core.tables import Row
 from quorum.core.yaml_files import load_yaml
-from quorum.report import CARDS, SECTIONS, TEMPLATES
-from quorum.report.svg import open_templates
-from quorum.report.tables import interval
-from quorum.report.words import ENDPOINTS, VERDICTS, measure_words, part_words, told
+from quorum.report import CARD_TEMPLATES, CARDS, recipe, references
+from quorum.report.answers import (
+    NOT_REPORTED,
+    REPORTED,
+    Answer,
+    answer_items,
+    format_mean,
+    format_spacing,
+)
+from quorum.report.facts import PHANTOM_WARNING, StudyFacts
+from quorum.report.formatting import MISSING, capitalize
+from quorum.report.labels import LIDC_TERMS
+from quorum.report.templating import open_templates
 
-# Macros of recipe.j2, used as filters.
-RECIPE = ("losses", "training", "regularization", "choice", "start", "only")
-REPORTED, LACKING = "reported", "not reported"
+MAX_RECIPES = 3
+"""Of more ways to train, as in a sweep, the methods describe only the last."""
 
 
-def mean_words(row: dict | None) -> str:
-    """Return a mean with its interval, for example `0.801 (0.761 to 0.831)`."""
-    if row is None or row["value"] is None:
-        return LACKING
-    return interval(row["value"], row["low"], row["high"])
+class Checklist(Settings):
+    """An entry of workflow/cards/checklists.yaml."""
+
+    title: str
+    """Its name and edition."""
+    reference: str
+    """Its key in references.bib."""
+    items: tuple[tuple[int | str, str, str, str], ...]
+    """Each item's number, section, topic, and the name of its answer in answers.yaml."""
 
 
-def environment() -> jinja2.Environment:
-    """Return the cards' templates: Markdown, into which only our own tables' text goes."""
+class Cards(NamedTuple):
+    """The documents' texts by file name, and the rows of the table `checklists`."""
+
+    files: dict[str, str]
+    checklist_rows: list[Row]
+
+
+def card_templates() -> jinja2.Environment:
+    """Return the cards' templates. They are Markdown: pass foreign text through `untrusted`."""
     return open_templates(
-        TEMPLATES, is_html=False, mean=mean_words, part=part_words, measure=measure_words,
-        verdict=VERDICTS.get, endpoint=ENDPOINTS.get,
-        # Text of a DICOM header must not open a tag or end a table cell.
-        header=lambda text: re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/"),
-        **{name: functools.partial(told, name) for name in RECIPE},
-    )  # fmt: skip
+        CARD_TEMPLATES,
+        is_html=False,
+        mean=format_mean,
+        percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
+        shape=recipe.format_shape,
+        sentence=capitalize,
+        part=lambda part: LIDC_TERMS.code_label("part", part),
+        measure=LIDC_TERMS.measure_label,
+        training=recipe.describe_training,
+        choice=recipe.describe_selection,
+        untrusted=_escape_cell,
+    )
 
 
-def make_pages(facts: dict) -> tuple:
-    """Return the texts of all files except checklists.csv by name, and the table of checklists."""
-    templates, answers = environment(), {}
-    used = {word for one in facts["experiments"] for word in trained_with(one)}
-    keys = {"training": cited_keys(used), "explanations": cited_keys(explained_by(facts))}
-    for name, answer in load_yaml(TEMPLATES / "answers.yaml").items():
-        text, link = templates.from_string(answer["text"]).render(facts).strip(), None
-        if text and "section" in answer:
-            page = next(iter(SECTIONS.load(answer["section"]).PLACES))
-            link = f"../write_report/{page}.html#{answer['section']}"
-        status = answer.get("status", REPORTED if text else LACKING)
-        answers[name] = {"status": status, "answer": text or None, "link": link}
-    checklists = load_yaml(TEMPLATES / "checklists.yaml")
-    table = pd.DataFrame([
-        {"checklist": name, "item": str(item), "section": part, "topic": topic, **answers[answer]}
-        for name, checklist in checklists.items()
-        for item, part, topic, answer in checklist["items"]
-    ])  # fmt: skip
-    words = {name: found["answer"] or LACKING for name, found in answers.items()}
-    pages = {
-        name: templates.get_template(f"{name}.md.j2").render(**facts, a=words, cited=keys)
-        for name in CARDS
+def make_cards(facts: StudyFacts) -> Cards:
+    """Return every document as Markdown and as HTML, and the bibliography."""
+    templates = card_templates()
+    answers = answer_items(facts)
+    variables = {
+        "facts": facts,
+        "study": facts.study,
+        "answers": {name: answer.text or NOT_REPORTED for name, answer in answers.items()},
+        "warning": f"**{PHANTOM_WARNING}** " if facts.is_phantom else "",
+        "spacing_mm": format_spacing(facts),
+        "networks_paragraph": _describe_networks(facts),
+        "explanation_keys": references.citation_keys(references.explanation_keywords(facts)),
     }
-    for name, checklist in checklists.items():
-        rows = table[table["checklist"] == name].fillna("").to_dict("records")
-        page = templates.get_template("checklist.md.j2")
-        pages[f"checklist_{name}"] = page.render(**facts, checklist=checklist, rows=rows)
-    files = {"references.bib": references(facts, used)}
+    pages = {name: templates.get_template(f"{name}.md.j2").render(variables) for name in CARDS}
+    all_rows = []
+    for name, entry in load_yaml(CARD_TEMPLATES / "checklists.yaml").items():
+        checklist = Checklist.parse(entry, f"the checklist {name}")
+        rows = _checklist_rows(name, checklist, answers)
+        all_rows += rows
+        num_reported = sum(row["status"] == REPORTED for row in rows)
+        pages[f"checklist_{name}"] = templates.get_template("checklist.md.j2").render(
+            variables, checklist=checklist, rows=rows, num_reported=num_reported
+        )
+
+    files = {"references.bib": references.bibliography(facts)}
     for name, text in pages.items():
-        files[f"{name}.md"], title = text, text.splitlines()[0].removeprefix("# ")
+        title = text.splitlines()[0].removeprefix("# ")
         body = markdown.markdown(text, extensions=["tables"]).replace("<th>", '<th scope="col">')
-        page = templates.get_template("page.html.j2")
-        files[f"{name}.html"] = page.render(title=title, body=body)
-    return files, table
+        files[f"{name}.md"] = text
+        files[f"{name}.html"] = templates.get_template("page.html.j2").render(
+            title=title, body=body
+        )
+    return Cards(files, all_rows)
 
 
-def trained_with(experiment: dict) -> set:
-    """Return what was used to train a network, as keywords in references.bib."""
-    if experiment["method"] != "network":
-        return set()
-    settings = experiment["settings"]
-    losses = {f"{name} loss" for name, weight in settings["losses"].items() if weight}
-    steps = {step for a in experiment["answers"] for step in str(a.get("postprocess")).split("+")}
-    return losses | steps | {settings["optimizer"]["name"]}
+def _checklist_rows(name: str, checklist: Checklist, answers: dict[str, Answer]) -> list[Row]:
+    return [
+        {
+            "checklist": name,
+            "item": str(item),
+            "section": section,
+            "topic": topic,
+            "status": answers[answer].status,
+            "answer": answers[answer].text,
+            "link": answers[answer].link,
+        }
+        for item, section, topic, answer in checklist.items
+    ]
 
 
-def explained_by(facts: dict) -> set:
-    """Return the methods of the run's activation maps, as keywords in references.bib."""
-    block = facts["settings"]["explain_predictions"]
-    is_explained = facts["network"] and block["num_nodules"] and block["methods"]
-    return {"explanations", *block["methods"]} if is_explained else set()
+def _describe_networks(facts: StudyFacts) -> str:
+    """Return the methods' sentences on the architectures and their training."""
+    if not facts.networks:
+        return ""
+    architectures = dict.fromkeys(
+        f"{e.model_label} ({e.num_parameters:,} parameters) [network_{e.settings.network.name}]"
+        for e in facts.networks
+    )
+    verb = "was" if len(architectures) == 1 else "were"
+    keys = references.citation_keys(references.training_keywords(facts))
+    citations = f" [{keys}]" if keys else ""
+    libraries = "PyTorch [torch], MONAI [monai] and Lightning [lightning]"
+    opening = f"{', '.join(architectures)} {verb} trained with {libraries}{citations}."
+    return " ".join([opening, *_describe_recipes(facts)])
 
 
-def read_entries() -> dict:
-    """Return the entries of references.bib by key: text, and the keywords that require it."""
-    entries = {}
-    for line in (TEMPLATES / "references.bib").read_text(encoding="utf-8").splitlines():
-        text, *keywords = line.removesuffix("}").split(", keywords = ")
-        words = set(keywords[0].strip("{}").split(", ")) if keywords else set()
-        entries[re.match(r"@\w+\{(\w+)", line)[1]] = text, words
-    return entries
+def _describe_recipes(facts: StudyFacts) -> list[str]:
+    names_by_recipe: dict[str, list[str]] = {}
+    for network in facts.networks:
+        names_by_recipe.setdefault(recipe.describe_training(network.settings), []).append(
+            network.name
+        )
+    if len(names_by_recipe) == 1:
+        return [f"Training: {text}" for text in names_by_recipe]
+    sentences = [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]
+    if len(sentences) <= MAX_RECIPES:
+        return sentences
+    *omitted, _ = names_by_recipe.values()
+    others = f"The other {sum(map(len, omitted))} experiments"
+    return [sentences[-1], f"{others} differ in the settings that the report lists for every run."]
 
 
-def cited_keys(used: set) -> str:
-    """Return the keys of what was used, as cited in the methods paragraph."""
-    return "; ".join(key for key, (_, keywords) in read_entries().items() if keywords & used)
-
-
-def references(facts: dict, trained: set) -> str:
-    """Return references.bib: general references, and those for this run's methods and networks."""
-    settings, used = facts["settings"], explained_by(facts) | trained
-    used |= {"ensemble"} if facts["is_test_open"] else set()
-    used |= {"nnunet"} if settings["train_nnunet"]["schedules"] else set()
-    used.add(settings["source"]["kind"])
-    versions = {name.lower(): version for name, version in facts["versions"].items()}
-    lines = [f"% Everything used in this run of Quorum ({facts['kind_words']})."]
-    for key, (text, keywords) in read_entries().items():
-        if not keywords or keywords & used:
-            note = f", note = {{Version {versions[key]}}}" if versions.get(key) else ""
-            lines.append(f"{text}{note}}}")
-    names = {e["settings"].get("network", {}).get("name") for e in facts["experiments"]}
-    for name in sorted(names & set(NETWORKS.files())):
-        source = NETWORKS.constants(name)["SOURCE"]
-        lines.append(f"@misc{{network_{name}, title = {{Network {name}}}, note = {{{source}}}}}")
-    return "\n\n".join(lines) + "\n"
+def _escape_cell(text: object) -> str:
+    """Keep text, such as that of a DICOM header, from opening a tag or ending a table's cell."""
+    return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/")

@@ -1,205 +1,414 @@
-"""The charts of the report, each made from plain numbers: bars, lines, dots, intervals."""
+"""The kinds of charts in the report. Each takes plain numbers, and returns a `Figure`."""
 
 import math
 import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
 from urllib.parse import quote
 
 import numpy as np
+import pandas as pd
+from matplotlib.axes import Axes
+from matplotlib.patches import Rectangle
+from matplotlib.ticker import MaxNLocator
+from numpy.typing import ArrayLike
 
-from quorum.report.svg import HEIGHT, MARGIN, WIDTH, Axes, Figure, draw, number
-from quorum.report.tables import interval
-from quorum.report.words import slug
+from quorum.core.bootstrap import Estimate
+from quorum.report.figures import (
+    GRID,
+    HEIGHT,
+    INK,
+    SOFT_INK,
+    WIDTH,
+    Canvas,
+    Figure,
+    open_canvas,
+    series_color,
+)
+from quorum.report.formatting import format_interval, format_number, slug
 
-ENDS = ("value", "low", "high")
-# As many letters as fit beside a chart.
-LABEL_LETTERS, FIRST_LETTERS = 24, 8
-ROW_HEIGHT = 34  # of an interval
+_LETTER_WIDTH = 7.0  # on average [px]
+_MAX_LABEL_LETTERS = 24
+_KEPT_FIRST_LETTERS = 8
+_INTERVAL_ROW_HEIGHT = 34
+_BAR_ROW_HEIGHT = 21
+_LEGEND_ROW_HEIGHT = 18
+_LEGEND_HANDLE_WIDTH = 36
+_NUM_HISTOGRAM_BINS = 25
+_FRACTIONS = {0.125: "⅛", 0.25: "¼", 0.5: "½"}
 
 
-def shown(label: str) -> str:
-    """Return a row's label, shortened in the middle to fit.
+class Point(NamedTuple):
+    """A dot of `scatter`."""
 
-    The points of a sweep differ at the end. Of each setting, only the value is shown.
+    x: float
+    y: float
+    tooltip: str
+
+
+@dataclass(frozen=True)
+class Line:
+    """A line of `lines`. `low` and `high` are the ends of its confidence band, if it has one."""
+
+    label: str
+    x: ArrayLike
+    y: ArrayLike
+    low: ArrayLike = ()
+    high: ArrayLike = ()
+    has_dots: bool = True
+
+
+class Interval(NamedTuple):
+    """A row of `intervals`. What is nan isn't drawn."""
+
+    label: str
+    estimate: Estimate
+    color: int = 0
+
+
+class Bar(NamedTuple):
+    """A row of `bars`, with its label to the left and its text to the right."""
+
+    label: str
+    value: float
+    text: str
+
+
+def histogram(name: str, title: str, scores: ArrayLike, *, x_label: str) -> Figure:
+    """Return the distribution of scores in [0, 1], with a line at their mean.
+
+    Missing scores are left out, and counted in the description.
     """
-    label = re.sub("~[^~=]+=", ", ", label)
-    last = LABEL_LETTERS - FIRST_LETTERS - 1
-    return label if len(label) <= LABEL_LETTERS else f"{label[:FIRST_LETTERS]}…{label[-last:]}"
-
-
-def legend(labels: list) -> tuple:
-    """Return places and words of a legend that wraps at the edge, and its height."""
-    if len(labels) < 2:
-        return [], 0
-    left = x = MARGIN["left"]
-    marks, y = [], 14
-    for label in labels:
-        width = 22 + 6.9 * len(label)
-        if x + width > WIDTH and x > left:
-            x, y = left, y + 17
-        marks.append((x, y, label))
-        x += width
-    return marks, y + 3
-
-
-def range_of(values, pad: float, default: float = 1.0) -> tuple:
-    """Return the range of the finite values, wider by a share `pad` on both sides."""
-    values = [value for value in values if np.isfinite(value)] or [0.0, 1.0]
-    spare = pad * ((max(values) - min(values)) or default)
-    return min(values) - spare, max(values) + spare
-
-
-def histogram(name: str, title: str, values, *, label: str) -> Figure:
-    """Return the distribution of scores in [0, 1], with a line at the mean.
-
-    Missing values are left out, and counted in the alternative text.
-    """
-    values = np.asarray(values, dtype=float)
-    present = values[np.isfinite(values)]
-    counts, edges = np.histogram(present, bins=25, range=(0.0, 1.0))
-    axes = Axes(0.0, 1.0, 0.0, 1.15 * max(int(counts.max()), 1))
-    mean = float(present.mean()) if len(present) else None
-    words = f"{len(present)} values, {len(values) - len(present)} missing"
-    if len(present):
-        words += f", mean {mean:.3f}, median {np.median(present):.3f}"
-    bars = list(zip(edges[:-1], edges[1:], counts, strict=True))
-    body = draw("histogram", axes, label, bars, mean)
-    return Figure(name, title, f"Histogram of {label}: {words}.", body)
+    all_scores = np.asarray(scores, dtype=float)
+    present = all_scores[np.isfinite(all_scores)]
+    counts, edges = np.histogram(present, bins=_NUM_HISTOGRAM_BINS, range=(0.0, 1.0))
+    summary = f"{len(present)} values, {len(all_scores) - len(present)} missing"
+    with open_canvas(name) as canvas:
+        axes = _add_plot(canvas, x_label, "count")
+        axes.set(xlim=(0, 1), ylim=(0, 1.15 * max(counts.max(), 1)))
+        axes.yaxis.set_major_locator(MaxNLocator(5, integer=True))
+        for position in np.flatnonzero(counts):
+            low, high = edges[position : position + 2]
+            url = canvas.tooltip(f"{low:.2f} to {high:.2f}: {counts[position]}")
+            bar = Rectangle((low, 0), 0.95 * (high - low), counts[position], url=url)
+            bar.set(facecolor=series_color(0), alpha=0.75)
+            axes.add_artist(bar)
+        if len(present):
+            _draw_vertical_line(axes, float(present.mean()), f"mean {present.mean():.3f}")
+            summary += f", mean {present.mean():.3f}, median {np.median(present):.3f}"
+        return canvas.finish(title, f"Histogram of {x_label}: {summary}.")
 
 
 def scatter(
-    name: str, title: str, points, *, x_label: str, y_label: str, is_square=False, levels=None
+    name: str,
+    title: str,
+    points: Iterable[Point],
+    *,
+    x_label: str,
+    y_label: str,
+    has_diagonal: bool = False,
+    levels: Mapping[str, float] | None = None,
 ) -> Figure:
-    """Return dots of (x, y, tooltip); y in [0, 1] unless `levels` are given.
+    """Return one dot per point.
 
-    If `is_square`, x is in [0, 1] too, with a diagonal. `levels` are labels with their y, drawn as
-    horizontal lines; the y axis then covers the data and these lines.
+    Args:
+        name: That of the figure's file.
+        title: Its caption.
+        points: The dots; y is in [0, 1] unless there are `levels`.
+        x_label: What x is.
+        y_label: What y is.
+        has_diagonal: Whether x is in [0, 1] too, and equality is drawn.
+        levels: The y of horizontal lines, by their labels.
     """
-    points, levels = [p for p in points if np.isfinite(p[:2]).all()], levels or {}
-    high = 1.0 if is_square else 1.03 * max([p[0] for p in points], default=1.0)
-    ends = range_of([*[p[1] for p in points], *levels.values()], 0.06) if levels else (0.0, 1.0)
-    body = draw("scatter", Axes(0.0, high, *ends), x_label, y_label, points, is_square, levels)
-    alt = f"{y_label} against {x_label} for {len(points)} nodules."
-    return Figure(name, title, alt + "".join(f" {words}." for words in levels), body)
+    dots = [point for point in points if math.isfinite(point.x) and math.isfinite(point.y)]
+    levels = levels or {}
+    with open_canvas(name) as canvas:
+        axes = _add_plot(canvas, x_label, y_label)
+        largest_x = max((dot.x for dot in dots), default=0.0) or 1.0
+        axes.set(xlim=(0, 1.03 * largest_x), ylim=(0, 1))
+        if has_diagonal:
+            axes.set_xlim(0, 1)
+            axes.plot([0, 1], [0, 1], color=INK, linewidth=1.2, linestyle="dashed")
+        if levels:
+            axes.set_ylim(_padded_range([*(dot.y for dot in dots), *levels.values()]))
+        _draw_dots(canvas, axes, dots, series_color(0), opacity=0.55)
+        for label, level in levels.items():
+            axes.axhline(level, color=INK, linewidth=1.2, linestyle="dashed")
+            place = axes.get_yaxis_transform()
+            axes.text(1, level, label, transform=place, ha="right", va="bottom", weight="bold")
+        sentences = [f"{y_label} against {x_label}, {len(dots)} dots", *levels]
+        return canvas.finish(title, ". ".join(sentences) + ".")
 
 
-def lines(name: str, title: str, series: list, *, x_label: str, y_label: str, **limits) -> Figure:
-    """Return labelled lines with dots and confidence bands.
+def lines(
+    name: str,
+    title: str,
+    series: Sequence[Line],
+    *,
+    x_label: str,
+    y_label: str,
+    y_range: tuple[float, float] | None = None,
+    is_x_logarithmic: bool = False,
+    is_percent: bool = False,
+) -> Figure:
+    """Return lines with dots and confidence bands, below a legend if there are several.
 
-    Each series is a dict of `label`, `x`, `y`, and for intervals `low` and `high` (equal lengths);
-    `plain` True omits the dots. The limits `y_low` and `y_high` replace the data's range. With
-    `is_log`, the x axis is logarithmic and has a tick at each x of the longest series; with
-    `is_share`, fractions are shown in percent.
+    Args:
+        name: That of the figure's file.
+        title: Its caption.
+        series: The lines.
+        x_label: What x is.
+        y_label: What y is.
+        y_range: The ends of the y axis, in its own unit; by default those of the data.
+        is_x_logarithmic: If so, there is a tick at each x of the longest line.
+        is_percent: Whether y is a share, to be shown in percent.
     """
-    if limits.get("is_share"):
-        series = [s | {key: [100 * v for v in s[key]] for key in (*ENDS[1:], "y") if key in s}
-                  for s in series]  # fmt: skip
-    ys = [v for s in series for k in ("y", "low", "high") for v in s.get(k, ())]
-    low, high = range_of(ys, 0.06)
-    xs = [v for s in series for v in s["x"]] or [0.0, 1.0]
-    ends = min(xs), max(xs) if max(xs) > min(xs) else min(xs) + 1
-    ticks = tuple(max((s["x"] for s in series), key=len)) if limits.get("is_log") else ()
-    axes = Axes(*ends, limits.get("y_low", low), limits.get("y_high", high), x_ticks=ticks)
-    words = "; ".join(
-        f"{s['label']} from {number(float(s['y'][0]))} to {number(float(s['y'][-1]))}"
-        for s in series
-        if len(s["y"])
+    scale = 100 if is_percent else 1
+    longest_label = max((len(line.label) for line in series), default=0)
+    num_columns = max(int(WIDTH // (_LEGEND_HANDLE_WIDTH + _LETTER_WIDTH * longest_label)), 1)
+    num_legend_rows = math.ceil(len(series) / num_columns) if len(series) > 1 else 0
+    legend_height = _LEGEND_ROW_HEIGHT * num_legend_rows
+    with open_canvas(name, height=HEIGHT + legend_height) as canvas:
+        axes = _add_plot(canvas, x_label, y_label, top=12 + legend_height)
+        axes.margins(x=0, y=0.06)
+        descriptions = [
+            _draw_line(canvas, axes, line, series_color(number), scale)
+            for number, line in enumerate(series)
+        ]
+        if y_range:
+            axes.set_ylim(y_range)
+        if is_x_logarithmic and series:
+            _use_logarithmic_ticks(axes, max((np.asarray(line.x) for line in series), key=len))
+        if num_legend_rows:
+            canvas.figure.legend(
+                axes.get_lines(),
+                [line.label for line in series],
+                loc="upper center",
+                ncols=num_columns,
+                borderaxespad=0,
+                borderpad=0.2,
+                labelspacing=0.4,
+                columnspacing=1,
+                handlelength=1,
+            )
+        return canvas.finish(title, f"{y_label} against {x_label}: {'; '.join(descriptions)}.")
+
+
+def calibration(
+    name: str, title: str, curves: Sequence[Line], *, x_label: str, y_label: str
+) -> Figure:
+    """Return observed against expected fractions, with the ideal diagonal."""
+    ideal = Line("ideal", [0.0, 1.0], [0.0, 1.0], has_dots=False)
+    return lines(name, title, [*curves, ideal], x_label=x_label, y_label=y_label, y_range=(0, 1))
+
+
+def intervals(
+    name: str,
+    title: str,
+    rows: Sequence[Interval],
+    *,
+    x_label: str,
+    limits: Mapping[str, float] | None = None,
+) -> Figure:
+    """Return a forest plot: each value as a dot, and its interval as a bar.
+
+    `limits` are vertical lines by their labels, such as a margin.
+    """
+    limits = limits or {}
+    labels = [short_label(row.label) for row in rows]
+    estimates = [row.estimate for row in rows]
+    ends = [end for estimate in estimates for end in (estimate.value, estimate.low, estimate.high)]
+    x_low, x_high = _padded_range([*ends, *limits.values()])
+    num_rows = max(len(rows), 1)
+    descriptions = []
+    with open_canvas(name, height=62 + _INTERVAL_ROW_HEIGHT * num_rows) as canvas:
+        axes = _add_plot(canvas, "", "", left=_label_margin(labels), top=18)
+        axes.set(xlim=(x_low, x_high), ylim=(num_rows - 0.5, -0.5))
+        axes.set_yticks(range(len(rows)), labels, color=INK)
+        canvas.figure.supxlabel(x_label, x=0.97, y=6 / canvas.height, ha="right").set(
+            color=SOFT_INK, fontsize=12
+        )
+        if x_low < 0 < x_high:
+            _draw_vertical_line(axes, 0, "")
+        for label, limit in limits.items():
+            _draw_vertical_line(axes, limit, label, series_color(1))
+        for y, (label, estimate, color_number) in enumerate(rows):
+            color = series_color(color_number)
+            tooltip = f"{label}: {format_interval(estimate.value, estimate.low, estimate.high)}"
+            axes.plot([estimate.low, estimate.high], [y, y], color=color, linewidth=3)
+            if math.isfinite(estimate.value):
+                _draw_dots(canvas, axes, [Point(estimate.value, y, tooltip)], color, diameter=11)
+            descriptions.append(tooltip)
+        return canvas.finish(title, f"{x_label}: {'; '.join(descriptions)}.")
+
+
+def bars(name: str, title: str, rows: Sequence[Bar]) -> Figure:
+    """Return horizontal bars."""
+    left = _label_margin([row.label for row in rows])
+    num_rows = max(len(rows), 1)
+    with open_canvas(name, max(640, left + 260), 12 + _BAR_ROW_HEIGHT * num_rows) as canvas:
+        axes = canvas.add_axes(left=left, right=120, top=6, bottom=6)
+        values = [row.value for row in rows]
+        container = axes.barh(range(len(rows)), values, 0.66, color=series_color(0), alpha=0.75)
+        axes.bar_label(container, [row.text for row in rows], padding=7, weight="bold")
+        axes.set_yticks(range(len(rows)), [row.label for row in rows])
+        axes.set(xticks=[], ylim=(num_rows - 0.5, -0.5))
+        axes.spines["bottom"].set_visible(False)
+        return canvas.finish(title, "; ".join(f"{row.label}: {row.text}" for row in rows))
+
+
+def confusion_matrix(name: str, title: str, confusion: pd.DataFrame, experiment: str) -> Figure:
+    """Return true classes as rows and predicted ones as columns. A cell links to its images.
+
+    `confusion` holds one experiment's rows of the table `classifier_confusion`.
+    """
+    classes = sorted({*confusion["class_true"], *confusion["class_called"]}, key=_class_order)
+    counts = confusion.groupby(["class_true", "class_called"])["num_scores"].sum().unstack()
+    counts = counts.reindex(index=classes, columns=classes).fillna(0).astype(int)
+    labels = [short_label(class_name) for class_name in classes]
+    label_width = _LETTER_WIDTH * max(map(len, labels))
+    left = label_width + 36
+    cell_width = float(np.clip((WIDTH - left) / len(classes), 40, 130))
+    is_slanted = label_width > cell_width
+    overhang = 0.7 * label_width if is_slanted else 0
+    width = left + cell_width * len(classes) + overhang + 4
+    height = 44 + overhang + min(cell_width, 54) * len(classes) + 16
+    with open_canvas(name, width, height) as canvas:
+        axes = canvas.add_axes(left=left, right=overhang + 4, top=44 + overhang, bottom=16)
+        axes.set(xlim=(-0.5, len(classes) - 0.5), ylim=(len(classes) - 0.5, -0.5))
+        axes.set(xlabel="predicted as", ylabel="true")
+        axes.xaxis.set_label_position("top")
+        axes.tick_params(bottom=False, labelbottom=False, labeltop=True, labelcolor=INK, length=0)
+        axes.spines["bottom"].set_visible(False)
+        axes.set_xticks(range(len(classes)), labels)
+        axes.set_yticks(range(len(classes)), labels)
+        if is_slanted:
+            for tick_label in axes.get_xticklabels():
+                tick_label.set(rotation=38, ha="left", rotation_mode="anchor")
+        for row, column in np.ndindex(len(classes), len(classes)):
+            _draw_confusion_cell(canvas, axes, counts, row, column, experiment)
+        num_right = np.trace(counts)
+        total = counts.to_numpy().sum()
+        return canvas.finish(title, f"{num_right} of {total} answers of {experiment} are right.")
+
+
+def short_label(label: str) -> str:
+    """Return a label that fits beside a chart.
+
+    It is shortened in the middle, because the points of a sweep differ at the end. Of a sweep's
+    settings, only the values are kept.
+    """
+    label = re.sub("~[^~=]+=", ", ", label)
+    if len(label) <= _MAX_LABEL_LETTERS:
+        return label
+    num_last_letters = _MAX_LABEL_LETTERS - _KEPT_FIRST_LETTERS - 1
+    return f"{label[:_KEPT_FIRST_LETTERS]}…{label[-num_last_letters:]}"
+
+
+def _add_plot(canvas: Canvas, x_label: str, y_label: str, **margins: float) -> Axes:
+    axes = canvas.add_axes(**margins)
+    axes.set(xlabel=x_label, ylabel=y_label)
+    axes.grid(axis="y")
+    axes.locator_params(nbins=5, steps=[1, 2, 5, 10])
+    return axes
+
+
+def _label_margin(labels: Sequence[str]) -> float:
+    return 20 + _LETTER_WIDTH * max(map(len, labels), default=4)
+
+
+def _padded_range(values: Iterable[float]) -> tuple[float, float]:
+    finite = [value for value in values if math.isfinite(value)] or [0.0, 1.0]
+    padding = 0.08 * (max(finite) - min(finite) or 0.1)
+    return min(finite) - padding, max(finite) + padding
+
+
+def _draw_vertical_line(axes: Axes, x: float, label: str, color: str = INK) -> None:
+    axes.axvline(x, color=color, linewidth=1.2, linestyle="dashed")
+    is_on_right = x > np.mean(axes.get_xlim())
+    axes.annotate(
+        label,
+        (x, 1),
+        xycoords=("data", "axes fraction"),
+        xytext=(-5 if is_on_right else 5, 0),
+        textcoords="offset points",
+        ha="right" if is_on_right else "left",
+        va="center",
+        weight="bold",
     )
-    marks, shift = legend([s["label"] for s in series])
-    placed = [place_line(axes, one) for one in series]
-    body = draw("lines", axes, x_label, y_label, placed, marks, shift)
-    alt = f"{y_label} against {x_label}: {words}."
-    return Figure(name, title, alt, body, height=HEIGHT + shift)
 
 
-def calibration(name: str, title: str, curves, x: str, y: str, **labels) -> Figure:
-    """Return observed against expected fractions: the columns of each (label, table) in curves."""
-    series = [{"label": key, "x": list(part[x]), "y": list(part[y])} for key, part in curves]
-    ideal = {"label": "ideal", "x": [0.0, 1.0], "y": [0.0, 1.0], "plain": True}
-    return lines(name, title, [*series, ideal], y_low=0.0, y_high=1.0, **labels)
+def _draw_dots(
+    canvas: Canvas,
+    axes: Axes,
+    points: Sequence[Point],
+    color: str,
+    *,
+    diameter: float = 6,
+    opacity: float = 1,
+) -> None:
+    dots = axes.scatter(
+        [point.x for point in points],
+        [point.y for point in points],
+        s=diameter**2,
+        color=color,
+        alpha=opacity,
+        linewidths=0,
+        zorder=3,
+        clip_on=False,
+    )
+    dots.set_urls([canvas.tooltip(point.tooltip) for point in points])
 
 
-def place_line(axes: Axes, one: dict) -> dict:
-    """Return the places of a series' points and of its band's outline, and the dots' tooltips."""
-
-    def places(key):
-        pairs = zip(one["x"], one.get(key, ()), strict=False)
-        return [(axes.x(x), axes.y(y)) for x, y in pairs if np.isfinite(y)]
-
-    pairs = [(x, y) for x, y in zip(one["x"], one["y"], strict=True) if np.isfinite(y)]
-    tips = [f"{one['label']}, {x:g}: {y:.3f}" for x, y in pairs if not one.get("plain")]
-    return {"points": places("y"), "band": places("high") + places("low")[::-1], "tips": tips}
-
-
-def mark(label: str, tone: int, value, low=None, high=None) -> dict:
-    """Return a row for `intervals`; None values aren't drawn."""
-    ends = (math.nan if number is None else float(number) for number in (value, low, high))
-    return {"label": label, "tone": tone, **dict(zip(ENDS, ends, strict=True))}
-
-
-def intervals(name: str, title: str, rows: list, *, x_label: str, at: dict | None = None):
-    """Return one row per `mark`, with its value as a dot and its interval as a bar.
-
-    `at` has labels with their values, drawn as vertical lines, for example a margin.
-    """
-    at = at or {}
-    height = MARGIN["top"] + MARGIN["bottom"] + ROW_HEIGHT * max(len(rows), 1)
-    ends = range_of([*(row[end] for row in rows for end in ENDS), *at.values()], 0.08, 0.1)
-    rows = [
-        {
-            **row,
-            "shown": shown(row["label"]),
-            "words": f"{row['label']}: {interval(*(row[end] for end in ENDS))}",
-            "has_value": np.isfinite(row["value"]),
-            "has_ends": np.isfinite(row["low"] + row["high"]),
-        }
-        for row in rows
-    ]
-    left = 24 + 7.2 * max((len(row["shown"]) for row in rows), default=4)
-    axes = Axes(*ends, 0, 1, height=height, left=min(left, 210))
-    alt = f"{x_label}: {'; '.join(row['words'] for row in rows)}."
-    return Figure(name, title, alt, draw("intervals", axes, x_label, rows, at), height=height)
+def _draw_line(canvas: Canvas, axes: Axes, line: Line, color: str, scale: float) -> str:
+    """Draw a line with its band and dots, and return its description."""
+    x = np.asarray(line.x, dtype=float)
+    y = scale * np.asarray(line.y, dtype=float)
+    low = scale * np.asarray(line.low, dtype=float)
+    high = scale * np.asarray(line.high, dtype=float)
+    if np.isfinite(low).any():
+        axes.fill_between(x, low, high, color=color, alpha=0.14, linewidth=0)
+    x = x[np.isfinite(y)]
+    y = y[np.isfinite(y)]
+    axes.plot(x, y, color=color)
+    if not len(y):
+        return f"{line.label} has no values"
+    if line.has_dots:
+        points = [Point(a, b, f"{line.label}, {a:g}: {b:.3f}") for a, b in zip(x, y, strict=True)]
+        _draw_dots(canvas, axes, points, color)
+    return f"{line.label} from {format_number(y[0])} to {format_number(y[-1])}"
 
 
-def bars(name: str, title: str, rows: list) -> Figure:
-    """Return one bar per (label, value, text), with labels to the left and text to the right."""
-    left, width = 20 + 6.6 * max((len(label) for label, *_ in rows), default=0), 640.0
-    scale = (width - left - 170) / (max((value for _, value, _ in rows), default=0) or 1.0)
-    body = draw("bars", left, [(label, max(scale * v, 1.0), words) for label, v, words in rows])
-    alt = "; ".join(f"{label}: {words}" for label, _, words in rows)
-    return Figure(name, title, alt, body, width, 12 + 21 * max(len(rows), 1))
+def _use_logarithmic_ticks(axes: Axes, positions: ArrayLike) -> None:
+    ticks = np.asarray(positions, dtype=float).tolist()
+    axes.set_xscale("log")
+    axes.minorticks_off()
+    axes.set_xticks(ticks, [_FRACTIONS.get(tick, f"{tick:,g}") for tick in ticks])
 
 
-def matrix(name: str, title: str, counts: list, *, experiment: str) -> Figure:
-    """Return a confusion matrix: true classes as rows, predicted ones as columns.
-
-    `counts` has rows with class_true, class_called and num_scores. Each field shows its share of
-    the row and its number, and links to its images.
-    """
-    found = {(row["class_true"], row["class_called"]): row["num_scores"] for row in counts}
-    classes = sorted({one for pair in found for one in pair}, key=place_of)
-    letters = 7.0 * max(len(shown(one)) for one in classes)
-    left, width = 24 + letters, min(max((WIDTH - 34 - letters) / len(classes), 40.0), 130.0)
-    slope = 0.6 * letters * (letters > width)
-    top, height = 40 + slope, min(width, 54.0)
-    rows = []
-    for true in classes:
-        total, fields = sum(found.get((true, called), 0) for called in classes), []
-        for called in classes:
-            count = found.get((true, called), 0)
-            search = f"true={slug(true)} called_{slug(experiment)}={slug(called)}"
-            fields.append({
-                "count": count, "share": count / (total or 1), "search": quote(search),
-                "words": f"{true}, predicted as {called}: {count} of {total}",
-                "tone": f"c{int(true != called)}",
-            })  # fmt: skip
-        rows.append((shown(true), fields))
-    num_right = sum(found.get((one, one), 0) for one in classes)
-    alt = f"{num_right} of {sum(found.values())} answers of {experiment} are right."
-    size = left + width * len(classes) + slope + 4, top + height * len(classes) + 4
-    body = draw("matrix", left, top, width, height, bool(slope), rows)
-    return Figure(name, title, alt, body, *size)
+def _draw_confusion_cell(
+    canvas: Canvas, axes: Axes, counts: pd.DataFrame, row: int, column: int, experiment: str
+) -> None:
+    cell = Rectangle((column - 0.48, row - 0.48), 0.96, 0.96, facecolor=GRID, alpha=0.3)
+    axes.add_artist(cell)
+    count = int(counts.iloc[row, column])
+    if not count:
+        return
+    true_class = counts.index[row]
+    predicted_class = counts.columns[column]
+    total = int(counts.iloc[row].sum())
+    search = f"true={slug(true_class)} called_{slug(experiment)}={slug(predicted_class)}"
+    tooltip = f"{true_class}, predicted as {predicted_class}: {count} of {total}"
+    cell.set(
+        facecolor=series_color(0 if row == column else 1),
+        alpha=0.08 + 0.42 * count / total,
+        url=canvas.tooltip(tooltip, link=f"samples.html#find={quote(search)}"),
+    )
+    axes.text(column, row, f"{100 * count / total:.0f} %", ha="center", va="bottom", weight="bold")
+    axes.text(column, row + 0.04, format_number(count), ha="center", va="top", fontsize=11)
 
 
-def place_of(name: str) -> tuple:
-    """Return the sorting key of a class: numbers by value, `not X` last."""
-    return name.startswith("not "), len(name) * name.isdigit(), name
+def _class_order(name: str) -> tuple[bool, int, str]:
+    """Sort numbers by their value, and `not X` last."""
+    return name.startswith("not "), len(name) if name.isdigit() else 0, name

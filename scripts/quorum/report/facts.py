@@ -1,115 +1,278 @@
-"""The run's results as numbers for the cards, checklists and summary, which format them."""
+"""A segmentation study's results, as the cards, the checklists and the summary quote them."""
 
-import json
+import functools
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 
 import pandas as pd
 
+from quorum.cohort.split import TEST_PART
+from quorum.config.study import StudyConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.core.run_files import read_record
-from quorum.evaluation.analysis_plan import TEST
 from quorum.evaluation.fifth_reader import averaging_gain
-from quorum.report.inputs import tables_by_schema
-from quorum.report.tables import plain, records
-from quorum.report.words import KINDS, told
-from quorum.samples.consensus import TIE_RULE
-from quorum.sources.catalog import read_catalog
+from quorum.report.formatting import Record, format_interval, format_number, python_rows
+from quorum.report.inputs import LIDC_COLLECTION, read_study_tables
+from quorum.report.labels import LIDC_TERMS
+from quorum.sources.catalog import IdcCollection, idc_collection
+from quorum.training.records import RunRecord, load_record
 
-# The register's name for the collection with the outlines.
-MARKED = "lidc_idri"
-MOST_RECIPES = 3  # in the methods paragraph
-PHANTOM_WORDS = "**PHANTOM DATA: simulated images; no number here is about patients.** "
+PHANTOM_WARNING = "PHANTOM DATA: simulated images; no number here is about patients."
 
 
-def read_facts(args) -> dict:
-    """Return all variables of the templates."""
-    tables, _ = tables_by_schema(args.tables)
-    if not len(tables["scores"]):
-        raise InputError(
-            "the scores contain no nodule", "at least one scored run", "train and score one first"
-        )
-    runs, by_name = [read_record(path) for path in args.records], {}
-    for run in runs:
-        by_name.setdefault(run["experiment"], []).append(run)
-    experiments = [experiment_facts(n, by_name[n], tables["summary"]) for n in by_name]
-    network = next((e for e in reversed(experiments) if e["method"] == "network"), None)
-    shown = (network or experiments[0])["name"]
-    tests, groups = records(tables["fifth_reader"]), records(tables["performance"])
-    own = [test for test in tests if test["experiment"] == shown]
-    own = [test for test in own if test["part"] == TEST] or own
-    return {
-        **cohort_facts(tables),
-        "settings": json.loads(args.settings),
-        "experiments": experiments,
-        "network": network,
-        "recipes": recipes(experiments),
-        "folds": sorted({run["fold"] for run in runs}),
-        "seeds": sorted({run["seed"] for run in runs}),
-        "correction": next(iter(tables["pairs"]["correction"]), None),
-        "title": shown,
-        "tests": own,
-        "averaging": averaging_gain(own),
-        "is_test_open": any(test["part"] == TEST for test in tests),
-        "groups": [row for row in groups if row["experiment"] == shown],
-        "tie_rule": TIE_RULE,
-        "versions": runs[0].get("made_by", {}).get("versions", {}),
-        "dataset": read_catalog(args.datasets)[MARKED],
-    }
+@dataclass(frozen=True)
+class ExperimentFacts:
+    """An experiment's runs and results.
 
-
-def recipes(experiments: list) -> list:
-    """Return how the networks were trained, and the names of those that share it.
-
-    Of more than MOST_RECIPES, such as in a sweep, only that of the last network.
+    Attributes:
+        name: Its name.
+        records: One per run.
+        means: Its rows of the table `summary`, by measure and reference; none of truncated nodules.
     """
-    found = {}
-    for one in experiments:
-        if one["method"] == "network":
-            found.setdefault(told("training", one["settings"]), []).append(one["name"])
-    shared = [{"names": names, "words": words} for words, names in found.items()]
-    return shared if len(shared) <= MOST_RECIPES else shared[-1:]
+
+    name: str
+    records: Sequence[RunRecord]
+    means: Mapping[tuple[str, str], Record]
+
+    @property
+    def settings(self) -> TrainingConfig:
+        """How it was trained."""
+        return self.records[0].run.settings
+
+    @property
+    def is_network(self) -> bool:
+        """False for a baseline."""
+        return self.settings.method == "network"
+
+    @property
+    def model_label(self) -> str:
+        """The architecture, such as `3D U-Net`, or the baseline's method."""
+        return self.settings.network.display_name() if self.is_network else self.settings.method
+
+    @property
+    def num_parameters(self) -> int:
+        """The number of fitted parameters."""
+        return self.records[0].training.num_parameters
+
+    @property
+    def num_steps(self) -> int:
+        """The number of optimizer steps of its first run."""
+        return self.records[0].training.num_steps
+
+    @property
+    def operating_points(self) -> list[str]:
+        """Each run's threshold and post-processing."""
+        calibrations = [record.calibration for record in self.records]
+        return [f"{c.threshold}, {c.postprocess}" for c in calibrations if c.threshold is not None]
+
+    @property
+    def dice(self) -> Record | None:
+        """The mean Dice with the consensus."""
+        return self.means.get(("dice", "consensus"))
+
+    @property
+    def dice_with_others(self) -> Record | None:
+        """The mean Dice with the majority of all readers but one."""
+        return self.means.get(("dice", "others"))
+
+    @property
+    def reader_dice(self) -> Record | None:
+        """The same for the reader who was left out."""
+        return self.means.get(("reader_dice", "others"))
+
+    @property
+    def percent_missed(self) -> float | None:
+        """The share of nodules that it didn't hit [%]."""
+        hit_rate = self.means.get(("hit_rate", "consensus"))
+        return 100 * (1 - hit_rate["value"]) if hit_rate else None
+
+    @property
+    def percent_empty(self) -> float | None:
+        """The share of its masks that are empty [%]."""
+        share = self.means.get(("share_empty", "consensus"))
+        return 100 * share["value"] if share else None
 
 
-def experiment_facts(name: str, runs: list, summary: pd.DataFrame) -> dict:
-    """Return an experiment's settings, totals over its runs' records, and rows of the summary."""
-    rows = summary[(summary["experiment"] == name) & (summary["subset"] == "whole")]
-    found = {(row["measure"], row["reference"]): row for row in records(rows)}
-    settings = runs[0].get("plan", {}).get("settings", {})
-    durations = [run["duration_s"] for run in runs if run.get("duration_s") is not None]
-    hardware = runs[0].get("hardware", {})
-    return {
-        "name": name, "settings": settings, "num_runs": len(runs),
-        "method": settings.get("method", "unknown"),
-        **{key: runs[0].get(key) for key in ("num_parameters", "num_steps")},
-        "answers": [run["answer"] for run in runs if run.get("answer")],
-        "duration_s": float(sum(durations)) if durations else None,
-        "hardware": hardware.get("gpu") or hardware.get("processor", "unknown"),
-        "dice": found.get(("dice", "consensus")),
-        "share_empty": found.get(("share_empty", "consensus")),
-        "hit_rate": found.get(("hit_rate", "consensus")),
-        "beside": found.get(("dice", "others")),
-        "reader": found.get(("reader_dice", "others")),
-    }  # fmt: skip
+@dataclass(frozen=True)
+class StudyFacts:
+    """A study of LIDC-IDRI's nodules.
 
+    Attributes:
+        study: Its settings.
+        tables: By schema: agreement, attrition, dropped_samples, fifth_reader, findings, pairs,
+            performance, scores, summary and table_one.
+        experiments: In the order of the configuration.
+        collection: The catalog's entry for LIDC-IDRI.
+    """
 
-def cohort_facts(tables: dict) -> dict:
-    """Return facts about data and cohort."""
-    table, findings = records(tables["table_one"]), tables["findings"]
-    parts = {}
-    for row in table:
-        parts.setdefault(row["part"], {}).setdefault(row["characteristic"], []).append(row)
-    size, agreement = parts["all"]["size"][0], tables["agreement"]
-    against = agreement.loc[agreement["kind"] == "against_others", "dice"].mean()
-    decisions = findings["decision"].value_counts()
-    return {
-        "kind": size["data_kind"],
-        "is_phantom": size["data_kind"] == "phantom",
-        "mark": PHANTOM_WORDS if size["data_kind"] == "phantom" else "",
-        "kind_words": KINDS[size["data_kind"]],
-        **{name: size[name] for name in ("num_patients", "num_series", "num_nodules")},
-        **{f"num_{key}": int(decisions.get(key, 0)) for key in ("excluded", "repaired", "partial")},
-        "num_dropped": len(tables["dropped_samples"]),
-        "num_scored": int(tables["scores"]["sample_id"].nunique()),
-        "attrition": records(tables["attrition"]),
-        "parts": parts,
-        "readers_dice": plain(against),
-    }
+    study: StudyConfig
+    tables: Mapping[str, pd.DataFrame]
+    experiments: Sequence[ExperimentFacts]
+    collection: IdcCollection
+
+    @staticmethod
+    def read(
+        study: StudyConfig, tables: Sequence[Path], records: Sequence[Path], datasets: Path
+    ) -> "StudyFacts":
+        """Read a study's tables, its runs' records, and config/datasets.yaml.
+
+        Raises:
+            InputError: If no nodule was scored.
+        """
+        frames = read_study_tables(tables).tables
+        if frames["scores"].empty:
+            raise InputError(
+                "the scores contain no nodule",
+                "at least one scored run",
+                "train and score one first",
+            )
+        runs: dict[str, list[RunRecord]] = {}
+        for record in map(load_record, records):
+            runs.setdefault(record.run.experiment.name, []).append(record)
+        summary = python_rows(frames["summary"].query("subset == 'whole'"))
+        experiments = []
+        for name, experiment_runs in runs.items():
+            rows = [row for row in summary if row["experiment"] == name]
+            means = {(row["measure"], row["reference"]): row for row in rows}
+            experiments.append(ExperimentFacts(name, experiment_runs, means))
+        return StudyFacts(study, frames, experiments, idc_collection(datasets, LIDC_COLLECTION))
+
+    @property
+    def networks(self) -> list[ExperimentFacts]:
+        """The experiments that train a network."""
+        return [experiment for experiment in self.experiments if experiment.is_network]
+
+    @property
+    def baseline_names(self) -> list[str]:
+        """The names of the others."""
+        return [experiment.name for experiment in self.experiments if not experiment.is_network]
+
+    @property
+    def network(self) -> ExperimentFacts | None:
+        """The last network, which the documents are about."""
+        return self.networks[-1] if self.networks else None
+
+    @property
+    def main_name(self) -> str:
+        """The name of `network`, or else of the first baseline."""
+        return (self.network or self.experiments[0]).name
+
+    @property
+    def folds(self) -> list[int]:
+        """The held-out folds."""
+        return sorted({record.run.fold for e in self.experiments for record in e.records})
+
+    @property
+    def seeds(self) -> list[int]:
+        """The seeds of all runs."""
+        return sorted({record.run.seed for e in self.experiments for record in e.records})
+
+    @property
+    def versions(self) -> dict[str, str]:
+        """The versions of the packages that the first run was made with."""
+        versions = self.experiments[0].records[0].made_by.get("versions")
+        if not isinstance(versions, dict):
+            return {}
+        return {package: str(version) for package, version in versions.items() if version}
+
+    @functools.cached_property
+    def parts(self) -> dict[str, dict[str, Record]]:
+        """The first row of Table 1 for each part of the split and each characteristic."""
+        parts: dict[str, dict[str, Record]] = {}
+        for row in python_rows(self.tables["table_one"]):
+            parts.setdefault(row["part"], {}).setdefault(row["characteristic"], row)
+        return parts
+
+    @property
+    def size(self) -> Record:
+        """The cohort's `num_patients`, `num_series` and `num_nodules`."""
+        return self.parts["all"]["size"]
+
+    @property
+    def data_kind(self) -> str:
+        """The kind of images."""
+        return str(self.size["data_kind"])
+
+    @property
+    def is_phantom(self) -> bool:
+        """Whether the images are simulated."""
+        return self.data_kind == "phantom"
+
+    @property
+    def images_label(self) -> str:
+        """The kind of images as text."""
+        return LIDC_TERMS.code_label("data_kind", self.data_kind)
+
+    @property
+    def num_dropped(self) -> int:
+        """The number of selected nodules of which no sample could be made."""
+        return len(self.tables["dropped_samples"])
+
+    @property
+    def num_scored(self) -> int:
+        """The number of nodules with a score."""
+        return int(self.tables["scores"]["sample_id"].nunique())
+
+    def num_series(self, decision: str) -> int:
+        """Return the number of series that were `excluded`, `repaired` or `partial`."""
+        return int((self.tables["findings"]["decision"] == decision).sum())
+
+    @property
+    def attrition(self) -> list[Record]:
+        """The criteria of selection."""
+        return python_rows(self.tables["attrition"])
+
+    @property
+    def readers_dice(self) -> float:
+        """The mean Dice of one reader with the majority of the others, on the scans' own grid."""
+        return float(self.tables["agreement"].query("kind == 'against_others'")["dice"].mean())
+
+    @property
+    def correction(self) -> str | None:
+        """The correction for multiple tests; None if no experiments were compared."""
+        return next(iter(self.tables["pairs"]["correction"]), None)
+
+    @property
+    def subgroups(self) -> list[Record]:
+        """The main experiment's rows of the table `performance`."""
+        return self._main_rows("performance")
+
+    @property
+    def is_test_set_open(self) -> bool:
+        """Whether the test set was predicted."""
+        return TEST_PART in set(self.tables["fifth_reader"]["part"])
+
+    @property
+    def fifth_reader_result(self) -> str:
+        """The main experiment's fifth-reader test in sentences, on the test set if that is open."""
+        rows = self._main_rows("fifth_reader")
+        rows = [row for row in rows if row["part"] == TEST_PART] or rows
+        if not rows:
+            return (
+                f"{self.main_name} was not tested as a fifth reader: no nodule has the endpoints."
+            )
+        first = rows[0]
+        label = LIDC_TERMS.code_label
+        advantages = ", ".join(
+            f"{format_interval(row['difference'], row['low'], row['high'])} in the "
+            f"{label('endpoint', row['endpoint'])} (margin {row['margin']})"
+            for row in rows
+        )
+        reason = f" ({first['no_verdict_reason']})" if first["no_verdict_reason"] else ""
+        text = (
+            f"Fifth-reader test ({label('part', first['part'])}, {first['num_nodules']} nodules of "
+            f"{first['num_patients']} patients): the advantage of {self.main_name} over a "
+            f"radiologist is {advantages}: {label('verdict', first['verdict'])}{reason}."
+        )
+        if averaging := averaging_gain(rows):
+            text += (
+                f" Averaging radiologists alone gains {format_number(averaging.gain)} in Dice: "
+                f"{format_number(averaging.majority)} between one of them and the majority of the "
+                f"other three, {format_number(averaging.pair)} between two."
+            )
+        return text
+
+    def _main_rows(self, table: str) -> list[Record]:
+        rows = self.tables[table]
+        return python_rows(rows[rows["experiment"] == self.main_name])

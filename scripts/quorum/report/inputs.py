@@ -1,273 +1,339 @@
-"""Everything the report reads: tables identified by schema, samples, predictions, settings."""
+"""Everything that the report reads: settings, tables, samples and predictions."""
 
 import functools
 import json
-import os
-import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Annotated, NamedTuple, TypeAlias
 
 import pandas as pd
 
+from quorum.config.study import StudyConfig
+from quorum.config.sweeps import SWEEP_SEPARATOR
+from quorum.config.training import TrainingConfig
+from quorum.core.arrays import BoolArray
+from quorum.core.command_line import json_flag
 from quorum.core.errors import InputError, reading
-from quorum.core.plugs import DATA_SETS
 from quorum.core.tables import read_tables
-from quorum.datasets import NAMES
 from quorum.prediction.explanation_files import Explanations
 from quorum.prediction.prediction_files import Predictions
-from quorum.report.svg import MARKS
-from quorum.report.words import WORDS, count_words, plural
-from quorum.samples.shards import PIXEL, SampleSet, open_shards
-from quorum.sources.catalog import read_catalog
+from quorum.report.labels import Terms
+from quorum.report.templating import DATA_WARNINGS
+from quorum.samples.shards import MM, SampleSet
+from quorum.sources.catalog import Collection
 
-NUM_TONES = 6  # colours for outlines in pictures
+LIDC_COLLECTION = "lidc_idri"
+"""LIDC-IDRI's entry in config/datasets.yaml."""
+
+StudyFlag: TypeAlias = Annotated[
+    StudyConfig, json_flag(lambda block: StudyConfig.parse(block, "--study"))
+]
+"""A step's parameter for all settings of a study, given as JSON on the command line."""
+
+_READERS = "readers"  # in the column `experiment`, for the rows that are about no model
+_METADATA_SUFFIX = "-metadata.json"
+_NUM_CONTOUR_COLORS = 6  # the classes `tone0`, ... of contours.css
+
+
+class TableOrigin(NamedTuple):
+    """What made a table's file."""
+
+    table: str
+    script: str | None
+    code_digest: str | None
+    config_digest: str | None
+
+
+class StudyTables(NamedTuple):
+    """Tables by the name of their schema, and what made their files."""
+
+    tables: dict[str, pd.DataFrame]
+    origins: list[TableOrigin]
+
+
+class Link(NamedTuple):
+    """A link from the report to a document; the URL is relative."""
+
+    label: str
+    url: str
 
 
 @dataclass(frozen=True)
-class Inputs:
-    """The report's inputs; all except the settings are optional."""
+class ReportInputs:
+    """The results of a study. All are optional.
 
-    settings: dict  # the run's configuration without its paths
-    tables: dict = field(default_factory=dict)  # by schema; several files of one form one table
-    origins: list = field(default_factory=list)  # each file's table and provenance
+    Attributes:
+        study: Its settings.
+        tables: Its tables by schema. Several files of one schema are one table.
+        origins: What made each of these files.
+        samples: The images and masks.
+        predictions: One file per run.
+        explanations: The heat maps, one file per run.
+        catalog: The public collections of config/datasets.yaml.
+        links: To the cards and the one-page summary.
+        benchmarks: The folder of Snakemake's benchmarks.
+        niivue: The script of the 3D viewer.
+        max_viewer_samples: Most samples that the viewer can open; 0 for as many as fit.
+    """
+
+    study: StudyConfig = field(default_factory=StudyConfig)
+    tables: Mapping[str, pd.DataFrame] = field(default_factory=dict)
+    origins: Sequence[TableOrigin] = ()
     samples: SampleSet | None = None
-    predictions: list = field(default_factory=list)
-    explanations: list = field(default_factory=list)
-    datasets: dict = field(default_factory=dict)  # the register of public collections
-    links: list = field(default_factory=list)  # to cards and summary: words, link
-    benchmarks: str = ""  # their folder
-    viewer_bundle: str = ""
-    max_viewer_nodules: int | None = None
+    predictions: Sequence[Predictions] = ()
+    explanations: Sequence[Explanations] = ()
+    catalog: Mapping[str, Collection] = field(default_factory=dict)
+    links: Sequence[Link] = ()
+    benchmarks: Path | None = None
+    niivue: Path | None = None
+    max_viewer_samples: int = 0
+
+    # The data.
 
     @functools.cached_property
     def data_kind(self) -> str:
-        """Return the kind of images: phantom, scan, cut_out, .. or `empty` if there are none."""
-        return next(iter(data_kinds(self)), "empty")
-
-    @property
-    def mark(self) -> str:
-        """What the title of each picture starts with."""
-        return f"{MARKS[self.data_kind]}. " if self.data_kind in MARKS else ""
+        """The kind of images, such as `scan` or `phantom`; `empty` if there are none."""
+        return next(iter(self._data_kinds()), "empty")
 
     @functools.cached_property
-    def names(self) -> tuple:
-        """What the data set calls a sample and its owner."""
-        kind = self.settings.get("source", {}).get("kind")
-        data_set = DATA_SETS.load(kind) if kind in DATA_SETS.files() else None
-        known = getattr(data_set, "NAMES", NAMES)
-        return ("nodule", known[1]) if "nodules" in self.tables else known
+    def terms(self) -> Terms:
+        """What this data set's samples, patients and readers are called, and its unit."""
+        source = self.study.source
+        is_lidc = "nodules" in self.tables
+        has_nodules = is_lidc or "detections" in self.tables
+        sample = "nodule" if is_lidc else source.sample_noun
+        patient = "phantom" if self.data_kind == "phantom" else source.owner_noun
+        if self.samples is not None and (self.samples.sample_id == self.samples.patient_id).all():
+            patient = sample  # nobody knows whose they are
+        return Terms(
+            sample=sample,
+            patient=patient,
+            nodule="nodule" if has_nodules else sample,
+            reader="radiologist" if has_nodules else "reader",
+            length_unit=MM if self.samples is None else self.samples.length_unit,
+        )
 
     @property
-    def noun(self) -> str:
-        """The word for a sample."""
-        return self.names[0]
+    def structure_labels(self) -> list[str]:
+        """What the readers segmented; empty if the samples have no masks."""
+        if not self.samples or not self.samples.num_readers.any():
+            return []
+        labels = self.study.source.structure_labels
+        return [labels.get(name, name.replace("_", " ")) for name in self.samples.structures]
 
-    @functools.cached_property
-    def owner(self) -> str:
-        """The word for whom samples belong to: only patients are called patients."""
-        samples = self.samples
-        if samples is not None and (samples.sample_id == samples.patient_id).all():
-            return self.noun  # nobody knows whose they are
-        return "phantom" if self.data_kind == "phantom" else self.names[1]
+    def require_samples(self) -> SampleSet:
+        """Return `samples`, for a section that shows images.
 
-    @property
-    def owners(self) -> str:
-        """The plural of `owner`."""
-        return plural(self.owner)
-
-    def named(self, text: str) -> str:
-        """Return text or HTML with the data set's own words for samples and patients."""
-        words = {"sample": self.noun, "patient": self.owner}
-        if not {"nodules", "detections"} & set(self.tables):
-            words |= {"nodule": self.noun, "radiologist": self.reader}
-        # Not in a link's address, and phantoms say nothing about patients.
-        whole = rf"(?<!about )(?<![\w/\"=-])({'|'.join(words)})(s?)(?![\w/\"=-])"
-        found = re.sub(whole, lambda m: plural(words[m[1]]) if m[2] else words[m[1]], text)
-        return type(text)(found)  # HTML stays HTML
-
-    def measured(self, text: str) -> str:
-        """Return text or HTML about measures; photographs have no physical size, only pixels."""
-        if self.samples is None or self.samples.length_unit != PIXEL:
-            return text
-        return type(text)(re.sub(r"\bmm(³|\b)", "pixels", text.replace("1 mm", "1 pixel")))
-
-    def count(self, num_samples, num_owners=None) -> str:
-        """Return for example `121 simulated nodules of 60 phantoms`."""
-        kind = WORDS["samples"].get(self.data_kind, "")
-        words = count_words(num_samples, kind + self.noun)
-        if num_owners is None or self.owner == self.noun:
-            return words
-        return f"{words} of {count_words(num_owners, self.owner)}"
-
-    @property
-    def reader(self) -> str:
-        """The word for a human reader."""
-        return "radiologist" if "nodules" in self.tables else "reader"
-
-    @functools.cached_property
-    def experiments(self) -> list:
-        """The experiments with results in this run, in the configuration's order."""
-        found = [run.experiment for run in self.predictions]
-        for frame in self.tables.values():
-            found += frame["experiment"].dropna().unique().tolist() if "experiment" in frame else []
-        order = [*self.settings.get("experiments", []), *found]
-        return [name for name in dict.fromkeys(order) if name in found and name != "readers"]
-
-    @functools.cached_property
-    def networks(self) -> set:
-        """The networks that see the images: others only show what these have to beat."""
-        found = {run.experiment for run in self.predictions if run.method == "network"}
-        if "runs" not in self.tables:
-            return found
-        runs = self.tables["runs"]
-        is_control = runs["diff"].str.contains('"inputs": "coverage"', regex=False)
-        found |= set(runs.loc[runs["method"] == "network", "experiment"])
-        return found - set(runs.loc[is_control, "experiment"])
-
-    def main(self, names) -> str | None:
-        """Return the experiment to show first: the last network, if possible not of a sweep.
-
-        This follows the configuration's order, where networks come after baselines, not the scores.
-        Once the test set was used, it is the network named in the analysis plan.
+        Raises:
+            InputError: If there are none.
         """
-        names = [name for name in self.experiments if name in set(names)]
-        if "looks" in self.tables:
-            looks = self.tables["looks"]
-            planned = set(looks.loc[looks["is_exploratory"] == False, "experiment"])  # noqa: E712
-            names = [name for name in names if name in planned] or names
-        networks = [name for name in names if name in self.networks]
-        single = [name for name in networks if "~" not in name]
-        return (single or networks or names or [None])[-1]
+        if self.samples is None:
+            raise InputError(
+                "the report has results of samples, but no shards",
+                "the shards that these results are about",
+                "pass them with --shards",
+            )
+        return self.samples
+
+    def consensus_masks(self, index: int) -> BoolArray:
+        """Return a sample's reference by the study's consensus: (structure, z, y, x)."""
+        return self.require_samples().consensus(index, self.study.consensus)
+
+    def picture_title(self, text: str) -> str:
+        """Return a picture's title, which starts with a warning if the images aren't real."""
+        warning = DATA_WARNINGS.get(self.data_kind)
+        return f"{warning}. {text}" if warning else text
+
+    # The experiments.
 
     @functools.cached_property
-    def shown_experiment(self) -> str | None:
-        """The experiment whose outlines are shown first."""
-        return self.main([run.experiment for run in self.predictions] or self.experiments)
+    def experiments(self) -> list[str]:
+        """The experiments that have results, in the order of the study's configuration."""
+        names = [run.experiment for run in self.predictions]
+        for table in self.tables.values():
+            if "experiment" in table:
+                names += table["experiment"].dropna().unique().tolist()
+        ordered_names = dict.fromkeys([*self.study.experiments, *names])
+        return [name for name in ordered_names if name in names and name != _READERS]
+
+    def main_experiment(self, candidates: Iterable[str]) -> str:
+        """Return which of some experiments to show first; "" if there are none.
+
+        That is the last network in the configuration, if possible not a point of a sweep. Scores
+        play no part. Once the test set was used, it is the network that the analysis plan names.
+        """
+        candidate_names = set(candidates)
+        names = [name for name in self.experiments if name in candidate_names]
+        names = [name for name in names if name in self._planned_experiments()] or names
+        names = [name for name in names if name in self._image_networks] or names
+        single_networks = [
+            name for name in names if name in self._image_networks and SWEEP_SEPARATOR not in name
+        ]
+        names = single_networks or names
+        return names[-1] if names else ""
 
     @functools.cached_property
-    def drawn_runs(self) -> dict:
-        """The run whose prediction is drawn, by (experiment, sample): that of the first seed."""
-        found = {}
-        for run in sorted(self.predictions, key=lambda run: (run.seed, run.fold)):
-            for name in run.sample_id:
-                found.setdefault((run.experiment, name), run)
-        return found
+    def shown_experiment(self) -> str:
+        """The experiment whose masks are shown first."""
+        with_masks = [run.experiment for run in self.predictions]
+        return self.main_experiment(with_masks or self.experiments)
 
-    @functools.cached_property
-    def outline_tones(self) -> dict:
-        """Each experiment's colour in pictures; the one shown first gets the first colour."""
-        ordered = sorted(self.experiments, key=lambda name: name != self.shown_experiment)
-        return {name: place % NUM_TONES for place, name in enumerate(ordered)}
+    def settings_of(self, experiment: str) -> TrainingConfig:
+        """Return the settings of an experiment in the table `runs`."""
+        runs = self.tables["runs"]
+        changes = json.loads(runs.loc[runs["experiment"] == experiment, "diff"].iloc[0])
+        return self.study.train_model.with_changes(changes, f"the experiment {experiment}")
 
-    @property
-    def is_hu(self) -> bool:
-        """Whether the images are CT, in Hounsfield units."""
-        return self.samples.attributes["image_unit"] == "HU"
+    def architecture_of(self, experiment: str) -> str | None:
+        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none."""
+        runs = self.tables.get("runs")
+        if runs is None or "network" not in runs:
+            return None
+        if runs.loc[runs["experiment"] == experiment, "network"].isna().all():
+            return None
+        settings = self.settings_of(experiment)
+        is_flat = self.samples is not None and self.samples.shape_vox[0] == 1
+        if is_flat or settings.crop_vox[0] == 1:
+            return settings.network.display_name(dimensions=2)
+        return settings.network.display_name()
 
-    def consensus_masks(self, index: int) -> list:
-        """Return a sample's reference masks by the configured consensus, one per structure."""
-        return list(self.samples.consensus(index, self.settings.get("consensus", "majority")))
+    def display_name(self, experiment: str) -> str:
+        """Return what a sentence calls an experiment, such as `the 2D U-Net`."""
+        architecture = self.architecture_of(experiment)
+        if architecture is None:
+            return experiment
+        namesakes = [
+            name for name in self.experiments if self.architecture_of(name) == architecture
+        ]
+        return f"the {architecture}" if len(namesakes) == 1 else f"the {architecture} {experiment}"
 
-    def tone(self, experiment: str) -> int:
-        """Return the index of an experiment's colour in charts."""
-        return self.experiments.index(experiment)
+    def training_minutes(self, experiment: str) -> float | None:
+        """Return the mean training time of an experiment's runs; None if it isn't known."""
+        runs = self.tables.get("runs")
+        if runs is None:
+            return None
+        times_s = runs.loc[runs["experiment"] == experiment, "training_s"].dropna()
+        return float(times_s.mean()) / 60 if len(times_s) else None
 
     def ordered(self, table: str) -> pd.DataFrame:
-        """Return a table with its experiments in the configuration's order."""
-        frame = self.tables[table]
-        place = {name: k for k, name in enumerate(["readers", *self.experiments])}
-        return frame.sort_values("experiment", key=lambda names: names.map(place), kind="stable")
-
-
-def read_inputs(args) -> Inputs:
-    """Read the files named by the script's flags, and check that they belong together."""
-    tables, origins = tables_by_schema(args.tables)
-    inputs = Inputs(
-        settings=json.loads(args.settings),
-        tables=tables,
-        origins=origins,
-        samples=open_shards(args.shards) if args.shards else None,
-        predictions=[Predictions(path) for path in args.predictions],
-        explanations=[Explanations(path) for path in args.explanations],
-        datasets=read_catalog(args.datasets) if args.datasets else {},
-        links=find_links(args.handed, args.out_report),
-        benchmarks=args.benchmarks,
-        viewer_bundle=args.viewer,
-        max_viewer_nodules=args.max_viewer_nodules,
-    )
-    check_inputs(inputs)
-    return inputs
-
-
-def tables_by_schema(paths) -> tuple:
-    """Return tables by schema name, and each file's provenance.
-
-    From folders, all tables with metadata are read. Files of one schema, for example one per run,
-    are combined.
-    """
-    files = []
-    for path in map(Path, paths):
-        beside = sorted(path.rglob("*.csv-metadata.json"))
-        files += [Path(str(one).removesuffix("-metadata.json")) for one in beside] or [path]
-    by_schema, origins = {}, []
-    for file in dict.fromkeys(files):
-        beside = Path(f"{file}-metadata.json")
-        expected = f"a table of the pipeline with {beside.name} in the same folder"
-        with reading(f"the metadata of {file}", expected, "run Snakemake, which creates both"):
-            metadata = json.loads(beside.read_text(encoding="utf-8"))
-        by_schema.setdefault(metadata["table"], []).append(file)
-        origins.append({"table": metadata["table"], **metadata["made_by"]})
-    return {name: read_tables(paths, name) for name, paths in by_schema.items()}, origins
-
-
-def data_kinds(inputs: Inputs) -> set:
-    """Return all kinds of images that samples, predictions and tables refer to."""
-    kinds = {run.data_kind for run in inputs.predictions}
-    kinds |= {inputs.samples.data_kind} if inputs.samples else set()
-    for frame in inputs.tables.values():
-        found = set(frame["data_kind"].dropna()) if "data_kind" in frame else set()
-        # A study of pasted nodules also has its scans as they are.
-        kinds |= found - {"scan"} if "pasted" in found else found
-    return kinds - {"empty"}
-
-
-def check_inputs(inputs: Inputs):
-    """Refuse files from different runs: two kinds of images, or samples missing in the shards."""
-    kinds = data_kinds(inputs)
-    if len(kinds) > 1:
-        raise InputError(
-            f"the results come from different kinds of images: {sorted(kinds)}",
-            "results of a single source",
-            "run Snakemake again, to make everything from one source",
+        """Return a table with its rows in the order of `experiments`."""
+        positions = {name: k for k, name in enumerate([_READERS, *self.experiments])}
+        return self.tables[table].sort_values(
+            "experiment", key=lambda names: names.map(positions), kind="stable"
         )
-    if inputs.samples is None:
-        return
-    named = {run.path: run.sample_id for run in inputs.predictions}
-    for name, frame in inputs.tables.items():
-        if {"sample_id", "experiment"} <= set(frame):
-            named[f"the table {name}"] = frame["sample_id"]
-    for where, names in named.items():
-        if strangers := sorted(set(names) - inputs.samples.index_of.keys()):
+
+    def chart_color(self, experiment: str) -> int:
+        """Return the number of an experiment's colour in charts."""
+        return self.experiments.index(experiment)
+
+    @functools.cached_property
+    def contour_colors(self) -> dict[str, int]:
+        """The number of each experiment's colour in pictures; `shown_experiment` has the first."""
+        names = sorted(self.experiments, key=lambda name: name != self.shown_experiment)
+        return {name: position % _NUM_CONTOUR_COLORS for position, name in enumerate(names)}
+
+    def drawn_run(self, experiment: str, sample_id: str) -> Predictions | None:
+        """Return the run whose mask of a sample is drawn: that of the first seed, if any."""
+        return self._drawn_runs.get((experiment, sample_id))
+
+    def check(self) -> None:
+        """Check that the results belong together.
+
+        Raises:
+            InputError: If they are of two kinds of images, or of samples that the shards lack.
+        """
+        data_kinds = self._data_kinds()
+        if len(data_kinds) > 1:
             raise InputError(
-                f"{where} contains {len(strangers)} samples that are not in the shards, such as "
-                f"{strangers[0]}",
-                "results of the same cohort",
-                "run Snakemake again, to make everything from one cohort",
+                f"the results come from different kinds of images: {sorted(data_kinds)}",
+                "results of a single source",
+                "run Snakemake again, to make everything from one source",
             )
+        if self.samples is None:
+            return
+        sample_ids = {str(run.path): set(run.sample_id) for run in self.predictions}
+        for name, table in self.tables.items():
+            if {"sample_id", "experiment"} <= set(table):
+                sample_ids[f"the table {name}"] = set(table["sample_id"])
+        for origin, ids in sample_ids.items():
+            if unknown_ids := sorted(ids - self.samples.index_of.keys()):
+                raise InputError(
+                    f"{origin} contains {len(unknown_ids)} samples that are not in the shards, "
+                    f"such as {unknown_ids[0]}",
+                    "results of the same cohort",
+                    "run Snakemake again, to make everything from one cohort",
+                )
+
+    def _data_kinds(self) -> set[str]:
+        data_kinds: set[str] = {run.data_kind for run in self.predictions}
+        if self.samples:
+            data_kinds.add(self.samples.data_kind)
+        for table in self.tables.values():
+            table_kinds = set(table["data_kind"].dropna()) if "data_kind" in table else set()
+            if "pasted" in table_kinds:
+                table_kinds.discard("scan")  # such a study also has its scans as they are
+            data_kinds |= table_kinds
+        return data_kinds - {"empty"}
+
+    def _planned_experiments(self) -> set[str]:
+        accesses = self.tables.get("looks")
+        if accesses is None:
+            return set()
+        return set(accesses.loc[accesses["is_exploratory"].eq(False), "experiment"])
+
+    @functools.cached_property
+    def _image_networks(self) -> set[str]:
+        """The networks that see the images. The others only show what these have to beat."""
+        names = {run.experiment for run in self.predictions if run.method == "network"}
+        runs = self.tables.get("runs")
+        if runs is None:
+            return names
+        is_control = runs["diff"].map(lambda diff: json.loads(diff).get("inputs") == "coverage")
+        names |= set(runs.loc[runs["method"] == "network", "experiment"])
+        return names - set(runs.loc[is_control, "experiment"])
+
+    @functools.cached_property
+    def _drawn_runs(self) -> dict[tuple[str, str], Predictions]:
+        runs: dict[tuple[str, str], Predictions] = {}
+        for run in sorted(self.predictions, key=lambda run: (run.seed, run.fold)):
+            for sample_id in run.sample_id:
+                runs.setdefault((run.experiment, sample_id), run)
+        return runs
 
 
-def find_links(paths, report) -> list:
-    """Return links from the report to the files for users, in the order of words.yaml."""
-    by_name = {Path(path).name: Path(path) for path in paths}
-    missing = [str(path) for path in by_name.values() if not path.is_file()]
-    if missing:
-        raise InputError(
-            f"{missing[0]}, which the report links to, is missing",
-            "a file that write_cards or write_summary made",
-            "make it with that rule, or remove it from --handed",
-        )
-    return [
-        {"words": words, "link": os.path.relpath(by_name[name].resolve(), Path(report).resolve())}
-        for name, words in WORDS["links"].items()
-        if name in by_name
-    ]
+def read_study_tables(paths: Iterable[Path]) -> StudyTables:
+    """Read any CSV tables of the pipeline, or folders of them. Their metadata name their schemas.
+
+    Raises:
+        InputError: If a table has no metadata, or doesn't fit its schema.
+    """
+    files = [file for path in paths for file in _table_files(path)]
+    files_by_schema: dict[str, list[Path]] = {}
+    origins = []
+    for file in dict.fromkeys(files):
+        origin = _read_origin(file)
+        files_by_schema.setdefault(origin.table, []).append(file)
+        origins.append(origin)
+    tables = {schema: read_tables(group, schema) for schema, group in files_by_schema.items()}
+    return StudyTables(tables, origins)
+
+
+def _table_files(path: Path) -> list[Path]:
+    metadata_files = sorted(path.rglob(f"*.csv{_METADATA_SUFFIX}"))
+    files = [file.with_name(file.name.removesuffix(_METADATA_SUFFIX)) for file in metadata_files]
+    return files or [path]
+
+
+def _read_origin(file: Path) -> TableOrigin:
+    metadata_file = file.with_name(file.name + _METADATA_SUFFIX)
+    expected = f"a table of the pipeline with {metadata_file.name} in the same folder"
+    with reading(f"the metadata of {file}", expected, "run Snakemake, which creates both"):
+        metadata = json.loads(metadata_file.read_text(encoding="utf-8"))
+    made_by = metadata["made_by"]
+    return TableOrigin(
+        table=metadata["table"],
+        script=made_by.get("script"),
+        code_digest=made_by.get("code_digest"),
+        config_digest=made_by.get("config_digest"),
+    )

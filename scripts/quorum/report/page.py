@@ -1,160 +1,173 @@
-"""Build the pages from their sections: templates, style, figures, tables and assets."""
+"""Put the report's pages together from their sections."""
 
-from pathlib import Path
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
 
 import jinja2
-import pandas as pd
-from markupsafe import Markup, escape
+from markupsafe import Markup
 
-from quorum import __version__
-from quorum.core.errors import InputError
-from quorum.core.files import write_whole_folder
 from quorum.core.tables import csv_text
-from quorum.report import LOOK, SECTIONS, viewer
-from quorum.report.svg import MARKS, open_templates
-from quorum.report.tables import records
-from quorum.report.words import WORDS, count_words, slug
+from quorum.report import SECTIONS
+from quorum.report.formatting import capitalize, format_count, python_rows
+from quorum.report.inputs import ReportInputs
+from quorum.report.labels import LABELS, PageLabel
+from quorum.report.sample_pictures import legend_layers
+from quorum.report.section import Content, File, Section
+from quorum.report.templating import ASSETS, DATA_WARNINGS, read_asset, report_templates
+from quorum.report.viewer import has_viewer
 
-ASSETS = "assets"
 # ASSUME: below 50 patients, the 95 % confidence interval of a proportion near 0.5 is wider than 28
 # points (normal approximation), too wide to tell most models apart.
-FEW_PATIENTS = 50
-SMALL_VOX = 48  # images up to this size are shown small, with visible pixels
+_FEW_PATIENTS = 50
+_SMALL_IMAGE_VOX = 48  # images up to this size are shown small, with visible pixels
+_STYLE_SHEETS = ("report.css", "contours.css", "charts.css")
+_FRONT_PAGE = "index"
 
 
-def environment(named=str, measured=str) -> jinja2.Environment:
-    """Return the pages' templates; the filters give texts the data set's own words and units."""
-    filters = {"bold": bold, "slug": slug, "named": named, "measured": measured}
-    templates = open_templates(LOOK, is_html=True, **filters)
-    templates.globals |= {"version": __version__, "assets": ASSETS}
-    return templates
+@dataclass(frozen=True)
+class _RenderedSection:
+    name: str
+    title: str
+    gist: str
+    body: Markup
+    pages: Mapping[str, int]
+    is_folded: bool
 
 
-def bold(text: str) -> Markup:
-    """Return text as HTML, with **these words** in bold."""
-    parts = escape(text).split("**")
-    return Markup("").join(
-        Markup("<b>{}</b>").format(part) if k % 2 else part for k, part in enumerate(parts)
+@dataclass(frozen=True)
+class _Page:
+    name: str
+    title: str
+    description: str
+    sections: list[_RenderedSection]
+
+    @property
+    def heading(self) -> str:
+        return self.sections[0].title if self.sections else "Data set"
+
+
+def report_files(inputs: ReportInputs) -> Iterator[File]:
+    """Yield every file of the report. The pages come last, and index.html last of all."""
+    for name, table in inputs.tables.items():
+        labelled = table if "data_kind" in table else table.assign(data_kind=inputs.data_kind)
+        yield File(f"{ASSETS}/data/{name}.csv", csv_text(labelled))
+    yield File(f"{ASSETS}/report.css", "".join(map(read_asset, _STYLE_SHEETS)))
+    yield File(f"{ASSETS}/report.js", read_asset("report.js"))
+
+    templates = report_templates()
+    templates.globals.update(_study_variables(inputs))
+    rendered_sections = []
+    for name, section_type in SECTIONS.all().items():
+        if not set(section_type.required_tables) <= set(inputs.tables):
+            continue
+        section = section_type(inputs)
+        content = section.build()
+        if content is not None:
+            data_kind = inputs.data_kind if section.depends_on_images else "none"
+            yield from _asset_files(content, data_kind)
+            rendered_sections.append(_render_section(templates, name, section, content, data_kind))
+
+    pages = _arrange_pages(inputs, rendered_sections)
+    template = templates.get_template("page.html.j2")
+    for page in reversed(pages):
+        html = template.render(page=page, pages=pages, is_front_page=page.name == _FRONT_PAGE)
+        yield File(f"{page.name}.html", html)
+
+
+def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
+    for table in content.tables:
+        yield File(f"{ASSETS}/tables/{table.name}.csv", table.csv_text(data_kind))
+    for figure in content.figures:
+        yield File(f"{ASSETS}/figures/{figure.name}.svg", figure.standalone(data_kind))
+    for file in content.files:
+        yield File(f"{ASSETS}/{file.path}", file.content)
+
+
+def _render_section(
+    templates: jinja2.Environment, name: str, section: Section, content: Content, data_kind: str
+) -> _RenderedSection:
+    shown_tables = [table.name for table in content.tables]
+    sources = dict.fromkeys([*section.required_tables, *section.optional_tables, *shown_tables])
+    template = templates.select_template([f"sections/{name}.html.j2", "section.html.j2"])
+    body = template.render(
+        content.values,
+        tables=content.tables,
+        figures=content.figures,
+        terms=section.terms,
+        warning=DATA_WARNINGS.get(data_kind, ""),
+        downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
+    )
+    title = content.title or section.title
+    return _RenderedSection(
+        name, title, content.gist, Markup(body), section.pages, section.is_folded
     )
 
 
-def make_sections(inputs) -> dict:
-    """Return all sections with content for this run, by name: module and content."""
-    found = {}
-    for name in SECTIONS.files():
-        module = SECTIONS.load(name)
-        missing = {"TITLE", "PLACES", "NEEDS", "section"} - set(vars(module))
-        if missing:
-            raise InputError(
-                f"the report's section {name} has no {', '.join(sorted(missing))}",
-                "the names listed in scripts/quorum/report/__init__.py",
-                "add it to that file",
-            )
-        content = module.section(inputs) if set(module.NEEDS) <= set(inputs.tables) else None
-        if content is not None:
-            found[name] = (module, content)
-    return found
-
-
-def make_pages(sections: dict) -> list:
-    """Return the pages that have sections, in reading order."""
-    places = {"index": []}
-    for name, (module, _) in sections.items():
-        for page, place in module.PLACES.items():
-            places.setdefault(page, []).append((place, name))
-    known = [name for name in WORDS["pages"] if name in places]
+def _arrange_pages(inputs: ReportInputs, sections: list[_RenderedSection]) -> list[_Page]:
+    """Return the pages that have a section: those of labels.yaml, then any others."""
+    used_names = {_FRONT_PAGE}.union(*(section.pages for section in sections))
+    names = [name for name in LABELS.pages if name in used_names]
+    names += sorted(used_names - set(names))
     pages = []
-    for name in known + sorted(set(places) - set(known)):
-        title, about = WORDS["pages"].get(name, (name.replace("_", " ").capitalize(), ""))
-        names = [section for _, section in sorted(places[name])]
-        pages.append({"name": name, "title": title, "about": about, "sections": names})
+    for name in names:
+        label = LABELS.pages.get(name) or PageLabel(title=capitalize(name.replace("_", " ")))
+        page_sections = [section for section in sections if name in section.pages]
+        page_sections.sort(key=lambda section: section.pages[name])
+        pages.append(_Page(name, label.title, inputs.terms.fill(label.description), page_sections))
     return pages
 
 
-def describe_run(inputs) -> dict:
-    """Return the variables for every page."""
-    patients = set(inputs.samples.patient_id) if inputs.samples else set()
+def _study_variables(inputs: ReportInputs) -> dict[str, object]:
+    """Return the variables that every template can use."""
+    samples = inputs.samples
+    patients = set(samples.patient_id) if samples else set()
     if "splits" in inputs.tables:
         patients |= set(inputs.tables["splits"]["patient_id"])
-    looks = inputs.tables.get("looks", pd.DataFrame(columns=["look"])).drop_duplicates("look")
     return {
         "data_kind": inputs.data_kind,
         "is_phantom": inputs.data_kind == "phantom",
-        "is_test": inputs.settings.get("compare_with_readers", {}).get("opens_test_set"),
-        "is_first": inputs.settings.get("make_samples", {}).get("max_megavoxels"),
-        "looks": records(looks.sort_values("look")),
-        "owners": inputs.owners,
-        # Columns that say nothing new if every sample is its own owner.
-        "repeated": ("patient_id", "num_patients") if inputs.owner == inputs.noun else (),
-        "counts": inputs.count(len(inputs.samples or ()), len(patients)),
+        "is_quick_run": bool(inputs.study.make_samples.max_megavoxels),
+        "terms": inputs.terms,
+        "subject": _subject(inputs),
+        "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),
         "num_dropped": len(inputs.tables.get("dropped_samples", ())),
-        "num_owners": count_words(len(patients), inputs.owner),
-        "chance_points": 98 / len(patients) ** 0.5 if 0 < len(patients) < FEW_PATIENTS else None,
+        "patient_count": format_count(len(patients), inputs.terms.patient),
+        "chance_points": _chance_points(len(patients)),
+        "planned_accesses": _test_set_accesses(inputs, is_exploratory=False),
+        "exploratory_accesses": _test_set_accesses(inputs, is_exploratory=True),
         "links": inputs.links,
-        "has_viewer": viewer.can_open(inputs),
-        "is_small": inputs.samples is not None and max(inputs.samples.shape_vox) <= SMALL_VOX,
+        "layers": legend_layers(inputs),
+        "has_samples": bool(samples),
+        "has_viewer": has_viewer(inputs),
+        "has_small_images": samples is not None and max(samples.shape_vox) <= _SMALL_IMAGE_VOX,
     }
 
 
-def render(inputs):
-    """Yield every file of the report: its path in the folder, and text or bytes.
-
-    Pages come last, index.html last of all.
-    """
-    run = describe_run(inputs)
-
-    def named(text: str) -> str:
-        # Readers outlined nodules of patients, even if the images are phantoms.
-        return text if run["is_real"] else inputs.named(text)
-
-    templates = environment(named, inputs.measured)
-    # Globals are visible to all templates and macros.
-    templates.globals["run"] = run
-    sections = make_sections(inputs)
-    pages = make_pages(sections)
-    for name, frame in inputs.tables.items():
-        frame = frame if "data_kind" in frame else frame.assign(data_kind=run["data_kind"])
-        yield f"{ASSETS}/data/{name}.csv", csv_text(frame)
-    style = [(LOOK / f"{name}.css").read_text("utf-8") for name in ("report", "outlines", "charts")]
-    yield f"{ASSETS}/report.css", "".join(style)
-    yield f"{ASSETS}/report.js", (LOOK / "report.js").read_text(encoding="utf-8")
-    shown, layers = {}, []
-    for name, (module, content) in sections.items():
-        template = templates.select_template([f"sections/{name}.html.j2", "section.html.j2"])
-        run["is_real"] = getattr(module, "IS_REAL", False)
-        kind = "none" if run["is_real"] else inputs.data_kind
-        yield from asset_files(content, kind)
-        run["tag"] = MARKS.get(kind, "")
-        drawn = (*module.NEEDS, *getattr(module, "USES", ()), *(one.name for one in content.tables))
-        data = [one for one in dict.fromkeys(drawn) if one in inputs.tables]
-        body = Markup(template.render(vars(content), data=data))
-        title = named(content.title or module.TITLE)
-        shown[name] = {"title": title, "gist": named(content.gist), "body": body}
-        layers += content.values.get("layers", [])
-    run["is_real"] = False
-    for page in reversed(pages):
-        words = {"page": page, "pages": pages, "sections": shown, "layers": layers}
-        yield f"{page['name']}.html", templates.get_template("page.html.j2").render(words)
+def _subject(inputs: ReportInputs) -> dict[str, str]:
+    """Return what the study is about: its data set, what was segmented, and by which network."""
+    subject = {"Data set": inputs.study.source.title or inputs.study.source.kind}
+    if inputs.structure_labels:
+        subject["Structure"] = ", ".join(inputs.structure_labels)
+    experiment = inputs.shown_experiment
+    if architecture := inputs.architecture_of(experiment):
+        subject["Network"] = f"{architecture} (experiment {experiment})"
+    return subject
 
 
-def asset_files(content, data_kind: str):
-    """Yield a section's tables, figures and other files."""
-    chart_style = (LOOK / "charts.css").read_text(encoding="utf-8")
-    for table in content.tables:
-        yield f"{ASSETS}/tables/{table.name}.csv", table.csv_text(data_kind)
-    for figure in content.figures:
-        yield f"{ASSETS}/figures/{figure.name}.svg", figure.standalone(chart_style, data_kind)
-    for name, file in content.files:
-        yield f"{ASSETS}/{name}", file
+def _chance_points(num_patients: int) -> int | None:
+    """Return half the 95 % interval of a proportion near 0.5 [%]; None with enough patients."""
+    if not 0 < num_patients < _FEW_PATIENTS:
+        return None
+    return round(100 * 1.96 * math.sqrt(0.25 / num_patients))
 
 
-def write_report(inputs, folder) -> int:
-    """Write the complete report or nothing; return its number of files."""
-    num_files = 0
-    with write_whole_folder(folder) as temporary:
-        for name, content in render(inputs):
-            path = Path(temporary, name)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_bytes(content if isinstance(content, bytes) else content.encode())
-            num_files += 1
-    return num_files
+def _test_set_accesses(inputs: ReportInputs, *, is_exploratory: bool) -> list[str]:
+    if "looks" not in inputs.tables:
+        return []
+    accesses = inputs.tables["looks"].drop_duplicates("look").sort_values("look")
+    return [
+        f"access {row['look']} ({row['experiment']})"
+        for row in python_rows(accesses)
+        if bool(row["is_exploratory"]) == is_exploratory
+    ]

@@ -1,165 +1,248 @@
-"""Draw one picture per sample: planes through it with outlines, as an SVG."""
+"""Pictures of images: planes through them with the contours of masks, as SVG."""
 
 import base64
 import io
+from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import contourpy
 import numpy as np
+import pandas as pd
 from markupsafe import Markup
 from PIL import Image
 
-from quorum.report import LOOK
-from quorum.report.svg import MARKS, draw
+from quorum.core.arrays import Array, BoolArray
+from quorum.report.templating import DATA_WARNINGS, read_asset, render_fragment
 from quorum.samples.reader_masks import paste
 
 # ASSUME: pictures of CT are shown from -1000 to 400 HU (the usual lung window, 1400 HU wide)
 WINDOW_HU = (-1000.0, 400.0)
-MIN_FIELD_VOX, RIM_VOX, GAP_VOX = 36, 16, 1
-MAX_SIDE_PX = 320  # for 2D images; larger ones are scaled down
-PLANES = ("axial", "coronal", "sagittal")
-GAP_GREY, UNCOVERED_GREY = 110, 38
+GAP_GREY = 110
+UNCOVERED_GREY = 38
+
+_PLANES = ("axial", "coronal", "sagittal")
+_MIN_SIDE_VOX = 36
+_RIM_VOX = 16  # around the masks, both sides together
+_GAP_VOX = 1  # between two planes
+_MAX_SIDE_PX = 320  # of a 2D image; a larger one is scaled down
+_LETTERS_PER_WIDTH = 36
+_MOSAIC_COLUMNS = 16
+_MOSAIC_TILE_PX = 56
+_MOSAIC_FRAME_PX = 2
 
 
 @dataclass(frozen=True)
 class View:
-    """Which planes to show, and which part of them."""
+    """Which planes to show, and which part of them.
 
-    slices_zyx: tuple  # the axial, coronal and sagittal slice
-    low_zyx: tuple  # the window's first voxel; may lie outside the sample
-    field_vox: int  # side of the square window
-    planes: tuple = PLANES  # one name per plane; empty for 2D images
-
-    @property
-    def width(self) -> int:
-        """Total width of the planes side by side, in voxels."""
-        return len(self.planes) * (self.field_vox + GAP_VOX) - GAP_VOX
-
-
-def choose_view(union, consensus) -> View:
-    """Return planes through the consensus' largest areas, in a window around the readers' union.
-
-    Both are bool (z, y, x). If they are empty, the centre is shown; 2D images (z = 1) completely.
+    Attributes:
+        slices_zyx: The axial, coronal and sagittal slice.
+        start_zyx: The first voxel of the window. It may lie outside the sample.
+        side_vox: The side of the square window.
+        is_2d: Whether only the axial plane is shown.
     """
-    middle = tuple(length // 2 for length in union.shape)
+
+    slices_zyx: Sequence[int]
+    start_zyx: Sequence[int]
+    side_vox: int
+    is_2d: bool = False
+
+    @staticmethod
+    def around(center_zyx: Sequence[int], side_vox: int, *, is_2d: bool = False) -> "View":
+        """Return the planes through a voxel, in a window centred on it."""
+        return View(center_zyx, [center - side_vox // 2 for center in center_zyx], side_vox, is_2d)
+
+    def left_of(self, plane: int) -> int:
+        """Return a plane's first column in the picture."""
+        return plane * (self.side_vox + _GAP_VOX)
+
+
+class Contour(NamedTuple):
+    """A line in a picture, with its classes of contours.css and its `contour_path`."""
+
+    css_class: str
+    label: str
+    path: str
+
+
+@dataclass(frozen=True)
+class Picture:
+    """Pixels with contours and labels.
+
+    Attributes:
+        title: Its tooltip. A warning at its start is also written on the picture.
+        pixels: uint8 (rows, columns, 1 or 3).
+        contours: In the order of drawing.
+        view: What the pixels show, if they are from `join_planes`.
+    """
+
+    title: str
+    pixels: Array
+    contours: Sequence[Contour] = ()
+    view: View | None = None
+
+    def inline(self) -> Markup:
+        """Return the SVG element for a page."""
+        height, width = self.pixels.shape[:2]
+        font_size = width / _LETTERS_PER_WIDTH
+        return render_fragment(
+            "picture.svg.j2",
+            title=self.title,
+            width=width,
+            height=height,
+            image_url=self._data_url(),
+            contours=[contour for contour in self.contours if contour.path],
+            font_size=font_size,
+            labels=self._labels(font_size),
+        )
+
+    def _data_url(self) -> str:
+        image = Image.fromarray(self.pixels.squeeze())
+        if self.view and self.view.is_2d:
+            image.thumbnail((_MAX_SIDE_PX, _MAX_SIDE_PX))
+        image_format = "png" if self.pixels.shape[-1] == 1 else "jpeg"
+        stream = io.BytesIO()
+        image.save(stream, image_format, quality=90)
+        return f"data:image/{image_format};base64,{base64.b64encode(stream.getvalue()).decode()}"
+
+    def _labels(self, font_size: float) -> list[tuple[float, float, str]]:
+        """Return x, y and text of the planes' names and of the warning."""
+        margin = font_size / 2
+        labels = []
+        if self.view and not self.view.is_2d:
+            for number, plane in enumerate(_PLANES):
+                labels.append((self.view.left_of(number) + margin, 1.2 * font_size, plane))
+        for warning in DATA_WARNINGS.values():
+            if self.title.startswith(warning):
+                labels.append((margin, len(self.pixels) - margin, warning))
+        return labels
+
+
+def standalone(svg: Markup) -> str:
+    """Return the result of `Picture.inline` as an SVG file, with its style."""
+    opening_tag, rest = str(svg).split(">", 1)
+    return f"{opening_tag}><style>{read_asset('contours.css')}</style>{rest}\n"
+
+
+def choose_view(union: BoolArray, consensus: BoolArray) -> View:
+    """Return the planes through the consensus' largest areas, around the union of all readers.
+
+    Both are (z, y, x). If they are empty, the centre is shown. A 2D image (z = 1) is shown whole.
+    """
+    center = [length // 2 for length in union.shape]
     if union.shape[0] == 1:
-        field = max(union.shape)
-        return View(middle, tuple(m - field // 2 for m in middle), field, ("",))
-    base = consensus if consensus.any() else union
-    if not base.any():
-        return View(middle, tuple(m - MIN_FIELD_VOX // 2 for m in middle), MIN_FIELD_VOX)
-    areas = [base.sum(axis=axes) for axes in ((1, 2), (0, 2), (0, 1))]
-    where = np.nonzero(union if union.any() else base)
-    first, last = ([int(end(index)) for index in where] for end in (np.min, np.max))
-    extent = max(b - a + 1 for a, b in zip(first, last, strict=True))
-    field = int(np.clip(extent + RIM_VOX, MIN_FIELD_VOX, max(union.shape)))
-    low = tuple((a + b + 1 - field) // 2 for a, b in zip(first, last, strict=True))
-    return View(tuple(int(area.argmax()) for area in areas), low, field)
+        return View.around(center, max(union.shape), is_2d=True)
+    mask = consensus if consensus.any() else union
+    if not mask.any():
+        return View.around(center, _MIN_SIDE_VOX)
+    slices = [int(mask.sum(axis=axes).argmax()) for axes in ((1, 2), (0, 2), (0, 1))]
+    voxels = np.argwhere(union if union.any() else mask)
+    first = voxels.min(axis=0)
+    last = voxels.max(axis=0)
+    extent = (last - first).max() + 1
+    side = int(np.clip(extent + _RIM_VOX, _MIN_SIDE_VOX, max(union.shape)))
+    return View(slices, ((first + last + 1 - side) // 2).tolist(), side)
 
 
-def panes(volume, view: View) -> list:
-    """Return the planes of a volume in viewing orientation, each (field, field).
+def cut_planes(volume: Array, view: View) -> list[Array]:
+    """Return the planes of a volume (z, y, x, ...) as radiologists view them, each (side, side).
 
-    Rows run from front to back in the axial plane, and from head to foot in the others; columns run
-    from the patient's right to left, in the sagittal plane from front to back.
+    Rows run from front to back in the axial plane, and from head to foot in the others. Columns run
+    from the patient's right to left, and in the sagittal plane from front to back.
     """
     z, y, x = view.slices_zyx
-    field, (low_z, low_y, low_x) = view.field_vox, view.low_zyx
-    axial = window(volume[z], (low_y, low_x), field)
-    if len(view.planes) == 1:
+    start_z, start_y, start_x = view.start_zyx
+    axial = _cut_square(volume[z], start_y, start_x, view.side_vox)
+    if view.is_2d:
         return [axial]
-    coronal = window(volume[:, y], (low_z, low_x), field)[::-1]
-    sagittal = window(volume[:, :, x], (low_z, low_y), field)[::-1]
+    coronal = _cut_square(volume[:, y], start_z, start_x, view.side_vox)[::-1]
+    sagittal = _cut_square(volume[:, :, x], start_z, start_y, view.side_vox)[::-1]
     return [axial, coronal, sagittal]
 
 
-def window(plane, low, field: int):
-    """Return a square part of a plane (rows, columns, ..), padded with zeros."""
-    return paste(plane, (-low[0], -low[1], 0)[: plane.ndim], (field, field, *plane.shape[2:]))
+def display_levels(image: Array, *, is_hu: bool) -> Array:
+    """Return an image (channel, z, y, x) as it is displayed: uint8 (z, y, x, 1 or 3).
 
-
-def grey_levels(image, is_hu: bool):
-    """Return an image (channel, z, y, x) as displayed: uint8 (z, y, x, 1 or 3).
-
-    The first three channels of bytes are colours; otherwise, the first channel is shown: CT in the
-    lung window, other images from their 1st to 99th percentile.
+    The first three channels of bytes are colours. Otherwise the first channel is shown: CT in the
+    lung window, other images from their 1st to their 99th percentile.
     """
     if image.dtype == np.uint8 and len(image) >= 3:
         return np.moveaxis(image[:3], 0, -1)
     values = image[0].astype(np.float32)
     low, high = WINDOW_HU if is_hu else np.percentile(values, [1, 99])
     shares = np.clip((values - low) / ((high - low) or 1), 0, 1)
-    return (shares * 255).round().astype(np.uint8)[..., None]
+    levels: Array = (shares * 255).round().astype(np.uint8)
+    return levels[..., None]
 
 
-def join_planes(levels, coverage, view: View) -> np.ndarray:
-    """Return the planes side by side: uint8 (rows, columns, colours).
+def join_planes(levels: Array, coverage: Array, view: View) -> Array:
+    """Return the planes of `display_levels` side by side: uint8 (rows, columns, colours).
 
-    `levels` is uint8 (z, y, x, colours); voxels without `coverage` (z, y, x) are dark grey.
+    Voxels without `coverage` (z, y, x) are dark grey.
     """
-    canvas = np.full((view.field_vox, view.width, levels.shape[-1]), GAP_GREY, np.uint8)
-    planes = zip(panes(levels, view), panes(coverage, view), strict=True)
-    for index, (plane, covered) in enumerate(planes):
-        left = index * (view.field_vox + GAP_VOX)
-        shown = np.where(covered[..., None], plane, UNCOVERED_GREY)
-        canvas[:, left : left + view.field_vox] = shown
-    return canvas
+    planes = cut_planes(levels, view)
+    width = view.left_of(len(planes)) - _GAP_VOX
+    pixels = np.full((view.side_vox, width, levels.shape[-1]), GAP_GREY, np.uint8)
+    for number, is_covered in enumerate(cut_planes(coverage, view)):
+        left = view.left_of(number)
+        plane = np.where(is_covered[..., None], planes[number], UNCOVERED_GREY)
+        pixels[:, left : left + view.side_vox] = plane
+    return pixels
 
 
-def outline_path(volume, view: View, level: float = 0.5) -> str:
-    """Return the outline of `volume` at `level` in all planes as the `d` of an SVG path.
+def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
+    """Return the contour of a volume at a level, in all planes, as the `d` of an SVG path.
 
-    Units are voxels of the picture, from its upper left corner. The contour is interpolated
-    linearly between voxel centres: for a mask, it is halfway between inside and outside. Empty if
-    no value is above the level.
+    Units are voxels from the picture's upper left corner. The contour is interpolated linearly
+    between voxel centres, so that of a mask lies halfway between inside and outside. It is empty
+    if no value reaches the level.
     """
-    parts = []
-    for index, plane in enumerate(panes(np.asarray(volume, dtype=np.float32), view)):
+    paths = []
+    for number, plane in enumerate(cut_planes(np.asarray(volume, dtype=np.float32), view)):
         if plane.max() < level:
             continue
-        shift = index * (view.field_vox + GAP_VOX) + 0.5
-        # A border of zeros closes every line at the window's edge.
+        # A border of zeros closes every line at the window's edge. It shifts the points by one
+        # voxel, and a voxel's centre is half a voxel from its corner.
+        offset = np.array([view.left_of(number) - 0.5, -0.5])
         for points in contourpy.contour_generator(z=np.pad(plane, 1)).lines(level):
-            parts.append(path_of(points[:, 0] - 1 + shift, points[:, 1] - 1 + 0.5))
-    return "".join(parts)
+            paths.append(_closed_path(np.asarray(points) + offset))
+    return "".join(paths)
 
 
-def path_of(x, y) -> str:
-    """Return a closed line as path data, without collinear points."""
-    steps = np.stack([np.diff(x), np.diff(y)], axis=1)
-    # How far each step deviates from the previous one: the area of a parallelogram.
-    turns = np.abs(steps[:-1, 0] * steps[1:, 1] - steps[:-1, 1] * steps[1:, 0])
-    keep = np.concatenate([[True], turns > 1e-6, [False]])
-    places = [f"{a:.1f} {b:.1f}" for a, b in zip(x[keep], y[keep], strict=True)]
-    return f"M{'L'.join(places)}Z"
+def stored_images(table: pd.DataFrame, column: str) -> list[Array]:
+    """Return the images (y, x) in a column of a table with `num_rows` and `num_columns`."""
+    rows = table[[column, "num_rows", "num_columns"]].itertuples(index=False)
+    return [np.reshape(values, shape) for values, *shape in rows]
 
 
-def draw_picture(canvas, paths: list, view: View, title: str) -> Markup:
-    """Return the planes of `join_planes` with their outlines as one SVG element.
+def mosaic(
+    images: Sequence[Array], title: str, *, zoom: int | None = None, frame_grey: int = 0
+) -> Markup:
+    """Return grey images (y, x) from 0 to 255 in rows, as one SVG element.
 
-    Each path has CSS classes, a label and path data. If the title starts with one of MARKS, the
-    picture has it as well.
+    Without a `zoom`, they are enlarged until their pixels can be seen.
     """
-    height, width = canvas.shape[:2]
-    picture, stream = Image.fromarray(canvas.squeeze()), io.BytesIO()
-    if len(view.planes) == 1:
-        picture.thumbnail((MAX_SIDE_PX, MAX_SIDE_PX))
-    is_grey = canvas.shape[-1] == 1
-    picture.save(stream, "PNG" if is_grey else "JPEG", quality=90)
-    data = base64.b64encode(stream.getvalue()).decode()
-    address = f"data:image/{'png' if is_grey else 'jpeg'};base64,{data}"
-    letter = width / 36
-    words = [
-        (index * (view.field_vox + GAP_VOX) + letter / 2, 1.2 * letter, plane)
-        for index, plane in enumerate(view.planes)
-    ]
-    marks = filter(title.startswith, MARKS.values())
-    words += [(letter / 2, height - letter / 2, mark) for mark in marks]
-    return draw("picture", width, height, title, address, paths, letter, words)
+    zoom = zoom or max(1, _MOSAIC_TILE_PX // max(images[0].shape))
+    enlarged = [np.kron(image, np.ones((zoom, zoom))) for image in images]
+    tiles = [np.pad(image, _MOSAIC_FRAME_PX, constant_values=frame_grey) for image in enlarged]
+    while len(tiles) % _MOSAIC_COLUMNS:
+        tiles.append(np.zeros_like(tiles[0]))
+    starts = range(0, len(tiles), _MOSAIC_COLUMNS)
+    pixels = np.block([tiles[start : start + _MOSAIC_COLUMNS] for start in starts])
+    return Picture(title, pixels.astype(np.uint8)[..., None]).inline()
 
 
-def whole_file(picture: Markup) -> str:
-    """Return a picture as a standalone SVG file, including its style."""
-    style = (LOOK / "outlines.css").read_text(encoding="utf-8")
-    head, rest = str(picture).split(">", 1)
-    return f"{head}><style>{style}</style>{rest}\n"
+def _cut_square(plane: Array, first_row: int, first_column: int, side: int) -> Array:
+    """Return a square of a plane (rows, columns, ...), padded with zeros."""
+    start = (-first_row, -first_column, 0)[: plane.ndim]
+    return paste(plane, start, (side, side, *plane.shape[2:]))
+
+
+def _closed_path(points: Array) -> str:
+    """Return a line (points, xy) whose last point is its first, without collinear points."""
+    steps = np.diff(points, axis=0)
+    turns = np.abs(steps[:-1, 0] * steps[1:, 1] - steps[:-1, 1] * steps[1:, 0])
+    is_corner = np.concatenate([[True], turns > 1e-6, [False]])
+    corners = [f"{x:.1f} {y:.1f}" for x, y in points[is_corner]]
+    return f"M{'L'.join(corners)}Z"

@@ -1,119 +1,150 @@
 """The one-page summary, drawn with matplotlib."""
 
-import logging
 import textwrap
+from collections.abc import Sequence
+from dataclasses import dataclass
 
-import matplotlib
+from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
 from quorum import __version__
-from quorum.core.errors import InputError
-from quorum.report.cards import environment, mean_words
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array, BoolArray
+from quorum.prediction.prediction_files import Predictions
+from quorum.report.answers import format_mean
+from quorum.report.cards import card_templates
+from quorum.report.facts import PHANTOM_WARNING, ExperimentFacts, StudyFacts
+from quorum.report.formatting import Record
 from quorum.report.pictures import WINDOW_HU
+from quorum.report.summary import estimate_in
 from quorum.samples.consensus import dice
+from quorum.samples.shards import SampleSet
 
-A4_INCH = (8.27, 11.69)
-SHARES = (0.1, 0.5, 0.9)
-READER, MODEL, BASELINE = "#1b7f5c", "#c8501e", "#666666"
-# Keep text as text in the PDF.
-matplotlib.rcParams["pdf.fonttype"] = 42
-# fontTools logs every table of a font that it subsets.
-logging.getLogger("fontTools").setLevel(logging.WARNING)
+_A4_INCH = (8.27, 11.69)
+_QUANTILES = (0.1, 0.5, 0.9)
+_READER_COLOR = "#1b7f5c"
+_NETWORK_COLOR = "#c8501e"
+_BASELINE_COLOR = "#666666"
+_WARNING_COLOR = "#b00020"
+_LETTERS_PER_LINE = 118
+# Shares of the page's width or height.
+_LEFT = 0.08
+_LINE_HEIGHT = 0.0135
+_PARAGRAPH_GAP = 0.006
 
 
-def pick_nodules(facts: dict, cubes, runs) -> list:
-    """Return the last network's nodules at three percentiles of its Dice, as slices to draw.
+@dataclass(frozen=True)
+class Example:
+    """A nodule's Dice, and its slice (y, x) with the largest area of the consensus."""
 
-    Each is a dict of sample_id, dice, image (y, x) [HU], consensus and model: bool (y, x), in the
-    slice with the largest consensus area. There are none without a network, or without a consensus.
+    sample_id: str
+    dice: float
+    image_hu: Array
+    consensus: BoolArray
+    prediction: BoolArray
+
+
+def pick_examples(run: Predictions, cubes: SampleSet, consensus: Consensus) -> list[Example]:
+    """Return a run's nodules at the 10th, 50th and 90th percentile of the Dice with the consensus.
+
+    Raises:
+        InputError: If the run is of other samples.
     """
-    if facts["network"] is None:
-        return []
-    name, consensus, found = facts["network"]["name"], facts["settings"]["consensus"], []
-    own = next((run for run in runs if run.experiment == name), None)
-    if own is None:
-        what = f"the predictions of {name} are missing"
-        raise InputError(what, "those of every run", "run the rule predict_samples again")
-    for nodule, k in zip(own.sample_id, own.indices_in(cubes), strict=True):
-        covered, (model,) = cubes.coverage(k) > 0, own.masks(nodule, own.central)
-        reference, model = cubes.consensus(k, consensus)[0] & covered, model & covered
+    examples = []
+    for sample_id, index in zip(run.sample_id, run.indices_in(cubes), strict=True):
+        is_covered = cubes.coverage(index) > 0
+        reference = cubes.consensus(index, consensus)[0] & is_covered
+        prediction = run.masks(sample_id, run.central)[0] & is_covered
         if reference.any():
             z = int(reference.sum(axis=(1, 2)).argmax())
-            shown = {"image": cubes.image(k)[0, z], "consensus": reference[z], "model": model[z]}
-            found.append({"sample_id": nodule, "dice": dice(reference, model), **shown})
-    found.sort(key=lambda one: one["dice"])
-    return [found[round(share * (len(found) - 1))] for share in SHARES] if found else []
+            image = cubes.image(index)[0, z]
+            score = dice(reference, prediction)
+            examples.append(Example(sample_id, score, image, reference[z], prediction[z]))
+    if not examples:
+        return []
+    examples.sort(key=lambda example: example.dice)
+    return [examples[round(quantile * (len(examples) - 1))] for quantile in _QUANTILES]
 
 
-def draw_mean(axes, row: dict | None, place: float, tone: str, *, is_upright: bool = False):
-    """Draw a mean as a dot and its interval as a line."""
-    if row is not None and row["value"] is not None:
-        ends = [row["value"] if row[key] is None else row[key] for key in ("low", "high")]
-        line, dot = (ends, [place, place]), ([row["value"]], [place])
-        axes.plot(*(line[::-1] if is_upright else line), color=tone, linewidth=2)
-        axes.plot(*(dot[::-1] if is_upright else dot), "o", color=tone, markersize=4)
+def draw_page(facts: StudyFacts, examples: Sequence[Example]) -> Figure:
+    """Return the page, with the result of `pick_examples`."""
+    figure = Figure(figsize=_A4_INCH)
+    grid = figure.add_gridspec(
+        nrows=3,
+        ncols=len(_QUANTILES),
+        left=2 * _LEFT,
+        right=0.94,
+        bottom=0.06,
+        top=_write_text(figure, facts) - 0.035,
+        hspace=0.35,
+        wspace=0.1,
+        height_ratios=[max(1, 0.3 * len(facts.experiments)), 1, 1.2],
+    )
+    _draw_experiments(figure.add_subplot(grid[0, :]), facts.experiments)
+    _draw_diameters(figure.add_subplot(grid[1, :]), facts)
+    for column, example in enumerate(examples):
+        _draw_example(figure.add_subplot(grid[2, column]), example, _QUANTILES[column])
+    if examples:
+        figure.text(2 * _LEFT, 0.035, "Green: consensus of the readers. Orange: model.", fontsize=8)
+    figure.text(0.94, 0.02, f"Quorum {__version__}, {facts.images_label}", fontsize=7, ha="right")
+    return figure
 
 
-def draw_dice(axes, experiments: list):
-    """Draw each model and the left-out radiologist, both compared with the other readers."""
-    for place, one in enumerate(experiments):
-        tone = MODEL if one["method"] == "network" else BASELINE
-        draw_mean(axes, one["beside"], place - 0.14, tone)
-        draw_mean(axes, one["reader"], place + 0.14, READER)
-        words = f"{mean_words(one['beside'])}\nradiologist {mean_words(one['reader'])}"
-        axes.annotate(words, (0.01, place), xycoords=("axes fraction", "data"),
-                      va="center", fontsize=7)  # fmt: skip
-    axes.set_title("Dice with the other readers (95 % CI); green: a radiologist", fontsize=8,
-                   loc="left")  # fmt: skip
-    names = [one["name"] for one in experiments]
-    axes.set(ylim=(len(names) - 0.4, -0.6), xlim=(0, 1))
-    axes.set_yticks(range(len(names)), names, fontsize=8)
+def _write_text(figure: Figure, facts: StudyFacts) -> float:
+    """Write the title and the paragraphs, and return the height at which they end."""
+    figure.text(_LEFT, 0.955, "How close does a model come to a radiologist?", fontsize=15)
+    if facts.is_phantom:
+        figure.text(_LEFT, 0.932, PHANTOM_WARNING, fontsize=10, color=_WARNING_COLOR, weight="bold")
+    top = 0.912
+    text = card_templates().get_template("summary.txt.j2").render(facts=facts)
+    for paragraph in text.splitlines():
+        lines = textwrap.wrap(paragraph, _LETTERS_PER_LINE)
+        figure.text(_LEFT, top, "\n".join(lines), fontsize=8, va="top")
+        top -= _LINE_HEIGHT * len(lines) + _PARAGRAPH_GAP
+    return top
 
 
-def draw_groups(axes, facts: dict):
-    """Draw the last network's Dice by diameter."""
-    groups = [row for row in facts["groups"] if row["characteristic"] == "diameter_mm"]
-    for place, row in enumerate(groups):
-        draw_mean(axes, row, place, MODEL, is_upright=True)
+def _draw_experiments(axes: Axes, experiments: Sequence[ExperimentFacts]) -> None:
+    """Draw each model and the radiologist left out, both compared with the other readers."""
+    for y, experiment in enumerate(experiments):
+        model = experiment.dice_with_others
+        reader = experiment.reader_dice
+        _draw_mean(
+            axes, model, y - 0.14, _NETWORK_COLOR if experiment.is_network else _BASELINE_COLOR
+        )
+        _draw_mean(axes, reader, y + 0.14, _READER_COLOR)
+        label = f"{format_mean(model)}\nradiologist {format_mean(reader)}"
+        axes.text(0.01, y, label, va="center", fontsize=7)
+    title = "Dice with the other readers (95 % CI); green: a radiologist"
+    axes.set_title(title, fontsize=8, loc="left")
+    axes.set(xlim=(0, 1), ylim=(len(experiments) - 0.4, -0.6))
+    axes.set_yticks(range(len(experiments)), [e.name for e in experiments], fontsize=8)
+
+
+def _draw_mean(axes: Axes, row: Record | None, y: float, color: str) -> None:
+    if row is not None:
+        mean = estimate_in(row)
+        axes.plot([mean.low, mean.high], [y, y], color=color, linewidth=2)
+        axes.plot(mean.value, y, "o", color=color, markersize=4)
+
+
+def _draw_diameters(axes: Axes, facts: StudyFacts) -> None:
+    groups = [row for row in facts.subgroups if row["characteristic"] == "diameter_mm"]
+    for x, mean in enumerate(map(estimate_in, groups)):
+        axes.plot([x, x], [mean.low, mean.high], color=_NETWORK_COLOR, linewidth=2)
+        axes.plot(x, mean.value, "o", color=_NETWORK_COLOR, markersize=4)
     labels = [f"{row['level']}\nn = {row['num_nodules']}" for row in groups]
     axes.set_xticks(range(len(groups)), labels, fontsize=7)
     axes.set_ylim(0, 1)
-    title = f"{facts['title']}: Dice with the consensus by diameter, mm"
+    title = f"{facts.main_name}: Dice with the consensus by diameter, mm"
     axes.set_title(title, fontsize=8, loc="left")
 
 
-def draw_example(axes, example: dict, share: float):
-    """Draw a slice with both outlines."""
-    axes.imshow(example["image"], cmap="gray", vmin=WINDOW_HU[0], vmax=WINDOW_HU[1])
-    for name, tone in (("consensus", READER), ("model", MODEL)):
-        if example[name].any():
-            axes.contour(example[name], [0.5], colors=tone, linewidths=1.2)
-    words = f"Dice {example['dice']:.2f}, {share:.0%} of nodules score lower"
-    axes.set_title(f"{words}\n{example['sample_id']}", fontsize=7)
+def _draw_example(axes: Axes, example: Example, quantile: float) -> None:
+    axes.imshow(example.image_hu, cmap="gray", vmin=WINDOW_HU[0], vmax=WINDOW_HU[1])
+    for mask, color in ((example.consensus, _READER_COLOR), (example.prediction, _NETWORK_COLOR)):
+        if mask.any():
+            axes.contour(mask, [0.5], colors=color, linewidths=1.2)
+    rank = f"Dice {example.dice:.2f}, {quantile:.0%} of nodules score lower"
+    axes.set_title(f"{rank}\n{example.sample_id}", fontsize=7)
     axes.set_axis_off()
-
-
-def draw_page(facts: dict, examples: list) -> Figure:
-    """Return the page, with the examples of `pick_nodules`."""
-    figure = Figure(figsize=A4_INCH)
-    figure.text(0.08, 0.955, "How close does a model come to a radiologist?", fontsize=15)
-    if facts["is_phantom"]:
-        words = facts["mark"].strip("* ")
-        figure.text(0.08, 0.932, words, fontsize=10, color="#b00020", weight="bold")
-    top = 0.912
-    for line in environment().get_template("summary.txt.j2").render(facts).splitlines():
-        wrapped = textwrap.fill(line, 118)
-        figure.text(0.08, top, wrapped, fontsize=8, va="top")
-        top -= 0.0135 * (wrapped.count("\n") + 1) + 0.006
-    grid = figure.add_gridspec(
-        3, 3, left=0.16, right=0.94, bottom=0.06, top=top - 0.035, hspace=0.35, wspace=0.1,
-        height_ratios=[max(1, 0.3 * len(facts["experiments"])), 1, 1.2],
-    )  # fmt: skip
-    draw_dice(figure.add_subplot(grid[0, :]), facts["experiments"])
-    draw_groups(figure.add_subplot(grid[1, :]), facts)
-    for place, example in enumerate(examples):
-        draw_example(figure.add_subplot(grid[2, place]), example, SHARES[place])
-    words = "Green: consensus of the readers. Orange: model." if examples else ""
-    figure.text(0.16, 0.035, words, fontsize=8)
-    figure.text(0.94, 0.02, f"Quorum {__version__}, {facts['kind_words']}", fontsize=7, ha="right")
-    return figure

@@ -1,125 +1,252 @@
-"""Tables and sections of the report. Numbers are only formatted by `Table.cell`."""
+"""The tables that a report shows."""
 
-import math
-from dataclasses import dataclass, field
+import functools
+from collections.abc import Sequence
+from dataclasses import dataclass
 
 import pandas as pd
 
-from quorum.core.schema import read_yaml
-from quorum.core.table_schemas import load_schema
-from quorum.core.tables import TABLES, csv_text
-from quorum.report import LOOK
-from quorum.report.svg import number
-from quorum.report.words import MEASURES, code_words, say
+from quorum.core.settings import Settings
+from quorum.core.table_schemas import load_schema, schema_paths
+from quorum.core.tables import csv_text
+from quorum.core.yaml_files import load_yaml
+from quorum.evaluation.measures import MEASURES
+from quorum.report import report_template_folders
+from quorum.report.formatting import (
+    MISSING,
+    NO_BREAK_SPACE,
+    Record,
+    format_interval,
+    python_rows,
+)
+from quorum.report.labels import LABELS, LIDC_TERMS, Terms
+
+_MIN_ROWS_TO_SORT = 5
+_MIN_ROWS_TO_SEARCH = 9
+_WIDE_HEADING_LETTERS = 23
+# The CSS classes of a text that is wrapped, by its least number of letters.
+_WRAPPED_CLASSES = {161: "longer longest", 81: "longer", 27: "long"}
 
 
 @dataclass(frozen=True)
-class Column:
-    """One column."""
+class Heading:
+    """A column to show.
 
-    key: str  # name in the rows and in the CSV file
-    label: str  # heading, with the unit
-    is_number: bool = False  # right-aligned and sorted by value
-    digits: int | None = None  # decimals to show, the CSV file keeps all; None: as many as needed
-    ends: tuple = ()  # keys of an interval's two ends, shown after the value
-    note: str = ""  # meaning, shown as a tooltip
+    Attributes:
+        key: Its name in the rows and in the CSV file.
+        label: Its heading, with the unit.
+        digits: Decimals to show; None for as many as suit the value. The CSV file keeps all.
+        interval: The keys of an interval's two ends, which are shown after the value.
+    """
+
+    key: str
+    label: str
+    digits: int | None = None
+    interval: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Column(Heading):
+    """A heading with what is known of its values.
+
+    Attributes:
+        is_number: Whether they are aligned right, and sorted by value.
+        meaning: The tooltip.
+    """
+
+    is_number: bool = False
+    meaning: str = ""
+
+    @property
+    def is_wide(self) -> bool:
+        """Whether the heading needs more room than the values."""
+        return len(self.label) >= _WIDE_HEADING_LETTERS
+
+
+@dataclass(frozen=True)
+class Cell:
+    """A value as the page shows it.
+
+    Attributes:
+        text: The formatted value.
+        raw_value: What to sort and search by; None if that is the text.
+        css_class: How it is aligned and wrapped.
+        url: What it links to, if anything.
+        is_sample: Whether it names a sample, whose picture opens on a click.
+    """
+
+    text: str
+    raw_value: object = None
+    css_class: str = ""
+    url: str | None = None
+    is_sample: bool = False
 
 
 @dataclass(frozen=True)
 class Table:
-    """A table of the report."""
+    """A table of the report.
 
-    name: str  # of its file and anchor
+    Attributes:
+        name: That of its CSV file and its anchor; unique in the report.
+        caption: One line.
+        columns: What is shown of the rows.
+        rows: The values.
+        terms: The nouns and the unit in its cells.
+        opens_samples: Whether the first column names samples.
+        num_pictures: Number of rows whose samples are shown above the table.
+    """
+
+    name: str
     caption: str
-    columns: list
-    rows: list = field(default_factory=list)  # dicts
-    opens_samples: bool = False  # a click on a sample's name shows its picture
-    num_pictures: int = 0  # of the first rows' samples, above the table
+    columns: Sequence[Column]
+    rows: Sequence[Record]
+    terms: Terms = LIDC_TERMS
+    opens_samples: bool = False
+    num_pictures: int = 0
 
-    def cell(self, row: dict, column: Column) -> str:
+    @functools.cached_property
+    def shown_columns(self) -> list[Column]:
+        """The columns on the page: without patients, if every sample is its own."""
+        if self.terms.patient != self.terms.sample:
+            return list(self.columns)
+        repeated = ("patient_id", "num_patients")
+        return [column for column in self.columns if column.key not in repeated]
+
+    @property
+    def is_sortable(self) -> bool:
+        """Whether the headings are buttons."""
+        return len(self.rows) >= _MIN_ROWS_TO_SORT
+
+    @property
+    def is_searchable(self) -> bool:
+        """Whether there is a search field."""
+        return len(self.rows) >= _MIN_ROWS_TO_SEARCH
+
+    @property
+    def pictured_samples(self) -> list[str]:
+        """The ids of the samples that are shown above the table."""
+        return [row["sample_id"] for row in self.rows[: self.num_pictures]]
+
+    def text(self, row: Record, column: Column) -> str:
         """Return a value formatted for display."""
         value = row.get(column.key)
-        if value is None or not column.is_number:
-            return "–" if value is None else say(column.key, value)
-        return interval(value, *(row.get(end) for end in column.ends), digits=column.digits)
+        if value is None:
+            return MISSING
+        if not column.is_number:
+            return self.terms.code_label(column.key, value)
+        low, high = [row.get(key) for key in column.interval] or (None, None)
+        return format_interval(value, low, high, column.digits)
+
+    def cells(self, row: Record) -> list[Cell]:
+        """Return a row as the page shows it."""
+        return [self._cell(row, column) for column in self.shown_columns]
 
     def csv_text(self, data_kind: str) -> str:
-        """Return the table as CSV: full precision, codes instead of words, kind of images."""
-        keys = [key for column in self.columns for key in (column.key, *column.ends)]
+        """Return the table as CSV: all digits, codes instead of labels, and the kind of images."""
+        keys = [key for column in self.columns for key in (column.key, *column.interval)]
         frame = pd.DataFrame(self.rows, columns=keys, dtype=object)
         return csv_text(frame.assign(data_kind=data_kind))
 
-
-def interval(value, low=None, high=None, digits: int | None = None) -> str:
-    """Return `0.812 (0.800 to 0.824)`, or only the value if there is no interval."""
-    words = number(value, digits)
-    if low is None or math.isnan(low):
-        return words
-    return f"{words} ({number(low, digits)} to {number(high, digits)})"
-
-
-def plain(value):
-    """Return a NumPy or pandas scalar as a Python one, missing values as None; lists unchanged."""
-    if isinstance(value, list | tuple) or getattr(value, "ndim", 0):
-        return list(value)
-    if pd.isna(value):
-        return None
-    return value.item() if hasattr(value, "item") else value
+    def _cell(self, row: Record, column: Column) -> Cell:
+        value = row.get(column.key)
+        text = self.text(row, column)
+        if column.is_number:
+            return Cell(text, "" if value is None else value, "n")
+        if self.opens_samples and column is self.columns[0]:
+            return Cell(text, css_class="id", is_sample=True)
+        if column.key == "source" and row.get("url"):
+            return Cell(text, css_class="long", url=row["url"])
+        is_relabelled = isinstance(value, str) and value != text
+        return Cell(text, value if is_relabelled else None, _wrapping_class(text))
 
 
-def records(frame: pd.DataFrame) -> list:
-    """Return a DataFrame's rows as dicts of Python values."""
-    return [{key: plain(value) for key, value in row.items()} for row in frame.to_dict("records")]
+class TableLabels(Settings):
+    """An entry of a `tables.yaml`. Its texts can use the placeholders of `Terms.fill`."""
 
+    caption: str
+    """One line."""
+    meanings_from: str | None = None
+    """The schema whose meanings are the tooltips; by default that of the table's own name."""
+    columns: dict[str, str | tuple[str, int] | None]
+    """Each column's heading, or its heading and decimals; empty to call it by its name.
 
-def make_table(name: str, caption: str, rows, headings: dict, schema: str = "", **more) -> Table:
-    """Return a table of a DataFrame's or dicts' columns that have a heading.
-
-    A heading is text, or (text, decimals). The column `"value low high"` is a value with its
-    interval. The schema has the columns' meanings, shown as tooltips. Columns without a value in
-    any row are left out.
+    A key of three names, such as `value low high`, is a value with its interval.
     """
-    rows = rows if isinstance(rows, list) else records(rows)
-    notes = {c["name"]: c["meaning"] for c in load_schema(schema)["columns"]} if schema else {}
+
+
+def make_table(
+    name: str,
+    caption: str,
+    rows: pd.DataFrame | Sequence[Record],
+    headings: Sequence[Heading],
+    *,
+    terms: Terms = LIDC_TERMS,
+    schema: str | None = None,
+) -> Table:
+    """Return a table of the columns that have a heading, and a value in some row.
+
+    The tooltips are the columns' meanings in `schema`.
+    """
+    records = python_rows(rows) if isinstance(rows, pd.DataFrame) else rows
+    described_columns = load_schema(schema).columns if schema else ()
+    meanings = {column.name: column.meaning for column in described_columns}
     columns = []
-    for keys, heading in headings.items():
-        key, *ends = keys.split()
-        label, digits = heading if isinstance(heading, tuple) else (heading, None)
-        present = [row[key] for row in rows if row.get(key) is not None]
-        if rows and not present:
+    for heading in headings:
+        values = [row[heading.key] for row in records if row.get(heading.key) is not None]
+        if records and not values:
             continue
-        is_number = bool(present) and all(type(value) in (int, float) for value in present)
-        label = label.replace(" % ", "\N{NO-BREAK SPACE}%\N{NO-BREAK SPACE}")
-        columns.append(Column(key, label, is_number, digits, tuple(ends), notes.get(key, "")))
-    return Table(name, caption, columns, rows, **more)
+        column = Column(
+            key=heading.key,
+            label=heading.label.replace(" % ", f"{NO_BREAK_SPACE}%{NO_BREAK_SPACE}"),
+            digits=heading.digits,
+            interval=heading.interval,
+            is_number=bool(values) and all(type(value) in (int, float) for value in values),
+            meaning=meanings.get(heading.key, ""),
+        )
+        columns.append(column)
+    return Table(name, caption, columns, records, terms)
 
 
-def declared(name: str, rows, words=None, **options) -> Table:
-    """Return a table whose caption and headings are in workflow/report/tables.yaml.
+def labelled_table(
+    name: str, rows: pd.DataFrame | Sequence[Record], terms: Terms, **placeholders: object
+) -> Table:
+    """Return a table with the caption and headings that a `tables.yaml` has for its name."""
+    labels = _table_labels()[name]
+    headings = []
+    for keys, entry in labels.columns.items():
+        key, *interval = keys.split()
+        text, digits = entry if isinstance(entry, tuple) else (entry, None)
+        label = terms.fill(text, **placeholders) if text else _default_label(key, terms)
+        headings.append(Heading(key, label, digits, tuple(interval)))
+    schema = labels.meanings_from or name.replace("-", "_")
+    return make_table(
+        name,
+        terms.fill(labels.caption, **placeholders),
+        rows,
+        headings,
+        terms=terms,
+        schema=schema if schema in schema_paths() else None,
+    )
 
-    `words` fill in their {placeholders}.
-    """
-    about, words = read_yaml(LOOK / "tables.yaml")[name], words or {}
-    headings = {}
-    for key, heading in about["columns"].items():
-        column = key.split()[0]
-        heading = heading or MEASURES.get(column, code_words(column))
-        text, *digits = heading if isinstance(heading, list) else [heading]
-        headings[key] = text.format(**words), *(digits or [None])
-    schema = about.get("schema", name.replace("-", "_"))
-    schema = schema if (TABLES / f"{schema}.yaml").is_file() else ""
-    return make_table(name, about["caption"].format(**words), rows, headings, schema, **options)
+
+@functools.cache
+def _table_labels() -> dict[str, TableLabels]:
+    labels = {}
+    for folder in report_template_folders():
+        for path in folder.glob("tables.yaml"):
+            for name, entry in load_yaml(path).items():
+                labels[name] = TableLabels.parse(entry, f"the entry {name} of {path}")
+    return labels
 
 
-@dataclass(frozen=True)
-class Section:
-    """The content of a section."""
+def _default_label(key: str, terms: Terms) -> str:
+    is_measure = key in MEASURES or key in LABELS.codes["measure"]
+    return terms.measure_label(key) if is_measure else terms.column_label(key)
 
-    gist: str = ""  # main result in a few words, shown in the heading of a collapsed section
-    values: dict = field(default_factory=dict)  # variables for its template
-    tables: list = field(default_factory=list)
-    figures: list = field(default_factory=list)  # quorum.report.svg.Figure
-    # Additional files for the assets folder: pairs of relative name and text or bytes,
-    # created when they are written.
-    files: object = ()
-    title: str = ""  # instead of the file's TITLE
+
+def _wrapping_class(text: str) -> str:
+    if " " in text:
+        for min_letters, css_class in _WRAPPED_CLASSES.items():
+            if len(text) >= min_letters:
+                return css_class
+    return ""

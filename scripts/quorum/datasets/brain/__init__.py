@@ -35,6 +35,7 @@ REGIONS = (
 class BrainSource(CaseSource):
     """Brain tumours in MR: UPENN-GBM, downloaded or in `root`, or BraTS in `root`."""
 
+    title = "UPENN-GBM or BraTS, brain MRI"
     citation = (
         "Bakas et al. 2022, Scientific Data 9, 453, doi 10.1038/s41597-022-01560-7 (UPENN-GBM, "
         "CC BY 4.0); Baid et al. 2021, arXiv 2107.02314 (BraTS)"

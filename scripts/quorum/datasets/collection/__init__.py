@@ -20,6 +20,7 @@ from quorum.sources.catalog import IdcCollection, read_catalog
 class CollectionSource(CaseSource):
     """A public collection of the Imaging Data Commons, downloaded or in `root`."""
 
+    title = "a collection of the Imaging Data Commons"
     citation = "a public collection of the Imaging Data Commons; see config/datasets.yaml"
 
     collection: str | None = None

@@ -44,6 +44,7 @@ class CaseSource(SourceConfig):
 class FolderSource(CaseSource):
     """Your own images, with masks or classes, in one of several common layouts."""
 
+    title = "your own images"
     citation = "your own images"
 
     patient: str | None = None

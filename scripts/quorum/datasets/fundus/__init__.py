@@ -25,6 +25,8 @@ _READERS = ("1stHO", "2ndHO")
 class FundusSource(CaseSource):
     """CHASE_DB1: retinal vessels in photographs, in `root`."""
 
+    title = "CHASE_DB1, photographs of the retina"
+    structure_labels = {"vessel": "retinal vessels"}
     citation = (
         "Fraz et al. 2012, IEEE TBME 59(9), 2538-2548, doi 10.1109/TBME.2012.2205687; CC BY 4.0"
     )

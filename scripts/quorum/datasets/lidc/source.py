@@ -47,6 +47,8 @@ class LidcNodulesConfig(SourceConfig):
     A subclass only says where the series come from, as its `series_rule`.
     """
 
+    title = "LIDC-IDRI, lung nodules in CT"
+    structure_labels = {"nodule": "lung nodules"}
     citation: ClassVar[str] = (
         "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
     )

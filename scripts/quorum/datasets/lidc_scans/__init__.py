@@ -35,6 +35,7 @@ class LidcScansConfig(SourceConfig):
     Without a `root`, LIDC-IDRI is downloaded.
     """
 
+    title = "LIDC-IDRI, whole CT scans"
     citation: ClassVar[str] = (
         "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; rules: Setio 2017 (LUNA16)"
     )

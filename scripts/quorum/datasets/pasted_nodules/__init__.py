@@ -49,6 +49,7 @@ class CopyRecipe(ScanRecipe):
 class PastedNodulesConfig(LidcScansConfig):
     """Copies of the scans that `lungs` names, with the cut-out nodules that `volumes` lists."""
 
+    title = "LIDC-IDRI, CT scans with pasted nodules"
     citation: ClassVar[str] = (
         "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
     )

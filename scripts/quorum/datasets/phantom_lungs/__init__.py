@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 class PhantomLungsConfig(SourceConfig):
     """Simulated lungs with boxes around their nodules, to try detectors."""
 
+    title = "simulated lungs"
     citation: ClassVar[str] = "simulated by Quorum's phantom scanner, no patients"
     sample_noun: ClassVar[str] = "scan"
     owner_noun: ClassVar[str] = "phantom"

@@ -22,6 +22,7 @@ _CLASSES = ("normal", "benign", "malignant")
 class UltrasoundSource(SourceConfig):
     """BUSI: breast tumours in ultrasound images, in `root`. A sample's recipe is its file."""
 
+    title = "BUSI, breast ultrasound"
     citation = (
         "Al-Dhabyani et al. 2020, Data in Brief 28, 104863, doi 10.1016/j.dib.2019.104863; "
         "CC BY 4.0"

@@ -23,6 +23,7 @@ class AlexNetConfig(DenseHeadConfig):
     4096, which would have 200 million weights in 3D.
     """
 
+    title = "AlexNet"
     source = "Krizhevsky 2012, ImageNet classification with deep CNNs (10.1145/3065386)"
 
     channels: Channels = (96, 256, 384, 384, 256)

@@ -24,6 +24,7 @@ class CentreMapConfig(NetworkConfig):
     peaks, and -inf elsewhere.
     """
 
+    title = "centre-map detector"
     source = (
         "Zhou 2019, Objects as Points (arXiv 1904.07850); "
         "Setio 2016 (doi 10.1109/TMI.2016.2536809) for a second stage"

@@ -22,6 +22,7 @@ class CompactUNetConfig(FeatureSourceConfig):
     place. There are no transposed convolutions, which browsers can't run on a GPU.
     """
 
+    title = "compact U-Net"
     source = "Ronneberger 2015 (arXiv 1505.04597); Shi 2016 (arXiv 1609.05158) for scaling"
     supported_dimensions = (3,)
 

@@ -19,6 +19,7 @@ class ContrastiveConfig(ConvEncoderConfig):
     Unlike the masked autoencoder, it learns what the whole image shows, and not its details.
     """
 
+    title = "contrastive encoder"
     source = "Chen 2020, SimCLR (arXiv 2002.05709)"
 
     temperature: PositiveFloat = 0.2

@@ -19,6 +19,7 @@ class DeepLabConfig(NetworkConfig):
     nodules to a Dice of only 0.62. Therefore, the decoder of DeepLabv3+ is used.
     """
 
+    title = "DeepLabv3+"
     source = "Chen 2017, Atrous convolution (arXiv 1706.05587); Chen 2018, its decoder (1802.02611)"
 
     channels: tuple[PositiveInt, PositiveInt, PositiveInt, PositiveInt] = (16, 32, 64, 128)

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class DynUNetConfig(NetworkConfig):
     """The U-Net that nnU-Net configures for a crop of (32, 64, 64) at 1 mm (MONAI's DynUNet)."""
 
+    title = "DynUNet"
     source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
 
     channels: Annotated[Channels, Field(min_length=3)] = (32, 64, 128, 256, 320)

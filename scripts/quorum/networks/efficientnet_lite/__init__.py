@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class EfficientNetLiteConfig(NetworkConfig):
     """EfficientNet-Lite0 from MONAI's blocks. Its weights are named as those from ImageNet."""
 
+    title = "EfficientNet-Lite0"
     source = "Tan 2019 (arXiv 1905.11946); Lite: without squeeze-and-excitation, ReLU6 for swish"
     kind = "classifier"
     allows_one_voxel = True

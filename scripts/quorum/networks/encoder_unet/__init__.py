@@ -18,6 +18,7 @@ class EncoderUNetConfig(DeepStackConfig):
     It segments at the resolution after the first stride, and interpolates.
     """
 
+    title = "encoder U-Net"
     source = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
 
     @override

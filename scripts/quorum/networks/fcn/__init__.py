@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 class FCNConfig(NetworkConfig):
     """FCN-8s: scores at strides 32, 16 and 8, upsampled and added."""
 
+    title = "FCN-8s"
     source = "Long 2015, Fully convolutional networks (arXiv 1411.4038), its FCN-8s"
     allows_one_voxel = True
 

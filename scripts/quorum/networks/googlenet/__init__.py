@@ -21,6 +21,7 @@ class GoogLeNetConfig(NetworkConfig):
     It has batch normalisation (Ioffe 2015, arXiv 1502.03167), and so no auxiliary classifiers.
     """
 
+    title = "GoogLeNet"
     source = "Szegedy 2015, Going deeper with convolutions (arXiv 1409.4842)"
     kind = "classifier"
     allows_one_voxel = True

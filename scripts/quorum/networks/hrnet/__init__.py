@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 class HRNetConfig(NetworkConfig):
     """Parallel branches of several resolutions, which exchange their features."""
 
+    title = "HRNet"
     source = "Wang 2020, Deep high-resolution representation learning (arXiv 1908.07919)"
 
     channels: Channels = (16, 32, 64)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 class LeNetConfig(DenseHeadConfig):
     """Two convolutions with pooling, then dense layers. At 28 x 28 it has the paper's sizes."""
 
+    title = "LeNet-5"
     source = (
         "LeCun 1998, Gradient-based learning applied to document recognition (10.1109/5.726791)"
     )

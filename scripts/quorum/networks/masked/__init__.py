@@ -19,6 +19,7 @@ class MaskedAutoencoderConfig(ConvEncoderConfig):
     It learns from single images, so small batches are enough.
     """
 
+    title = "masked autoencoder"
     source = "Xie 2022, SimMIM (arXiv 2111.09886); He 2022, Masked autoencoders (arXiv 2111.06377)"
 
     hidden: float = Field(default=0.6, ge=0, lt=1)

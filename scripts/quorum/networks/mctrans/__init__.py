@@ -24,6 +24,7 @@ class MCTransConfig(NetworkConfig):
     which ones are in the image: here, every crop contains a nodule, so that loss would be useless.
     """
 
+    title = "MCTrans"
     source = "Ji 2021, Multi-compound transformer (arXiv 2106.14385)"
 
     channels: UNetChannels = (16, 32, 64, 96)

@@ -21,6 +21,7 @@ class MeasuredConfig(NetworkConfig):
     A few hundred nodules are too few for convolutions to learn these. The mask is the last input.
     """
 
+    title = "classifier of measurements"
     source = (
         "Hancock and Magnan 2016 (doi 10.1117/1.JMI.3.4.044504), suspicion from measured features"
     )

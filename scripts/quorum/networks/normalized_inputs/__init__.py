@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class NormalizedInputsConfig(NetworkConfig):
     """A small network prepares the image, and an FC-ResNet segments it. They learn together."""
 
+    title = "U-Net with learned normalisation"
     source = "Drozdzal 2018, Learning normalized inputs (arXiv 1702.05174)"
 
     normaliser_channels: Channels = (8, 16)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 class OctaveUNetConfig(NetworkConfig):
     """U-Net in which every convolution has high- and low-frequency channels."""
 
+    title = "Octave U-Net"
     source = "Chen 2019, Drop an octave (arXiv 1904.05049)"
 
     channels: Channels = (16, 32, 64)

@@ -21,6 +21,7 @@ class PositionUNetConfig(NetworkConfig):
     Two dense layers embed the position. It joins the encoder's output before the decoder.
     """
 
+    title = "U-Net with positions"
     source = "the project's weekly report of 2021; U-Net: Cicek 2016 (arXiv 1606.06650)"
     required_inputs = "position"
 

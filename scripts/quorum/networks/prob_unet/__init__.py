@@ -23,6 +23,7 @@ class ProbabilisticUNetConfig(NetworkConfig):
     reader's mask. The loss is the negative evidence lower bound.
     """
 
+    title = "probabilistic U-Net"
     source = "Kohl 2018, A probabilistic U-Net (arXiv 1806.05034)"
 
     channels: Channels = (16, 32, 64, 128)

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 class PSPNetConfig(NetworkConfig):
     """Dilated convolutions, with context that is pooled over the whole crop at several grids."""
 
+    title = "PSPNet"
     source = "Zhao 2017, Pyramid scene parsing network (arXiv 1612.01105)"
 
     channels: tuple[PositiveInt, PositiveInt, PositiveInt] = (16, 32, 64)

@@ -19,6 +19,7 @@ class RecurrentConfig(ConvEncoderConfig):
     Its convolutions are in 2D; a 3D network that starts from them repeats their kernels along z.
     """
 
+    title = "recurrent encoder"
     source = "Srivastava 2015, Unsupervised learning of video representations (arXiv 1502.04681)"
     supported_dimensions = (3,)
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 class ResNetConfig(NetworkConfig):
     """MONAI's ResNet with a class map. Its weights are named as MedicalNet's."""
 
+    title = "ResNet"
     source = "He 2016 (arXiv 1512.03385); in 3D: Chen 2019, Med3D (arXiv 1904.00625)"
     kind = "classifier"
     allows_one_voxel = True

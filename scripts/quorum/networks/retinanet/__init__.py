@@ -19,6 +19,7 @@ class RetinaNetConfig(NetworkConfig):
     `centre_map`. The output is a map with each box's logit at the box's centre, and -inf elsewhere.
     """
 
+    title = "RetinaNet"
     source = (
         "Lin 2017 (arXiv 1708.02002); Baumgartner 2021, nnDetection (arXiv 2106.00817) "
         "for matching and hard negatives"

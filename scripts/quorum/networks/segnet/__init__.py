@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class SegNetConfig(NetworkConfig):
     """An encoder, and a mirrored decoder that unpools with the encoder's pooling indices."""
 
+    title = "SegNet"
     source = "Badrinarayanan 2017, SegNet (arXiv 1511.00561)"
     allows_one_voxel = True
 

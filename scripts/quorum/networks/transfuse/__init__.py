@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 class TransFuseConfig(NetworkConfig):
     """A convolutional branch and a transformer, fused at each level."""
 
+    title = "TransFuse"
     source = "Zhang 2021, TransFuse (arXiv 2102.08005)"
 
     channels: Channels = (16, 32, 64)

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 class UNetPlusPlusConfig(NetworkConfig):
     """U-Net with nested skip connections (MONAI's BasicUNetPlusPlus)."""
 
+    title = "U-Net++"
     source = "Zhou 2018, UNet++ (arXiv 1807.10165)"
     # The heads of the shallower columns are only for deep supervision.
     unused_parameters = ("final_conv_0_1.*", "final_conv_0_2.*", "final_conv_0_3.*")

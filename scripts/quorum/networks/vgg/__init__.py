@@ -24,6 +24,7 @@ class VGGConfig(DenseHeadConfig):
     paper's 4096.
     """
 
+    title = "VGG"
     source = "Simonyan 2015, Very deep convolutional networks (arXiv 1409.1556)"
     allows_one_voxel = True
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class VNetConfig(NetworkConfig):
     """Residual stages of 5 x 5 x 5 convolutions, with 16 to 256 channels (MONAI's VNet)."""
 
+    title = "V-Net"
     source = "Milletari 2016, V-Net (arXiv 1606.04797)"
 
     dropout_down: Dropout = 0.5

@@ -1,75 +1,116 @@
-"""Nodule counts by every published definition, and agreement beyond overlap."""
+"""Nodule counts by every published definition, and the readers' agreement beyond overlap."""
 
 import math
 
 import numpy as np
 import pandas as pd
+from matplotlib.axes import Axes
+from matplotlib.patches import Polygon, Rectangle
 
-from quorum.report import charts
-from quorum.report.svg import Figure, draw, number
-from quorum.report.tables import Section, declared, records
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import SOFT_INK, Figure, open_canvas, series_color
+from quorum.report.formatting import Record, format_number, python_rows
+from quorum.report.section import Content, Section
 
-TITLE = "Counts, ratings and agreement in depth"
-PLACES = {"readers": 20}
-NEEDS = ("reader_agreement", "funnel", "extremes")
-IS_REAL = True
-TILE, COLUMNS, GAP, CAPTION, MARGIN_PX = 148.0, 3, 8.0, 36.0, 4.0
-# Tables that only some runs make.
-OPTIONAL = ("four_readers", "grouping_decisions", "label_counts", "inverted_summary")
-
-
-def section(inputs) -> Section:
-    """Return our counts and the published ones, agreement on ratings and sizes, extreme nodules."""
-    found = inputs.tables
-    summary, funnel = found["reader_agreement"], found["funnel"]
-    whole = summary[summary["stratum"] == "all"]
-    tables = [
-        declared("reader-agreement", whole),
-        declared("reader-agreement-strata", strata_rows(summary)),
-        declared("reader-funnel", funnel),
-    ]
-    tables += [declared(name.replace("_", "-"), found[name]) for name in OPTIONAL if name in found]
-    counts = []
-    for row in records(funnel):
-        less = row["difference"]
-        words = number(row["num"]) + ("" if less is None else f" ({less:+d})".replace("-", "−"))
-        counts.append((f"{row['branch']}: {row['definition']}", row["num"], words))
-    figures = [charts.bars("reader-funnel", "Nodules by every published definition", counts)]
-    for kind in ("most", "least"):
-        outlines = found["extremes"][found["extremes"]["kind"] == kind]
-        figures += [tiles_figure(outlines, kind)] if len(outlines) else []
-    diagnoses = found["diagnoses"]["diagnosis"].value_counts() if "diagnoses" in found else {}
-    values = {"diagnoses": dict(diagnoses), "has_xml": "xml_sessions" in found}
-    return Section("ratings, sizes, published counts", values, tables, figures)
+_TILE_PX = 148.0
+_TILE_GAP_PX = 8.0
+_CAPTION_PX = 36.0
+_NUM_TILE_COLUMNS = 3
+_RIM_VOX = 4.0
+_SCALE_BAR_MM = 5
+_EXTRA_TABLES = ("four_readers", "grouping_decisions", "label_counts", "inverted_summary")
 
 
-def strata_rows(summary) -> list:
-    """Return a few measures by stratum, one row per level; the rule's CSV file has all."""
+@SECTIONS.register
+class AgreementInDepth(Section):
+    """Our counts and the published ones, agreement on ratings and sizes, and extreme nodules."""
+
+    title = "Counts, ratings and agreement in depth"
+    pages = {"readers": 20}
+    required_tables = ("reader_agreement", "funnel", "extremes")
+    depends_on_images = False
+
+    def build(self) -> Content:
+        """Return the tables, the counts as bars, and the contours of the extreme nodules."""
+        agreement = self.tables["reader_agreement"]
+        tables = [
+            self.table("reader-agreement", agreement[agreement["stratum"] == "all"]),
+            self.table("reader-agreement-strata", _by_stratum(agreement)),
+            self.table("reader-funnel", self.tables["funnel"]),
+        ]
+        for name in _EXTRA_TABLES:
+            if name in self.tables:
+                tables.append(self.table(name.replace("_", "-"), self.tables[name]))
+
+        counts = [_count_bar(row) for row in python_rows(self.tables["funnel"])]
+        figures = [charts.bars("reader-funnel", "Nodules by every published definition", counts)]
+        for kind, contours in self.tables["extremes"].groupby("kind", sort=False):
+            figures.append(_draw_nodules(contours, kind))
+        values = {"diagnoses": self._diagnoses(), "has_xml": "xml_sessions" in self.tables}
+        return Content("ratings, sizes, published counts", tables, figures, values)
+
+    def _diagnoses(self) -> str:
+        if "diagnoses" not in self.tables:
+            return ""
+        counts = self.tables["diagnoses"]["diagnosis"].value_counts()
+        return ", ".join(f"{count} {diagnosis}" for diagnosis, count in counts.items())
+
+
+def _by_stratum(agreement: pd.DataFrame) -> pd.DataFrame:
+    """Return one row per stratum and level, with the measures as columns."""
     rows = []
-    apart = summary[summary["stratum"] != "all"]
-    for (stratum, level), part in apart.groupby(["stratum", "level"], sort=False):
-        row = {"stratum": stratum, "level": level, "num_nodules": int(part["num_nodules"].max())}
-        rows.append(row | dict(zip(part["measure"], part["value"], strict=True)))
+    strata = agreement[agreement["stratum"] != "all"]
+    for (stratum, level), group in strata.groupby(["stratum", "level"], sort=False):
+        row = {"stratum": stratum, "level": level, "num_nodules": int(group["num_nodules"].max())}
+        rows.append(row | dict(zip(group["measure"], group["value"], strict=True)))
     return pd.DataFrame(rows)
 
 
-def tiles_figure(outlines, kind: str) -> Figure:
-    """Return small pictures of nodules in their largest slice, with one colour per reader."""
-    nodules, words = [], []
-    for k, (_, rows) in enumerate(outlines.groupby("rank")):
-        x, y = (k % COLUMNS) * (TILE + GAP), (k // COLUMNS) * (TILE + CAPTION + GAP)
-        points = [np.stack([one.columns, one.rows], 1).astype(float) for one in rows.itertuples()]
-        every, first = np.concatenate(points), rows.iloc[0]
-        size = np.ptp(every, axis=0).max() + 2 * MARGIN_PX
-        corner, scale = (every.min(0) + every.max(0) - size) / 2, TILE / size
-        placed = [((one - corner + 0.5) * scale + (x, y)).tolist() for one in points]
-        label = f"IoU {first['mean_iou']:.2f}, {first['diameter_mm']:.1f} mm"
-        bar_px = 5 / float(first["pixel_spacing_mm"]) * scale
-        shown = list(zip(rows["reader"], placed, strict=True))
-        nodules.append((x, y, shown, bar_px, label, first["patient_id"]))
-        words.append(f"{first['patient_id']} {label}")
-    height = math.ceil(len(nodules) / COLUMNS) * (TILE + CAPTION + GAP)
-    title = f"Nodules with the {kind} agreement between readers"
-    alt = f"Outlines, one colour per reader. {'; '.join(words)}."
-    body, width = draw("tiles", TILE, nodules), COLUMNS * (TILE + GAP) - GAP
-    return Figure(f"readers-{kind}-agreed", title, alt, body, width, height)
+def _count_bar(row: Record) -> charts.Bar:
+    text = format_number(row["num"])
+    if row["difference"] is not None:
+        text += f" ({row['difference']:+d})".replace("-", "−")
+    return charts.Bar(f"{row['branch']}: {row['definition']}", row["num"], text)
+
+
+def _draw_nodules(contours: pd.DataFrame, kind: str) -> Figure:
+    """Return each nodule's contours in its largest slice, with one colour per reader."""
+    nodules = [nodule for _, nodule in contours.groupby("rank")]
+    column_width = _TILE_PX + _TILE_GAP_PX
+    row_height = column_width + _CAPTION_PX
+    height = math.ceil(len(nodules) / _NUM_TILE_COLUMNS) * row_height
+    with open_canvas(f"readers-{kind}-agreed", _NUM_TILE_COLUMNS * column_width, height) as canvas:
+        axes = canvas.add_drawing_area()
+        captions = []
+        for position, nodule in enumerate(nodules):
+            row, column = divmod(position, _NUM_TILE_COLUMNS)
+            captions.append(
+                _draw_tile(axes, nodule, 1 + column * column_width, 1 + row * row_height)
+            )
+        return canvas.finish(
+            f"Nodules with the {kind} agreement between readers",
+            f"Contours, one colour per reader. {'; '.join(captions)}.",
+        )
+
+
+def _draw_tile(axes: Axes, nodule: pd.DataFrame, left: float, top: float) -> str:
+    """Draw a nodule's contours with a scale bar, and return its caption."""
+    contours = [np.column_stack([row.columns, row.rows]) for row in nodule.itertuples()]
+    points = np.concatenate(contours)
+    side_vox = np.ptp(points, axis=0).max() + 2 * _RIM_VOX
+    corner_vox = (points.min(axis=0) + points.max(axis=0) - side_vox) / 2
+    px_per_vox = _TILE_PX / side_vox
+    axes.add_artist(Rectangle((left, top), _TILE_PX, _TILE_PX, fill=False, edgecolor=SOFT_INK))
+    for reader, contour in zip(nodule["reader"], contours, strict=True):
+        corners = (contour - corner_vox + 0.5) * px_per_vox + (left, top)
+        axes.add_artist(Polygon(corners, fill=False, edgecolor=series_color(reader - 1), lw=2))
+
+    first = nodule.iloc[0]
+    bottom = top + _TILE_PX
+    bar_px = _SCALE_BAR_MM / float(first["pixel_spacing_mm"]) * px_per_vox
+    axes.hlines(bottom - 7, left + 6, left + 6 + bar_px, color=SOFT_INK, linewidth=1)
+    axes.text(left + 6, bottom - 11, f"{_SCALE_BAR_MM} mm", color=SOFT_INK)
+    label = f"IoU {first['mean_iou']:.2f}, {first['diameter_mm']:.1f} mm"
+    axes.text(left + 2, bottom + 14, label, weight="bold")
+    axes.text(left + 2, bottom + 29, first["patient_id"], color=SOFT_INK)
+    return f"{first['patient_id']} {label}"

@@ -1,74 +1,110 @@
-"""The main result of each task: one sentence, one picture, one short table."""
+"""The main result of each task: one sentence, one figure, one short table."""
 
+import dataclasses
 import math
+from dataclasses import dataclass
 
-from quorum.core.yaml_files import load_yaml
-from quorum.report import HEADLINES, LOOK, charts
-from quorum.report.svg import open_templates
-from quorum.report.tables import Section, make_table, plain
-from quorum.tasks.headlines import ENDS
+from quorum.report import SECTIONS, SUMMARIES, charts
+from quorum.report.figures import GREY, Figure
+from quorum.report.formatting import Record, capitalize, python_value
+from quorum.report.section import Content, Section
+from quorum.report.summary import MainResult, ResultRow
+from quorum.report.tables import Heading, Table, make_table
 
-TITLE = "Main results"
-PLACES = {"index": 10, "models": 10}
-NEEDS = ()
-MOST_ROWS = 4
-GREY = 7  # the tone of what a model has to beat
-SCALED = (*ENDS, *(f"gain_{end}" for end in ENDS))
+_MAX_ROWS = 4
 
 
-def section(inputs) -> Section | None:
-    """Return every task's headline that has a figure, that of the last experiment first."""
-    found = []
-    for module in map(HEADLINES.load, HEADLINES.files()):
-        table = inputs.tables.get(module.TABLE)
-        if table is not None and table.get("value", table.iloc[:, 0]).notna().any():
-            found.append(module.headline(inputs, table))
-    found = [one for one in found if one and math.isfinite(one.rows[0]["value"])]
-    places = {name: place for place, name in enumerate(inputs.experiments)}
-    found.sort(key=lambda one: -places.get(one.experiment, -1))
-    if not found:
-        return None
-    shown = [describe(inputs, f"answer{k or ''}", one) for k, one in enumerate(found)]
-    tables, figures = ([one[key] for one in shown] for key in ("table", "figure"))
-    return Section("", {"answers": shown}, tables, figures, title=shown[0]["question"])
+@dataclass(frozen=True)
+class Answer:
+    """A main result as the page shows it.
+
+    Attributes:
+        result: Its sentences.
+        table: Its first rows.
+        figure: Its chart.
+        counts: On how many samples and patients it rests.
+        num_omitted: Number of rows that the table lacks.
+    """
+
+    result: MainResult
+    table: Table
+    figure: Figure
+    counts: str
+    num_omitted: int
 
 
-def tell(inputs, headline) -> dict:
-    """Return a headline's sentences: question, answer, measure and note."""
-    templates = open_templates(LOOK, is_html=False)
-    # One decimal above 90 %, where it matters.
-    templates.filters["percent"] = lambda share: (
-        f"{100 * share:.{int(0.9 < share < 1)}f}\N{NO-BREAK SPACE}%"
-    )
-    words = load_yaml(LOOK / "headlines.yaml")[headline.words]
-    values = {"name": headline.experiment, "rows": headline.rows, "run": inputs, **headline.values}
-    return {
-        key: templates.from_string(words.get(key, "")).render(values)
-        for key in ("question", "answer", "measure", "note")
-    }
+@SECTIONS.register
+class MainResults(Section):
+    """The result of every registered summary."""
+
+    title = "Main results"
+    pages = {"index": 10, "models": 10}
+
+    def build(self) -> Content | None:
+        """Return the answers, under the question of the first."""
+        answers = self.answers()
+        if not answers:
+            return None
+        return Content(
+            title=answers[0].result.question,
+            tables=[answer.table for answer in answers],
+            figures=[answer.figure for answer in answers],
+            values={"answers": answers},
+        )
+
+    def answers(self) -> list[Answer]:
+        """Return every task's answer, that of the last experiment first."""
+        positions = {name: position for position, name in enumerate(self.inputs.experiments)}
+        results = sorted(self._results(), key=lambda result: -positions.get(result.experiment, -1))
+        return [self._answer(f"answer{k or ''}", result) for k, result in enumerate(results)]
+
+    def _results(self) -> list[MainResult]:
+        results = []
+        for summary_type in SUMMARIES.all().values():
+            table = self.tables.get(summary_type.table)
+            if table is None or table.empty or ("value" in table and table["value"].isna().all()):
+                continue
+            result = summary_type(self.inputs).summarize(table)
+            if result is not None and math.isfinite(result.rows[0].value):
+                results.append(result)
+        return results
+
+    def _answer(self, name: str, result: MainResult) -> Answer:
+        rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows[:_MAX_ROWS]]
+        title = capitalize(result.measure)
+        digits = 1 if result.is_share else None
+        headings = [
+            Heading("name", ""),
+            Heading("value", "value (95 % CI)", digits, ("low", "high")),
+            *result.extra_headings,
+            Heading(
+                "gain_value", f"gain of {result.experiment}", digits, ("gain_low", "gain_high")
+            ),
+        ]
+        table = make_table(name, title, [_record(row) for row in rows], headings, terms=self.terms)
+        counts = ""
+        if result.num_samples is not None:
+            counts = self.terms.count(
+                self.inputs.data_kind, result.num_samples, result.num_patients
+            )
+        figure = result.figure or _draw_intervals(name, title, rows)
+        return Answer(result, table, figure, counts, len(result.rows) - len(rows))
 
 
-def describe(inputs, name: str, headline) -> dict:
-    """Return a headline's words, table and figure."""
-    rows = [{key: plain(value) for key, value in row.items()} for row in headline.rows[:MOST_ROWS]]
-    for row in rows if headline.is_share else ():
-        row |= {key: 100 * row[key] for key in SCALED if row.get(key) is not None}
-    words, digits = tell(inputs, headline), 1 if headline.is_share else None
-    title = words["measure"][0].upper() + words["measure"][1:]
-    gain = {"gain_value gain_low gain_high": (f"gain of {headline.experiment}", digits)}
-    table = make_table(name, title, rows, {
-        "name": "", "value low high": ("value (95 % CI)", digits), **headline.more,
-        **(gain if any("gain_value" in row for row in rows) else {}),
-    })  # fmt: skip
-    chart, options = headline.picture
-    if chart == "intervals":
-        marks = [charts.mark(row["name"], GREY if k else 0, *(row[end] for end in ENDS))
-                 for k, row in enumerate(rows)]  # fmt: skip
-        options = {"rows": marks, "x_label": "with 95 % interval"} | options
-    if chart == "lines":
-        options = {"y_label": words["measure"]} | options
-    figure = getattr(charts, chart)(name, options.pop("title", title), **options)
-    counts = inputs.count(*headline.counts) if headline.counts else ""
-    num_more = len(headline.rows) - len(rows)
-    found = {"table": table, "figure": figure, "counts": counts, "num_more": num_more}
-    return found | words | {"experiment": headline.experiment}
+def _scaled(row: ResultRow, factor: int) -> ResultRow:
+    gain = None if row.gain is None else row.gain.scaled(factor)
+    return dataclasses.replace(row, estimate=row.estimate.scaled(factor), gain=gain)
+
+
+def _record(row: ResultRow) -> Record:
+    values = {"name": row.name, **row.estimate.as_row(), **row.extras}
+    if row.gain is not None:
+        values |= {f"gain_{key}": value for key, value in row.gain.as_row().items()}
+    return {key: python_value(value) for key, value in values.items()}
+
+
+def _draw_intervals(name: str, title: str, rows: list[ResultRow]) -> Figure:
+    intervals = [
+        charts.Interval(row.name, row.estimate, 0 if row is rows[0] else GREY) for row in rows
+    ]
+    return charts.intervals(name, title, intervals, x_label="with 95 % interval")

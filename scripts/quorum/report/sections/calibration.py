@@ -1,33 +1,62 @@
-"""Calibration of the probabilities, and variability of the model compared with the readers'."""
+"""Calibration of a segmenter's probabilities, and its variability beside the readers'."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.section import Content, Section
 
-TITLE = "Calibration and diversity"
-PLACES = {"models": 80}
-NEEDS = ("calibration", "distributions")
-MEANS = (
-    *("brier_band", "bias_band", "ged_squared", "ged_squared_distinct", "samples_diversity"),
-    *("readers_diversity", "model_dice_vote", "model_dice_staple", "staple_dice_vote"),
-)
+_MEASURES = [
+    "brier_band",
+    "bias_band",
+    "ged_squared",
+    "ged_squared_distinct",
+    "samples_diversity",
+    "readers_diversity",
+    "model_dice_vote",
+    "model_dice_staple",
+    "staple_dice_vote",
+]
 
 
-def section(inputs) -> Section | None:
-    """Return the calibration curve, and means over nodules, first averaged over runs."""
-    frame = inputs.ordered("distributions")
-    if not len(frame):
-        return None
-    runs = frame.groupby("experiment", sort=False)
-    counts = runs.agg(num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max"))
-    means = runs[["sample_id", *MEANS]].apply(lambda part: part.groupby("sample_id").mean().mean())
-    table = declared("calibration", counts.join(means).reset_index())
-    bins = inputs.tables["calibration"].query("num_voxels > 0").groupby("experiment")
-    figure = charts.calibration(
-        "calibration", "Probability and fraction of readers", bins, "mean_probability",
-        "mean_share", x_label="model’s mean probability", y_label="fraction of readers",
-    )  # fmt: skip
-    different = frame.loc[frame["staple_voxels_different"] > 0, "sample_id"]
-    values = {"band_mm": float(frame["band_mm"].iloc[0]), "num_different": different.nunique()}
-    values["num_nodules"] = frame["sample_id"].nunique()
-    gist = "does a probability of 0.5 mean half of the readers?"
-    return Section(gist, values, [table], [figure])
+@SECTIONS.register
+class Calibration(Section):
+    """Whether a probability of 0.5 means half of the readers."""
+
+    title = "Calibration and diversity"
+    pages = {"models": 80}
+    required_tables = ("calibration", "distributions")
+
+    def build(self) -> Content | None:
+        """Return the calibration curves, and means over samples, each first averaged over runs."""
+        distributions = self.inputs.ordered("distributions")
+        if distributions.empty:
+            return None
+        counts = distributions.groupby("experiment", sort=False).agg(
+            num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max")
+        )
+        sample_means = distributions.groupby(["experiment", "sample_id"])[_MEASURES].mean()
+        means = counts.join(sample_means.groupby("experiment").mean()).reset_index()
+        staple_differs = distributions["staple_voxels_different"] > 0
+        return Content(
+            gist="does a probability of 0.5 mean half of the readers?",
+            tables=[self.table("calibration", means)],
+            figures=[self._draw_curves()],
+            values={
+                "band_mm": float(distributions["band_mm"].iloc[0]),
+                "num_different": distributions.loc[staple_differs, "sample_id"].nunique(),
+                "num_samples": distributions["sample_id"].nunique(),
+            },
+        )
+
+    def _draw_curves(self) -> Figure:
+        filled_bins = self.tables["calibration"].query("num_voxels > 0")
+        curves = [
+            charts.Line(experiment, bins["mean_probability"], bins["mean_share"])
+            for experiment, bins in filled_bins.groupby("experiment")
+        ]
+        return charts.calibration(
+            "calibration",
+            "Probability and fraction of readers",
+            curves,
+            x_label="model’s mean probability",
+            y_label="fraction of readers",
+        )

@@ -1,44 +1,55 @@
 """The data checks, and how well resampling preserves volumes."""
 
-from quorum.report.tables import Section, declared
+import pandas as pd
 
-TITLE = "Data checks"
-PLACES = {"data": 20}
-NEEDS = ("checks", "volumes")
-LARGE_MM = 8.0
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record
+from quorum.report.section import Content, Section
 
-
-def section(inputs) -> Section:
-    """Return every check, failed ones first, and the volume errors on the grid."""
-    checks = inputs.tables["checks"].sort_values("is_passed", kind="stable")
-    tables = [
-        declared("checks", checks),
-        declared("volumes", volume_rows(inputs.tables["volumes"])),
-    ]
-    num_failed = int((~checks["is_passed"].astype(bool)).sum())
-    gist = f"{num_failed} of {len(checks)} failed" if num_failed else f"all {len(checks)} passed"
-    return Section(gist, {}, tables)
+_LARGE_MM = 8.0
 
 
-def volume_rows(volumes) -> list:
-    """Return signed and absolute errors of volumes on the grid, by size.
+@SECTIONS.register
+class Checks(Section):
+    """The results of the rule check_samples."""
 
-    The bias of the sum compares total volumes on the grid and on the native grid; the other two are
-    means over masks, relative to the native volume. Truncated nodules are left out.
+    title = "Data checks"
+    pages = {"data": 20}
+    required_tables = ("checks", "volumes")
+
+    def build(self) -> Content:
+        """Return every check, the failed ones first, and the errors of volumes on the grid."""
+        checks = self.tables["checks"].sort_values("is_passed", kind="stable")
+        num_failed = int(checks["is_passed"].eq(False).sum())
+        gist = (
+            f"{num_failed} of {len(checks)} failed" if num_failed else f"all {len(checks)} passed"
+        )
+        errors = volume_errors(self.tables["volumes"], self.terms.length)
+        return Content(gist, [self.table("checks", checks), self.table("volumes", errors)])
+
+
+def volume_errors(volumes: pd.DataFrame, unit: str = "mm") -> list[Record]:
+    """Return the errors [%] in the table `volumes`, by whose masks they are and by size.
+
+    `bias` compares the total volumes on the grid and on the native grid. `mean_bias` and `absolute`
+    are means over masks, relative to the native volume. Truncated nodules are left out.
     """
     volumes = volumes[~volumes["is_truncated"].astype(bool) & (volumes["volume_native_mm3"] > 0)]
-    names = volumes["subject"].replace(r"reader\d+", "readers", regex=True)
-    sizes = (volumes["diameter_mm"] > LARGE_MM).map(
-        {True: f"over {LARGE_MM:g} mm", False: f"up to {LARGE_MM:g} mm"}
-    )
+    subjects = volumes["subject"].replace(r"reader\d+", "readers", regex=True)
+    size_labels = {True: f"over {_LARGE_MM:g} {unit}", False: f"up to {_LARGE_MM:g} {unit}"}
+    sizes = (volumes["diameter_mm"] > _LARGE_MM).map(size_labels)
     rows = []
-    for (subject, size), part in volumes.groupby([names, sizes], sort=True):
-        native, grid = part["volume_native_mm3"], part["volume_grid_mm3"]
-        relative = (grid - native) / native
-        rows.append({
-            "subject": subject, "size": size, "num_masks": len(part),
-            "bias": float(100 * (grid.sum() / native.sum() - 1)),
-            "mean_bias": float(100 * relative.mean()),
-            "absolute": float(100 * relative.abs().mean()),
-        })  # fmt: skip
+    for (subject, size), masks in volumes.groupby([subjects, sizes]):
+        native = masks["volume_native_mm3"]
+        resampled = masks["volume_grid_mm3"]
+        relative_errors = (resampled - native) / native
+        row = {
+            "subject": subject,
+            "size": size,
+            "num_masks": len(masks),
+            "bias": float(100 * (resampled.sum() / native.sum() - 1)),
+            "mean_bias": float(100 * relative_errors.mean()),
+            "absolute": float(100 * relative_errors.abs().mean()),
+        }
+        rows.append(row)
     return rows

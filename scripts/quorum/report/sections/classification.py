@@ -1,37 +1,48 @@
-"""Classes compared: every measure of each, confusion matrices, calibration."""
+"""Classifiers compared: every measure of each class, confusion matrices, calibration."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared
-from quorum.tasks.headlines.classification import confusion
-
-TITLE = "Each class and model"
-PLACES = {"models": 25}
-NEEDS = ("classifier_summary", "classifier_calibration", "classifier_confusion")
-USES = ("classifier_scores",)
-FRACTIONS = ["mean_probability", "share_true"]
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.section import Content, Section
+from quorum.report.summaries.classification import draw_confusion
 
 
-def section(inputs) -> Section:
-    """Return all measures over all runs, the other models' confusion matrices, and calibration."""
-    summary = inputs.ordered("classifier_summary")
-    pooled, names = summary[summary["fold"].isna()], list(summary["experiment"].unique())
-    table = declared("classifiers", pooled)
-    names.remove(inputs.main(names))  # its matrix is part of the main result
-    tables = [confusion(inputs.tables, name) for name in names]
-    figures = [
-        charts.matrix(f"confusion-{name}", **one)
-        for name, one in zip(names, tables, strict=True) if one
-    ]  # fmt: skip
-    figures.append(charts.calibration(
-        "classifier-calibration", "Probability and observed fraction", calibration(inputs),
-        *FRACTIONS, x_label="mean probability", y_label="fraction of the class",
-    ))  # fmt: skip
-    return Section("all measures, calibration", {}, [table], figures)
+@SECTIONS.register
+class Classifiers(Section):
+    """What the main result leaves out."""
 
+    title = "Each class and model"
+    pages = {"models": 25}
+    required_tables = ("classifier_summary", "classifier_calibration", "classifier_confusion")
+    optional_tables = ("classifier_scores",)
 
-def calibration(inputs):
-    """Return each model's FRACTIONS by bin, over all classes, grouped by experiment."""
-    frame = inputs.ordered("classifier_calibration").query("subject == 'classifier'")
-    sums = frame[FRACTIONS].mul(frame["num_scores"], axis=0).assign(total=frame["num_scores"])
-    sums = sums.groupby([frame["experiment"], frame["bin"]]).sum()
-    return sums.div(sums["total"], axis=0).groupby("experiment", sort=False)
+    def build(self) -> Content:
+        """Return all measures over all runs, the other models' matrices, and the calibration."""
+        summary = self.inputs.ordered("classifier_summary")
+        experiments = list(summary["experiment"].unique())
+        experiments.remove(self.inputs.main_experiment(experiments))
+        matrices = [draw_confusion(self.inputs, experiment) for experiment in experiments]
+        return Content(
+            gist="all measures, calibration",
+            tables=[self.table("classifiers", summary[summary["fold"].isna()])],
+            figures=[*filter(None, matrices), self._draw_calibration()],
+        )
+
+    def _draw_calibration(self) -> Figure:
+        """Return one curve per experiment, over all classes."""
+        bins = self.inputs.ordered("classifier_calibration").query("subject == 'classifier'")
+        sums = bins[["mean_probability", "share_true"]].mul(bins["num_scores"], axis=0)
+        sums = (
+            sums.assign(total=bins["num_scores"]).groupby([bins["experiment"], bins["bin"]]).sum()
+        )
+        means = sums.div(sums["total"], axis=0)
+        curves = [
+            charts.Line(experiment, curve["mean_probability"], curve["share_true"])
+            for experiment, curve in means.groupby("experiment", sort=False)
+        ]
+        return charts.calibration(
+            "classifier-calibration",
+            "Probability and observed fraction",
+            curves,
+            x_label="mean probability",
+            y_label="fraction of the class",
+        )

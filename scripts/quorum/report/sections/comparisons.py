@@ -1,29 +1,44 @@
-"""Comparison of experiments: paired tests, ranks, spread over folds and seeds."""
+"""Experiments compared: paired tests, ranks, and the spread over folds and seeds."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
-
-TITLE = "Models compared with each other"
-PLACES = {"models": 60}
-NEEDS = ("pairs", "ranks", "spread")
+from quorum.report import SECTIONS, charts
+from quorum.report.formatting import python_rows
+from quorum.report.section import Content, Section
+from quorum.report.summary import estimate_in
 
 
-def section(inputs) -> Section | None:
-    """Return the tests of all pairs with their figure, ranks and spread."""
-    rows = records(inputs.tables["pairs"])
-    if not rows:
-        return None
-    for row in rows:
-        row["pair"] = f"{row['experiment_a']} − {row['experiment_b']}"
-    tables = [declared("pairs", rows)]
-    tables += [declared(name, inputs.ordered(name)) for name in ("ranks", "spread")]
-    marks = [
-        charts.mark(row["pair"], 0, row["difference"], row["low"], row["high"])
-        for row in rows
-        if (row["measure"], row["reference"]) == ("dice", "consensus")
-    ]
-    figure = charts.intervals(
-        "pairs", "Difference in Dice with the consensus", marks, x_label="a − b, with 95 % interval"
-    )
-    values = {key: rows[0][key] for key in ("correction", "num_tests", "no_claim_reason")}
-    return Section(f"{len(marks)} pairs, tested and ranked", values, tables, [figure])
+@SECTIONS.register
+class Comparisons(Section):
+    """The results of the rule compare_experiments."""
+
+    title = "Models compared with each other"
+    pages = {"models": 60}
+    required_tables = ("pairs", "ranks", "spread")
+
+    def build(self) -> Content | None:
+        """Return the tests of all pairs with their figure, the ranks, and the spread."""
+        pairs = python_rows(self.tables["pairs"])
+        if not pairs:
+            return None
+        for row in pairs:
+            row["pair"] = f"{row['experiment_a']} − {row['experiment_b']}"
+        differences = [
+            charts.Interval(row["pair"], estimate_in(row, ("difference", "low", "high")))
+            for row in pairs
+            if row["measure"] == "dice" and row["reference"] == "consensus"
+        ]
+        figure = charts.intervals(
+            "pairs",
+            "Difference in Dice with the consensus",
+            differences,
+            x_label="a − b, with 95 % interval",
+        )
+        return Content(
+            gist=f"{len(differences)} pairs, tested and ranked",
+            tables=[
+                self.table("pairs", pairs),
+                self.table("ranks", self.inputs.ordered("ranks")),
+                self.table("spread", self.inputs.ordered("spread")),
+            ],
+            figures=[figure],
+            values={key: pairs[0][key] for key in ("correction", "num_tests", "no_claim_reason")},
+        )

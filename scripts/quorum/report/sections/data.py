@@ -1,42 +1,70 @@
 """Sources and licences of the images, and what was left out."""
 
-import re
+import pandas as pd
 
-from quorum.core.plugs import DATA_SETS
-from quorum.report.tables import Section, declared
-from quorum.report.words import WORDS
-
-TITLE = "Sources, licences and exclusions"
-PLACES = {"data": 10}
-NEEDS = ("dropped_samples",)
-USES = ("series", "findings", "samples")
-DATASET = "lidc_idri"
+from quorum.report import SECTIONS
+from quorum.report.formatting import format_count
+from quorum.report.inputs import LIDC_COLLECTION
+from quorum.report.labels import LABELS
+from quorum.report.section import Content, Section
+from quorum.sources.catalog import IdcCollection
 
 
-def section(inputs) -> Section:
-    """Return what to cite, dropped samples, and for LIDC-IDRI all series that weren't perfect."""
-    kind, tables = inputs.settings.get("source", {}).get("kind"), inputs.tables
-    dropped = tables["dropped_samples"]
-    shown, decisions = [declared("dropped", dropped)], {}
-    if "samples" in tables and len(repaired := tables["samples"].dropna(subset="repairs")):
-        shown.append(declared("repaired", repaired))
-    citations = [DATA_SETS.load(kind).SOURCE] if kind in DATA_SETS.files() else []
-    if {"series", "findings"} <= set(tables):
-        findings, entry = tables["findings"], inputs.datasets.get(DATASET, {})
-        decisions = findings["decision"].value_counts().to_dict()
-        changed = findings[findings["decision"] != "accepted"]
-        used = tables["series"][tables["series"]["series_uid"].isin(findings["series_uid"])]
-        licences = used.groupby("license", as_index=False).agg(
-            num_series=("series_uid", "size"), num_patients=("patient_id", "nunique"),
+@SECTIONS.register
+class Sources(Section):
+    """What to cite, and every sample or series that couldn't be used as it was."""
+
+    title = "Sources, licences and exclusions"
+    pages = {"data": 10}
+    required_tables = ("dropped_samples",)
+    optional_tables = ("series", "findings", "samples")
+
+    def build(self) -> Content:
+        """Return the dropped and repaired samples; for LIDC-IDRI also licences and findings."""
+        tables = []
+        if self._has_series:
+            findings = self.tables["findings"]
+            tables.append(self.table("licences", self._licences()))
+            tables.append(self.table("findings", findings[findings["decision"] != "accepted"]))
+        dropped = self.tables["dropped_samples"]
+        tables.append(self.table("dropped", dropped))
+        if "samples" in self.tables and self.tables["samples"]["repairs"].notna().any():
+            tables.append(self.table("repaired", self.tables["samples"].dropna(subset="repairs")))
+        return Content(
+            gist=f"{format_count(len(dropped), self.terms.sample)} left out",
+            tables=tables,
+            values={
+                "origin": LABELS.image_origins.get(self.inputs.study.source.kind),
+                "decisions": self._decisions(),
+                "citations": self._citations(),
+            },
+        )
+
+    @property
+    def _has_series(self) -> bool:
+        return "series" in self.tables and "findings" in self.tables
+
+    def _licences(self) -> pd.DataFrame:
+        series = self.tables["series"]
+        used = series[series["series_uid"].isin(self.tables["findings"]["series_uid"])]
+        return used.groupby("license", as_index=False).agg(
+            num_series=("series_uid", "size"),
+            num_patients=("patient_id", "nunique"),
             size_gb=("num_bytes", lambda sizes: sizes.sum() / 1e9),
-        )  # fmt: skip
-        shown = [declared("licences", licences), declared("findings", changed), *shown]
-        if entry:
-            citations = [f"{entry['citation']} https://doi.org/{entry['doi']}", entry["paper"]]
-    values = {
-        "origin": WORDS["origin"].get(kind),
-        "decisions": decisions,
-        "num_dropped": len(dropped),
-        "citations": [re.sub(r"\s+", " ", text).strip() for text in citations],
-    }
-    return Section(f"{len(dropped)} {inputs.noun}s left out", values, shown)
+        )
+
+    def _decisions(self) -> str:
+        if not self._has_series:
+            return ""
+        counts = self.tables["findings"]["decision"].value_counts().to_dict()
+        accepted = f"{counts.pop('accepted', 0):,} series were used as they are"
+        others = [f"{count:,} {decision}" for decision, count in counts.items()]
+        return ", ".join([accepted, *others]) + "."
+
+    def _citations(self) -> list[str]:
+        lidc = self.inputs.catalog.get(LIDC_COLLECTION)
+        if self._has_series and isinstance(lidc, IdcCollection):
+            citations = [f"{lidc.citation} https://doi.org/{lidc.doi}", lidc.paper]
+        else:
+            citations = [self.inputs.study.source.citation]
+        return [" ".join(citation.split()) for citation in citations if citation]

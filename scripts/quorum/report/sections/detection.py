@@ -1,52 +1,75 @@
 """Detectors compared: on the same nodules, with radiologists, and by size and texture."""
 
-from quorum.core.bootstrap import clear_signs, mean_gain
-from quorum.report import charts
-from quorum.report.tables import Section, declared
+from collections.abc import Sequence
+
+import pandas as pd
+
+from quorum.core.bootstrap import Bootstrap, significant_signs
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record
+from quorum.report.section import Content, Section
+from quorum.report.summaries.detection import draw_froc, froc_lines
 from quorum.tasks.detection.measures import COORDINATES_MM
-from quorum.tasks.headlines.detection import AXES, series
 
-TITLE = "Detectors compared"
-PLACES = {"models": 13}
-NEEDS = ("detections", "detection_froc", "detection_groups")
-USES = ("detection_readers",)
+_VERDICTS = {1: "more", -1: "fewer", 0: "can’t be told", None: "can’t be told"}
 
 
-def section(inputs) -> Section:
-    """Return all curves, differences between detectors, and sensitivity by group."""
-    curves, found = inputs.ordered("detection_froc"), inputs.tables["detections"]
-    tables = [declared("detection-groups", inputs.ordered("detection_groups"))]
-    # The copies of a scan share its lungs and some nodules, but have no interval otherwise.
-    is_pasted = inputs.data_kind == "pasted"
-    unit = "sample_id" if is_pasted else "patient_id"
-    if gaps := differences(found, list(curves["experiment"].unique()), unit):
-        ends = "95 % CI over copies: too narrow" if is_pasted else "95 % CI"
-        tables.insert(0, declared("detection-differences", gaps, {"ends": ends}))
-    shown = {"froc": ("Nodules found, by false positives", curves)}
-    # Radiologists are only compared on scans without pasted nodules: hardly any are left then.
-    if "detection_readers" in inputs.tables and not is_pasted:
-        title = "Nodules found that at least two of the other readers marked"
-        shown["froc-readers"] = title, inputs.ordered("detection_readers")
-    figures = [charts.lines(name, title, series(table), **AXES)
-               for name, (title, table) in shown.items()]  # fmt: skip
-    return Section("by size and texture, beside radiologists", {}, tables, figures)
+@SECTIONS.register
+class Detectors(Section):
+    """What the main result leaves out."""
+
+    title = "Detectors compared"
+    pages = {"models": 13}
+    required_tables = ("detections", "detection_froc", "detection_groups")
+    optional_tables = ("detection_readers",)
+
+    def build(self) -> Content:
+        """Return all FROC curves, the differences between detectors, and sensitivity by group."""
+        curves = self.inputs.ordered("detection_froc")
+        is_pasted = self.inputs.data_kind == "pasted"
+        # The copies of a scan share its lungs and some nodules, but have no interval otherwise.
+        cluster = "sample_id" if is_pasted else "patient_id"
+        experiments = list(curves["experiment"].unique())
+        tables = []
+        if differences := sensitivity_differences(self.tables["detections"], experiments, cluster):
+            interval = "95 % CI over copies: too narrow" if is_pasted else "95 % CI"
+            tables.append(self.table("detection-differences", differences, interval=interval))
+        tables.append(self.table("detection-groups", self.inputs.ordered("detection_groups")))
+
+        figures = [draw_froc("froc", "Nodules found, by false positives", froc_lines(curves))]
+        # Radiologists are only compared on scans without pasted nodules: hardly any are left then.
+        if "detection_readers" in self.tables and not is_pasted:
+            title = "Nodules found that at least two of the other readers marked"
+            lines = froc_lines(self.inputs.ordered("detection_readers"))
+            figures.append(draw_froc("froc-readers", title, lines))
+        return Content("by size and texture, beside radiologists", tables, figures)
 
 
-def differences(found, experiments: list, unit: str) -> list:
-    """Return how much more or less each experiment finds than the first one, nodule by nodule.
+def sensitivity_differences(
+    detections: pd.DataFrame, experiments: Sequence[str], cluster: str
+) -> list[Record]:
+    """Return how much more or less each experiment finds than the first, nodule by nodule.
 
-    Intervals are over the column `unit`.
+    Args:
+        detections: The table of that name.
+        experiments: At least one.
+        cluster: The column whose values the bootstrap resamples.
     """
-    nodules = found[found["outcome"].isin(["found", "missed"])]
+    nodules = detections[detections["outcome"].isin(["found", "missed"])]
     nodules = nodules.assign(is_found=nodules["outcome"] == "found")
     keys = ["patient_id", "sample_id", *COORDINATES_MM]
-    wide = nodules.pivot_table("is_found", keys, "experiment", aggfunc="mean")
+    share_found = nodules.pivot_table("is_found", keys, "experiment", aggfunc="mean")
     first, *others = experiments
-    gaps = []
-    for name in others:
-        gap = (wide[name] - wide[first]).dropna().astype(float)
-        gain = mean_gain(gap.to_numpy(), gap.index.get_level_values(unit))
-        gaps.append({"experiment": name, "first": first, **gain, "num_nodules": len(gap)})
-    for gap, sign in zip(gaps, clear_signs(gaps), strict=True):
-        gap["verdict"] = {1: "more", -1: "fewer"}.get(sign, "can’t be told")
-    return gaps
+    rows: list[Record] = []
+    differences = []
+    for experiment in others:
+        gains = (share_found[experiment] - share_found[first]).dropna().astype(float)
+        differences.append(
+            Bootstrap().mean_difference(gains, gains.index.get_level_values(cluster))
+        )
+        rows.append({"experiment": experiment, "first": first, "num_nodules": len(gains)})
+    for row, difference, sign in zip(
+        rows, differences, significant_signs(differences), strict=True
+    ):
+        row.update(difference.as_row(), verdict=_VERDICTS[sign])
+    return rows

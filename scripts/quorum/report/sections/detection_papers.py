@@ -1,24 +1,30 @@
-"""Published detectors of lung nodules on patients' scans, with what is known of their protocols."""
+"""Published detectors of lung nodules, with what is known of their protocols."""
 
-from quorum.evaluation.published_rows import PUBLISHED, read_file
-from quorum.report import charts
-from quorum.report.tables import Section, declared
-from quorum.tasks.detection.froc import RATES
-from quorum.tasks.headlines.detection import AXES
-
-TITLE = "Published detectors on LUNA16"
-PLACES = {"papers": 11}
-NEEDS = ("detection_froc",)
-IS_REAL = True
+from quorum.evaluation.published_rows import PUBLISHED, PublishedDetections
+from quorum.report import SECTIONS, charts
+from quorum.report.section import Content, Section
+from quorum.report.summaries.detection import draw_froc
+from quorum.tasks.detection.froc import FALSE_POSITIVE_RATES
 
 
-def section(inputs) -> Section:
-    """Return the published FROC curves and mean sensitivities."""
-    rows = read_file(PUBLISHED / "detection.yaml")["rows"]
-    table = declared("detection-papers", rows)
-    series = [
-        {"label": row["method"], "x": RATES, "y": row["sensitivities"]}
-        for row in rows if row["sensitivities"]
-    ]  # fmt: skip
-    figure = charts.lines("froc-papers", "Nodules found, by false positives", series, **AXES)
-    return Section("", {}, [table], [figure])
+@SECTIONS.register
+class PublishedDetectors(Section):
+    """The file config/published/detection.yaml."""
+
+    title = "Published detectors on LUNA16"
+    pages = {"papers": 11}
+    required_tables = ("detection_froc",)
+    depends_on_images = False
+
+    def build(self) -> Content:
+        """Return the published FROC curves and mean sensitivities."""
+        papers = PublishedDetections.read(PUBLISHED / "detection.yaml").rows
+        curves = [
+            charts.Line(paper.method, FALSE_POSITIVE_RATES, paper.sensitivities)
+            for paper in papers
+            if paper.sensitivities
+        ]
+        return Content(
+            tables=[self.table("detection-papers", [paper.to_dict() for paper in papers])],
+            figures=[draw_froc("froc-papers", "Nodules found, by false positives", curves)],
+        )

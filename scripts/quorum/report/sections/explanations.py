@@ -1,106 +1,145 @@
-"""Activation maps: which voxels the networks relied on, with a sanity check on random weights."""
+"""Heat maps: which voxels the networks relied on, with a sanity check on random weights."""
+
+from typing import NamedTuple
 
 import numpy as np
+import pandas as pd
+from markupsafe import Markup
 
-from quorum.core.bootstrap import clear_signs, mean_gain
-from quorum.prediction.explanation_files import TESTS, WORDS
-from quorum.report import charts, pictures
-from quorum.report.tables import Section, declared, plain
-from quorum.report.words import BETTER
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.bootstrap import Bootstrap, significant_signs
+from quorum.prediction.explanation_files import METHOD_LABELS, TEST_SIGNS, Explanations
+from quorum.report import SECTIONS, charts, pictures
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, python_value
+from quorum.report.labels import IS_BETTER
+from quorum.report.section import Content, File, Section
 
-TITLE = "Activation maps"
-PLACES = {"explanations": 10}
-NEEDS = ("explanation_sanity",)
-USES = ("explanation_tests", "prototype_evidence")
-# From transparent to bright: fraction of the maximum, red, green, blue, opacity.
-RAMP = np.array([
-    [0.0, 60, 10, 110, 0.0], [0.15, 60, 10, 110, 0.0], [0.4, 190, 55, 85, 0.45],
-    [0.7, 250, 140, 10, 0.6], [1.0, 255, 255, 120, 0.7],
-])  # fmt: skip
-
-
-def section(inputs) -> Section | None:
-    """Return some nodules' maps, and their similarity to those of randomised weights."""
-    sanity = inputs.tables["explanation_sanity"]
-    if not len(sanity):
-        return None
-    found = sanity.groupby(["experiment", "method", "randomised_share"], as_index=False)
-    found = found["spearman"].agg(num_nodules="size", spearman="mean", spearman_max="max")
-    found["method"] = found["method"].map(WORDS)
-    table = declared("explanation-sanity", found)
-    lines = [
-        {"label": f"{method}, {experiment}", "x": [0.0, *part["randomised_share"]],
-         "y": [1.0, *part["spearman"]]}
-        for (experiment, method), part in found.groupby(["experiment", "method"], sort=False)
-    ]  # fmt: skip
-    figure = charts.lines(
-        "explanation-sanity", "Maps change when weights are randomised", lines,
-        x_label="fraction of layers randomised, from the output on", y_label="Spearman’s ρ",
-    )  # fmt: skip
-    nodules = draw_nodules(inputs)
-    files = [(f"{one['stem']}.svg", one["file"]) for row in nodules for one in row["pictures"]]
-    whole = found.loc[found["randomised_share"] == 1, "spearman"].max()
-    tested = judge_maps(inputs.tables.get("explanation_tests"))
-    values = {"nodules": nodules, "largest": plain(whole), "is_tested": bool(tested)}
-    evidence = prototype_tables(inputs.tables.get("prototype_evidence"))
-    return Section("", values, [table, *tested, *evidence], [figure], files)
-
-
-def judge_maps(tests) -> list:
-    """Return the table of each method's tests and controls; empty without a classifier."""
-    if tests is None or tests.empty:
-        return []
-    rows = []
-    for (experiment, method, test), part in tests.groupby(["experiment", "method", "test"]):
-        gain = TESTS[test] * (part["value"] - part["control"])
-        rows.append({
-            **mean_gain(gain, part["patient_id"]), "num_patients": part["patient_id"].nunique(),
-            "experiment": experiment, "method": WORDS[method],
-            "test": test.replace("_", " "), "mean": float(part["value"].mean()),
-            "control": float(part["control"].mean()),
-        })  # fmt: skip
-    for row, sign in zip(rows, clear_signs(rows), strict=True):
-        row["is_better"] = BETTER[sign] + ": it explains nothing" * (sign in (0, -1))
-    return [declared("explanation-tests", rows)]
-
-
-def prototype_tables(evidence) -> list:
-    """Return the prototypes' training nodules, and their contributions to explained nodules."""
-    if evidence is None or evidence.empty:
-        return []
-    of_all = evidence.drop_duplicates(["experiment", "fold", "seed", "prototype"])
-    by_size = evidence.sort_values(["sample_id", "contribution"], ascending=[True, False])
-    return [
-        declared("prototypes", of_all, opens_samples=True),
-        declared("prototype-evidence", by_size, opens_samples=True),
+# From transparent to bright: share of the maximum, red, green, blue, opacity.
+_COLOR_RAMP = np.array(
+    [
+        [0.0, 60, 10, 110, 0.0],
+        [0.15, 60, 10, 110, 0.0],
+        [0.4, 190, 55, 85, 0.45],
+        [0.7, 250, 140, 10, 0.6],
+        [1.0, 255, 255, 120, 0.7],
     ]
+)
 
 
-def draw_nodules(inputs) -> list:
-    """Return the explained nodules, each with one picture per map."""
-    nodules = []
-    for maps in inputs.explanations:
-        run = f"{maps.experiment}, fold {maps.fold}, seed {maps.seed}"
-        for name in maps.sample_id:
-            index, shown = inputs.samples.index_of[name], []
-            readers, consensus = inputs.samples.readers(index)[0], inputs.consensus_masks(index)[0]
-            view = pictures.choose_view(readers > 0, consensus)
-            paths = [("consensus", "consensus", pictures.outline_path(consensus, view))]
-            grey = pictures.grey_levels(inputs.samples.image(index), inputs.is_hu)
-            for number, (label, values) in enumerate(maps.of_nodule(name)):
-                levels = mix(grey, values)
-                canvas = pictures.join_planes(levels, inputs.samples.coverage(index), view)
-                title = f"{inputs.mark}{label}, nodule {name}"
-                picture = pictures.draw_picture(canvas, paths, view, title)
-                stem = f"explanations/{run.replace(', ', '_').replace(' ', '')}_{name}_{number}"
-                file = pictures.whole_file(picture)
-                shown.append({"stem": stem, "label": label, "picture": picture, "file": file})
-            nodules.append({"sample_id": name, "run": run, "pictures": shown})
-    return nodules
+class _HeatMap(NamedTuple):
+    label: str
+    path: str
+    picture: Markup
 
 
-def mix(grey, shares):
-    """Return a map, 0 to 1 (z, y, x), drawn over an image, uint8 (z, y, x, 1): (z, y, x, 3)."""
-    colours = np.stack([np.interp(shares, RAMP[:, 0], RAMP[:, k]) for k in range(1, 5)], axis=-1)
-    opacity = colours[..., 3:]
-    return (grey * (1 - opacity) + colours[..., :3] * opacity).round().astype(np.uint8)
+class _ExplainedSample(NamedTuple):
+    sample_id: str
+    run: str
+    heat_maps: list[_HeatMap]
+
+
+@SECTIONS.register
+class HeatMaps(Section):
+    """The results of the rule explain_predictions."""
+
+    title = "Heat maps"
+    pages = {"explanations": 10}
+    required_tables = ("explanation_sanity",)
+    optional_tables = ("explanation_tests",)
+
+    def build(self) -> Content | None:
+        """Return some samples' heat maps, and their similarity to those of randomised weights."""
+        sanity = self.tables["explanation_sanity"]
+        if sanity.empty:
+            return None
+        groups = sanity.groupby(["experiment", "method", "randomised_share"], as_index=False)
+        similarity = groups["spearman"].agg(num_nodules="size", spearman="mean", spearman_max="max")
+        similarity["method"] = similarity["method"].map(METHOD_LABELS)
+        tables = [self.table("explanation-sanity", similarity)]
+        is_tested = len(self.tables.get("explanation_tests", ())) > 0
+        if is_tested:
+            verdicts = judge_heat_maps(self.tables["explanation_tests"])
+            tables.append(self.table("explanation-tests", verdicts))
+
+        samples = [
+            self._draw_sample(explanations, sample_id)
+            for explanations in self.inputs.explanations
+            for sample_id in explanations.sample_id
+        ]
+        all_random = similarity[similarity["randomised_share"] == 1]
+        return Content(
+            tables=tables,
+            figures=[_draw_similarity(similarity)],
+            values={
+                "samples": samples,
+                "largest_correlation": python_value(all_random["spearman"].max()),
+                "is_tested": is_tested,
+            },
+            files=[
+                File(heat_map.path, pictures.standalone(heat_map.picture))
+                for sample in samples
+                for heat_map in sample.heat_maps
+            ],
+        )
+
+    def _draw_sample(self, run: Explanations, sample_id: str) -> _ExplainedSample:
+        samples = self.inputs.require_samples()
+        index = samples.index_of[sample_id]
+        consensus = self.inputs.consensus_masks(index)[0]
+        view = pictures.choose_view(samples.readers(index)[0] > 0, consensus)
+        contour = pictures.Contour("consensus", "consensus", pictures.contour_path(consensus, view))
+        levels = pictures.display_levels(samples.image(index), is_hu=samples.is_hu)
+        stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
+        heat_maps = []
+        for number, (label, shares) in enumerate(run.of_nodule(sample_id)):
+            pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
+            title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
+            picture = pictures.Picture(title, pixels, [contour], view)
+            heat_maps.append(_HeatMap(label, f"{stem}_{number}.svg", picture.inline()))
+        run_label = f"{run.experiment}, fold {run.fold}, seed {run.seed}"
+        return _ExplainedSample(sample_id, run_label, heat_maps)
+
+
+def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
+    """Return whether each method beats its control in each test of `explanation_tests`."""
+    rows = []
+    gains = []
+    for (experiment, method, test), group in tests.groupby(["experiment", "method", "test"]):
+        differences = TEST_SIGNS[test] * (group["value"] - group["control"])
+        gains.append(Bootstrap().mean_difference(differences, group["patient_id"]))
+        row = {
+            "experiment": experiment,
+            "method": METHOD_LABELS[method],
+            "test": test.replace("_", " "),
+            "mean": float(group["value"].mean()),
+            "control": float(group["control"].mean()),
+            "num_patients": group["patient_id"].nunique(),
+        }
+        rows.append(row | gains[-1].as_row())
+    for row, sign in zip(rows, significant_signs(gains), strict=True):
+        row["is_better"] = "no: it explains nothing" if sign in (0, -1) else IS_BETTER[sign]
+    return rows
+
+
+def _draw_similarity(similarity: pd.DataFrame) -> Figure:
+    lines = [
+        charts.Line(f"{method}, {name}", [0, *group["randomised_share"]], [1, *group["spearman"]])
+        for (name, method), group in similarity.groupby(["experiment", "method"], sort=False)
+    ]
+    return charts.lines(
+        "explanation-sanity",
+        "Heat maps change when weights are randomised",
+        lines,
+        x_label="fraction of layers randomised, from the output on",
+        y_label="Spearman’s ρ",
+    )
+
+
+def _overlay(levels: Array, shares: FloatArray) -> Array:
+    """Return a heat map in [0, 1], (z, y, x), drawn over `display_levels`: uint8 (z, y, x, 3)."""
+    stops, *channels = _COLOR_RAMP.T
+    colors = np.stack([np.interp(shares, stops, channel) for channel in channels], axis=-1)
+    opacity = colors[..., 3:]
+    mixed: Array = levels * (1 - opacity) + colors[..., :3] * opacity
+    return mixed.round().astype(np.uint8)

@@ -1,39 +1,71 @@
 """The fifth-reader test: does the model agree with the readers as well as they do?"""
 
+from quorum.cohort.split import TEST_PART
 from quorum.evaluation.fifth_reader import averaging_gain
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
-from quorum.report.words import VERDICTS, say
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, python_rows
+from quorum.report.section import Content, Section
+from quorum.report.summary import estimate_in
 
-TITLE = "Fifth-reader test"
-PLACES = {"models": 40}
-NEEDS = ("fifth_reader",)
-USES = ("looks",)
-ENDS = ("difference", "low", "high")
+_SHOWN_DIGEST_LETTERS = 12
 
 
-def section(inputs) -> Section | None:
-    """Return the test's rows, the locked test set first."""
-    frame = inputs.ordered("fifth_reader")
-    if not len(frame):
-        return None
-    rows = sorted(records(frame), key=lambda row: row["part"] != "test")
-    tables = [declared("fifth-reader", rows)]
-    if len(inputs.tables.get("looks", ())):
-        tables.append(declared("looks", inputs.tables["looks"]))
-    marks = [
-        charts.mark(f"{row['experiment']}, {row['endpoint']}{', test' * (row['part'] == 'test')}",
-                    inputs.tone(row["experiment"]),
-                    *(None if row[end] is None else row[end] / row["margin"] for end in ENDS))
-        for row in rows
-    ]  # fmt: skip
-    figure = charts.intervals(
-        "fifth-reader", "Advantage over a radiologist, and the predefined margins", marks,
-        x_label="in multiples of the margin, with 95 % interval", at={"margin": -1.0},
-    )  # fmt: skip
-    own = [row for row in rows if row["experiment"] == inputs.shown_experiment] or rows
-    first = own[0]
-    own = [row for row in own if all(row[key] == first[key] for key in ("experiment", "part"))]
-    margins = [f"{row['margin']:g} for {say('endpoint', row['endpoint'])}" for row in own]
-    values = {"row": first, "margins": margins, "averaging": averaging_gain(own)}
-    return Section(VERDICTS[first["verdict"]], values, tables, [figure])
+@SECTIONS.register
+class FifthReader(Section):
+    """The results of the rule compare_with_readers."""
+
+    title = "Fifth-reader test"
+    pages = {"models": 40}
+    required_tables = ("fifth_reader",)
+    optional_tables = ("looks",)
+
+    def build(self) -> Content | None:
+        """Return every endpoint of every experiment, those on the locked test set first."""
+        rows = python_rows(self.inputs.ordered("fifth_reader"))
+        if not rows:
+            return None
+        rows.sort(key=lambda row: row["part"] != TEST_PART)
+        tables = [self.table("fifth-reader", rows)]
+        if len(self.tables.get("looks", ())):
+            tables.append(self.table("looks", self.tables["looks"]))
+
+        shown_rows = [row for row in rows if row["experiment"] == self.inputs.shown_experiment]
+        first = (shown_rows or rows)[0]
+        endpoints = [
+            row
+            for row in rows
+            if row["experiment"] == first["experiment"] and row["part"] == first["part"]
+        ]
+        margins = [
+            f"{row['margin']:g} for {self.terms.code_label('endpoint', row['endpoint'])}"
+            for row in endpoints
+        ]
+        return Content(
+            gist=self.terms.code_label("verdict", first["verdict"]),
+            tables=tables,
+            figures=[self._draw_advantages(rows)],
+            values={
+                "margins": margins,
+                "plan_digest": first["plan_sha256"][:_SHOWN_DIGEST_LETTERS],
+                "no_verdict_reason": first["no_verdict_reason"],
+                "averaging": averaging_gain(endpoints),
+            },
+        )
+
+    def _draw_advantages(self, rows: list[Record]) -> Figure:
+        intervals = []
+        for row in rows:
+            label = f"{row['experiment']}, {row['endpoint']}"
+            if row["part"] == TEST_PART:
+                label += ", test"
+            advantage = estimate_in(row, ("difference", "low", "high")).scaled(1 / row["margin"])
+            color = self.inputs.chart_color(row["experiment"])
+            intervals.append(charts.Interval(label, advantage, color))
+        return charts.intervals(
+            "fifth-reader",
+            "Advantage over a radiologist, and the predefined margins",
+            intervals,
+            x_label="in multiples of the margin, with 95 % interval",
+            limits={"margin": -1.0},
+        )

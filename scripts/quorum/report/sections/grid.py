@@ -1,14 +1,19 @@
-"""How images were resampled to a common grid."""
+"""How the images were resampled to a common grid."""
 
-from quorum.report.tables import Section, declared
-
-TITLE = "How the images were prepared"
-PLACES = {"data": 15}
-NEEDS = ("grid",)
+from quorum.report import SECTIONS
+from quorum.report.section import Content, Section
 
 
-def section(inputs) -> Section:
-    """Return the grid with reasons."""
-    grid = inputs.tables["grid"]
-    words = [", ".join(f"{value:.4g}" for value in values) for values in grid["values"]]
-    return Section(tables=[declared("grid", grid.assign(values=words))])
+@SECTIONS.register
+class Grid(Section):
+    """The grid of all samples."""
+
+    title = "How the images were prepared"
+    pages = {"data": 15}
+    required_tables = ("grid",)
+
+    def build(self) -> Content:
+        """Return each property of the grid, with its reason."""
+        grid = self.tables["grid"]
+        texts = [", ".join(f"{value:.4g}" for value in values) for values in grid["values"]]
+        return Content(tables=[self.table("grid", grid.assign(values=texts))])

@@ -1,40 +1,65 @@
-"""Dice by subgroups: of samples, patients and scanners, or any column of the user's table."""
+"""Dice by subgroup: of samples, patients and scanners, or by any column of the user's table."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
-from quorum.report.words import code_words
+import pandas as pd
 
-TITLE = "By subgroup"
-PLACES = {"models": 50}
-NEEDS = ("by_group",)
-USES = ("performance",)
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import python_rows
+from quorum.report.section import Content, Section
+from quorum.report.summary import estimate_in
+
+_MAX_NAMES_IN_GIST = 5
 
 
-def section(inputs) -> Section | None:
-    """Return one figure per group for the experiment shown first, and all results as tables."""
-    shown, frame = inputs.shown_experiment, inputs.ordered("by_group")
-    if frame.empty:
-        return None
-    mine, figures, names = frame[frame["experiment"] == shown], [], []
-    mine = mine[mine["part"] == mine["part"].iloc[0]] if len(mine) else mine
-    # Compared with a reader, if one can be left out.
-    has_reader = mine["difference"].notna().any()
-    keys, x_label = ["consensus_dice", "consensus_low", "consensus_high"], "Dice with the reader"
-    if has_reader:
-        keys, x_label = ["difference", "low", "high"], f"Dice, model − {inputs.reader}"
-    for group, part in mine.groupby("group", sort=False):
-        if len(part) < 2:
-            continue
-        names.append(code_words(group))
-        marks = [
-            charts.mark(f"{row['level']} (n = {row['num_nodules']})", inputs.tone(shown),
-                        *(row[key] for key in keys))
-            for row in records(part.sort_values("level_order"))
-        ]  # fmt: skip
-        name = f"group-{group.replace('_', '-')}"
-        figures.append(charts.intervals(name, f"{shown} by {names[-1]}", marks, x_label=x_label))
-    tables = [declared("by-group", frame)]
-    if "performance" in inputs.tables:
-        tables.append(declared("performance", inputs.ordered("performance")))
-    values = {"has_reader": has_reader, "has_ratings": "nodules" in inputs.tables}
-    return Section(", ".join(names[:5]), values, tables, figures)
+@SECTIONS.register
+class Subgroups(Section):
+    """Whether a model fails on some kind of sample."""
+
+    title = "By subgroup"
+    pages = {"models": 50}
+    required_tables = ("by_group",)
+    optional_tables = ("performance",)
+
+    def build(self) -> Content | None:
+        """Return one figure per grouping for the shown experiment, and all results as tables."""
+        all_results = self.inputs.ordered("by_group")
+        if all_results.empty:
+            return None
+        tables = [self.table("by-group", all_results)]
+        if "performance" in self.tables:
+            tables.append(self.table("performance", self.inputs.ordered("performance")))
+
+        results = all_results[all_results["experiment"] == self.inputs.shown_experiment]
+        results = results[results["part"].isin(results["part"].head(1))]  # not the test set too
+        has_reader = bool(results["difference"].notna().any())
+        groupings = {
+            name: levels for name, levels in results.groupby("group", sort=False) if len(levels) > 1
+        }
+        labels = [self.terms.column_label(name) for name in groupings]
+        return Content(
+            gist=", ".join(labels[:_MAX_NAMES_IN_GIST]),
+            tables=tables,
+            figures=[self._draw(name, levels, has_reader) for name, levels in groupings.items()],
+            values={"has_reader": has_reader, "has_ratings": "nodules" in self.tables},
+        )
+
+    def _draw(self, grouping: str, levels: pd.DataFrame, has_reader: bool) -> Figure:
+        """Return the difference from a reader if one can be left out, or else the Dice."""
+        if has_reader:
+            columns = ("difference", "low", "high")
+            x_label = f"Dice, model − {self.terms.reader}"
+        else:
+            columns = ("consensus_dice", "consensus_low", "consensus_high")
+            x_label = "Dice with the reader"
+        experiment = self.inputs.shown_experiment
+        intervals = [
+            charts.Interval(
+                f"{row['level']} (n = {row['num_nodules']})",
+                estimate_in(row, columns),
+                self.inputs.chart_color(experiment),
+            )
+            for row in python_rows(levels.sort_values("level_order"))
+        ]
+        title = f"{experiment} by {self.terms.column_label(grouping)}"
+        name = f"group-{grouping.replace('_', '-')}"
+        return charts.intervals(name, title, intervals, x_label=x_label)

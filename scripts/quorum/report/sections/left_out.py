@@ -1,15 +1,19 @@
 """Ablation of inputs: a network without its image, and without each clinical column."""
 
-from quorum.report.tables import Section, declared
-
-TITLE = "Images with clinical data"
-PLACES = {"models": 27}
-NEEDS = ("left_out",)
+from quorum.report import SECTIONS
+from quorum.report.section import Content, Section
 
 
-def section(inputs) -> Section:
-    """Return each measure, averaged over the runs, with each input left out in turn."""
-    frame = inputs.tables["left_out"]
-    by = ["experiment", "measure", "left_out"]
-    rows = frame.groupby(by, sort=False)["value"].agg(["mean", "min", "max", "size"]).reset_index()
-    return Section(tables=[declared("left-out", rows)])
+@SECTIONS.register
+class InputAblation(Section):
+    """Which inputs matter."""
+
+    title = "Images with clinical data"
+    pages = {"models": 27}
+    required_tables = ("left_out",)
+
+    def build(self) -> Content:
+        """Return each measure, averaged over the runs, with each input left out in turn."""
+        groups = self.tables["left_out"].groupby(["experiment", "measure", "left_out"], sort=False)
+        rows = groups["value"].agg(["mean", "min", "max", "size"]).reset_index()
+        return Content(tables=[self.table("left-out", rows)])

@@ -1,76 +1,112 @@
-"""All other measures of models and readers, and factors that influence the Dice."""
+"""All measures of models and readers, and what influences the Dice."""
 
-from quorum.evaluation.comparison import central, split_measure
+import pandas as pd
+
+from quorum.evaluation.comparison import central_clicks, split_measure
 from quorum.evaluation.measures import MEASURES
 from quorum.evaluation.scores import HIT_IOU
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, python_rows, python_value
+from quorum.report.section import Content, Section
 from quorum.samples.consensus import TIE_RULE
-
-TITLE = "All measures"
-PLACES = {"models": 30}
-NEEDS = ("summary", "scores", "sample_results")
-USES = ("offsets",)
+from quorum.samples.shards import PIXEL
 
 
-def section(inputs) -> Section:
-    """Return all measures, compared with a reader and against each reference."""
-    summary = inputs.ordered("summary")
-    tables = [declared("measures", beside_readers(summary)), declared("summary", summary)]
-    scores = central(inputs.tables["scores"])
-    distances = scores["readers_distance_mm"].dropna()
-    values = {
-        "consensus": inputs.settings["consensus"],
-        "tie_rule": TIE_RULE,
-        "samples": inputs.samples,
-        "measures": [one for name, one in MEASURES.items() if scores[name].notna().any()],
-        "readers_mm": float(distances.mean()) if len(distances) else None,
-        "hit_iou": HIT_IOU,
-    }
-    figures = [*offsets_figures(inputs), *sample_figures(inputs)]
-    return Section("HD95, surface Dice, volume and more", values, tables, figures)
+@SECTIONS.register
+class Measures(Section):
+    """What the main result leaves out."""
+
+    title = "All measures"
+    pages = {"models": 30}
+    required_tables = ("summary", "scores", "sample_results")
+    optional_tables = ("offsets",)
+
+    def build(self) -> Content:
+        """Return all measures, beside a reader's and against each reference, and their meanings."""
+        summary = self.inputs.ordered("summary")
+        scores = central_clicks(self.tables["scores"])
+        figures = [self._draw_offsets(), self._draw_against_reader(), self._draw_by_size()]
+        return Content(
+            gist="HD95, surface Dice, volume and more",
+            tables=[
+                self.table("measures", _beside_readers(summary)),
+                self.table("summary", summary),
+            ],
+            figures=[figure for figure in figures if figure],
+            values={
+                "consensus": self.inputs.study.consensus,
+                "tie_rule": TIE_RULE,
+                "samples": self.inputs.require_samples(),
+                "is_in_pixels": self.terms.length_unit == PIXEL,
+                "definitions": {
+                    self.terms.measure_label(name): measure.definition
+                    for name, measure in MEASURES.items()
+                    if scores[name].notna().any()
+                },
+                "readers_distance_mm": python_value(scores["readers_distance_mm"].mean()),
+                "hit_iou": HIT_IOU,
+            },
+        )
+
+    def _draw_offsets(self) -> Figure | None:
+        """Return the mean Dice by the click's distance from the centre of a reader's mask."""
+        if "offsets" not in self.tables or self.tables["offsets"]["offset_mm"].nunique() < 2:
+            return None
+        lines = []
+        for name, rows in self.inputs.ordered("offsets").groupby("experiment", sort=False):
+            curve = rows.sort_values("offset_mm")
+            line = charts.Line(name, curve["offset_mm"], curve["dice"], curve["low"], curve["high"])
+            lines.append(line)
+        return charts.lines(
+            "offsets",
+            "Accuracy of the click",
+            lines,
+            x_label=f"distance from a reader’s centre, {self.terms.length}",
+            y_label="Dice with the consensus",
+        )
+
+    def _draw_against_reader(self) -> Figure | None:
+        points = self._sample_points("reader_dice", "model_dice")
+        if not points:
+            return None
+        experiment = self.inputs.shown_experiment
+        return charts.scatter(
+            "paired",
+            f"{experiment} and {self.terms.reader}s, one dot per {self.terms.sample}",
+            points,
+            x_label=f"{self.terms.reader}’s Dice",
+            y_label=f"Dice of {experiment}",
+            has_diagonal=True,
+        )
+
+    def _draw_by_size(self) -> Figure | None:
+        points = self._sample_points("diameter_mm", "consensus_dice")
+        if not points:
+            return None
+        return charts.scatter(
+            "dice-diameter",
+            f"{self.inputs.shown_experiment} by size",
+            points,
+            x_label=f"mean diameter, {self.terms.length}",
+            y_label="Dice with the consensus",
+        )
+
+    def _sample_points(self, x_column: str, y_column: str) -> list[charts.Point]:
+        results = self.tables["sample_results"]
+        results = results[results["experiment"] == self.inputs.shown_experiment]
+        rows = results[[x_column, y_column, "sample_id"]].dropna().itertuples(index=False)
+        return [charts.Point(x, y, f"{sample_id}: {y:.3f}") for x, y, sample_id in rows]
 
 
-def beside_readers(summary) -> list:
-    """Return each measure of model and reader, both with the other readers, and the difference."""
-    rows = {}
+def _beside_readers(summary: pd.DataFrame) -> list[Record]:
+    """Return one row per experiment and measure: model, reader, and their difference."""
+    rows: dict[tuple[str, str], Record] = {}
     is_shown = (summary["reference"] == "others") & (summary["subset"] == "whole")
-    for row in records(summary[is_shown]):
-        whose, measure = split_measure(row["measure"])
-        own = rows.setdefault((row["experiment"], measure), {**row, "measure": measure})
-        own |= {whose: row["value"], f"{whose}_low": row["low"], f"{whose}_high": row["high"]}
+    for estimate in python_rows(summary[is_shown]):
+        side, measure = split_measure(estimate["measure"])
+        row = rows.setdefault((estimate["experiment"], measure), estimate | {"measure": measure})
+        row[side] = estimate["value"]
+        row[f"{side}_low"] = estimate["low"]
+        row[f"{side}_high"] = estimate["high"]
     return list(rows.values())
-
-
-def offsets_figures(inputs) -> list:
-    """Return mean Dice by distance of the click from the centre of a reader's outline."""
-    offsets, series = inputs.ordered("offsets"), []
-    if offsets["offset_mm"].nunique() < 2:
-        return []
-    for name, rows in offsets.groupby("experiment", sort=False):
-        rows = rows.sort_values("offset_mm").astype({"offset_mm": float})
-        columns = {"x": "offset_mm", "y": "dice", "low": "low", "high": "high"}
-        series.append({"label": name, **{key: list(rows[c]) for key, c in columns.items()}})
-    return [charts.lines(
-        "offsets", "Accuracy of the click", series,
-        x_label="distance from a reader’s centre, mm", y_label="Dice with the consensus",
-    )]  # fmt: skip
-
-
-def sample_figures(inputs) -> list:
-    """Return the shown experiment's Dice per sample, by the reader's Dice and by size."""
-    shown, frame = inputs.shown_experiment, inputs.tables["sample_results"]
-    frame = frame[frame["experiment"] == shown]
-    pairs = (
-        ("paired", f"{shown} and {inputs.reader}s, one dot per {inputs.noun}", "reader_dice",
-         "model_dice", {"x_label": f"{inputs.reader}’s Dice", "y_label": f"Dice of {shown}",
-                        "is_square": True}),
-        ("dice-diameter", f"{shown} by size", "diameter_mm", "consensus_dice",
-         {"x_label": "mean diameter, mm", "y_label": "Dice with the consensus"}),
-    )  # fmt: skip
-    figures = []
-    for name, title, x, y, labels in pairs:
-        found = frame[[x, y, "sample_id"]].dropna().itertuples(index=False)
-        points = [(one, other, f"{sample}: {other:.3f}") for one, other, sample in found]
-        figures += [charts.scatter(name, title, points, **labels)] if points else []
-    return figures

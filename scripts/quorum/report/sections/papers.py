@@ -1,31 +1,47 @@
-"""Published results with their protocols, compared with our run of the closest protocol."""
+"""Published results with their protocols, beside our run of the closest protocol."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, python_rows
+from quorum.report.section import Content, Section
+from quorum.report.summary import estimate_in, without_interval
 
-TITLE = "Comparison with published results"
-PLACES = {"papers": 10}
-NEEDS = ("papers",)
-IS_REAL = True
-TOPICS = {"segmentation": "metric of the paper", "distribution": "GED², lower is better"}
+_AXIS_LABELS = {"segmentation": "metric of the paper", "distribution": "GED², lower is better"}
 
 
-def section(inputs) -> Section:
-    """Return every published result, those with one of ours first."""
-    rows = records(inputs.tables["papers"])
-    topics = list(dict.fromkeys([*TOPICS, *sorted(row["topic"] for row in rows)]))
-    rows.sort(key=lambda row: (row["our_value"] is None, topics.index(row["topic"])))
-    table = declared("papers", rows)
-    beside, figures = [row for row in rows if None not in (row["value"], row["our_value"])], []
-    for topic, label in TOPICS.items():
-        marks = []
-        for row in (row for row in beside if row["topic"] == topic):
-            ours = [row[f"our_{end}"] for end in ("value", "low", "high")]
-            marks.append(charts.mark(f"{row['method']}, {row['metric']}", 1, row["value"]))
-            marks.append(charts.mark(f"ours: {row['our_experiment']}", 0, *ours))
-        if marks:
-            title = "Published results, and our run of the closest protocol"
-            figures.append(charts.intervals(f"papers-{topic}", title, marks, x_label=label))
-    reasons = sorted({row["no_value_reason"] for row in rows if row["no_value_reason"]})
-    values = {"num_beside": len(beside), "reasons": reasons}
-    return Section("", values, [table], figures)
+@SECTIONS.register
+class Papers(Section):
+    """The results of the rule compare_papers."""
+
+    title = "Comparison with published results"
+    pages = {"papers": 10}
+    required_tables = ("papers",)
+    depends_on_images = False
+
+    def build(self) -> Content:
+        """Return every published result, those with one of ours first."""
+        rows = python_rows(self.tables["papers"])
+        topics = list(dict.fromkeys([*_AXIS_LABELS, *sorted(row["topic"] for row in rows)]))
+        rows.sort(key=lambda row: (row["our_value"] is None, topics.index(row["topic"])))
+        compared = [row for row in rows if None not in (row["value"], row["our_value"])]
+        figures = []
+        for topic in _AXIS_LABELS:
+            if topic_rows := [row for row in compared if row["topic"] == topic]:
+                figures.append(_draw_topic(topic, topic_rows))
+        reasons = sorted({row["no_value_reason"] for row in rows if row["no_value_reason"]})
+        return Content(
+            tables=[self.table("papers", rows)],
+            figures=figures,
+            values={"is_compared": bool(compared), "reasons": reasons},
+        )
+
+
+def _draw_topic(topic: str, rows: list[Record]) -> Figure:
+    intervals = []
+    for row in rows:
+        published = without_interval(row["value"])
+        ours = estimate_in(row, ("our_value", "our_low", "our_high"))
+        intervals.append(charts.Interval(f"{row['method']}, {row['metric']}", published, color=1))
+        intervals.append(charts.Interval(f"ours: {row['our_experiment']}", ours))
+    title = "Published results, and our run of the closest protocol"
+    return charts.intervals(f"papers-{topic}", title, intervals, x_label=_AXIS_LABELS[topic])

@@ -1,45 +1,57 @@
-"""Features learned without labels, compared with untrained ones."""
+"""Features that were learned without labels, compared with untrained ones."""
 
-from quorum.core.bootstrap import clear_signs
-from quorum.report.tables import Section, declared, records
-from quorum.report.words import BETTER, MEASURES
-from quorum.tasks.headlines.features import GAIN, LEARNED, PIXELS, UNTRAINED
+import math
 
-TITLE = "Learning without labels"
-PLACES = {"index": 26, "models": 26}
-NEEDS = ("probe_summary",)
-USES = ("runs",)
-KEYS = ["experiment", "num_labels"]
+import pandas as pd
 
-
-def section(inputs) -> Section | None:
-    """Return what each network's features gain over those before training, by number of labels."""
-    summary = inputs.ordered("probe_summary").dropna(subset="value")
-    if summary.empty:
-        return None
-    rows = compare(summary, minutes_of(inputs.tables.get("runs")))
-    better = [f"{row['experiment']} with {row['num_labels']}" for row in rows
-              if row["is_better"] == "yes"]  # fmt: skip
-    measure = MEASURES.get(summary["measure"].iloc[0], summary["measure"].iloc[0])
-    gist = f"{len(better)} of {len(rows)} clearly better than untrained"
-    return Section(gist, {"better": better}, [declared("probes", rows, {"measure": measure})])
+from quorum.core.bootstrap import Difference, significant_signs
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record, python_rows
+from quorum.report.labels import IS_BETTER
+from quorum.report.section import Content, Section
+from quorum.tasks.features import GAIN, LEARNED, PIXELS, UNTRAINED
 
 
-def compare(summary, minutes: dict) -> list:
-    """Return one row per experiment and number of labels: learned, untrained, and the gain."""
-    parts = {name: part.set_index(KEYS)["value"] for name, part in summary.groupby("features")}
-    rows = records(summary[summary["features"] == GAIN])
-    for row in rows:
-        key = tuple(row[name] for name in KEYS)
-        row |= {name: float(parts[name][key]) for name in (LEARNED, UNTRAINED, PIXELS)}
-        row["minutes"] = minutes.get(row["experiment"])
-    for row, sign in zip(rows, clear_signs(rows), strict=True):
-        row["is_better"] = BETTER[sign]
-    return rows
+@SECTIONS.register
+class LinearProbes(Section):
+    """What a linear model can tell from each network's features."""
+
+    title = "Learning without labels"
+    pages = {"index": 26, "models": 26}
+    required_tables = ("probe_summary",)
+    optional_tables = ("runs",)
+
+    def build(self) -> Content | None:
+        """Return what the features gain over those before training, by number of labels."""
+        summary = self.inputs.ordered("probe_summary").dropna(subset="value")
+        if summary.empty:
+            return None
+        rows = self._compare(summary)
+        better = [
+            f"{row['experiment']} with {row['num_labels']}"
+            for row in rows
+            if row["is_better"] == "yes"
+        ]
+        measure = self.terms.measure_label(summary["measure"].iloc[0])
+        return Content(
+            gist=f"{len(better)} of {len(rows)} clearly better than untrained",
+            tables=[self.table("probes", rows, measure=measure)],
+            values={"better": better},
+        )
+
+    def _compare(self, summary: pd.DataFrame) -> list[Record]:
+        """Return one row per experiment and number of labels."""
+        scores = summary.set_index(["features", "experiment", "num_labels"])["value"].to_dict()
+        rows = python_rows(summary[summary["features"] == GAIN])
+        signs = significant_signs([_difference(row) for row in rows])
+        for row, sign in zip(rows, signs, strict=True):
+            for features in (LEARNED, UNTRAINED, PIXELS):
+                row[features] = float(scores[features, row["experiment"], row["num_labels"]])
+            row["minutes"] = self.inputs.training_minutes(row["experiment"])
+            row["is_better"] = IS_BETTER[sign]
+        return rows
 
 
-def minutes_of(runs) -> dict:
-    """Return the mean training time of each experiment's runs."""
-    if runs is None:
-        return {}
-    return (runs.groupby("experiment")["training_s"].mean() / 60).to_dict()
+def _difference(row: Record) -> Difference:
+    values = [row[column] for column in ("value", "low", "high", "p_value")]
+    return Difference(*(math.nan if value is None else value for value in values))

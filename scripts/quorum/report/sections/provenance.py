@@ -6,60 +6,85 @@ from pathlib import Path
 import pandas as pd
 import yaml
 
-from quorum.core.config import ROOT
+from quorum.core.extensions import extension_files
+from quorum.core.paths import PACKAGE, WORKFLOW
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_benchmarks
-from quorum.report import charts
-from quorum.report.svg import number
-from quorum.report.tables import Section, declared, records
+from quorum.report import SECTIONS, charts
+from quorum.report.formatting import Record, format_number, python_rows
+from quorum.report.inputs import TableOrigin
+from quorum.report.section import Content, File, Section
 
-TITLE = "Configuration, versions and run times"
-PLACES = {"provenance": 10}
-NEEDS = ()
-IS_REAL = True
-# With the comment's further lines.
-ASSUME = re.compile(r"^[ \t]*# *ASSUME: *(.*(?:\n[ \t]*#(?! *ASSUME:).*)*)", re.MULTILINE)
+# A comment that starts with the tag, and its further lines.
+_ASSUMPTION = re.compile(r"^[ \t]*# *ASSUME: *(.*(?:\n[ \t]*#(?! *ASSUME:).*)*)", re.MULTILINE)
 
 
-def section(inputs) -> Section:
-    """Return the choices, the cost of every rule, each table's provenance, and the versions."""
-    costs = cost_rows(Path(inputs.benchmarks)) if inputs.benchmarks else []
-    keys = ["table", "script", "code_digest", "config_digest"]
-    origins = pd.DataFrame(inputs.origins, columns=keys).drop_duplicates().sort_values(keys)
-    versions = [
-        {"package": name, "version": version or "not installed"}
-        for name, version in installed_versions().items()
+@SECTIONS.register
+class Provenance(Section):
+    """What is needed to repeat the study."""
+
+    title = "Configuration, versions and run times"
+    pages = {"provenance": 10}
+    depends_on_images = False
+
+    def build(self) -> Content:
+        """Return the choices, the cost of every rule, each table's origin, and the versions."""
+        costs = rule_costs(self.inputs.benchmarks) if self.inputs.benchmarks else []
+        origins = pd.DataFrame(self.inputs.origins, columns=TableOrigin._fields).drop_duplicates()
+        versions = [
+            {"package": package, "version": version or "not installed"}
+            for package, version in installed_versions().items()
+        ]
+        bars = [
+            charts.Bar(row["rule"], row["total_s"], f"{format_number(row['total_s'], 1)} s")
+            for row in costs
+        ]
+        settings = self.inputs.study.to_dict()
+        del settings["pathvars"]  # the report may be shared
+        config = yaml.safe_dump(settings, sort_keys=False, allow_unicode=True)
+        return Content(
+            tables=[
+                self.table("assumptions", _all_assumptions()),
+                self.table("times", costs),
+                self.table("origins", origins.sort_values(list(origins))),
+                self.table("versions", versions),
+            ],
+            figures=[charts.bars("costs", "Time of all jobs by rule", bars)] if bars else [],
+            values={"config": config},
+            files=[File("config.yaml", config)],
+        )
+
+
+def find_assumptions(path: Path, root: Path) -> list[Record]:
+    """Return a file's comments tagged ASSUME: `file` relative to `root`, `line` and `choice`."""
+    code = path.read_text(encoding="utf-8")
+    return [
+        {
+            "file": path.relative_to(root).as_posix(),
+            "line": code.count("\n", 0, match.start(1)) + 1,
+            "choice": " ".join(re.sub(r"\n[ \t]*#", " ", match[1]).split()),
+        }
+        for match in _ASSUMPTION.finditer(code)
     ]
-    tables = [
-        declared("assumptions", assumptions()),
-        declared("times", costs),
-        declared("origins", origins),
-        declared("versions", versions),
-    ]
-    bars = [(row["rule"], row["total_s"], f"{number(row['total_s'], 1)} s") for row in costs]
-    figures = [charts.bars("costs", "Time of all jobs by rule", bars)] if bars else []
-    config = yaml.safe_dump(inputs.settings, sort_keys=False, allow_unicode=True)
-    return Section("", {"config": config}, tables, figures, [("config.yaml", config)])
 
 
-def assumptions(root: Path = ROOT) -> list:
-    """Return every `# ASSUME:` comment in the code: file, line, and the full text.
+def rule_costs(benchmarks: Path) -> list[Record]:
+    """Return time [s] and peak memory [MB] by rule from Snakemake's benchmarks, slowest first."""
+    jobs = read_benchmarks(benchmarks)
+    costs = jobs.groupby("rule", as_index=False).agg(
+        num_jobs=("s", "size"),
+        total_s=("s", "sum"),
+        longest_s=("s", "max"),
+        max_rss_mb=("max_rss", "max"),
+    )
+    return python_rows(costs.sort_values("total_s", ascending=False))
 
-    Comments can span several lines.
-    """
+
+def _all_assumptions() -> list[Record]:
     rows = []
-    for path in sorted([*root.glob("scripts/**/*.py"), *root.glob("workflow/rules/*.smk")]):
-        text = path.read_text(encoding="utf-8")
-        for match in ASSUME.finditer(text):
-            choice = " ".join(re.sub(r"\n[ \t]*#", " ", match[1]).split())
-            line = text.count("\n", 0, match.start(1)) + 1
-            rows.append({"file": str(path.relative_to(root)), "line": line, "choice": choice})
+    for package in [PACKAGE, *extension_files("quorum_*")]:
+        for path in sorted(package.rglob("*.py")):
+            rows += find_assumptions(path, package.parent)
+    for path in sorted(WORKFLOW.glob("rules/*.smk")):
+        rows += find_assumptions(path, WORKFLOW.parent)
     return rows
-
-
-def cost_rows(folder: Path) -> list:
-    """Return time and memory by rule, slowest first, from Snakemake's benchmark files."""
-    jobs = read_benchmarks(folder).groupby("rule", as_index=False)
-    costs = jobs.agg(num_jobs=("s", "size"), total_s=("s", "sum"), longest_s=("s", "max"),
-                     max_rss_mb=("max_rss", "max"))  # fmt: skip
-    return records(costs.sort_values("total_s", ascending=False))

@@ -1,66 +1,82 @@
 """Predicted ratings, compared with size and with each radiologist, and their calibration."""
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared, records
-from quorum.report.words import say
+import pandas as pd
+
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, python_rows
+from quorum.report.section import Content, Section
+from quorum.report.summary import estimate_in
 from quorum.tasks.rating.measures import SUSPICION, by_diagnosis
 
-TITLE = "Predicted ratings"
-PLACES = {"models": 24}
-NEEDS = ("rating_summary", "rating_calibration", "rating_scores")
-USES = ("diagnoses", "radiomics_stability")
-HEADLINE = "auroc_like_volume"
+
+@SECTIONS.register
+class Ratings(Section):
+    """What the main result leaves out."""
+
+    title = "Predicted ratings"
+    pages = {"models": 24}
+    required_tables = ("rating_summary", "rating_calibration", "rating_scores")
+    optional_tables = ("diagnoses", "radiomics_stability")
+
+    def build(self) -> Content:
+        """Return suspicion beside size and readers, the other ratings, calibration, diagnoses."""
+        summary = self.inputs.ordered("rating_summary")
+        is_auroc = summary["measure"].str.startswith("auroc")
+        tables = [
+            self.table("rating-suspicion", summary[is_auroc]),
+            self.table("rating-characteristics", _by_rating(summary[~is_auroc])),
+        ]
+        if len(self.tables.get("diagnoses", ())):
+            rows = by_diagnosis(self.tables["rating_scores"], self.tables["diagnoses"])
+            tables.append(self.table("rating-diagnoses", rows))
+        if "radiomics_stability" in self.tables:
+            tables.append(self.table("radiomics-stability", self.tables["radiomics_stability"]))
+        figures = [self._draw_similar_volumes(summary), self._draw_calibration()]
+        return Content("all nine, by volume, calibration, diagnoses", tables, figures)
+
+    def _draw_similar_volumes(self, summary: pd.DataFrame) -> Figure:
+        is_difference = summary["subject"].str.contains(" - ")
+        areas = summary[(summary["measure"] == "auroc_like_volume") & ~is_difference]
+        subjects = list(areas["subject"].unique())
+        intervals = []
+        for row in python_rows(areas):
+            subject = self.terms.code_label("subject", row["subject"])
+            label = f"{subject}, {self._run_label(row['experiment'], row['outline'])}"
+            intervals.append(
+                charts.Interval(label, estimate_in(row), subjects.index(row["subject"]))
+            )
+        return charts.intervals(
+            "rating-like-volume",
+            "Suspicion at similar volume",
+            intervals,
+            x_label="AUROC over pairs of similar volume",
+            limits={"chance": 0.5},
+        )
+
+    def _draw_calibration(self) -> Figure:
+        groups = self.tables["rating_calibration"].groupby(["experiment", "outline"], sort=False)
+        curves = [
+            charts.Line(self._run_label(*key), bins["share_suspecting"], bins["share_readers"])
+            for key, bins in groups
+        ]
+        return charts.calibration(
+            "rating-calibration",
+            "Fraction of radiologists who suspect malignancy",
+            curves,
+            x_label="fraction expected by the network",
+            y_label="fraction of readers",
+        )
+
+    def _run_label(self, experiment: str, mask_source: str) -> str:
+        return f"{experiment}, mask of {self.terms.code_label('outline', mask_source)}"
 
 
-def section(inputs) -> Section:
-    """Return suspicion compared with size and readers, other ratings, calibration, diagnoses."""
-    summary, scores = inputs.ordered("rating_summary"), inputs.tables["rating_scores"]
-    is_area = summary["measure"].str.startswith("auroc")
-    tables = [
-        declared("rating-suspicion", summary[is_area]),
-        declared("rating-characteristics", by_rating(summary[~is_area])),
-    ]
-    if len(inputs.tables.get("diagnoses", ())):
-        rows = by_diagnosis(scores, inputs.tables["diagnoses"])
-        tables.append(declared("rating-diagnoses", rows))
-    if "radiomics_stability" in inputs.tables:
-        tables.append(declared("radiomics-stability", inputs.tables["radiomics_stability"]))
-    headline = records(summary[summary["measure"] == HEADLINE])
-    areas = [row for row in headline if " - " not in row["subject"]]
-    drawn = figures(areas, inputs.tables["rating_calibration"])
-    return Section("all nine, by volume, calibration, diagnoses", {}, tables, drawn)
-
-
-def figures(areas: list, calibration) -> list:
-    """Return the main result as intervals, and the calibration of the expected fractions."""
-    tones = list(dict.fromkeys(row["subject"] for row in areas))
-    marks = [
-        charts.mark(f"{say('subject', row['subject'])}, {name_of(row)}",
-                    tones.index(row["subject"]), row["value"], row["low"], row["high"])
-        for row in areas
-    ]  # fmt: skip
-    parts = calibration.groupby(["experiment", "outline"], sort=False)
-    curves = [(name_of(part.iloc[0]), part) for _, part in parts]
-    return [
-        charts.intervals("rating-like-volume", "Suspicion at similar volume", marks,
-                         x_label="AUROC over pairs of similar volume", at={"chance": 0.5}),
-        charts.calibration("rating-calibration", "Fraction of radiologists who suspect malignancy",
-                           curves, "share_suspecting", "share_readers",
-                           x_label="fraction expected by the network",
-                           y_label="fraction of readers"),
-    ]  # fmt: skip
-
-
-def name_of(row) -> str:
-    """Return experiment and outline as text."""
-    return f"{row['experiment']}, outline of {say('outline', row['outline'])}"
-
-
-def by_rating(summary) -> list:
-    """Return one row per experiment, outline and rating, with its measures as columns."""
+def _by_rating(summary: pd.DataFrame) -> list[Record]:
+    """Return one row per experiment, mask and rating, with the interval of its correlation."""
     rows = []
-    for _, part in summary.groupby(["experiment", "outline", "rating"], sort=False):
-        found = {one["measure"]: one for one in records(part)}
-        # The interval is that of the correlation.
-        rows.append(found["correlation"] | {name: one["value"] for name, one in found.items()})
+    for _, group in summary.groupby(["experiment", "outline", "rating"], sort=False):
+        estimates = {row["measure"]: row for row in python_rows(group)}
+        values = {measure: row["value"] for measure, row in estimates.items()}
+        rows.append(estimates["correlation"] | values)
     return sorted(rows, key=lambda row: row["rating"] != SUSPICION)

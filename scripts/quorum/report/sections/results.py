@@ -1,28 +1,39 @@
-"""Results that no other section shows, for example of a task without its own section."""
+"""Results that no other section shows, such as those of a task without a section of its own."""
 
 from quorum.core.table_schemas import load_schema
 from quorum.report import SECTIONS
-from quorum.report.tables import Section, make_table
-from quorum.report.words import code_words
+from quorum.report.section import Content, Section
+from quorum.report.tables import Heading, Table, make_table
 
-TITLE = "Results"
-PLACES = {"index": 15, "models": 15}
-NEEDS = ()
-NUM_SHOWN = 100  # rows on the page; the CSV file has all
+_NUM_SHOWN_ROWS = 100
 
 
-def section(inputs) -> Section | None:
-    """Return all tables of experiments that no section needs, with column names as headings."""
-    others = [SECTIONS.load(name) for name in SECTIONS.files()]
-    known = {table for one in others for table in (*one.NEEDS, *getattr(one, "USES", ()))}
-    tables = []
-    for name, frame in inputs.tables.items():
-        if name in known or "experiment" not in frame or frame.empty:
-            continue
-        headings = {column: code_words(column) for column in frame if column != "data_kind"}
+@SECTIONS.register
+class OtherResults(Section):
+    """Every table about experiments that no section names."""
+
+    title = "Results"
+    pages = {"index": 15, "models": 15}
+
+    def build(self) -> Content | None:
+        """Return the first rows of these tables, with their column names as headings."""
+        claimed: set[str] = set()
+        for section in SECTIONS.all().values():
+            claimed.update(section.required_tables, section.optional_tables)
+        tables = [
+            self._plain_table(name)
+            for name, table in self.tables.items()
+            if name not in claimed and "experiment" in table and not table.empty
+        ]
+        return Content(tables=tables) if tables else None
+
+    def _plain_table(self, schema: str) -> Table:
+        rows = self.inputs.ordered(schema).head(_NUM_SHOWN_ROWS)
+        headings = {column: Heading(column, self.terms.column_label(column)) for column in rows}
+        headings.pop("data_kind", None)
         if {"value", "low", "high"} <= set(headings):
-            ends = headings.pop("low"), headings.pop("high")
-            headings["value low high"] = f"{headings.pop('value')} ({' to '.join(ends)})"
-        rows, caption = inputs.ordered(name).head(NUM_SHOWN), load_schema(name)["meaning"]
-        tables.append(make_table(name, caption, rows, headings, name))
-    return Section("", {}, tables) if tables else None
+            del headings["low"], headings["high"]
+            headings["value"] = Heading("value", "value (low to high)", interval=("low", "high"))
+        caption = load_schema(schema).meaning
+        columns = list(headings.values())
+        return make_table(schema, caption, rows, columns, terms=self.terms, schema=schema)

@@ -1,20 +1,31 @@
 """The split into parts, by patient."""
 
-from quorum.report.tables import Section, declared
-
-TITLE = "Split by patient"
-PLACES = {"cohort": 20}
-NEEDS = ("splits",)
-USES = ("table_one",)
+from quorum.report import SECTIONS
+from quorum.report.formatting import format_count
+from quorum.report.section import Content, Section
 
 
-def section(inputs) -> Section:
-    """Return patients and samples per part, and their characteristics if the headers state them."""
-    splits = inputs.tables["splits"]
-    counts = splits.groupby("part", as_index=False).agg(
-        num_patients=("patient_id", "nunique"), num_samples=("num_nodules", "sum")
-    )
-    tables = [declared("splits", counts)]
-    if "table_one" in inputs.tables:
-        tables.append(declared("table-1", inputs.tables["table_one"]))
-    return Section(f"{len(splits)} patients in {len(counts)} parts", {}, tables)
+@SECTIONS.register
+class Splits(Section):
+    """The folds and the locked test set."""
+
+    title = "Folds and test set"
+    pages = {"cohort": 20}
+    required_tables = ("splits",)
+    optional_tables = ("table_one",)
+
+    def build(self) -> Content:
+        """Return the patients and samples of each part, and Table 1 if there is one."""
+        splits = self.tables["splits"]
+        counts = splits.groupby("part", as_index=False).agg(
+            num_patients=("patient_id", "nunique"), num_samples=("num_nodules", "sum")
+        )
+        tables = [self.table("splits", counts)]
+        if "table_one" in self.tables:
+            tables.append(self.table("table-1", self.tables["table_one"]))
+        return Content(
+            title=f"Split by {self.terms.patient}",
+            gist=f"{format_count(len(splits), self.terms.patient)} in {len(counts)} parts",
+            tables=tables,
+            values={"is_test_set_open": self.inputs.study.compare_with_readers.opens_test_set},
+        )

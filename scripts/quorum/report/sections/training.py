@@ -1,49 +1,70 @@
 """Learning curves, settings and costs of every run."""
 
 import numpy as np
+import pandas as pd
+from numpy.typing import ArrayLike
 
-from quorum.report import charts
-from quorum.report.tables import Section, declared
+from quorum.core.arrays import FloatArray
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.section import Content, Section
 
-TITLE = "Learning curves and runs"
-PLACES = {"training": 10}
-NEEDS = ("history",)
-USES = ("runs", "networks")
-MAX_POINTS = 240
-
-
-def section(inputs) -> Section:
-    """Return loss and validation scores as curves, and one row per run."""
-    history = inputs.ordered("history")
-    columns = [name for name in history if name.startswith(("loss", "validation_"))]
-    drawn = [
-        curves(experiment, runs, column)
-        for experiment, runs in history.groupby("experiment", sort=False)
-        for column in columns
-    ]
-    tables = [declared(name, inputs.ordered(name)) for name in USES if name in inputs.tables]
-    return Section("", {}, tables, [figure for figure in drawn if figure])
+_MAX_POINTS = 240
 
 
-def curves(experiment: str, runs, column: str):
-    """Return a column of the history as a chart with one line per run; None if it is empty."""
-    series = []
-    for (fold, seed), run in runs.groupby(["fold", "seed"]):
-        run = run[run[column].notna()].sort_values("step")
-        if len(run) > 1:
-            x, y = (list(binned(run[name])) for name in ("step", column))
-            is_plain = column.startswith("loss")
-            series.append({"label": f"fold {fold}, seed {seed}", "x": x, "y": y, "plain": is_plain})
-    words = column.replace("_", " ").replace("dice", "Dice")
-    name = f"curve-{experiment}-{column}".replace("_", "-")
-    title = f"{experiment}: {words}"
-    return charts.lines(name, title, series, x_label="step", y_label=words) if series else None
+@SECTIONS.register
+class Training(Section):
+    """How each network was trained."""
+
+    title = "Learning curves and runs"
+    pages = {"training": 10}
+    required_tables = ("history",)
+    optional_tables = ("runs", "networks")
+
+    def build(self) -> Content:
+        """Return losses and validation scores as curves, and one row per run."""
+        history = self.inputs.ordered("history")
+        columns = [column for column in history if column.startswith(("loss", "validation_"))]
+        figures = [
+            _draw_curves(experiment, steps, column)
+            for experiment, steps in history.groupby("experiment", sort=False)
+            for column in columns
+        ]
+        tables = []
+        if "runs" in self.tables:
+            runs = self.inputs.ordered("runs")
+            runs["network"] = runs["experiment"].map(self.inputs.architecture_of)
+            tables.append(self.table("runs", runs))
+        if "networks" in self.tables:
+            tables.append(self.table("networks", self.inputs.ordered("networks")))
+        return Content(tables=tables, figures=[figure for figure in figures if figure])
 
 
-def binned(values) -> np.ndarray:
-    """Return means over equal intervals, to keep drawings of long histories small."""
+def bin_means(values: ArrayLike) -> FloatArray:
+    """Return the means over equal stretches of a long history, to keep its drawing small."""
     values = np.asarray(values, dtype=float)
-    if len(values) <= MAX_POINTS:
+    if len(values) <= _MAX_POINTS:
         return values
-    edges = np.linspace(0, len(values), MAX_POINTS + 1).astype(int)
-    return np.add.reduceat(values, edges[:-1]) / np.diff(edges)
+    edges = np.linspace(0, len(values), _MAX_POINTS + 1).astype(int)
+    means: FloatArray = np.add.reduceat(values, edges[:-1]) / np.diff(edges)
+    return means
+
+
+def _draw_curves(experiment: str, history: pd.DataFrame, column: str) -> Figure | None:
+    """Return a column of the history with one line per run; None if no run has two values."""
+    lines = []
+    for (fold, seed), run in history.groupby(["fold", "seed"]):
+        steps = run.dropna(subset=column).sort_values("step")
+        if len(steps) > 1:
+            line = charts.Line(
+                f"fold {fold}, seed {seed}",
+                bin_means(steps["step"]),
+                bin_means(steps[column]),
+                has_dots=not column.startswith("loss"),
+            )
+            lines.append(line)
+    if not lines:
+        return None
+    label = column.replace("_", " ").replace("dice", "Dice")
+    name = f"curve-{experiment}-{column}".replace("_", "-")
+    return charts.lines(name, f"{experiment}: {label}", lines, x_label="step", y_label=label)

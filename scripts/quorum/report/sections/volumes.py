@@ -1,44 +1,66 @@
-"""Agreement of volumes: bias and limits of agreement (Bland and Altman)."""
+"""Agreement of volumes: bias and limits of agreement (Bland and Altman 1986)."""
 
-from quorum.evaluation.comparison import central, whole, with_consensus
-from quorum.report import charts
-from quorum.report.svg import number
-from quorum.report.tables import Section, declared, records
+from quorum.evaluation.comparison import central_clicks, model_against, untruncated
+from quorum.report import SECTIONS, charts
+from quorum.report.figures import Figure
+from quorum.report.formatting import Record, format_number, python_rows
+from quorum.report.section import Content, Section
 
-TITLE = "Volumes"
-PLACES = {"models": 70}
-NEEDS = ("bland_altman", "scores")
-
-
-def section(inputs) -> Section | None:
-    """Return the table of all models, and one dot per nodule for the model shown first."""
-    rows, shown = records(inputs.ordered("bland_altman")), inputs.shown_experiment
-    table = declared("bland-altman", rows)
-    wanted = {"experiment": shown, "subject": "model", "reference": "consensus"}
-    mine = {row["scale"]: row for row in rows if wanted.items() <= row.items()}
-    if mine.get("percent", {}).get("bias") is None:
-        return None
-    figures = [volume_figure(inputs, mine[scale]) for scale in ("mm3", "percent")]
-    gist = f"{shown}: {number(mine['percent']['bias'], 1)} % bias"
-    return Section(gist, {"is_cut_out": not inputs.samples.is_whole}, [table], figures)
+_LEVELS = {"bias": "bias", "limit_low": "lower limit", "limit_high": "upper limit"}
 
 
-def volume_figure(inputs, row: dict):
-    """Return each nodule's volume difference against the mean, with bias and limits."""
-    scores = whole(with_consensus(central(inputs.tables["scores"])))
-    mine = scores[scores["experiment"] == row["experiment"]]
-    means = mine.groupby("sample_id")[["volume_mm3", "volume_error_mm3"]].mean().astype(float)
-    middle, values = means["volume_mm3"] - means["volume_error_mm3"] / 2, means["volume_error_mm3"]
-    size = unit = inputs.measured("mm³")
-    if row["scale"] == "percent":
-        values, unit = (100 * values / middle).where(middle > 0, 0.0), "%"
-    names = {"bias": "bias", "limit_low": "lower limit", "limit_high": "upper limit"}
-    levels = {f"{w} {number(row[k], 1)}": row[k] for k, w in names.items() if row[k] is not None}
-    points = zip(middle, values, means.index, strict=True)
-    return charts.scatter(
-        f"bland-altman-{row['scale']}",
-        f"{row['experiment']}: volume compared with the consensus, {unit}",
-        [(x, y, f"{name}: {number(y, 1)}") for x, y, name in points],
-        x_label=f"mean of both volumes, {size}", y_label=f"model − consensus, {unit}",
-        levels=levels,
-    )  # fmt: skip
+@SECTIONS.register
+class Volumes(Section):
+    """Whether a model's masks are too large or too small."""
+
+    title = "Volumes"
+    pages = {"models": 70}
+    required_tables = ("bland_altman", "scores")
+
+    def build(self) -> Content | None:
+        """Return the table of all models, and one dot per sample for the shown experiment."""
+        rows = python_rows(self.inputs.ordered("bland_altman"))
+        shown = (self.inputs.shown_experiment, "model", "consensus")
+        by_scale = {
+            row["scale"]: row
+            for row in rows
+            if (row["experiment"], row["subject"], row["reference"]) == shown
+        }
+        if "percent" not in by_scale or by_scale["percent"]["bias"] is None:
+            return None
+        bias = format_number(by_scale["percent"]["bias"], 1)
+        return Content(
+            gist=f"{self.inputs.shown_experiment}: {bias} % bias",
+            tables=[self.table("bland-altman", rows)],
+            figures=[self._draw(by_scale["mm3"]), self._draw(by_scale["percent"])],
+            values={"is_cut_out": not self.inputs.require_samples().is_whole},
+        )
+
+    def _draw(self, row: Record) -> Figure:
+        """Return the Bland-Altman plot of a row of `bland_altman`."""
+        scores = untruncated(model_against(central_clicks(self.tables["scores"])))
+        scores = scores[scores["experiment"] == row["experiment"]]
+        volumes = scores.groupby("sample_id")[["volume_mm3", "volume_error_mm3"]].mean()
+        errors = volumes["volume_error_mm3"]
+        means = volumes["volume_mm3"] - errors / 2
+        unit = self.terms.volume
+        if row["scale"] == "percent":
+            errors = (100 * errors / means).where(means > 0, 0.0)
+            unit = "%"
+        points = [
+            charts.Point(means[sample_id], error, f"{sample_id}: {format_number(error, 1)}")
+            for sample_id, error in errors.items()
+        ]
+        levels = {
+            f"{label} {format_number(row[column], 1)}": row[column]
+            for column, label in _LEVELS.items()
+            if row[column] is not None
+        }
+        return charts.scatter(
+            f"bland-altman-{row['scale']}",
+            f"{row['experiment']}: volume compared with the consensus, {unit}",
+            points,
+            x_label=f"mean of both volumes, {self.terms.volume}",
+            y_label=f"model − consensus, {unit}",
+            levels=levels,
+        )

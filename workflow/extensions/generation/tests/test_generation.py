@@ -13,6 +13,8 @@ from scored_runs import CROP, RATER, train_runs
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
+from quorum.report.inputs import ReportInputs
+from quorum_generation.report.sections.generated import GeneratedNodules
 from quorum_generation.steps.paint_nodules import paint_nodules
 from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
 from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks
@@ -98,15 +100,12 @@ def test_volumes_come_from_training_patients_and_say_that_they_are_generated(gan
 
 
 def report_section(tables):
-    from quorum.report.inputs import Inputs
-    from quorum.report.sections.generated import section
-
-    return section(Inputs(settings={}, tables=tables))
+    return GeneratedNodules(ReportInputs(tables=tables)).build()
 
 
 @pytest.mark.slow
 def test_the_report_says_that_a_generated_nodule_is_no_patients(flow_tables):
-    assert "not a patient" in report_section(flow_tables).values["pictures"][1]["picture"]
+    assert "not a patient" in report_section(flow_tables).values["strips"][1].picture
 
 
 @pytest.mark.slow
@@ -114,10 +113,10 @@ def test_the_report_counts_the_volumes_and_names_what_is_not_read_back(gan):
     summary = pd.DataFrame({"word": ["texture", "margin", "lobulation"], "low": [0.2, -0.1, 0.0]})
     summary = summary.assign(subject="generated", experiment="gan")
     section = report_section(gan.tables | {"generated_summary": summary})
-    assert list(section.values["unread"].values()) == ["margin, lobulation"]
+    assert list(section.values["unread_words"].values()) == ["margin, lobulation"]
     row = section.tables[-1].rows[0]
     num_files = gan.tables["painted_volumes"]["file"].notna().sum()
-    assert (row["painted"], row["kept"]) == (30, num_files)
+    assert (row["generated"], row["kept"]) == (30, num_files)
 
 
 def test_a_generator_needs_voxels_of_a_millimetre():

@@ -7,12 +7,14 @@ import pandas as pd
 import pytest
 import torch
 from model_factory import tiny_task
+from report_inputs import settings_for
 from scored_runs import train_rater
 from task_runs import make_scans
 
 from quorum.core.errors import InputError
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
+from quorum.steps.write_report import write_report
 from quorum.tasks.detection.task import DetectionCalibration
 from quorum.training.model_files import TrainedModel
 from quorum.training.task import Calibration
@@ -111,8 +113,6 @@ def test_a_trained_network_rates_nodules_of_another_study(tmp_path):
 )
 @pytest.mark.slow
 def test_the_report_says_whether_half_was_given_back(low, high, verdict, tmp_path):
-    from quorum.steps.write_report import write_report
-
     rows = [
         {"version": FULL, "measure": "nodules found", "value": 0.9},
         {"version": LOW, "measure": "nodules found", "value": 0.5},
@@ -129,7 +129,7 @@ def test_the_report_says_whether_half_was_given_back(low, high, verdict, tmp_pat
     table = table.assign(experiment="a", data_kind="phantom", num_nodules=9, num_scans=4)
     path = tmp_path / "dose_summary.csv"
     write_table(table.assign(num_erased=1, num_invented=2), path, "dose_summary")
-    write_report(tables=[path], out_report=tmp_path / "report")
+    write_report(**settings_for(), tables=[path], out_report=tmp_path / "report")
     page = (tmp_path / "report" / "index.html").read_text()
     assert "<b>50\N{NO-BREAK SPACE}%</b> of them" in page
     assert verdict in page

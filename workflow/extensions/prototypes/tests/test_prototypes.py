@@ -9,7 +9,9 @@ from scored_runs import CROP, explain, make_sized_cohort, predicting_positive, t
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.prediction.explanation_files import Explanations
+from quorum.report.inputs import ReportInputs
 from quorum.training.model_files import load_model
+from quorum_prototypes.report.sections.prototypes import Prototypes
 from quorum_prototypes.tasks.prototypes.task import fit_last_layer, nearest_samples
 
 XPROTONET = {
@@ -93,10 +95,9 @@ def test_an_explanation_lists_each_prototypes_contribution(runs, explained):
 
 
 def test_the_report_shows_the_prototypes(explained):
-    from quorum.report.sections.explanations import prototype_tables
-
     evidence = read_table(explained / "evidence.csv", "prototype_evidence")
-    assert [len(table.rows) for table in prototype_tables(evidence)] == [4, 8]
+    content = Prototypes(ReportInputs(tables={"prototype_evidence": evidence})).build()
+    assert [len(table.rows) for table in content.tables] == [4, 8]
 
 
 def test_another_network_has_no_prototypes():

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 import yaml
 from model_factory import TINY, Cohort
+from report_inputs import settings_for
 from sample_steps import make_data_set, split
 from scored_runs import TrainedRuns
 
@@ -17,6 +18,7 @@ from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.steps.freeze_plan import freeze_plan
+from quorum.steps.write_report import write_report
 from quorum.training.experiments import complete_experiment
 from quorum_textbook.steps.learn_gates import learn_gates
 
@@ -105,13 +107,11 @@ def test_the_report_shows_the_probes_and_the_first_layer(autoencoder, tmp_path):
 def test_the_report_calls_an_unplanned_access_exploratory(autoencoder, tmp_path):
     score_test_set(autoencoder, tmp_path)
     page = report_page(tmp_path, ("probe_summary", "looks"), "index.html")
-    assert "Exploratory: look 1 (a)." in page, "the analysis plan names another network"
+    assert "Exploratory: access 1 (a)." in page, "the analysis plan names another network"
 
 
 def report_page(folder, table_names, page):
     """Write a report of some tables in `folder / "tables"`, and return one of its pages."""
-    from quorum.steps.write_report import write_report
-
     tables = [folder / "tables" / f"{name}.csv" for name in table_names]
-    write_report(tables=tables, out_report=folder / "report")
+    write_report(**settings_for(), tables=tables, out_report=folder / "report")
     return (folder / "report" / page).read_text()

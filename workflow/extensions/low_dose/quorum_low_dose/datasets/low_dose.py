@@ -26,6 +26,7 @@ _LOW_DOSE_FIELD = SampleField("low_dose", "int16", GRID, "HU", "the same at a lo
 class LowDoseConfig(SourceConfig):
     """Phantom lungs, or with a `root` your own scans, each also at a simulated low dose."""
 
+    title = "CT at a simulated low dose"
     citation: ClassVar[str] = (
         "simulated by Quorum's phantom scanner, no patients; or LIDC-IDRI, CC BY 3.0"
     )

@@ -41,6 +41,7 @@ class BiXNetConfig(NetworkConfig):
     The default skips are BiO-Net's, between equal levels. The rule search_skips finds others.
     """
 
+    title = "BiX-Net"
     source = "Wang 2021, BiX-NAS (arXiv 2106.14033)"
 
     channels: UNetChannels = (16, 32, 64)

@@ -27,6 +27,7 @@ class PainterConfig(NetworkConfig):
     their normalisation, which would otherwise remove it.
     """
 
+    title = "inpainting U-Net"
     source = "Ronneberger 2015 (arXiv 1505.04597); Perez 2018, FiLM (arXiv 1709.07871)"
     kind = "generator"
 

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 class ResidualDenoiserConfig(NetworkConfig):
     """A few convolutions at full resolution that predict what is wrong with an image."""
 
+    title = "residual denoiser"
     source = "Zhang 2017, DnCNN (arXiv 1608.03981); Chen 2017, RED-CNN (arXiv 1702.00288) for CT"
     kind = "generator"
 

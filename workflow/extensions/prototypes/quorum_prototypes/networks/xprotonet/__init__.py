@@ -20,6 +20,7 @@ class XProtoNetConfig(StackConfig):
     compared with the prototype. The logit is a weighted sum of these similarities, without a bias.
     """
 
+    title = "XProtoNet"
     source = "Kim 2021, XProtoNet: diagnosis with global and local explanations (arXiv 2103.10663)"
     kind = "classifier"
 

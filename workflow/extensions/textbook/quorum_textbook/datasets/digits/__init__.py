@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 class DigitsSource(SourceConfig):
     """Handwritten digits. A sample's recipe is its index in its part."""
 
+    title = "handwritten digits"
     citation = "Alpaydin and Kaynak 1998 (doi 10.24432/C50P49, CC BY 4.0); LeCun 1998, MNIST"
     sample_noun = "digit"
     owner_noun = "digit"

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 class WaveformsSource(SourceConfig):
     """The DICOM waveforms in `root` or, without one, the examples of pydicom and PyWavelets."""
 
+    title = "ECG recordings"
     citation = "pydicom's and PyWavelets' examples, MIT; Addison 2005 (10.1088/0967-3334/26/5/R01)"
     sample_noun = "recording"
     owner_noun = "recording"

@@ -21,6 +21,7 @@ class BoltzmannConfig(NetworkConfig):
     The layers are trained one by one, by contrastive divergence.
     """
 
+    title = "Boltzmann machine"
     source = (
         "Hinton 2002 (10.1162/089976602760128018); Hinton 2006 (10.1162/neco.2006.18.7.1527); "
         "Salakhutdinov 2009, Deep Boltzmann machines (AISTATS)"

@@ -22,6 +22,7 @@ class DenseConfig(NetworkConfig):
     The hidden layers can start from those of `autoencoder` or `boltzmann`.
     """
 
+    title = "dense network"
     source = (
         "Rumelhart 1986, Learning representations by back-propagating errors (10.1038/323533a0)"
     )

@@ -1,0 +1,91 @@
+"""Numbers and names as text."""
+
+import math
+import re
+from typing import Any, TypeAlias
+
+import numpy as np
+import pandas as pd
+
+Record: TypeAlias = dict[str, Any]
+"""A row of a table as Python values, by column name. A missing value is None."""
+
+MISSING = "–"
+NO_BREAK_SPACE = "\N{NO-BREAK SPACE}"
+
+_IRREGULAR_PLURALS = {"child": "children"}
+
+
+def format_number(value: float | None, digits: int | None = None) -> str:
+    """Return a number with thousands separators, or a dash if it is missing.
+
+    Without `digits`, integers have no decimals, numbers below 10 have three, and others one.
+    """
+    if value is None or not math.isfinite(value):
+        return MISSING
+    if digits is None:
+        digits = _default_digits(value)
+    # `z`: a small negative number rounds to zero without a sign.
+    return f"{value:z,.{digits}f}".replace("-", "−")
+
+
+def format_interval(
+    value: float | None,
+    low: float | None = None,
+    high: float | None = None,
+    digits: int | None = None,
+) -> str:
+    """Return `0.812 (0.800 to 0.824)`, or only the value if there is no interval."""
+    text = format_number(value, digits)
+    if low is None or math.isnan(low):
+        return text
+    return f"{text} ({format_number(low, digits)} to {format_number(high, digits)})"
+
+
+def format_percent(share: float) -> str:
+    """Return a share in percent; with one decimal above 90 %, where it matters."""
+    digits = 1 if 0.9 < share < 1 else 0
+    return f"{100 * share:.{digits}f}{NO_BREAK_SPACE}%"
+
+
+def format_count(number: float, noun: str) -> str:
+    """Return a number of things, such as `1,797 digits`."""
+    return f"{number:,.0f} {noun if number == 1 else plural(noun)}"
+
+
+def plural(noun: str) -> str:
+    """Return a noun's plural."""
+    return _IRREGULAR_PLURALS.get(noun, f"{noun}s")
+
+
+def capitalize(text: str) -> str:
+    """Return text with a capital first letter. Unlike `str.capitalize`, this keeps `Dice`."""
+    return text[:1].upper() + text[1:]
+
+
+def slug(text: str) -> str:
+    """Return a name without the characters at which the report's search would split it."""
+    return re.sub(r"\W+", "_", text.lower())
+
+
+def python_value(value: Any) -> Any:
+    """Return a value of NumPy or pandas as a Python scalar or list; None if it is missing."""
+    if isinstance(value, list | tuple | np.ndarray):
+        return list(value)
+    if pd.isna(value):
+        return None
+    return value.item() if hasattr(value, "item") else value
+
+
+def python_rows(frame: pd.DataFrame) -> list[Record]:
+    """Return the rows of any table."""
+    return [
+        {column: python_value(value) for column, value in row.items()}
+        for row in frame.to_dict("records")
+    ]
+
+
+def _default_digits(value: float) -> int:
+    if isinstance(value, int):
+        return 0
+    return 3 if abs(value) < 10 else 1

@@ -1,0 +1,98 @@
+"""How a network was trained, in phrases that follow from its settings."""
+
+from collections.abc import Iterable
+from pathlib import PurePath
+
+from quorum.cohort.split import MAX_VALIDATION_SAMPLES
+from quorum.config.training import TrainingConfig
+
+
+def describe_training(settings: TrainingConfig) -> str:
+    """Return initialisation, steps, data, loss, optimizer and model selection."""
+    batches = f"batches of {settings.batch_size}"
+    if settings.accumulate_batches > 1:
+        batches = f"{settings.accumulate_batches} {batches}"
+    crops = f"crops of {format_shape(settings.train_crop_vox)} voxels (z, y, x)"
+    data = f"at most {settings.max_steps} steps on {batches} {crops}{_describe_subset(settings)}"
+    if settings.strategy is not None and settings.strategy.describe():
+        data += f", {settings.strategy.describe()}"
+    clauses = [describe_start(settings), data]
+    if settings.task.predicts_masks:
+        clauses.append(f"loss {describe_losses(settings)}")
+    optimizer = settings.optimizer
+    clauses.append(f"{optimizer.name} with learning rate {optimizer.learning_rate:g}")
+    return f"{'; '.join(clauses)}. {describe_selection(settings)}"
+
+
+def describe_start(settings: TrainingConfig) -> str:
+    """Return which weights training started from."""
+    start = settings.start_from
+    if not start.weights:
+        return "randomly initialised weights"
+    origin = (
+        f"the experiment {start.experiment}" if start.experiment else PurePath(start.weights).name
+    )
+    return f"weights that started from {origin}"
+
+
+def describe_losses(settings: TrainingConfig) -> str:
+    """Return the weighted sum of losses, such as `1 × dice + 1 × cross entropy`."""
+    weights = {name.replace("_", " "): weight for name, weight in settings.losses.items() if weight}
+    return " + ".join(f"{weight:g} × {name}" for name, weight in weights.items())
+
+
+def describe_selection(settings: TrainingConfig) -> str:
+    """Return a sentence on which weights were kept, and where thresholds were chosen."""
+    chosen = "thresholds"
+    if settings.task.predicts_masks:
+        chosen = "threshold, temperature and post-processing"
+    if settings.has_validation_fold:
+        return (
+            "The weights that were best on the validation fold were kept; "
+            f"{chosen} were chosen there."
+        )
+    return (
+        "There was no validation fold: the last weights were kept; "
+        f"{chosen} were chosen on up to {MAX_VALIDATION_SAMPLES} training samples."
+    )
+
+
+def describe_regularization(settings: TrainingConfig) -> str:
+    """Return all augmentations and other measures against overfitting."""
+    intensity = settings.intensity
+    patience = settings.patience_validations if settings.has_validation_fold else None
+    # Each phrase with its amount. It applies unless that is zero or empty.
+    amounts: dict[str, object] = {
+        "random shifts of up to {} voxels (z, y, x)": (
+            format_shape(settings.max_shift_vox) if any(settings.max_shift_vox) else None
+        ),
+        "random flips along {}": ", ".join(settings.flip_axes),
+        "intensity shifts of up to {:g} HU": intensity.max_shift_hu,
+        "intensity scaling of up to {:g}": intensity.max_scale,
+        "noise of {:g} HU": intensity.noise_hu,
+        "elastic deformation of up to {:g} voxels": settings.elastic.max_displacement_vox,
+        "up to {} end slices hidden": settings.max_hidden_end_slices,
+        "dropout {:g}": settings.network.to_dict().get("dropout"),
+        "weight decay {:g}": settings.optimizer.weight_decay,
+        "weights averaged over steps (decay {:g})": settings.ema_decay,
+        "early stopping after {} validations without improvement": patience,
+    }
+    return (
+        ", ".join(phrase.format(amount) for phrase, amount in amounts.items() if amount) or "none"
+    )
+
+
+def format_shape(sides: Iterable[float]) -> str:
+    """Return for example `32 × 64 × 64`."""
+    return " × ".join(map(str, sides))
+
+
+def _describe_subset(settings: TrainingConfig) -> str:
+    conditions = []
+    if patients := settings.training_patients:
+        amount = f"{100 * patients:g} % of the" if patients <= 1 else f"{patients:g}"
+        conditions.append(f"{amount} patients")
+    for column, wanted in settings.training_samples.items():
+        values = wanted if isinstance(wanted, tuple) else (wanted,)
+        conditions.append(f"{column} {', '.join(map(str, values))}")
+    return f" of the training folds, only {' and '.join(conditions)}" if conditions else ""

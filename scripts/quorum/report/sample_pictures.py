@@ -1,0 +1,123 @@
+"""A sample's picture with the masks of readers and models, and the legend of such pictures."""
+
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from quorum.report.inputs import ReportInputs
+from quorum.report.pictures import (
+    Contour,
+    Picture,
+    View,
+    choose_view,
+    contour_path,
+    display_levels,
+    join_planes,
+)
+from quorum.samples.consensus import reader_indices
+
+TRUE_SURFACE = "phantom’s true surface"
+
+
+class Layer(NamedTuple):
+    """An entry of the legend, which shows or hides one kind of contour in all pictures.
+
+    Attributes:
+        css_class: That of its contours.
+        color_class: The class that has its colour.
+        label: Whose masks they are.
+        is_shown: Whether they are visible at first.
+    """
+
+    css_class: str
+    color_class: str
+    label: str
+    is_shown: bool = True
+
+
+def draw_sample(inputs: ReportInputs, index: int) -> Picture:
+    """Return a sample with the contours of its readers, their consensus, and each experiment."""
+    samples = inputs.require_samples()
+    sample_id = str(samples.sample_id[index])
+    union = np.asarray(samples.readers(index).any(axis=0))
+    view = choose_view(union, np.asarray(inputs.consensus_masks(index).any(axis=0)))
+    levels = display_levels(samples.image(index), is_hu=samples.is_hu)
+    return Picture(
+        title=inputs.picture_title(sample_id),
+        pixels=join_planes(levels, samples.coverage(index), view),
+        contours=_reference_contours(inputs, index, view)
+        + _model_contours(inputs, sample_id, view),
+        view=view,
+    )
+
+
+def legend_layers(inputs: ReportInputs) -> list[Layer]:
+    """Return the contours that `draw_sample` can show, in the order of the legend."""
+    if not inputs.samples:
+        return []
+    num_readers = int(inputs.samples.num_readers.max())
+    layers = []
+    if num_readers > 1:
+        for number in range(1, num_readers + 1):
+            layers.append(Layer(f"reader{number}", f"reader{number}", f"reader {number}"))
+        layers.append(Layer("consensus", "consensus", f"consensus ({inputs.study.consensus})"))
+    elif num_readers == 1:
+        layers.append(Layer("consensus", "consensus", "reader"))
+    if "latent" in inputs.samples.arrays:
+        layers.append(Layer("latent", "latent", TRUE_SURFACE, is_shown=False))
+    with_masks = {run.experiment for run in inputs.predictions}
+    for number, name in enumerate(inputs.experiments):
+        if name in with_masks:
+            architecture = inputs.architecture_of(name)
+            label = f"{name} ({architecture})" if architecture else name
+            color_class = f"tone{inputs.contour_colors[name]}"
+            layers.append(
+                Layer(f"model{number}", color_class, label, name == inputs.shown_experiment)
+            )
+    return layers
+
+
+def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
+    """Return each sample's classes as text, by `is_true` or `is_called` of `classifier_scores`."""
+    classes = scores["class"].unique()
+    no_class = f"not {classes[0]}" if len(classes) == 1 else "none"
+    joined = scores[scores[column]].groupby("sample_id")["class"].agg(", ".join)
+    return joined.reindex(scores["sample_id"].unique(), fill_value=no_class)
+
+
+def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Contour]:
+    samples = inputs.require_samples()
+    contours = []
+    if samples.num_readers[index] > 1:
+        readers = samples.readers(index)
+        for reader in reader_indices(samples.reader_bits[index]):
+            path = contour_path(np.asarray((readers >> reader & 1).any(axis=0)), view)
+            contours.append(Contour(f"reader{reader + 1}", f"reader {reader + 1}", path))
+    if "latent" in samples.arrays:
+        path = contour_path(samples.array("latent", index), view)
+        contours.append(Contour("latent", TRUE_SURFACE, path))
+    if samples.num_readers[index]:
+        masks = inputs.consensus_masks(index)
+        for number, mask in enumerate(masks):
+            label = "consensus" if len(masks) == 1 else samples.structures[number]
+            contours.append(Contour(f"consensus shape{number}", label, contour_path(mask, view)))
+    return contours
+
+
+def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Contour]:
+    contours = []
+    for number, experiment in enumerate(inputs.experiments):
+        run = inputs.drawn_run(experiment, sample_id)
+        if run is None:
+            continue
+        if run.shows_probability:
+            # Where a probability crosses the threshold, the line is smoother than around a mask.
+            threshold = float(run.thresholds[0])
+            probabilities = run.probability(sample_id, run.central)
+            paths = [contour_path(probability, view, threshold) for probability in probabilities]
+        else:
+            paths = [contour_path(mask, view) for mask in run.masks(sample_id, run.central)]
+        css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
+        contours.append(Contour(css_class, experiment, "".join(paths)))
+    return contours

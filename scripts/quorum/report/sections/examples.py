@@ -1,0 +1,60 @@
+"""Some images with their masks, for the front page."""
+
+from typing import NamedTuple
+
+import numpy as np
+from markupsafe import Markup
+
+from quorum.report import SECTIONS
+from quorum.report.sample_pictures import draw_sample
+from quorum.report.section import Content, Section
+
+_QUANTILES = {"a good result": 0.9, "a typical result": 0.5, "a poor result": 0.1}
+
+
+class Example(NamedTuple):
+    """A sample's picture."""
+
+    sample_id: str
+    picture: Markup
+    caption: str
+
+
+@SECTIONS.register
+class Examples(Section):
+    """Three samples that nobody picked by hand."""
+
+    title = "Images with their masks"
+    pages = {"index": 12}
+    is_folded = False
+
+    def build(self) -> Content | None:
+        """Return samples at fixed quantiles of the Dice, or else evenly spaced ones."""
+        samples = self.inputs.samples
+        if not samples:
+            return None
+        scored = self._by_dice()
+        indices = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
+        captions = scored or dict.fromkeys(map(str, samples.sample_id[indices]), "")
+        examples = [
+            Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
+            for sample_id, text in captions.items()
+        ]
+        title = self.title if samples.num_readers.any() else f"Some of the {self.terms.samples}"
+        return Content(title=title, values={"examples": examples, "is_scored": bool(scored)})
+
+    def _by_dice(self) -> dict[str, str]:
+        """Return the captions of the shown experiment's samples at the quantiles, by sample."""
+        results = self.tables.get("sample_results")
+        if results is None:
+            return {}
+        results = results[results["experiment"] == self.inputs.shown_experiment]
+        dice = results.groupby("sample_id")["consensus_dice"].mean().dropna()
+        dice = dice.sort_values(kind="stable")
+        if dice.empty:
+            return {}
+        captions = {}
+        for label, quantile in _QUANTILES.items():
+            position = round(quantile * (len(dice) - 1))
+            captions[dice.index[position]] = f"{label}, Dice {dice.iloc[position]:.2f}"
+        return captions

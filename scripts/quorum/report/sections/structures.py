@@ -1,0 +1,47 @@
+"""The segmented structures, and the agreement between their readers."""
+
+import pandas as pd
+
+from quorum.core.bootstrap import Bootstrap
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record
+from quorum.report.section import Content, Section
+
+_BOOTSTRAP = Bootstrap(resamples=1000, seed=0)
+_MAX_NAMES_IN_GIST = 5
+
+
+@SECTIONS.register
+class Structures(Section):
+    """The readers' masks of a data set of whole images."""
+
+    title = "Segmented structures"
+    pages = {"readers": 20}
+    required_tables = ("outlines",)
+
+    def build(self) -> Content | None:
+        """Return the readers' agreement by structure."""
+        masks = self.tables["outlines"]
+        if masks.empty:
+            return None
+        rows = [_describe(name, group) for name, group in masks.groupby("structure", sort=False)]
+        gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
+        return Content(gist, [self.table("structures", rows)])
+
+
+def _describe(structure: str, masks: pd.DataFrame) -> Record:
+    """Return how many samples have a structure, and how well its readers agree."""
+    union_mm3 = masks["volume_any_mm3"]
+    row: Record = {
+        "structure": structure,
+        "num_samples": len(masks),
+        "num_empty": int((union_mm3 == 0).sum()),
+    }
+    for comparison in ("pairs", "others"):
+        dice = _BOOTSTRAP.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
+        row[comparison] = dice.value
+        row[f"{comparison}_low"] = dice.low
+        row[f"{comparison}_high"] = dice.high
+    if (masks["num_readers"] > 1).any():
+        row["share_all"] = float((masks["volume_all_mm3"] / union_mm3.where(union_mm3 > 0)).mean())
+    return row

@@ -1,0 +1,63 @@
+"""Suspicion of malignancy: what a network adds to the nodule's size."""
+
+import pandas as pd
+
+from quorum.report import SUMMARIES
+from quorum.report.formatting import capitalize, format_percent
+from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
+from quorum.tasks.rating.measures import SUSPICION
+
+_SIZES = {"diameter": "the diameter alone", "volume": "the volume alone"}
+_BASELINES = _SIZES | {"reader": "a radiologist’s rating"}
+
+
+@SUMMARIES.register
+class RatingSummary(Summary):
+    """The gain in AUROC over the diameter or the volume, whichever is harder to beat."""
+
+    table = "rating_summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return the main network's result with the readers' masks."""
+        is_shown = (results["rating"] == SUSPICION) & (results["outline"] == "readers")
+        results = results[is_shown].dropna(subset="value")
+        # Against the other readers if possible, where each size is what the reader left out drew.
+        measure = "auroc_others" if "auroc_others" in set(results["measure"]) else "auroc"
+        areas = results[results["measure"] == measure]
+        if areas.empty:
+            return None
+        experiment = self.inputs.main_experiment(areas["experiment"])
+        by_subject = areas[areas["experiment"] == experiment].set_index("subject")
+        scores = {subject: estimate_in(row) for subject, row in by_subject.iterrows()}
+        gains = {
+            subject: scores[f"model - {subject}"] for subject in _BASELINES if subject in scores
+        }
+        best_size = min(_SIZES.keys() & gains.keys(), key=lambda size: (gains[size].value, size))
+        return MainResult(
+            experiment=experiment,
+            question="What does an image say about suspicion, beyond the nodule’s size?",
+            answer=f"{capitalize(_SIZES[best_size])} predicts suspicion with an AUROC of "
+            f"**{scores[best_size].value:.3f}**; {self.inputs.display_name(experiment)} adds "
+            f"**{gains[best_size].value:.3f}**",
+            measure="AUROC of suspicion",
+            rows=[
+                ResultRow(experiment, scores["model"]),
+                *(ResultRow(_BASELINES[name], scores[name], gain) for name, gain in gains.items()),
+                *other_experiments(areas[areas["subject"] == "model"], experiment),
+            ],
+            note=_note(results[results["experiment"] == experiment], experiment),
+            num_samples=by_subject["num_nodules"].max(),
+            num_patients=by_subject["num_patients"].max(),
+        )
+
+
+def _note(results: pd.DataFrame, experiment: str) -> str:
+    note = "Suspicion is the median of radiologists’ ratings, not a diagnosis."
+    shares = results[results["measure"] == "auroc_like_volume"].set_index("subject")["value"]
+    if shares.empty:
+        return note
+    return (
+        f"{note} Of two nodules of similar volume, {experiment} finds the more suspicious one in "
+        f"{format_percent(shares['model'])} of pairs, the diameter in "
+        f"{format_percent(shares['diameter'])}."
+    )

@@ -1,0 +1,95 @@
+"""Masks: the Dice of a model beside that of a reader, both against the other readers."""
+
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART
+from quorum.report import SUMMARIES, charts
+from quorum.report.figures import Figure
+from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
+
+
+@SUMMARIES.register
+class SegmentationSummary(Summary):
+    """The mean Dice."""
+
+    table = "summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult | None:
+        """Return the main model beside a reader; without enough readers, the models alone."""
+        results = results[results["subset"] == "whole"]
+        against_others = results[results["reference"] == "others"]
+        if "reader_dice" in set(against_others["measure"]):
+            return self._beside_reader(against_others)
+        dice = results[(results["reference"] == "consensus") & (results["measure"] == "dice")]
+        return None if dice.empty else self._alone(dice)
+
+    def _beside_reader(self, results: pd.DataFrame) -> MainResult:
+        dice = results[results["measure"] == "dice"]
+        experiment = self.inputs.main_experiment(dice["experiment"])
+        by_measure = results[results["experiment"] == experiment].drop_duplicates("measure")
+        by_measure = by_measure.set_index("measure")
+        model = by_measure.loc["dice"]
+        human = estimate_in(by_measure.loc["reader_dice"])
+        reader = self.terms.reader
+        return MainResult(
+            experiment=experiment,
+            question="How close does a model come to a human reader?",
+            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**, "
+            f"a {reader} **{human.value:.2f}**",
+            measure="Dice with the other readers",
+            rows=[
+                ResultRow(experiment, estimate_in(model)),
+                ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
+                *other_experiments(dice, experiment),
+            ],
+            note=f"One {reader} at a time is left out. That {reader} and the model are both "
+            f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
+            num_samples=model["num_nodules"],
+            num_patients=model["num_patients"],
+        )
+
+    def _alone(self, dice: pd.DataFrame) -> MainResult:
+        experiment = self.inputs.main_experiment(dice["experiment"])
+        model = dice[dice["experiment"] == experiment].iloc[0]
+        others = other_experiments(dice, experiment)
+        structures = " and ".join(self.inputs.structure_labels) or "the images"
+        return MainResult(
+            experiment=experiment,
+            question=f"How well does a model segment {structures}?",
+            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**",
+            measure="Dice with the reference",
+            rows=[ResultRow(experiment, estimate_in(model)), *others],
+            note=f"The reference is {self._reference()}.",
+            num_samples=model["num_nodules"],
+            num_patients=model["num_patients"],
+            figure=None if others else self._draw_distribution(experiment),
+        )
+
+    def _reference(self) -> str:
+        samples = self.inputs.samples
+        consensus = str(self.inputs.study.consensus)
+        if samples is None or samples.num_readers.max() < 2 or consensus.startswith("reader"):
+            return "the mask of one reader"
+        return f"the consensus of the readers ({consensus})"
+
+    def _draw_distribution(self, experiment: str) -> Figure | None:
+        """Return the Dice of every sample: a single mean would be a lone dot."""
+        results = self.inputs.tables.get("sample_results")
+        if results is None:
+            return None
+        dice = results.loc[results["experiment"] == experiment, "consensus_dice"]
+        title = f"Dice of each {self.terms.sample}"
+        return charts.histogram("dice-distribution", title, dice, x_label="Dice with the reference")
+
+    def _verdict(self, experiment: str) -> str:
+        """Return the result of the fifth-reader test, on the test set if that was used."""
+        tests = self.inputs.tables.get("fifth_reader")
+        if tests is None or experiment not in set(tests["experiment"]):
+            return ""
+        tests = tests[tests["experiment"] == experiment]
+        test = tests.loc[(tests["part"] == TEST_PART).idxmax()]
+        if test["verdict"] == "none":
+            return f"No verdict on non-inferiority ({test['no_verdict_reason']})."
+        if test["verdict"] == "not_inferior":
+            return f"**The model is not inferior to a radiologist** (margin {test['margin']:g})."
+        return f"Non-inferiority to a radiologist was not shown (margin {test['margin']:g})."

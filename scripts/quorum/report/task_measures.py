@@ -1,0 +1,79 @@
+"""One measure per task that can be resampled, to compare experiments or groups of patients."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import numpy as np
+import pandas as pd
+
+from quorum.cohort.split import TEST_PART
+from quorum.core.arrays import FloatArray, IntArray
+from quorum.core.bootstrap import Bootstrap, split_repeats, weighted_auc
+from quorum.tasks.rating import RatingConfig
+from quorum.tasks.rating.measures import SUSPICION, auroc_like_volume
+
+# ASSUME: with so many samples, 200 resamples are as good as 2000, and need less memory (choice).
+_MANY_SAMPLES = 20_000
+_FEW_RESAMPLES = 200
+
+
+@dataclass(frozen=True)
+class TaskMeasure:
+    """A task's main measure.
+
+    Attributes:
+        table: The schema of its scores, with a row per sample.
+        label: What the report calls it.
+        select: Returns those rows of the table that count.
+        statistic: Returns its value on one run's rows, for each row of `Bootstrap.weights`.
+    """
+
+    table: str
+    label: str
+    select: Callable[[pd.DataFrame], pd.DataFrame]
+    statistic: Callable[[pd.DataFrame, IntArray], FloatArray]
+
+    def resample(self, scores: pd.DataFrame) -> FloatArray:
+        """Return the measure of one experiment's selected rows, then that of each resample.
+
+        The measure is averaged over seeds; their predictions aren't combined into an ensemble.
+        """
+        runs = split_repeats(scores)
+        bootstrap = Bootstrap(_FEW_RESAMPLES) if len(runs[0]) > _MANY_SAMPLES else Bootstrap()
+        values = [self.statistic(run, bootstrap.weights(run["patient_id"])) for run in runs]
+        return np.asarray(np.mean(values, axis=0))
+
+
+def _mean_auroc(scores: pd.DataFrame, weights: IntArray) -> FloatArray:
+    areas = []
+    for class_name in scores["class"].unique():
+        is_of_class = (scores["class"] == class_name).to_numpy(bool)
+        rows = scores[is_of_class]
+        is_true = rows["is_true"].to_numpy(bool)
+        areas.append(weighted_auc(rows["probability"], is_true, weights[:, is_of_class]))
+    return np.asarray(np.nanmean(areas, axis=0))  # the held-out patients may lack a class
+
+
+def _select_suspicion(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the suspicion of nodules with enough readers, predicted from the readers' masks."""
+    rows = scores[(scores["rating"] == SUSPICION) & (scores["outline"] == "readers")]
+    rows = rows[rows["num_readers"] >= RatingConfig(name="rating").min_readers]
+    return rows.assign(median=rows["reader_values"].map(np.median))
+
+
+def _select_dice(results: pd.DataFrame) -> pd.DataFrame:
+    """Return the samples with a Dice. Comparing networks is no reason to use the test set."""
+    results = results[results["part"] != TEST_PART].dropna(subset="consensus_dice")
+    return results.assign(fold=0, seed=0)
+
+
+def _mean_dice(results: pd.DataFrame, weights: IntArray) -> FloatArray:
+    return np.asarray(weights @ results["consensus_dice"] / weights.sum(axis=1))
+
+
+AUROC = TaskMeasure("classifier_scores", "AUROC", lambda scores: scores, _mean_auroc)
+SUSPICION_AUROC = TaskMeasure(
+    "rating_scores", "pairs of similar volume", _select_suspicion, auroc_like_volume
+)
+DICE = TaskMeasure("sample_results", "Dice", _select_dice, _mean_dice)
+TASK_MEASURES = (AUROC, SUSPICION_AUROC, DICE)

@@ -1,0 +1,71 @@
+"""The step of the rule write_summary."""
+
+import logging
+from pathlib import Path
+
+import matplotlib
+
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole
+from quorum.core.provenance import step
+from quorum.prediction.prediction_files import Predictions
+from quorum.report.facts import StudyFacts
+from quorum.report.inputs import StudyFlag
+from quorum.report.summary_page import draw_page, pick_examples
+from quorum.samples.shards import open_shards
+
+_TRUE_TYPE = 42  # keeps text as text in the PDF
+
+
+@step
+def write_summary(
+    *,
+    study: StudyFlag,
+    tables: list[Path],
+    records: list[Path],
+    datasets: Path,
+    shards: list[Path],
+    predictions: list[Path],
+    out_summary: Path,
+) -> None:
+    """Write a summary of one A4 page.
+
+    It shows the mean Dice of each model and of the radiologist left out, both against the majority
+    of the other readers; the fifth-reader test; the last network's Dice by diameter; and its
+    nodules at the 10th, 50th and 90th percentile of the Dice. No nodule is picked by hand.
+    Phantoms are labelled.
+
+    Args:
+        study: The study's settings.
+        tables: As for write_cards.
+        records: The record.json of every run.
+        datasets: config/datasets.yaml.
+        shards: The cubes.
+        predictions: The predictions of every run.
+        out_summary: The PDF to write.
+
+    Raises:
+        InputError: If the last network's predictions are missing, or of other samples.
+    """
+    facts = StudyFacts.read(study, tables, records, datasets)
+    examples = []
+    if facts.network is not None:
+        run = _first_run_of(facts.network.name, predictions)
+        examples = pick_examples(run, open_shards(shards), study.consensus)
+    # fontTools logs every table of a font that it subsets.
+    logging.getLogger("fontTools").setLevel(logging.WARNING)
+    # Without a date, the same study gives the same bytes.
+    metadata = {"CreationDate": None, "Title": f"Quorum summary, {facts.images_label}"}
+    with write_whole(out_summary) as temporary, matplotlib.rc_context({"pdf.fonttype": _TRUE_TYPE}):
+        draw_page(facts, examples).savefig(temporary, format="pdf", metadata=metadata)
+
+
+def _first_run_of(experiment: str, predictions: list[Path]) -> Predictions:
+    for run in map(Predictions, predictions):
+        if run.experiment == experiment:
+            return run
+    raise InputError(
+        f"the predictions of {experiment} are missing",
+        "those of every run",
+        "run the rule predict_samples again",
+    )

@@ -1,0 +1,36 @@
+"""Networks with and without pretrained weights: compared on the same images."""
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorum.core.bootstrap import Bootstrap, Difference, significant_signs
+from quorum.report.sections.pretraining import compare
+
+
+def test_images_without_a_lesion_count_for_both_networks_or_for_none():
+    """Both segment lesions equally well; one also errs on half of the healthy images."""
+    generator = np.random.default_rng(0)
+    dice = np.append(generator.uniform(0.5, 0.9, 40), np.full(20, np.nan))
+    rows = pd.DataFrame({"sample_id": range(60), "patient_id": range(60), "structure": "lesion"})
+    rows = rows.assign(part="cross_validation", consensus_dice=dice, experiment="scratch")
+    with_false_masks = dice.copy()
+    with_false_masks[40:50] = 0
+    scores = pd.concat(
+        [rows, rows.assign(experiment="pretrained", consensus_dice=with_false_masks)]
+    )
+    comparison = compare({"sample_results": scores}, "scratch", "pretrained")
+    assert comparison.pretrained == comparison.from_scratch == pytest.approx(dice[:40].mean())
+    assert comparison.gain.low == comparison.gain.high == 0, "both have the same resamples"
+
+
+def test_of_many_networks_without_a_gain_none_is_clearly_better():
+    """Forty differences of pure noise: by their own intervals, some would be."""
+    generator = np.random.default_rng(1)
+    differences = [
+        Bootstrap(resamples=500).mean_difference(generator.normal(shift, 1, 50), np.arange(50))
+        for shift in [0] * 40 + [1]
+    ]
+    assert any(noise.low > 0 or noise.high < 0 for noise in differences[:-1])
+    assert significant_signs(differences) == [0] * 40 + [1]
+    assert significant_signs([Difference(1.0, np.nan, np.nan, np.nan)]) == [None]

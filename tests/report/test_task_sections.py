@@ -1,0 +1,68 @@
+"""The report's sections on ratings, detection and pretraining, from the tasks' own tables."""
+
+import json
+
+import numpy as np
+import pandas as pd
+import pytest
+from scored_runs import detections_of_read_scans, train_rater, write_first_readers_masks
+
+from quorum.report.inputs import ReportInputs
+from quorum.report.sections.detection import Detectors, sensitivity_differences
+from quorum.report.sections.pretraining import Pretraining
+from quorum.report.sections.rating import Ratings
+from quorum.tasks.detection.measures import summarize
+
+
+def test_ratings_are_shown_with_the_known_diagnoses(tmp_path):
+    runs = train_rater(tmp_path)
+    masks = [write_first_readers_masks(runs.cohort, tmp_path, fold) for fold in (0, 1)]
+    tables = runs.score(tmp_path / "tables", masks=masks)
+    diagnoses = pd.DataFrame({"patient_id": tables["rating_scores"]["patient_id"].unique()})
+    diagnoses["diagnosis"] = ["benign", "malignant, primary", "malignant, metastatic", "unknown"]
+    section = Ratings(ReportInputs(tables=tables | {"diagnoses": diagnoses})).build()
+    assert [len(table.rows) for table in section.tables] == [42, 18, 6]
+
+
+@pytest.mark.parametrize(("data_kind", "num_figures"), [("scan", 2), ("pasted", 1)])
+def test_radiologists_are_drawn_unless_nodules_were_pasted(data_kind, num_figures):
+    """With pasted nodules, hardly any scan is as it was read."""
+    scores = detections_of_read_scans().assign(data_kind=data_kind)
+    tables = summarize(scores, resamples=10, seed=0)
+    assert len(Detectors(ReportInputs(tables=tables)).build().figures) == num_figures
+
+
+def test_detectors_are_compared_on_the_same_nodules():
+    """The second one finds half of those that the first finds; one of them has no pair."""
+    patients = [f"p{number % 20}" for number in range(40)]
+    nodules = pd.DataFrame({"center_x_mm": range(40), "center_y_mm": 0.0, "center_z_mm": 0.0})
+    nodules = nodules.assign(patient_id=patients, sample_id=patients, seed=0)
+    first = nodules.assign(experiment="a", outcome="found")
+    second = nodules.assign(experiment="b", outcome=["found", "missed"] * 20).iloc[1:]
+    (row,) = sensitivity_differences(pd.concat([first, second]), ["a", "b"], "patient_id")
+    assert (row["experiment"], row["first"], row["num_nodules"]) == ("b", "a", 39)
+    assert row["value"] == pytest.approx(-20 / 39)
+    assert -0.8 < row["low"] < row["value"] < row["high"] < -0.2
+
+
+def test_pretrained_networks_are_compared_with_their_counterpart_from_scratch():
+    generator = np.random.default_rng(0)
+    names = [f"n{number}" for number in range(60)]
+    is_true = np.arange(60) % 2 == 1
+    samples = pd.DataFrame({"sample_id": names, "patient_id": names, "class": "b"})
+    samples = samples.assign(is_true=is_true, fold=0, seed=0)
+    noise = {"scratch": 2.0, "started": 0.2, "other": 0.2}
+    scores = pd.concat(
+        samples.assign(experiment=name, probability=is_true + spread * generator.normal(size=60))
+        for name, spread in noise.items()
+    )
+    changes = {
+        "scratch": {"batch_size": 2},
+        "other": {"batch_size": 3},
+        "started": {"batch_size": 2, "start_from": {"weights": "a.pt"}},
+    }
+    runs = pd.DataFrame({"experiment": changes.keys(), "diff": map(json.dumps, changes.values())})
+    tables = {"runs": runs.assign(training_s=60.0), "classifier_scores": scores}
+    (row,) = Pretraining(ReportInputs(tables=tables)).build().tables[0].rows
+    assert (row["experiment"], row["scratch"], row["is_better"]) == ("started", "scratch", "yes")
+    assert 0 < row["low"] < row["value"] < row["high"]

@@ -1,0 +1,188 @@
+"""Cards, checklists and references contain the run's own numbers, and valid links."""
+
+import re
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from card_inputs import make_card_inputs, write_record
+
+from quorum.config.study import StudyConfig
+from quorum.core.errors import InputError
+from quorum.core.extensions import extension_files
+from quorum.core.paths import CONFIG
+from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
+from quorum.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
+from quorum.report.cards import MAX_RECIPES
+from quorum.report.recipe import describe_training
+from quorum.steps.write_cards import write_cards
+
+CONFIG_FILES = [*sorted(CONFIG.glob("*.yaml")), *extension_files("config/*.yaml")]
+STUDIES = [path for path in CONFIG_FILES if "pathvars" in (load_yaml(path) or {})]
+NUM_ITEMS = {"claim": 44, "tripod_ai": 52, "dome": 21}
+
+
+def write(folder, inputs) -> Path:
+    """Run the step; return its folder."""
+    out = folder / "write_cards"
+    write_cards(**inputs, out_files=[out / name for name in CARD_FILES])
+    return out
+
+
+@pytest.fixture(scope="module")
+def phantom(tmp_path_factory):
+    """The files of a phantom run."""
+    folder = tmp_path_factory.mktemp("phantom")
+    return write(folder, make_card_inputs(folder))
+
+
+@pytest.fixture(scope="module")
+def real(tmp_path_factory):
+    """The files of a run on cut-out volumes, whose test set was used."""
+    folder = tmp_path_factory.mktemp("real")
+    inputs = make_card_inputs(folder, data_kind="cut_out")
+    path = folder / "fifth_reader.csv"
+    tests = pd.read_csv(path)
+    opened = tests.assign(part="test", verdict="not_inferior", no_verdict_reason=None)
+    pd.concat([tests, opened]).to_csv(path, index=False)
+    return write(folder, inputs)
+
+
+def test_every_page_of_a_phantom_run_says_so_and_none_of_a_real_one(phantom, real):
+    pages = [name for name in CARD_FILES if name.endswith((".md", ".html"))]
+    assert len(pages) == 12
+    for name in pages:
+        assert "PHANTOM DATA" in (phantom / name).read_text()
+        assert "phantom" not in (real / name).read_text().lower()
+    assert "optimistic" in (real / "model_card.md").read_text()
+
+
+def test_the_cards_give_the_runs_numbers(phantom):
+    model, data = ((phantom / f"{name}_card.md").read_text() for name in ("model", "data"))
+    # Model and radiologist against the same readers, then the model against the consensus.
+    assert "| unet3d | 0.750 (0.300 to 0.900) | 0.770 (0.300 to 0.900) | 4 |" in model
+    assert "| unet3d | 0.800 (0.700 to 0.900) | 4 | 2 | 25.0 % | – |" in model
+    assert "| sex | female | 0.800 | 4 | 2 |" in model
+    assert "0.110 (" not in model, "truncated nodules"
+    assert "6 nodules of 3 patients in 3 series" in data
+    assert "| at least 4 annotations | 9 | 3 | 6 |" in data
+
+
+def test_the_verdict_is_that_of_the_test_set_where_it_was_opened(phantom, real):
+    for name in ("methods", "model_card", "checklist_claim"):
+        text = (phantom / f"{name}.md").read_text()
+        assert "radiologist is −0.020 (−0.040 to 0.020) in the Dice with the majority" in text
+        assert "(margin 0.03): no verdict (phantom images say" in text
+        assert "Averaging radiologists alone gains 0.030 in Dice" in text
+        text = (real / f"{name}.md").read_text()
+        assert "locked test set, 4 nodules" in text
+        assert "(margin 0.03): not inferior to a radiologist." in text
+
+
+def test_the_methods_paragraph_cites_what_the_references_hold(phantom):
+    text, bib = ((phantom / name).read_text() for name in ("methods.md", "references.bib"))
+    cited = {k.strip() for keys in re.findall(r"\[([a-z0-9_; ]+)\]", text) for k in keys.split(";")}
+    keys = re.findall(r"^@\w+\{(\w+),", bib, re.M)
+    assert {"torch", "network_unet3d", "milletari2016", "adebayo2018"} <= cited <= set(keys)
+    assert len(set(keys)) == len(keys) > 25
+    for entry in bib.split("\n\n")[1:]:
+        assert entry.count("{") == entry.count("}")
+    assert "note = {Version 2.0.1}" in next(e for e in bib.split("\n\n") if "{torch," in e)
+    # Not used in this run.
+    assert not {"salehi2017", "lakshminarayanan2017", "isensee2021"} & set(keys)
+
+
+def test_the_checklists_are_whole_and_link_to_sections_of_the_report(phantom):
+    table = read_table(phantom / "checklists.csv", "checklists")
+    assert table.groupby("checklist").size().to_dict() == NUM_ITEMS
+    reported = table[table["status"] == "reported"]
+    assert reported[["answer", "link"]].notna().all(axis=None)
+    for name in CHECKLISTS:
+        page = (phantom / f"checklist_{name}.md").read_text()
+        assert page.count("\n| ") - 1 == NUM_ITEMS[name]
+    for link in set(table["link"].dropna()):
+        page, section = link.removeprefix("../write_report/").split(".html#")
+        assert page in SECTIONS.get(section).pages
+
+
+def test_each_answer_is_asked_for_and_each_item_has_one():
+    lists = load_yaml(CARD_TEMPLATES / "checklists.yaml")
+    asked = {item[3] for checklist in lists.values() for item in checklist["items"]}
+    cards = "".join((CARD_TEMPLATES / f"{name}.md.j2").read_text() for name in CARDS)
+    answers = set(load_yaml(CARD_TEMPLATES / "answers.yaml"))
+    assert asked | set(re.findall(r"\banswers\.(\w+)", cards)) == answers
+
+
+@pytest.fixture(scope="module")
+def cohort_inputs(tmp_path_factory) -> dict:
+    """The inputs of a run on patients."""
+    return make_card_inputs(tmp_path_factory.mktemp("studies"), data_kind="cut_out")
+
+
+@pytest.mark.parametrize("path", STUDIES, ids=lambda path: path.stem)
+def test_every_sentence_about_training_is_true_in_each_ready_made_study(
+    path, cohort_inputs, tmp_path
+):
+    study = StudyConfig.read(path)
+    experiments = [study.experiment(name) for name in study.experiment_names()]
+    for settings in network_settings(experiments):
+        check(describe_training(settings), claims([settings]))
+    experiments = [
+        experiment for experiment in experiments if experiment.settings.task.predicts_masks
+    ]
+    if not study.source.is_lidc_nodules or not experiments:
+        return  # without nodules to segment, there are no cards
+
+    records = [write_record(tmp_path, experiment, "cut_out") for experiment in experiments]
+    cards = write(tmp_path, cohort_inputs | {"study": study, "records": records})
+    networks = network_settings(experiments)
+    is_sweep = len(set(map(describe_training, networks))) > MAX_RECIPES
+    study_claims = {
+        "with pylidc's definitions": study.read_annotations.source == "pylidc",
+        "and a locked test set": study.split_patients.test_fraction > 0,
+        "Heat maps [": study.explain_predictions.methods,
+        "Baselines without a network": len(networks) < len(experiments),
+        "experiments differ in the settings": is_sweep,
+    }
+    described = networks[-1:] if is_sweep else networks
+    check((cards / "methods.md").read_text(), claims(described) | study_claims)
+
+
+def network_settings(experiments: list) -> list:
+    return [e.settings for e in experiments if e.settings.method == "network"]
+
+
+def claims(networks: list) -> dict:
+    """Return phrases, and whether one of these networks' settings makes them true."""
+    conditions = {
+        "best on the validation fold were kept": lambda s: s.has_validation_fold,
+        "no validation fold: the last weights": lambda s: not s.has_validation_fold,
+        "randomly initialised": lambda s: not s.start_from.weights,
+        "that started from": lambda s: s.start_from.weights,
+        "training folds, only": lambda s: s.training_patients or s.training_samples,
+        "exchanges of weights": lambda s: getattr(s.strategy, "rounds", None),
+        "differential privacy": lambda s: getattr(s.strategy, "epsilon", None),
+        "× dice": lambda s: s.task.name == "segmentation" and s.losses.get("dice"),
+    }
+    return {phrase: any(map(is_true, networks)) for phrase, is_true in conditions.items()}
+
+
+def check(text: str, wanted: dict):
+    """Assert that a text has exactly the phrases that are true."""
+    assert {phrase: phrase in text for phrase in wanted} == {k: bool(v) for k, v in wanted.items()}
+
+
+def test_words_of_headers_are_no_markup(real):
+    page = (real / "model_card.html").read_text()
+    assert "<td>GE &lt;script&gt;1/2</td>" in page
+    assert "<script" not in page
+
+
+def test_a_run_without_scores_is_refused(tmp_path):
+    inputs = make_card_inputs(tmp_path)
+    for path in tmp_path.glob("scores-*.csv"):
+        path.write_text(path.read_text().splitlines()[0] + "\n")
+    with pytest.raises(InputError, match="the scores contain no nodule"):
+        write(tmp_path, inputs)
+    assert not (tmp_path / "write_cards").exists()

@@ -1,0 +1,293 @@
+"""The report: its numbers are the inputs', text is escaped, and mismatched inputs are refused."""
+
+import re
+from pathlib import Path
+from xml.etree import ElementTree
+
+import h5py
+import numpy as np
+import pandas as pd
+import pytest
+from report_inputs import make_digits, make_inputs, save, settings_for, write_flat_shard
+
+from quorum.core.errors import InputError
+from quorum.samples.sample import Sample
+from quorum.steps.write_report import write_report
+
+PROVENANCE = ("assumptions", "times", "origins", "versions")
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+@pytest.fixture(scope="module")
+def phantom(tmp_path_factory):
+    """The report on eight phantoms, and its inputs."""
+    return written(tmp_path_factory.mktemp("phantom"))
+
+
+@pytest.fixture(scope="module")
+def scan(tmp_path_factory):
+    """The report on eight nodules of real scans, and its inputs."""
+    return written(tmp_path_factory.mktemp("scan"), data_kind="scan")
+
+
+def written(folder, **choices):
+    """Make inputs, write the report, return its folder and the inputs."""
+    inputs = make_inputs(folder / "inputs", **choices)
+    write_report(**inputs, out_report=folder / "report")
+    return folder / "report", inputs
+
+
+def read_pages(report) -> dict:
+    """Return every page's text by its name."""
+    return {path.stem: path.read_text(encoding="utf-8") for path in report.glob("*.html")}
+
+
+def table_path(inputs: dict, name: str) -> Path:
+    return next(path for path in inputs["tables"] if path.stem == name)
+
+
+# Content of the pages.
+
+
+@pytest.mark.parametrize("page", ["index", "models"])
+def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, page):
+    summary = pd.read_csv(table_path(phantom[1], "summary"))
+    rows = summary.query("experiment == 'unet3d' and reference == 'others' and subset == 'whole'")
+    model, reader = (rows.set_index("measure").loc[m] for m in ("dice", "reader_dice"))
+    text = re.sub(r"<[^>]+>", "", read_pages(phantom[0])[page])
+    assert (
+        f"unet3d reaches a Dice of {model['value']:.2f}, a radiologist {reader['value']:.2f}. "
+        f"{model['num_nodules']} simulated nodules of {model['num_patients']} phantoms"
+    ) in text
+
+
+def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, scan):
+    """Except the readers' contours and the run's costs, which aren't simulated."""
+    for (report, _), kind in ((phantom, "phantom"), (scan, "scan")):
+        pictures = [
+            path
+            for path in report.rglob("*.svg")
+            if not path.stem.startswith(("reader", "costs", "papers"))
+        ]
+        assert len(pictures) > 15
+        for path in [*report.glob("*.html"), *pictures]:
+            assert ("PHANTOM DATA" in path.read_text()) == (kind == "phantom"), path
+        for path in report.glob("*.html"):
+            assert ("The images are simulated" in path.read_text()) == (kind == "phantom"), path
+        for path in report.glob("assets/tables/*.csv"):
+            real = path.stem.startswith(("reader", "agreement", "papers", *PROVENANCE))
+            assert set(pd.read_csv(path)["data_kind"]) <= {"none" if real else kind}, path
+
+
+def test_a_report_on_few_patients_says_that_they_decide_nothing(phantom, scan):
+    text = read_pages(scan[0])["index"]
+    num_patients = int(re.search(r"of (\d+) patients", text)[1])
+    assert "Too few patients for conclusions" in text
+    # Half of a 95 % interval of a proportion near one half.
+    assert f"up to {round(196 * (0.25 / num_patients) ** 0.5)} points" in text
+    assert "Too few patients" not in read_pages(phantom[0])["index"], "it says nothing at all"
+
+
+def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):
+    page = read_pages(phantom[0])["models"]
+    assert page.count("<section") == 1
+    assert page.count('<details class="part"') >= 6
+
+
+@pytest.mark.slow
+def test_without_a_comparison_with_readers_there_is_a_report_all_the_same(tmp_path):
+    """Photographs with masks by one person, and a table without its own section."""
+    mask = np.zeros((1, 1, 30, 40), np.uint8)
+    mask[0, 0, 10:20, 10:20] = 1
+    photographs = [
+        Sample(f"eye{k}", f"person{k}", np.full((3, 1, 30, 40), 60 * k + 50, np.uint8), mask, 1)
+        for k in range(3)
+    ]
+    shard = write_flat_shard(tmp_path / "shard.h5", photographs, structures=["vessels"])
+    shared = {"experiment": "vessels", "data_kind": "scan", "num_nodules": 3, "num_patients": 3}
+    dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "value": 0.8123}
+    people = [{"patient_id": f"person{k}", "part": f"fold{k}"} for k in range(3)]
+    tables = {
+        "splits": people,
+        "summary": [shared | dice],
+        "sample_results": [
+            {**shared, **people[k], "sample_id": f"eye{k}", "consensus_dice": 0.9 - k / 10}
+            for k in range(3)
+        ],
+        "run_spread": [{**shared, "validation_dice_mean": 0.7654}],
+        "runs": [{**shared, "method": "network", "network": "unet3d", "diff": "{}"}],
+        "grid": [{"property": "spacing_mm", "values": [1.0, 1.0, 1.0]}],
+        **{name: [shared | {"measure": "hd95_mm"}] for name in ("pairs", "ranks", "spread")},
+    }
+    paths = [save(tmp_path, name, rows, name) for name, rows in tables.items()]
+    report = tmp_path / "report"
+    write_report(**settings_for("folder"), shards=[shard], tables=paths, out_report=report)
+    pages = read_pages(report)
+    assert set(pages) == {"index", "models", "samples", "cohort", "data", "provenance"}
+    assert "3 images of 3 patients" in pages["index"]
+    assert pages["models"].count("HD95, pixels") == 3
+    pages.pop("provenance")
+    assert not [name for name, page in pages.items() if re.search(r"[ (]mm", page)]
+    text = re.sub(r"<[^>]+>", "", pages["models"])
+    assert "The 2D U-Net reaches a Dice of 0.81. 3 images of 3 patients" in text
+    assert "0.765" in text
+    front_page = re.sub(r"<[^>]+>", "", pages["index"])
+    assert "How well does a model segment vessels?" in front_page
+    assert "Data set your own images" in front_page
+    assert "Network 2D U-Net (experiment vessels)" in front_page
+    assert pages["index"].count('<path class="consensus') == 3, "images with their masks"
+    # The worst one comes first.
+    assert pages["samples"].index('id="sample-eye2"') < pages["samples"].index('id="sample-eye0"')
+    assert pages["samples"].count('class="sample"') == 3
+    drawing = ElementTree.parse(report / "assets" / "samples" / "eye1.svg").getroot()
+    assert drawing.get("viewBox") == "0 0 40 40"
+    assert len(list(drawing.iter(f"{SVG}path"))) == 1
+
+
+def test_nobody_is_called_a_patient_who_isnt_one(tmp_path):
+    """Each digit is its own; two of twelve are wrong, and come first."""
+    inputs = make_digits(tmp_path)
+    write_report(**inputs, out_report=tmp_path / "report")
+    pages = read_pages(tmp_path / "report")
+    pages.pop("provenance")  # the configuration's own words
+    for name, page in pages.items():
+        assert "patient" not in re.sub(r"<[^>]+>", "", page).lower(), name
+    text = re.sub(r"<[^>]+>", "", pages["index"]).replace("\N{NO-BREAK SPACE}", " ")
+    assert "net finds the right class in 83 % of cases, always answering “0” in 33 %" in text
+    assert "2 of 12 wrong by net" in text
+    first = pages["samples"].split('<article class="card" id="sample-')[1:3]
+    assert {card.split('"')[0] for card in first} == {"digit0", "digit1"}
+
+
+def with_tables(inputs, folder, tables: dict) -> dict:
+    """Return the pages of a report with additional tables, given as rows by schema."""
+    more = [save(folder, name, rows, name) for name, rows in tables.items()]
+    write_report(**inputs | {"tables": [*more, *inputs["tables"]]}, out_report=folder / "r")
+    return read_pages(folder / "r")
+
+
+def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
+    shared = {"experiment": "suspicion", "class": "suspicious", "data_kind": "phantom"}
+    subjects = {"classifier": 0.91, "diameter": 0.87, "difference": 0.04}
+    tables = {
+        "classifier_summary": [
+            {**shared, "subject": name, "measure": "auroc", "value": value}
+            for name, value in subjects.items()
+        ],
+        "classifier_calibration": [{**shared, "subject": "classifier", "num_scores": 3}],
+        "classifier_confusion": [
+            {**shared, "class_true": "suspicious", "num_scores": 3, "class_called": "suspicious"}
+        ],
+    }
+    page = with_tables(phantom[1], tmp_path, tables)["models"]
+    text = re.sub(r"\s+", " ", re.sub(r"<[^>]+>", "", page))
+    assert "an AUROC of 0.91, the diameter alone 0.87" in text
+    assert "not a diagnosis" in text
+
+
+def test_readers_are_counted_by_every_published_definition(phantom, tmp_path):
+    measures = ("iou", "dice", "alpha_malignancy")
+    contour = {"rank": 1, "rows": [1, 1, 5], "columns": [1, 9, 5], "patient_id": "P<1>"}
+    tables = {
+        "reader_agreement": [
+            {"measure": m, "stratum": s, "level": "all", "value": 0.5}
+            for m in measures
+            for s in ("all", "diameter_mm")
+        ],
+        "funnel": [{"branch": "pylidc", "definition": "groups", "num": 2651, "difference": -18}],
+        "extremes": [{**contour, "kind": kind, "reader": 1} for kind in ("most", "least")],
+    }
+    page = with_tables(phantom[1], tmp_path, tables)["readers"]
+    assert "2,651 (−18)" in page
+    assert "Krippendorff’s α of malignancy" in page
+    assert "P&lt;1&gt;" in page
+
+
+# The pages as files.
+
+
+def test_text_from_tables_is_escaped(phantom):
+    page = read_pages(phantom[0])["data"]
+    assert "&lt;doubled&gt;" in page
+    assert "<doubled>" not in page
+
+
+def test_every_address_resolves_and_no_id_is_there_twice(phantom):
+    pages = read_pages(phantom[0])
+    ids = {name: re.findall(r' id="([^"]+)"', page) for name, page in pages.items()}
+    for name, page in pages.items():
+        assert len(ids[name]) == len(set(ids[name])), name
+        for target in re.findall(r'(?:href|src)="([^"]+)"', page):
+            path, _, anchor = target.partition("#")
+            if not target.startswith(("https:", "data:")):
+                assert not path or (phantom[0] / path).is_file(), (name, target)
+                assert not anchor or anchor in ids[Path(path).stem or name], (name, target)
+
+
+def test_cards_and_summary_are_linked_where_they_lie(phantom, tmp_path):
+    paths = [tmp_path / "write_cards" / name for name in ("model_card.html", "checklists.csv")]
+    inputs = phantom[1] | {"out_report": tmp_path / "report", "documents": paths}
+    with pytest.raises(InputError, match=r"model_card\.html, which the report links to, is miss"):
+        write_report(**inputs)
+    paths[0].parent.mkdir()
+    for path in paths:
+        path.write_text("x")
+    write_report(**inputs)
+    assert 'href="../write_cards/model_card.html"' in read_pages(tmp_path / "report")["index"]
+
+
+def test_each_sample_has_its_contours(phantom):
+    names = pd.read_csv(phantom[0] / "assets" / "tables" / "samples.csv")["sample_id"]
+    assert len(names) == 8
+    for name in names:
+        drawing = ElementTree.parse(phantom[0] / "assets" / "samples" / f"{name}.svg").getroot()
+        contours = {path.find(f"{SVG}title").text for path in drawing.iter(f"{SVG}path")}
+        assert {"consensus", "reader 1"} <= contours
+        assert (phantom[0] / "assets" / "samples" / f"{name}.js").is_file()
+
+
+def test_same_inputs_same_report(phantom, tmp_path):
+    write_report(**phantom[1], out_report=tmp_path / "report")
+    assert read_pages(tmp_path / "report") == read_pages(phantom[0])
+
+
+# Mismatched inputs: a one-line error, and nothing is written.
+
+
+def assert_refused(inputs, tmp_path, message):
+    """Check that the report fails with a one-line error with `message`, and writes nothing."""
+    with pytest.raises(InputError, match=message):
+        write_report(**inputs, out_report=tmp_path / "report")
+    assert not (tmp_path / "report").exists()
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (
+            lambda file: file["sample_id"].__setitem__(0, "x"),
+            "that are not in the shards",
+        ),
+        (lambda file: file.attrs.update(data_kind="scan"), r"kinds of images: \['phantom', 'scan'"),
+        (
+            lambda file: file["probability"].__setitem__((2, 0, 0, 0, 0), np.nan),
+            r"copy\.h5 is not a probability",
+        ),
+    ],
+)
+def test_predictions_of_another_run_or_without_numbers_are_refused(
+    phantom, tmp_path, change, message
+):
+    path = phantom[1]["predictions"][1]
+    copy = tmp_path / "copy.h5"
+    copy.write_bytes(path.read_bytes())
+    with h5py.File(copy, "r+") as file:
+        change(file)
+    assert_refused(phantom[1] | {"predictions": [copy]}, tmp_path, message)
+
+
+def test_a_table_without_its_metadata_is_refused(phantom, tmp_path):
+    path = table_path(phantom[1], "summary")
+    (tmp_path / "s.csv").write_text(path.read_text())
+    inputs = phantom[1] | {"tables": [tmp_path / "s.csv"]}
+    assert_refused(inputs, tmp_path, r"the metadata of .*s\.csv can't be read")

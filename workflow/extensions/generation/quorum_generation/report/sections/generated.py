@@ -1,0 +1,91 @@
+"""Nodules generated from a description, judged by a network that reads the description back."""
+
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+from markupsafe import Markup
+
+from quorum.core.arrays import Array
+from quorum.report import SECTIONS
+from quorum.report.formatting import Record, python_rows
+from quorum.report.pictures import GAP_GREY, mosaic, stored_images
+from quorum.report.section import Content, Section
+from quorum_generation.report.summaries.generation import GENERATED, REAL
+
+_NUM_SHOWN = 16
+_CAPTIONS = {REAL: "real, in the same places", GENERATED: "generated, not a patient"}
+
+
+class Strip(NamedTuple):
+    """A row of nodules."""
+
+    title: str
+    picture: Markup
+
+
+@SECTIONS.register
+class GeneratedNodules(Section):
+    """Whether generated nodules follow their descriptions, and whether they are copies."""
+
+    title = "Nodules from a description"
+    pages = {"models": 29}
+    required_tables = ("generated_summary", "generated_nodules")
+    optional_tables = ("painted_volumes",)
+
+    def build(self) -> Content:
+        """Return how well descriptions are read back, how new the nodules are, and some of them."""
+        nodules = self.inputs.ordered("generated_nodules")
+        groups = self.inputs.ordered("generated_summary").groupby(
+            ["experiment", "word"], sort=False
+        )
+        # Each word of generated nodules beside the same of real ones.
+        correlations = pd.concat(group for _, group in groups).replace("diameter_mm", "diameter")
+        likeness = nodules.groupby(["experiment", "subject"], sort=False)["likeness"]
+        tables = [
+            self.table("generated-summary", correlations),
+            self.table(
+                "generated-copies", likeness.agg(median="median", highest="max").reset_index()
+            ),
+        ]
+        if "painted_volumes" in self.tables:
+            files = self.inputs.ordered("painted_volumes").groupby("experiment", sort=False)["file"]
+            counts = files.agg(generated="size", kept="count").reset_index()
+            tables.append(self.table("generated-volumes", counts))
+
+        strips = []
+        for experiment, rows in nodules.groupby("experiment", sort=False):
+            strips += self._draw_strips(experiment, rows)
+        unread = correlations[(correlations["subject"] == GENERATED) & (correlations["low"] <= 0)]
+        unread_words = unread.groupby("experiment", sort=False)["word"].agg(", ".join).to_dict()
+        return Content(tables=tables, values={"strips": strips, "unread_words": unread_words})
+
+    def _draw_strips(self, experiment: str, nodules: pd.DataFrame) -> list[Strip]:
+        sample_ids = nodules.loc[nodules["subject"] == REAL, "sample_id"].head(_NUM_SHOWN)
+        shown = {
+            subject: nodules[nodules["subject"] == subject].set_index("sample_id").loc[sample_ids]
+            for subject in _CAPTIONS
+        }
+        images = {
+            caption: [255 * image for image in stored_images(shown[subject], "pixels")]
+            for subject, caption in _CAPTIONS.items()
+        }
+        if self.inputs.samples:
+            nearest = [self._nearest_training_slice(row) for row in python_rows(shown[GENERATED])]
+            images["the training nodule most like each generated one"] = nearest
+        strips = []
+        for caption, row_images in images.items():
+            title = self.inputs.picture_title(f"{experiment}: {caption}")
+            strips.append(Strip(title, mosaic(row_images, title, zoom=2, frame_grey=GAP_GREY)))
+        return strips
+
+    def _nearest_training_slice(self, nodule: Record) -> Array:
+        """Return the middle slice of the most similar training nodule, in the same size."""
+        samples = self.inputs.require_samples()
+        volume = samples.image(samples.index_of[nodule["nearest_id"]])[0]
+        plane = volume[len(volume) // 2]
+        top = (plane.shape[0] - nodule["num_rows"]) // 2
+        left = (plane.shape[1] - nodule["num_columns"]) // 2
+        crop = plane[top : top + nodule["num_rows"], left : left + nodule["num_columns"]]
+        low, high = self.inputs.study.train_model.hu_window
+        return np.asarray(255 * np.clip((crop - low) / (high - low), 0, 1))

@@ -1,0 +1,26 @@
+# Captions and headings, as in workflow/report/tables.yaml.
+
+generated-copies:
+  caption: Likeness to the nearest training nodule
+  columns:
+    experiment: model
+    subject: 'nodules'
+    median:
+    highest:
+
+generated-summary:
+  caption: Descriptions read back
+  columns:
+    experiment: model
+    word:
+    subject: 'nodules'
+    value low high: correlation (95 % CI)
+    error_mm: error (mm)
+    num_nodules: number
+
+generated-volumes:
+  caption: New volumes to train a detector
+  columns:
+    experiment: model
+    generated: 'nodules generated'
+    kept: volumes (from 3 mm)

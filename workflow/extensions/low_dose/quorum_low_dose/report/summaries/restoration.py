@@ -1,0 +1,63 @@
+"""Restored images: what they give back of the nodules that a low dose cost a detector."""
+
+import math
+
+import pandas as pd
+
+from quorum.core.bootstrap import Estimate
+from quorum.report import SUMMARIES
+from quorum.report.formatting import format_percent
+from quorum.report.summary import MainResult, ResultRow, Summary, estimate_in, other_experiments
+
+# ASSUME: a share of fewer nodules says nothing (choice).
+_MIN_LOST_NODULES = 5
+_VERSIONS = ("restored", "low dose", "full dose")
+
+
+@SUMMARIES.register
+class RestorationSummary(Summary):
+    """The share given back, beside what is found at low and at full dose."""
+
+    table = "dose_summary"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult:
+        """Return the main network's result."""
+        sensitivities = results[results["measure"] == "nodules found"]
+        experiment = self.inputs.main_experiment(sensitivities["experiment"])
+        by_version = sensitivities[sensitivities["experiment"] == experiment].set_index("version")
+        restored = by_version.loc["restored"]
+        shares = results[results["measure"] == "share given back"]
+        given_back = shares[shares["experiment"] == experiment].iloc[0]
+        num_lost = max(int(given_back["num_nodules"]), 0)
+        rows = [ResultRow(version, estimate_in(by_version.loc[version])) for version in _VERSIONS]
+        rows += other_experiments(sensitivities[sensitivities["version"] == "restored"], experiment)
+        return MainResult(
+            experiment=experiment,
+            question="What do restored images give back of a low dose’s loss?",
+            answer=_answer(experiment, num_lost, estimate_in(given_back)),
+            measure="nodules found at one false positive per scan, %",
+            rows=rows,
+            note="A better-looking image isn’t enough: compared with full dose, "
+            f"{restored['num_erased']:.0f} nodules were erased and "
+            f"{restored['num_invented']:.0f} false detections invented.",
+            num_samples=restored["num_scans"],
+            is_share=True,
+        )
+
+
+def _answer(experiment: str, num_lost: int, share: Estimate) -> str:
+    if num_lost < _MIN_LOST_NODULES:
+        return (
+            f"The low dose cost **{num_lost}** nodules: too few to say what {experiment} gives back"
+        )
+    answer = (
+        f"The low dose cost a detector {num_lost} nodules, and {experiment} gives back "
+        f"**{format_percent(share.value)}** of them"
+    )
+    if math.isnan(share.low):
+        return f"{answer}; with fewer than ten patients, there is no interval"
+    if share.low >= 0.5:
+        return f"{answer}: at least half"
+    if share.high < 0.5:
+        return f"{answer}: less than half"
+    return f"{answer}; whether it is half can’t be told"

@@ -1,0 +1,48 @@
+"""Logic gates: what a single neuron can learn, and what it can't."""
+
+import pandas as pd
+
+from quorum.report import SUMMARIES
+from quorum.report.formatting import python_rows
+from quorum.report.summary import MainResult, ResultRow, Summary, without_interval
+from quorum.report.tables import Heading
+
+_WEIGHTS = (
+    Heading("first_weight", "weight of a"),
+    Heading("second_weight", "weight of b"),
+    Heading("bias", "bias"),
+)
+
+
+@SUMMARIES.register
+class GatesSummary(Summary):
+    """How many gates a perceptron learned."""
+
+    table = "gates"
+
+    def summarize(self, results: pd.DataFrame) -> MainResult:
+        """Return each gate's number of right answers, with its weights."""
+        gates = python_rows(results)
+        failed = [gate["gate"] for gate in gates if gate["num_right"] < len(gate["answers"])]
+        answer = f"A perceptron learns **{len(gates) - len(failed)} of {len(gates)}** logic gates"
+        if failed:
+            answer += f", but not {' and '.join(failed)}"
+        rows = [
+            ResultRow(
+                gate["gate"],
+                without_interval(gate["num_right"]),
+                extras={weight.key: gate[weight.key] for weight in _WEIGHTS},
+            )
+            for gate in gates
+        ]
+        return MainResult(
+            experiment="",
+            question="Which logic gates can a single neuron learn?",
+            answer=answer,
+            measure="right answers, of 4",
+            rows=rows,
+            note="The answer is 1 if the weighted sum of the inputs a and b plus the bias is above "
+            "0: a straight line between the answers 0 and 1. XOR has none; a hidden layer "
+            "learns it.",
+            extra_headings=_WEIGHTS,
+        )

@@ -1,0 +1,130 @@
+# What the report, the cards and the summary call things; see quorum.report.labels.Labels.
+
+# The codes in a table's column. Other columns show their codes as they are.
+codes:
+  data_kind:
+    phantom: phantom images
+    scan: images of patients
+    cut_out: images of patients, cut out around nodules
+    pasted: nodules of other patients, or generated ones, pasted into lungs
+    empty: no images
+  measure:
+    hit_rate: hit rate (IoU at least 0.1)
+    share_empty: fraction of empty masks
+    brier_band: Brier score around the mask
+    bias_band: calibration bias around the mask
+    ged_squared: GED²
+    ged_squared_distinct: GED², distinct pairs
+    readers_diversity: diversity of the readers
+    staple_dice_vote: Dice of STAPLE with the majority vote
+    model_dice_staple: Dice of the model with STAPLE
+    model_dice_vote: Dice of the model with the majority vote
+    diversity: diversity (1 − IoU)
+    icc_diameter_mm: ICC(1,1) of the diameter
+    icc_volume_mm3: ICC(1,1) of the volume
+    existence_outlined: both saw a nodule of at least 3 mm
+    existence_any_mark: both marked something
+    auroc: AUROC
+    auroc_like_volume: AUROC, pairs of similar volume
+    auroc_others: AUROC, against the other readers
+    average_precision: average precision
+    brier: Brier score
+    calibration_error: calibration error
+    surface_dice_1mm: surface Dice at 1 {length_unit}
+  reference: &reference
+    consensus: consensus of all readers
+    latent: the phantom’s true surface
+    others: the other readers
+    readers: each single reader
+    staple: the readers, if STAPLE and majority vote differ
+  our_reference: *reference
+  subject:
+    first_stage: network without its second stage
+    blobs: difference of Gaussians
+    reader: the left-out reader
+    diameter: diameter alone
+    volume: volume alone
+    characteristics: the other predicted ratings
+    difference: classifier − diameter alone
+  outline:
+    readers: the readers
+    model: a model
+  part:
+    cross_validation: cross-validation
+    all: all {patients}
+    test: locked test set
+    folds: all folds
+  endpoint:
+    others: Dice with the majority of the other three readers
+    readers: Dice with each single reader
+    volume: relative error of the volume
+  verdict:
+    not_inferior: not inferior to a radiologist
+    not_shown: non-inferiority not shown
+    none: no verdict
+  read:
+    primary: in the paper or its repository
+    second_hand: quoted by others
+  property:
+    spacing_mm: voxel size (z, y, x), {length}
+    shape_vox: size (z, y, x), voxels
+    median_vox: median size (z, y, x), voxels
+    window: intensity window
+  scale:
+    mm3: '{volume}'
+    percent: '% of the mean'
+
+# "The images were ..."
+image_origins:
+  phantom: simulated from the readers’ contours; no image was downloaded
+  local: read from your own files
+  idc: downloaded from the public bucket of the Imaging Data Commons
+  tcia: downloaded from The Cancer Imaging Archive (NBIA REST API)
+
+sample_adjectives:
+  phantom: simulated
+  cut_out: cut-out
+
+# A page exists if a section has content for it. Sections can name others, which come last.
+pages:
+  index:
+    title: Overview
+    description: the main results
+  models:
+    title: Models
+    description: how good each model is, where it fails, and every test
+  samples:
+    title: Images
+    description: every {sample}, worst results first
+  readers:
+    title: Readers
+    description: how well the readers agree with each other
+  cohort:
+    title: Cohort
+    description: who was selected, and how {patients} were split
+  data:
+    title: Data
+    description: sources, licences, exclusions and checks
+  training:
+    title: Training
+    description: learning curves and settings of every run
+  explanations:
+    title: Explanations
+    description: which voxels the networks relied on
+  papers:
+    title: Papers
+    description: comparison with published results
+  provenance:
+    title: Provenance
+    description: configuration, versions and run times
+
+documents:
+  summary.pdf: One-page summary (PDF)
+  model_card.html: Model card
+  data_card.html: Data card
+  methods.html: Methods paragraph
+  checklist_claim.html: CLAIM checklist
+  checklist_tripod_ai.html: TRIPOD+AI checklist
+  checklist_dome.html: DOME checklist
+  references.bib: References (BibTeX)
+  encoder.md: Card of the best encoder (Markdown)
