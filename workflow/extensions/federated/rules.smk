@@ -44,5 +44,7 @@ rule infer_membership:
 
 # If one network is trained privately, all are attacked, to show what privacy buys.
 if any(epsilon_of(settings_of(name)) for name in SEGMENTATIONS):
-    ATTACKED = [name for name in SEGMENTATIONS if settings_of(name).method == "network"]
-    REPORT_TABLES += expand("<results>/infer_membership/{experiment}.csv", experiment=ATTACKED)
+    REPORT_TABLES += expand(
+        "<results>/infer_membership/{experiment}.csv",
+        experiment=[name for name in SEGMENTATIONS if settings_of(name).method == "network"],
+    )

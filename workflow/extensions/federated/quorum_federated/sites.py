@@ -49,6 +49,8 @@ from quorum_federated.strategies.federated import FederatedConfig
 class SiteTrainer(Trainer):
     """One site's trainer; `strategy.proximal` pulls its weights towards the global ones."""
 
+    _global_weights: list[Tensor]
+
     def weight_vector(self) -> WeightVector:
         """Return this site's weights."""
         tensors = [tensor.flatten().float() for tensor in self._shared_tensors()]

@@ -20,6 +20,10 @@ from quorum.core.errors import InputError
 os.environ["FLWR_TELEMETRY_ENABLED"] = "0"
 os.environ["FLWR_DISABLE_UPDATE_CHECK"] = "1"
 
+# Libraries of Flower that would log their start, and every request.
+logging.getLogger("alembic").setLevel(logging.WARNING)
+logging.getLogger("httpx").setLevel(logging.WARNING)
+
 try:
     importlib.import_module("flwr")
 except ModuleNotFoundError as error:
@@ -29,7 +33,6 @@ except ModuleNotFoundError as error:
         "run `make env-federated`, and start the script with .venv-federated/bin/python",
     ) from error
 
-# Both would log every request.
+# Flower has a handler of its own, and sets its level as it is imported.
 logging.getLogger("flwr").setLevel(logging.ERROR)
 logging.getLogger("flwr").propagate = False
-logging.getLogger("httpx").setLevel(logging.WARNING)

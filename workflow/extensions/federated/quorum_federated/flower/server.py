@@ -190,7 +190,7 @@ def _check_agreement(
     sites: _Sites, counts: Mapping[str, int]
 ) -> tuple[FederatedConfig, WeightVector]:
     """Return the strategy and the first weights, if all sites have what was agreed."""
-    assignments = {name: pack(Assignment(site=name, counts=counts)) for name in counts}
+    assignments = {name: pack(Assignment(site=name, counts=dict(counts))) for name in counts}
     replies = sites.ask(GREET, assignments)
     if failures := list(sites.left_out.values()):
         raise InputError(f"a site is missing ({failures[0]})", "all of them", "start again")
