@@ -43,6 +43,7 @@ def adds_up(attrition: pd.DataFrame) -> bool:
 
 
 def local_files(series_uids, **volume) -> pd.DataFrame:
+    """Return the table `files`: a whole scan per series, or cut-outs with the columns `volume`."""
     rows = {
         "images_uid": list(series_uids),
         "series_uid": list(series_uids),

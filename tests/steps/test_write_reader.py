@@ -1,12 +1,95 @@
 """write_reader. tests/prediction has the tests of its calibration and of the shipped models."""
 
 import dataclasses
+from types import SimpleNamespace
 
+import numpy as np
+import pandas as pd
 import pytest
+from scipy.special import expit
 
+from quorum.config.source import DATASETS
 from quorum.core.errors import InputError
+from quorum.core.files import sha256_file, sha256_text
+from quorum.core.tables import read_table
 from quorum.steps.write_reader import write_reader
-from quorum.training.model_files import load_model, pretrained_path
+from quorum.tasks.detection.measures import summarize
+from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
+
+NUM_SCANS = 12
+MODULE = "quorum.steps.write_reader"
+
+
+def detection_tables():
+    """Return a detector's tables: each scan has a nodule and 8 false candidates, in two seeds."""
+    generator = np.random.default_rng(0)
+    scans = pd.DataFrame({"sample_id": [f"scan{number}" for number in range(NUM_SCANS)]})
+    scans = scans.assign(patient_id=scans["sample_id"], fold=scans.index % 2)
+    scans = scans.merge(pd.DataFrame({"seed": [0, 1]}), how="cross")
+    candidates = scans.merge(pd.DataFrame({"center_x_mm": 50.0 * np.arange(9)}), how="cross")
+    candidates = candidates.assign(
+        center_y_mm=0.0, center_z_mm=0.0, texture=5.0, num_readers=np.nan
+    )
+    is_hit = candidates["center_x_mm"] == 0
+    parts = [candidates[is_hit].assign(subject="nodule", diameter_mm=10.0, probability=np.nan)]
+    for subject in ("network", "first_stage"):
+        probability = expit(generator.normal(np.where(is_hit, 3, -3)))
+        parts.append(candidates.assign(subject=subject, probability=probability))
+    scores = pd.concat(parts, ignore_index=True).assign(experiment="x", data_kind="pasted")
+    return summarize(scores, resamples=100, seed=0)
+
+
+def study_tables():
+    """Return the tables that the step reads, with only the columns that it needs."""
+    interval = {"part": "cross_validation", "num_nodules": 40, "low": -0.05, "high": 0.03}
+    overall = {"endpoint": "others", "model": 0.81, "reader": 0.8, "difference": 0.01}
+    group = {"group": "texture", "level": "below 2", "level_order": 0, "difference": -0.02}
+    group |= {"model_dice": 0.7, "reader_dice": 0.72}
+    spread = {"measure": "dice", "reference": "consensus", "over": "seeds"}
+    suspicion = {"rating": "malignancy", "outline": "model", "measure": "auroc", "subject": "model"}
+    rows = {
+        "samples": [{"sample_id": "scan0", "patient_id": "scanned", "data_kind": "scan"}],
+        "runs": [{"fold": 0, "seed": 0}, {"fold": 1, "seed": 1}],
+        "fifth_reader": [interval | overall],
+        "by_group": [interval | group],
+        "spread": [spread | {"smallest": 0.84, "largest": 0.85}],
+        "rating_scores": [suspicion | {"seed": 0}, suspicion | {"seed": 1}],
+        "rating_summary": [suspicion | {"value": 0.9, "low": 0.8, "high": 0.95, "num_nodules": 40}],
+    }
+    return {name: pd.DataFrame(table) for name, table in rows.items()} | detection_tables()
+
+
+def test_the_models_get_their_patients_their_calibration_and_a_card(tmp_path, monkeypatch):
+    tables = study_tables()
+    (tmp_path / "volumes.csv").write_text("patient_id\ndonor\ndonor\nscanned\n")
+    block = {"kind": "pasted_nodules", "root": str(tmp_path), "volumes": "volumes.csv"}
+    description = SimpleNamespace(source=DATASETS.parse(block))
+    monkeypatch.setattr(f"{MODULE}.read_description", lambda _: description)
+    monkeypatch.setattr(f"{MODULE}.read_table", lambda _, name: tables[name].assign(experiment="x"))
+    monkeypatch.setattr(f"{MODULE}.summarize_ratings", lambda *_, **__: tables)
+    models = [tmp_path / task / "train_model/x/final/model.pt" for task in PRETRAINED_TASKS]
+    for task, path in zip(PRETRAINED_TASKS, models, strict=True):
+        model = load_model(pretrained_path(task))
+        run = model.run.replace(experiment=model.run.experiment.replace(name="x"))
+        dataclasses.replace(model, run=run, patients=()).save(path)
+
+    out = tmp_path / "out"
+    write_reader(models=models, out_reader=out)
+
+    patients = read_table(out / "patients.csv", "reader_patients").query("part == 'detection'")
+    assert patients.set_index("patient_id")["num_samples"].to_dict() == {"donor": 2, "scanned": 2}
+    detector = load_model(out / "detection.pt")
+    assert detector.patients == (sha256_text("donor"), sha256_text("scanned"))
+    assert detector.calibration != load_model(pretrained_path("detection")).calibration
+    card = (out / "card.md").read_text("utf-8")
+    assert all(sha256_file(out / f"{task}.pt") in card for task in PRETRAINED_TASKS)
+    assert "**That table is of earlier weights.**" in card
+    assert "| scan0 | 10 mm | 0 | 1 |" in card
+    assert "| 0.7 to 1.0 |" in card
+    assert "| all with four readers | 40 | 0.810 | 0.800 |" in card
+    assert "Dice with the consensus ranges from 0.840 to 0.850." in card
+    assert "The masks are worse than the radiologists' for texture below 2." in card
+    assert "| all | network | 0.900 (0.800 to 0.950) |" in card
 
 
 def test_candidates_are_not_calibrated_twice(tmp_path):

@@ -222,11 +222,11 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
         pytest.param("quorum.tasks.segmentation.task.NoduleTask.calibrate", id="at the end"),
     ],
 )
-def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch, where):
+def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch, failing_function):
     def fail(*_, **__):
         raise RuntimeError("[enforce fail] DefaultCPUAllocator: can't allocate memory: 99 bytes")
 
-    monkeypatch.setattr(where, fail)
+    monkeypatch.setattr(failing_function, fail)
     with pytest.raises(InputError) as caught:
         cohort.train(cohort.write_experiment(), tmp_path)
     for phrase in (

@@ -89,7 +89,7 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
         if is_new:
             drawn = make_seg(paths, MASK, masks.name, StudyInstanceUID=f"{uid}.1")
         else:
-            # As many pixels as MASK has, in one slice.
+            # As many pixels as MASK has, in one slice; then in LPS, with pixels of 0.7 mm.
             corners = np.array([(4.5, 9.5), (24.5, 9.5), (24.5, 19.5), (4.5, 19.5)]) * 0.7
             drawn = make_rtstruct(uid, (corners - (20, 30)).round(2).tolist(), 1.0, "GTV-1")
             drawn.update(tags | {"SeriesInstanceUID": masks.name, "SOPInstanceUID": f"{uid}.8"})
@@ -106,7 +106,8 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
     results = project / "results/studies/lung_tumours"
     manifests = [*results.glob("download_images/*.manifest.csv")]
     assert len(manifests) == 3
-    assert len(read_tables(manifests, "manifest")) == 6 * (3 + 1)
+    files_per_patient = 3 + 1  # slices, and the mask
+    assert len(read_tables(manifests, "manifest")) == 6 * files_per_patient
     assert not list(results.glob("download_images/**/*.dcm")), "deleted once they are samples"
     outlines = read_tables(results.glob("make_samples/*.outlines.csv"), "outlines")
     assert outlines["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)

@@ -208,7 +208,9 @@ def _contained_nodules(nodules: pd.DataFrame, file: VolumeFile, geometry: Geomet
     the 706 real volumes, all of which contain every voxel of the masks).
     """
     z_mm = _slice_z_mm(geometry)
+    # Half a slice to its edge, one slice of widening, and the tolerance of positions.
     margin_mm = (0.5 + 1 + GAP_SHARE) * geometry.spacing_mm[0]
+    # All corners are (z [mm], row, column).
     volume_low = (min(z_mm) - margin_mm, file.row0 - 1, file.column0 - 1)
     volume_high = (
         max(z_mm) + margin_mm,

@@ -155,7 +155,7 @@ class _Cropper:
         self._rows = draw.sample.to(device)
 
     def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
-        """Return the nearest voxels in a box, in a flattened volume: int32 (batch, z, y, x)."""
+        """Return the flat indices of the nearest voxels inside a box: int32 (batch, z, y, x)."""
         z, y, x = (self._stored_coordinate(coordinates[axis], box, axis) for axis in range(3))
         _, height, width = self._stored_vox
         return z * (height * width) + (y * width + x)

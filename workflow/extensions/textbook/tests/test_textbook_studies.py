@@ -71,10 +71,10 @@ def score_test_set(runs, folder):
     splits = pd.read_csv(runs.cohort.splits).replace({"part": {"fold1": "test"}})
     splits.to_csv(folder / "splits.csv", index=False)
     plan = folder / "plan.json"
-    looks = folder / "looks"
-    freeze_plan(analysis_plan=CONFIG / "analysis_plan.yaml", access_log=looks, out_plan=plan)
+    access_log = folder / "looks"
+    freeze_plan(analysis_plan=CONFIG / "analysis_plan.yaml", access_log=access_log, out_plan=plan)
     return runs.score(
-        folder / "tables", splits=folder / "splits.csv", frozen_plan=plan, access_log=looks
+        folder / "tables", splits=folder / "splits.csv", frozen_plan=plan, access_log=access_log
     )
 
 
