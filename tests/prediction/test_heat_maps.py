@@ -98,6 +98,15 @@ def test_occlusion_tells_by_how_much_the_logit_falls():
     assert heat_map.sum() == pytest.approx(heat_map[box].sum())
 
 
+def test_explaining_leaves_the_network_as_it_was():
+    """In training mode, each further map would change the statistics of batch normalisation."""
+    network = torch.nn.Sequential(torch.nn.BatchNorm3d(1), Smoother()).eval()
+    methods = ("occlusion", "grad_cam", "cam")
+    explain_crop(network, *bright_spot(), methods=methods, patch_vox=PATCH_VOX)
+    assert not any(module.training for module in network.modules())
+    assert network[0].num_batches_tracked == 0
+
+
 def test_a_spot_at_the_edge_is_explained_too():
     inputs, mask = bright_spot(np.s_[0:3, 13:16, 13:16])
     assert occlusion(Smoother(), inputs, mask, (8, 8, 8))[0, 15, 15] > 0
