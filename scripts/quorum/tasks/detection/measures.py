@@ -161,6 +161,7 @@ def _scan_ids(scores: pd.DataFrame) -> pd.Series:
 
 
 def _as_submission(scores: pd.DataFrame) -> pd.DataFrame:
+    """Return the network's candidates in the first run, with the LUNA16 challenge's columns."""
     candidates = of_first_run(scores).query("subject == 'network'")
     candidates = candidates.rename(columns={"sample_id": "seriesuid"} | TO_LUNA16)
     return candidates[["seriesuid", *COORDINATES, "probability", "data_kind"]]
@@ -231,7 +232,10 @@ def _average_reader(tables: Luna16Tables) -> pd.DataFrame:
 
 
 def _is_seen_by(nodules: pd.DataFrame, reader: int) -> pd.Series:
-    """A nodule of n readers counts as seen by the first n, which doesn't change any average."""
+    """Return which nodules a reader (from 0) saw.
+
+    A nodule of n readers counts as seen by the first n, which doesn't change any average.
+    """
     return nodules["num_readers"] > reader
 
 
