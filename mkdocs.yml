@@ -58,6 +58,7 @@ nav:
           - guides/compare-settings.md
           - guides/classifier.md
           - guides/notebook.md
+          - guides/reproduce-papers.md
       - Run:
           - guides/manage-runs.md
           - guides/snakemake.md
@@ -71,6 +72,7 @@ nav:
           - guides/add-a-task.md
           - guides/add-a-rule.md
           - guides/add-a-measure.md
+          - guides/add-a-paper.md
   - Reference:
       - Commands: reference/commands.md
       - Settings: reference/settings.md

@@ -20,7 +20,7 @@ figures:
   - name: IoU between readers
     published: 0.59
     measurement: luna16_scans
-    note: The cohort is guessed, and other cohorts give other values.
+    note: The cohort is guessed, and the published figure has only two decimals.
   - name: IoU of the network
     published: 0.55
     measurement: null

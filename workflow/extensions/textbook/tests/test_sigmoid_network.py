@@ -6,7 +6,31 @@ import pytest
 from quorum.papers.measuring import PaperInputs
 from quorum.papers.paper import find_paper
 from quorum.steps.fetch_paper_files import fetch_paper_files
-from quorum_textbook.papers.protocols.sigmoid_network.training import summarize_runs
+from quorum_textbook.papers.protocols.sigmoid_network.training import SigmoidLayers, summarize_runs
+
+
+def test_a_step_follows_the_numerical_gradient_of_the_quadratic_cost():
+    generator = np.random.default_rng(0)
+    network = SigmoidLayers([4, 3, 2], generator)
+    inputs = generator.random((5, 4))
+    targets = generator.random((5, 2))
+
+    def cost() -> float:
+        return ((network.activations(inputs)[-1] - targets) ** 2).sum() / (2 * len(inputs))
+
+    expected = []
+    for values in network.weights + network.biases:
+        after_step = values.copy()
+        for index in np.ndindex(values.shape):
+            before = cost()
+            values[index] += 1e-7
+            after_step[index] -= 3.0 * (cost() - before) / 1e-7
+            values[index] -= 1e-7
+        expected.append(after_step)
+
+    network.descend(inputs, targets, learning_rate=3.0)
+    for values, after_step in zip(network.weights + network.biases, expected, strict=True):
+        assert values == pytest.approx(after_step, abs=1e-6)
 
 
 def test_the_best_of_all_scores_stands_beside_the_mean():

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @PROTOCOLS.register
 class SigmoidNetwork(PaperProtocol):
-    """The network `dense` with standard normal weights, the quadratic cost and plain SGD.
+    """Dense layers of sigmoid units with standard normal weights, the quadratic cost and SGD.
 
     Measures the test accuracy: `best_run.best_epoch`, `mean_run.best_epoch`, `mean_run.last_epoch`
     and `worst_run.last_epoch`.

@@ -1,22 +1,23 @@
 """The training of `sigmoid_network`.
 
 Quorum's own loop draws batches at random and never scores the test set. The book passes through
-the digits in epochs, and scores the test set after each, so this loop is separate.
+the digits in epochs, and scores the test set after each, so this loop is separate. It is in NumPy,
+as in the book: on batches this small, PyTorch's overhead would make it several times as slow.
 """
 
+from collections.abc import Sequence
+from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-import torch
+from scipy.special import expit
 from scipy.stats import binomtest
-from torch import Tensor, nn
 
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.papers.measuring import Measurement, Measurements
 from quorum_textbook.datasets.digits.files import read_mnist
-from quorum_textbook.networks.dense import DenseConfig
 from quorum_textbook.papers.protocols.sigmoid_network import SigmoidNetwork
 
 _NUM_CLASSES = 10
@@ -25,15 +26,46 @@ _GREY_LEVELS = 256
 
 
 class _Part(NamedTuple):
-    images: Tensor
-    """(digits, 1, y, x), from -1 to 1. The network turns them into the book's, from 0 to 1."""
-    labels: Tensor
+    pixels: FloatArray
+    """(digits, pixels), from 0 to below 1."""
+    labels: IntArray
+
+
+class SigmoidLayers:
+    """Dense layers of sigmoid units, whose weights and biases start standard normal.
+
+    Attributes:
+        weights: Each layer's, (inputs, outputs).
+        biases: Each layer's, (outputs,).
+    """
+
+    def __init__(self, sizes: Sequence[int], generator: np.random.Generator) -> None:
+        self.weights = [generator.standard_normal(shape) for shape in pairwise(sizes)]
+        self.biases = [generator.standard_normal(size) for size in sizes[1:]]
+
+    def activations(self, inputs: FloatArray) -> list[FloatArray]:
+        """Return the inputs (batch, units), and then each layer's outputs."""
+        activations = [inputs]
+        for weights, biases in zip(self.weights, self.biases, strict=True):
+            activations.append(expit(activations[-1] @ weights + biases))
+        return activations
+
+    def descend(self, inputs: FloatArray, targets: FloatArray, learning_rate: float) -> None:
+        """Take one step against the gradient of half the squared error, averaged over a batch."""
+        activations = self.activations(inputs)
+        # The gradient by a layer's outputs, times the learning rate.
+        step = (activations[-1] - targets) * (learning_rate / len(inputs))
+        for layer in reversed(range(len(self.weights))):
+            outputs = activations[layer + 1]
+            delta = step * outputs * (1 - outputs)
+            if layer > 0:
+                step = delta @ self.weights[layer].T
+            self.weights[layer] -= activations[layer].T @ delta
+            self.biases[layer] -= delta.sum(axis=0)
 
 
 def train_and_score(folder: Path, protocol: SigmoidNetwork) -> Measurements:
     """Return the protocol's measurements, given the folder of MNIST's four files."""
-    # Steps this small only get slower with more threads.
-    torch.set_num_threads(1)
     train = _read_part(folder, "train", protocol.num_training_digits)
     test = _read_part(folder, "test")
     num_correct = [_run(train, test, protocol, seed) for seed in protocol.seeds]
@@ -53,33 +85,25 @@ def summarize_runs(num_correct: IntArray, num_digits: int) -> Measurements:
 
 def _read_part(folder: Path, part: str, num_digits: int | None = None) -> _Part:
     digits = read_mnist(folder, part)
-    pixels = torch.tensor(digits.images[:num_digits, None]) / _GREY_LEVELS
-    return _Part(2 * pixels - 1, torch.tensor(digits.labels[:num_digits]).long())
+    images = digits.images[:num_digits]
+    return _Part(images.reshape(len(images), -1) / _GREY_LEVELS, digits.labels[:num_digits])
 
 
 def _run(train: _Part, test: _Part, protocol: SigmoidNetwork, seed: int) -> list[int]:
     """Train one network, and return how many test digits it gets right after each epoch."""
-    generator = torch.Generator().manual_seed(seed)
-    config = DenseConfig(
-        name="dense", dimensions=2, grid=train.images.shape[-1], dense=protocol.hidden_units
-    )
-    network = config.make_module(num_inputs=1, num_outputs=_NUM_CLASSES)
-    for weights in network.parameters():
-        nn.init.normal_(weights, generator=generator)
-    optimizer = torch.optim.SGD(network.parameters(), lr=protocol.learning_rate)
-    targets = torch.eye(_NUM_CLASSES)[train.labels]
+    generator = np.random.default_rng(seed)
+    num_digits, num_pixels = train.pixels.shape
+    network = SigmoidLayers([num_pixels, *protocol.hidden_units, _NUM_CLASSES], generator)
+    targets = np.eye(_NUM_CLASSES)[train.labels]
 
     num_correct = []
     for epoch in range(1, protocol.num_epochs + 1):
-        order = torch.randperm(len(targets), generator=generator)
-        for batch in order.split(protocol.batch_size):
-            errors = network(train.images[batch]).sigmoid() - targets[batch]
-            cost = errors.square().sum() / (2 * len(batch))
-            optimizer.zero_grad()
-            cost.backward()
-            optimizer.step()
-        with torch.no_grad():
-            num_correct.append(int((network(test.images).argmax(dim=1) == test.labels).sum()))
+        order = generator.permutation(num_digits)
+        for start in range(0, num_digits, protocol.batch_size):
+            batch = order[start : start + protocol.batch_size]
+            network.descend(train.pixels[batch], targets[batch], protocol.learning_rate)
+        answers = network.activations(test.pixels)[-1].argmax(axis=1)
+        num_correct.append(int((answers == test.labels).sum()))
         LOG.info("seed %d, epoch %d: %d of %d", seed, epoch, num_correct[-1], len(test.labels))
     return num_correct
 
