@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from needs import quick_only
 from slurm_runs import PROFILE, fresh_project, submit
-from workflow.conftest import project  # noqa: F401
 from workflow_copy import ROOT, snakemake
 
 from quorum.core.tables import read_table
@@ -26,7 +25,7 @@ def read_local_rules() -> set[str]:
 
 
 @pytest.mark.slow
-def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):  # noqa: F811
+def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):
     """32 shards, 5 folds, one experiment: determined by the profile's groups and local rules."""
     monkeypatch.chdir(project)
     config = "source={kind: local, root: " + str(tmp_path) + "}"
@@ -60,7 +59,7 @@ def test_a_shards_rules_are_one_group():
         (["train_model:gpu=4"], "--devices 4 --nodes 1"),
     ),
 )
-def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):  # noqa: F811
+def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):
     target = "results/train_model/unet3d/fold0_seed0/model.pt"
     base = ("-n", "--printshellcmds", "--workflow-profile", PROFILE, target)
     result = snakemake(project, *base, "--set-resources", *flags)
@@ -105,7 +104,7 @@ def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):
         assert asked["runtime"] * 60 >= 10 * largest.loc[rule, "max_wall_s"], rule
 
 
-def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):  # noqa: F811
+def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
     """Otherwise, `make plan` would count 0 s for it."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")

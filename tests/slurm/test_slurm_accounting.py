@@ -6,7 +6,6 @@ import pytest
 from needs import require
 from slurm_cluster import ACCOUNT, DATABASE_PROGRAMS, MARK, missing_reason, start_cluster
 from slurm_runs import ACCEPTED, TOO_LITTLE_MEMORY, submissions, submitting, wait_for_success
-from workflow.conftest import tiny_copy, tiny_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -20,7 +19,7 @@ def accounting(tmp_path_factory):
         yield running
 
 
-def test_jobs_are_looked_after_by_sacct(accounting, tiny_copy):  # noqa: F811
+def test_jobs_are_looked_after_by_sacct(accounting, tiny_copy):
     """A failed job is submitted again, and the end of the second one is detected."""
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)

@@ -25,14 +25,13 @@ from slurm_runs import (
     wait_for_success,
     wait_until_idle,
 )
-from workflow.conftest import project, tiny_copy, tiny_run  # noqa: F401
 from workflow_copy import quorum
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def unchecked(tiny_copy):  # noqa: F811
+def unchecked(tiny_copy):
     """A tiny run whose cubes must be checked again: one short job."""
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
@@ -40,7 +39,7 @@ def unchecked(tiny_copy):  # noqa: F811
 
 
 @pytest.fixture
-def untrained(tiny_copy):  # noqa: F811
+def untrained(tiny_copy):
     """A tiny run whose network must be trained again."""
     shutil.rmtree(tiny_copy / "results" / "train_model" / "unet3d")
     return tiny_copy

@@ -15,7 +15,6 @@ from slurm_runs import (
     wait_for_state,
     wait_for_success,
 )
-from workflow.conftest import tiny_copy, tiny_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
 
@@ -29,7 +28,7 @@ def two_nodes(tmp_path_factory):
         yield running
 
 
-def test_a_training_spans_two_nodes(two_nodes, tiny_copy):  # noqa: F811
+def test_a_training_spans_two_nodes(two_nodes, tiny_copy):
     shutil.rmtree(tiny_copy / "results" / "train_model" / "unet3d")
     spread = ("mpi=srun", "nodes=2", "tasks=2", "gpu=0", "slurm_partition=cpu")
     flags = ["--set-resources", *(f"train_model:{value}" for value in spread)]
@@ -45,7 +44,7 @@ def test_a_training_spans_two_nodes(two_nodes, tiny_copy):  # noqa: F811
     assert (tiny_copy / TRAINED).is_file()
 
 
-def test_a_job_of_a_dead_node_goes_to_another(two_nodes, tiny_copy):  # noqa: F811
+def test_a_job_of_a_dead_node_goes_to_another(two_nodes, tiny_copy):
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
     with submitting(tiny_copy, ACCEPTED) as process:

@@ -5,7 +5,6 @@ import numpy as np
 import pandas as pd
 import pytest
 from slurm_runs import cluster, slurm_run  # noqa: F401
-from workflow.conftest import tiny_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
 # Wall times and memory differ between runs.

@@ -57,7 +57,7 @@ def tamper(path, place: str, value) -> None:
     torch.save(content, path)
 
 
-def use(path) -> None:
+def load_for_reading(path) -> None:
     """Do with a model's file what reading a scan does."""
     model = load_model(path)
     refuse_unfit(model)
@@ -65,7 +65,7 @@ def use(path) -> None:
 
 
 def test_a_model_is_read_as_it_was_saved(model, path):
-    use(path)
+    load_for_reading(path)
     loaded = load_model(path, task="segmentation")
     assert loaded.run.to_dict() == model.run.to_dict()
     assert loaded.calibration_as(NoduleCalibration) == model.calibration
@@ -109,7 +109,7 @@ def test_the_pretrained_models_load(task):
 def test_whatever_is_wrong_is_refused_in_one_line(path, place, value):
     tamper(path, place, value)
     with pytest.raises(InputError) as error:
-        use(path)
+        load_for_reading(path)
     assert "\n" not in str(error.value)
 
 

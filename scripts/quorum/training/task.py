@@ -94,7 +94,7 @@ class Task(Generic[BatchT, CalibrationT]):
         task.run = self.run.with_settings(**changes)
         return task
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return those of the samples that the task can use.
 
         It may add columns to `samples` and name them in `self.columns`, and replace `self.run` by
@@ -103,7 +103,7 @@ class Task(Generic[BatchT, CalibrationT]):
         Args:
             samples: All samples of the study.
             indices: Those of one part of the split.
-            where: The name of that part, for error messages.
+            part_name: The name of that part, for error messages.
         """
         return indices
 

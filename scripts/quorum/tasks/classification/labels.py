@@ -21,7 +21,7 @@ class Labels(NamedTuple):
     target: FloatArray
     """float32 (samples, classes): 0 or 1, and nan for a sample without a label."""
 
-    def select(self, indices: Sequence[int], where: str) -> list[int]:
+    def select(self, indices: Sequence[int], part_name: str) -> list[int]:
         """Return those of some samples that have a label. `where` names them in the message.
 
         Raises:
@@ -32,7 +32,7 @@ class Labels(NamedTuple):
             counts = zip(self.target[labelled].sum(0).astype(int), self.classes, strict=True)
             listed = ", ".join(f"{count} {name}" for count, name in counts)
             raise InputError(
-                f"{where} has {len(labelled)} samples with a label, all of one class ({listed})",
+                f"{part_name} has {len(labelled)} samples with a label, all of one class ({listed})",
                 "samples of several classes in every fold that a run uses",
                 "use fewer folds, more patients, or another task.label",
             )

@@ -65,7 +65,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         """Whether a sample has exactly one of several outputs."""
         return isinstance(self.label, str) and self.num_outputs() > 1
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have a label, after adding the column `target`.
 
         Raises:
@@ -76,7 +76,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         self.run = self.run.replace(classes=labels.classes)
         if "diameter_mm" in samples.columns:
             self.columns = ("target", "diameter_mm")
-        return labels.select(indices, where)
+        return labels.select(indices, part_name)
 
     def num_outputs(self) -> int:
         """Return the number of classes, or 1 for two classes."""

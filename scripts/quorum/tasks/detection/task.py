@@ -98,7 +98,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
     columns = DETECTION_COLUMNS
     monitor = Monitor("cpm", "max")
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return all scans.
 
         Raises:
@@ -106,7 +106,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """
         if "nodules" not in samples.columns or np.isnan(samples.columns["nodules"][indices]).all():
             raise InputError(
-                f"{where} has no nodule to detect",
+                f"{part_name} has no nodule to detect",
                 "scans with the boxes of nodules",
                 "choose another source, or fewer folds",
             )

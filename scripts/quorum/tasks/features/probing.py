@@ -99,7 +99,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         self.num_labels = num_labels
 
     @abstractmethod
-    def select_labelled(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select_labelled(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return those of the samples that have a label; the arguments are those of `select`."""
 
     @abstractmethod
@@ -126,12 +126,12 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         """Return the network's further inputs: a mask to describe, or none for the whole crop."""
         return ()
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return all samples, after adding the column `patient_order`.
 
         It holds each patient's turn to be labelled in each draw, or infinity without a label.
         """
-        labelled = self.select_labelled(samples, indices, where)
+        labelled = self.select_labelled(samples, indices, part_name)
         patients = [samples.patient_id[index] for index in labelled]
         order = np.full((len(samples), NUM_DRAWS), np.inf)
         for draw in range(NUM_DRAWS):

@@ -28,7 +28,7 @@ class FeaturesTask(ProbingTask):
         super().__init__(run, config.num_labels)
         self.label = config.label
 
-    def select_labelled(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select_labelled(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have a label, after adding the column `target`.
 
         Raises:
@@ -40,7 +40,7 @@ class FeaturesTask(ProbingTask):
         samples.columns["target"] = labels.target
         self.run = self.run.replace(classes=labels.classes)
         self.columns = ("target",)
-        return labels.select(indices, where)
+        return labels.select(indices, part_name)
 
     def num_outputs(self) -> int:
         """Return the number of classes, or 1 for two classes."""

@@ -35,7 +35,7 @@ class RatingFeaturesTask(ProbingTask):
         super().__init__(run, config.num_labels)
         self.min_readers = config.min_readers
 
-    def select_labelled(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select_labelled(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return all samples: each has ratings."""
         return indices
 

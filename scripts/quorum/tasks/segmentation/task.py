@@ -54,7 +54,7 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         """Whether the target or the consensus is STAPLE's estimate."""
         return "staple" in (self.settings.target, self.run.consensus)
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks.
 
         Raises:
@@ -63,7 +63,7 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         selected = [index for index in indices if samples.num_readers[index]]
         if not selected:
             raise InputError(
-                f"the {len(indices)} samples of {where} have no masks",
+                f"the {len(indices)} samples of {part_name} have no masks",
                 "masks in every fold that a run uses",
                 "add masks, use fewer folds, or choose another task",
             )

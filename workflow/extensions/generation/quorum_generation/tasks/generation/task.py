@@ -90,7 +90,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         self.num_steps = num_steps
         self.judge: RatingJudge | None = None
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return all samples.
 
         Raises:

@@ -72,13 +72,13 @@ class PrototypesTask(ClassificationTask):
                 "remove it, or use the task classification",
             )
 
-    def select(self, samples: SampleSet, indices: list[int], where: str) -> list[int]:
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have a label, after adding the column `patient_number`.
 
         Raises:
             InputError: If the label doesn't have exactly two classes.
         """
-        selected = super().select(samples, indices, where)
+        selected = super().select(samples, indices, part_name)
         if self.num_outputs() > 1:
             raise InputError(
                 f"the label has the classes {', '.join(self.run.classes)}",
