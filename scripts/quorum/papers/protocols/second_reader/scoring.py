@@ -31,7 +31,7 @@ def score_photographs(folder: Path, max_background_red: int) -> Measurements:
     for sample in samples:
         case = sample.recipe_as(Case)
         is_inside = field_of_view(_first_channel(case.images[0]), max_background_red)
-        first, second = (_first_channel(path) > 0 for path in case.mask_files)
+        first, second = (_first_channel(path) > 0 for path in case.mask_files if path)
         scores["field_of_view"].append(score_pixels(second[is_inside], first[is_inside]))
         scores["whole_image"].append(score_pixels(second, first))
 
