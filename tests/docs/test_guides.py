@@ -41,9 +41,9 @@ MASK[15:20, 30:40, 30:36] = 1
 
 @pytest.fixture
 def clone(tmp_path) -> Path:
-    """A clone without results, whose studies are tiny, with the files that a user would have."""
+    """A clone without results, whose trainings are short, with the files that a user would have."""
     folder = copy_project(tmp_path / "quorum")
-    prepare_clone(folder)
+    prepare_clone(folder, {"train_model": FEW_STEPS})
     write_users_files(folder)
     return folder
 
@@ -52,7 +52,7 @@ def clone(tmp_path) -> Path:
 def finished_clone(tiny_run, tmp_path) -> Path:
     """A clone after its first run."""
     folder = shutil.copytree(tiny_run, tmp_path / "quorum", symlinks=True)
-    prepare_clone(folder)
+    prepare_clone(folder, yaml.safe_load(TINY))
     return folder
 
 
@@ -109,10 +109,9 @@ def test_the_pages_that_these_tests_name_have_something_to_run():
     assert "tutorial.md" in AFTER_A_RUN
 
 
-def prepare_clone(folder: Path):
-    """Make a copy's default study tiny, and give it the environment of `make env`."""
-    change(folder / "config/config.yaml", yaml.safe_load(TINY))
-    change(folder / "config/folder.yaml", {"train_model": FEW_STEPS})
+def prepare_clone(folder: Path, settings: dict):
+    """Change a copy's default study, and give it the environment of `make env`."""
+    change(folder / "config/config.yaml", settings)
     shutil.copy(ROOT / "LICENSE", folder)
     environment = folder / ".venv"
     environment.mkdir()
