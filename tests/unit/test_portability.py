@@ -11,15 +11,14 @@ from collections.abc import Iterator
 
 import pytest
 
-from quorum.core.code_digest import SCRIPTS, collect_imports
+from quorum.core.code_digest import import_closure
 from quorum.core.errors import InputError
 from quorum.core.files import is_file_name, write_text
+from quorum.core.paths import PROJECT
 
-ROOT = SCRIPTS.parent
-READING = [
-    SCRIPTS / "quorum" / "steps" / f"{name}.py"
-    for name in ("read_scan", "write_page", "segment_images")
-]
+ROOT = PROJECT
+SCRIPTS = ROOT / "scripts"
+READING = [f"quorum.steps.{name}" for name in ("read_scan", "write_page", "segment_images")]
 # From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
 ONLY_LINUX = re.compile(
     r"os\.(memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"
@@ -80,12 +79,12 @@ def test_nothing_needs_linux():
 
 
 def test_reading_a_ct_needs_no_unix():
-    for path in collect_imports(READING):
+    for path in import_closure(*READING).values():
         assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_UNIX), path
 
 
 def test_reading_a_ct_names_the_encoding_of_every_text():
-    for path in collect_imports(READING):
+    for path in import_closure(*READING).values():
         for node in ast.walk(ast.parse(path.read_bytes())):
             if not isinstance(node, ast.Call):
                 continue
