@@ -45,7 +45,7 @@ coverage: test-env system-packages  ## run `make test` and write which lines it 
 	$(PYTEST) -m "not slow" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
 check-gpu: test-env  ## train each task on this machine's GPU, and compare it with the CPU
-	@PYTHONPATH=scripts $(BIN)/python tests/check_gpu.py
+	@PYTHONPATH=scripts:tests/helpers $(BIN)/python tests/check_gpu.py
 
 read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=results of your own
 	@$(QUORUM) read --image $(call quoted,$(SCAN)) \

@@ -6,7 +6,7 @@
 #   quorum train --study lung_tumours --config 'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'
 #
 # Those with `ask_at` must be downloaded manually, some after registration. To check the files:
-#   python scripts/check_dataset.py --dataset drive --root /data/drive --out-files drive.csv
+#   quorum check --dataset drive --root /data/drive --out-files drive.csv
 lidc_idri:
   title: LIDC-IDRI
   source: Imaging Data Commons

@@ -243,19 +243,20 @@
 
 # Configuration and command line
 - name: A misspelled key of the configuration is ignored
-  file: scripts/quorum/core/schema.py
-  old: if not errors
-  new: if not errors or errors[0].validator == "additionalProperties"
-  tests: [tests/unit/test_settings.py::test_an_experiment_with_an_unknown_key_is_refused]
+  file: scripts/quorum/core/settings.py
+  old: extra="forbid"
+  new: extra="ignore"
+  tests:
+    - tests/config/test_settings.py::test_a_misspelling_in_an_experiment_is_named_with_the_nearest
 
 - name: A failed step ends with exit status 0, and the pipeline goes on
-  file: scripts/quorum/core/command.py
-  old: 'line, status = f"error: {error}", 1'
-  new: 'line, status = f"error: {error}", 0'
-  tests: [tests/unit/test_command.py::test_an_input_error_becomes_one_sentence_and_status_1]
+  file: scripts/quorum/core/command_line.py
+  old: EXIT_INPUT_ERROR = 1
+  new: EXIT_INPUT_ERROR = 0
+  tests: [tests/core/test_command_line.py::test_an_input_error_becomes_one_sentence_and_status_1]
 
 - name: A failed step leaves a partial file that counts as complete
   file: scripts/quorum/core/files.py
-  old: raise_if_disk(error, path)
+  old: raise_for_disk_error(error, path)
   new: os.replace(temporary, path)
-  tests: [tests/unit/test_files.py::test_an_error_leaves_the_old_file_and_nothing_else]
+  tests: [tests/core/test_files.py::test_an_error_leaves_the_old_file_and_nothing_else]

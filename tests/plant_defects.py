@@ -1,6 +1,6 @@
 """Plant known defects one by one, and show which test catches each.
 
-    PYTHONPATH=scripts python tests/plant_defects.py [WORD ...]
+    PYTHONPATH=scripts:tests/helpers python tests/plant_defects.py [WORD ...]
 
 The defects in tests/defects.yaml are small changes to the code that would harm a user. Words limit
 the run to those whose names contain one of them. All changes are made in a temporary copy, where

@@ -23,7 +23,7 @@ import numpy as np
 import psutil
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
+sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
 
 from dicom_factory import write_series  # noqa: E402
 from download_inputs import RemoteShard  # noqa: E402

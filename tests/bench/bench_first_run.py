@@ -19,7 +19,7 @@ from pathlib import Path
 import numpy as np
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / folder) for folder in ("scripts", "tests", "workflow/tools")]
+sys.path[:0] = [str(ROOT / folder) for folder in ("scripts", "tests/helpers", "workflow/tools")]
 
 from image_folders import write  # noqa: E402
 from summarize_benchmarks import read_jobs  # noqa: E402

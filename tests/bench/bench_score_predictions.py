@@ -20,7 +20,7 @@ import pandas as pd
 import tyro
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests")]
+sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
 
 from image_tables import fill_rows  # noqa: E402
 from score_factory import ANALYSIS_PLAN, freeze  # noqa: E402

@@ -424,6 +424,6 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path):
 
 
 def test_the_page_of_the_schema_tells_every_dataset(root):
-    page = (root / "workflow" / "schemas" / "shard.md").read_text(encoding="utf-8")
+    page = (root / "docs" / "explanations" / "shards.md").read_text(encoding="utf-8")
     for name in PHANTOM_FIELDS:
         assert f"| `{name}` |" in page

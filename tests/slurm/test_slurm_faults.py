@@ -46,7 +46,7 @@ def untrained(tiny_copy):
 
 
 def test_a_cancelled_job_starts_again_and_daemons_may_go_and_come(
-    cluster,  # noqa: F811
+    cluster,
     unchecked,
 ):
     with submitting(unchecked, ACCEPTED) as process:
@@ -62,7 +62,7 @@ def test_a_cancelled_job_starts_again_and_daemons_may_go_and_come(
     assert submissions(unchecked) == [first, second]
 
 
-def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):  # noqa: F811
+def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):
     with submitting(unchecked, ACCEPTED, *TOO_LITTLE_MEMORY) as process:
         wait_for_success(process, unchecked)
     first, _ = submissions(unchecked)
@@ -75,7 +75,7 @@ def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):  # no
 
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["requeued", "preempted"])
-def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):  # noqa: F811
+def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):
     with submitting(untrained, TRAINED, *training_flags(120)) as process:
         job = wait_for_state(cluster, "RUNNING")
         assert "TresPerJob=gres:gpu:1" in cluster.run("scontrol", "show", "job", job).stdout
@@ -98,7 +98,7 @@ def has_resumed(folder) -> bool:
 
 
 @pytest.mark.slow
-def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):  # noqa: F811
+def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):
     with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
         job = wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
@@ -115,7 +115,7 @@ def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):  
 
 
 @pytest.mark.slow
-def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):  # noqa: F811
+def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):
     scores = [f"results/score_predictions/{name}/fold0_seed0.csv" for name in ("ball", "unet3d")]
     shutil.rmtree(tiny_copy / "results" / "score_predictions")
     with submitting(tiny_copy, *scores, "--slurm-array-jobs", "all") as process:
@@ -127,7 +127,7 @@ def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):  # noqa: F811
 
 
 def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
-    cluster,  # noqa: F811
+    cluster,
     untrained,
 ):
     with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
@@ -148,7 +148,7 @@ def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
 
 
 def test_a_job_that_a_dead_head_left_is_refused_until_it_has_ended(
-    cluster,  # noqa: F811
+    cluster,
     untrained,
 ):
     with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
@@ -172,7 +172,7 @@ def test_a_job_that_a_dead_head_left_is_refused_until_it_has_ended(
     ],
 )
 def test_what_slurm_can_never_run_is_refused_before_the_first_job(
-    cluster,  # noqa: F811
+    cluster,
     tmp_path,
     flags,
     reason,

@@ -19,11 +19,11 @@ def tables(folder) -> list[str]:
     return sorted(str(path.relative_to(folder / "results")) for path in paths)
 
 
-def test_the_pipeline_runs_to_its_report(slurm_run):  # noqa: F811
+def test_the_pipeline_runs_to_its_report(slurm_run):
     assert (slurm_run / "results" / "write_report" / "index.html").is_file()
 
 
-def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):  # noqa: F811
+def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):
     names = tables(tiny_run)
     assert names == tables(slurm_run)
     assert len(names) > 20
@@ -49,7 +49,7 @@ def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):  # noqa: F8
     assert num_equal >= len(names) - 10
 
 
-def test_its_shards_and_predictions_hold_what_the_local_runs_hold(slurm_run, tiny_run):  # noqa: F811
+def test_its_shards_and_predictions_hold_what_the_local_runs_hold(slurm_run, tiny_run):
     names = sorted(p.relative_to(tiny_run) for p in (tiny_run / "results").rglob("*.h5"))
     assert len(names) >= 4
     for name in names:

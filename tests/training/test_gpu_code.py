@@ -72,7 +72,8 @@ def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, 
 @pytest.mark.slow
 def test_without_a_gpu_its_check_is_one_line():
     argv = [sys.executable, ROOT / "tests" / "check_gpu.py"]
-    variables = os.environ | {"CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": str(ROOT / "scripts")}
+    python_path = os.pathsep.join(str(ROOT / folder) for folder in ("scripts", "tests/helpers"))
+    variables = os.environ | {"CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": python_path}
     result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
     assert result.returncode == 1
     assert result.stdout == ""

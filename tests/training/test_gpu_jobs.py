@@ -89,7 +89,10 @@ def test_a_gpu_trains_and_predicts_like_the_cpu(
 def test_a_whole_job_streams_its_samples_to_the_gpu(cohort, experiment, cpu_run, tmp_path):
     flags = [*cohort.train_flags(experiment, tmp_path), "--loading", "workers"]
     argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
-    variables = os.environ | {"QUORUM_DEVICE": "cuda", "PYTHONPATH": str(ROOT / "tests/gpu_site")}
+    variables = os.environ | {
+        "QUORUM_DEVICE": "cuda",
+        "PYTHONPATH": str(ROOT / "tests/helpers/gpu_site"),
+    }
     result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
     assert "device: cuda (simulated GPU" in result.stderr

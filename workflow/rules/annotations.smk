@@ -6,11 +6,11 @@ rule list_series:
     output:
         series="<results>/list_series/series.csv",
         slices="<results>/list_series/slices.parquet",
-    localrule: True
     log:
         "<logs>/list_series/list_series.log",
     benchmark:
         "<benchmarks>/list_series/list_series.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -34,11 +34,11 @@ rule read_annotations:
     output:
         annotations="<results>/read_annotations/annotations.csv",
         contours="<results>/read_annotations/contours.parquet",
-    localrule: True
     log:
         "<logs>/read_annotations/read_annotations.log",
     benchmark:
         "<benchmarks>/read_annotations/read_annotations.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -69,11 +69,11 @@ rule group_annotations:
     output:
         nodules="<results>/group_annotations/nodules.csv",
         decisions="<results>/group_annotations/decisions.csv",
-    localrule: True
     log:
         "<logs>/group_annotations/group_annotations.log",
     benchmark:
         "<benchmarks>/group_annotations/group_annotations.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

@@ -25,16 +25,16 @@ rule describe_splits:
     output:
         table1="<results>/describe_splits/table1.csv",
         performance="<results>/describe_splits/performance.csv",
-    resources:
-        # Measured: 1 s of CPU and 200 MB for 61 series; headers are read one shard at a time.
-        mem_mb=per_attempt(1500),
-        runtime=per_attempt(10),
     log:
         "<logs>/describe_splits/describe_splits.log",
     benchmark:
         "<benchmarks>/describe_splits/describe_splits.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 1 s of CPU and 200 MB for 61 series; headers are read one shard at a time.
+        mem_mb=per_attempt(1500),
+        runtime=per_attempt(10),
     params:
         script=script("describe_splits"),
         code=step_code("describe_splits"),
@@ -60,16 +60,16 @@ rule write_cards:
         datasets=config_file("config/datasets.yaml"),
     output:
         files=expand("<results>/write_cards/{file}", file=CARD_FILES),
-    resources:
-        # Measured: 1.2 s of CPU, 150 MB.
-        mem_mb=per_attempt(1000),
-        runtime=per_attempt(10),
     log:
         "<logs>/write_cards/write_cards.log",
     benchmark:
         "<benchmarks>/write_cards/write_cards.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 1.2 s of CPU, 150 MB.
+        mem_mb=per_attempt(1000),
+        runtime=per_attempt(10),
     params:
         script=script("write_cards"),
         code=step_code("write_cards"),
@@ -94,11 +94,11 @@ rule export_encoder:
     output:
         weights="<results>/export_encoder/encoder.pt",
         card="<results>/export_encoder/encoder.md",
-    localrule: True
     log:
         "<logs>/export_encoder/export_encoder.log",
     benchmark:
         "<benchmarks>/export_encoder/export_encoder.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -125,16 +125,16 @@ rule write_summary:
         predictions=all_runs("<results>/predict_samples/{run}.h5"),
     output:
         summary="<results>/write_summary/summary.pdf",
-    resources:
-        # Measured: 1.8 s of CPU, 200 MB.
-        mem_mb=per_attempt(1000),
-        runtime=per_attempt(10),
     log:
         "<logs>/write_summary/write_summary.log",
     benchmark:
         "<benchmarks>/write_summary/write_summary.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 1.8 s of CPU, 200 MB.
+        mem_mb=per_attempt(1000),
+        runtime=per_attempt(10),
     params:
         script=script("write_summary"),
         code=step_code("write_summary"),
@@ -159,11 +159,11 @@ rule write_reader:
         models=[*final_models_of_needed_study(), *FINAL_MODELS],
     output:
         reader=directory("<results>/write_reader"),
-    localrule: True
     log:
         "<logs>/write_reader/write_reader.log",
     benchmark:
         "<benchmarks>/write_reader/write_reader.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

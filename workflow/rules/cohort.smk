@@ -16,12 +16,12 @@ rule select_nodules:
             caption="../report/captions/attrition.rst",
             category="Cohort",
         ),
-    priority: 1
-    localrule: True
     log:
         "<logs>/select_nodules/select_nodules.log",
     benchmark:
         "<benchmarks>/select_nodules/select_nodules.tsv"
+    priority: 1
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -50,14 +50,14 @@ rule compare_readers:
         contours=rules.read_annotations.output.contours,
     output:
         agreement="<results>/compare_readers/agreement.csv",
-    localrule: True
-    threads: 1
     log:
         "<logs>/compare_readers/compare_readers.log",
     benchmark:
         "<benchmarks>/compare_readers/compare_readers.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
+    threads: 1
     params:
         script=script("compare_readers"),
         code=step_code("compare_readers"),

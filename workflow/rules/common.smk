@@ -23,7 +23,15 @@ from quorum.jobs.params import (
 )
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
-from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES, report_template_folders
+from quorum.report import (
+    CARD_FILES,
+    CARD_TEMPLATES,
+    NIIVUE,
+    REPORT_TEMPLATES,
+    SECTIONS,
+    SUMMARIES,
+    report_template_folders,
+)
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = workflow.pathvars.apply

@@ -12,7 +12,13 @@ rule download_images:
         files="<results>/download_images/{shard}.csv",
         manifest="<results>/download_images/{shard}.manifest.csv",
         folder=unless_kept(directory("<results>/download_images/{shard}")),
+    log:
+        "<logs>/download_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/download_images/{shard}.tsv"
     retries: 2
+    conda:
+        "../../envs/quorum.yaml"
     resources:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
         mem_mb=per_attempt(1000),
@@ -23,18 +29,19 @@ rule download_images:
         images=IMAGE_SLOTS,
         # Limits concurrent downloads even when the images are kept.
         downloads=1,
-    log:
-        "<logs>/download_images/{shard}.log",
-    benchmark:
-        "<benchmarks>/download_images/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("download_images"),
         code=step_code("download_images"),
         optional=optional_inputs("shards"),
-        flags=as_flags(source="tcia" if SOURCE.kind == "tcia" else "idc", partial=resolve("<results>/.partial")),
-        server=untracked_flags(endpoint=SOURCE.endpoint, concurrent_shards=STUDY.shards_on_disk, disk_budget_gb=SOURCE.disk_budget_gb),
+        flags=as_flags(
+            source="tcia" if SOURCE.kind == "tcia" else "idc",
+            partial=resolve("<results>/.partial"),
+        ),
+        server=untracked_flags(
+            endpoint=SOURCE.endpoint,
+            concurrent_shards=STUDY.shards_on_disk,
+            disk_budget_gb=SOURCE.disk_budget_gb,
+        ),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"
@@ -54,11 +61,11 @@ rule list_dataset:
         datasets=config_file("config/datasets.yaml"),
     output:
         series="<results>/list_dataset/{dataset}.csv",
-    localrule: True
     log:
         "<logs>/list_dataset/{dataset}.log",
     benchmark:
         "<benchmarks>/list_dataset/{dataset}.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

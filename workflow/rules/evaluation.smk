@@ -7,11 +7,11 @@ rule freeze_plan:
         analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         plan="<results>/freeze_plan/plan.json",
-    localrule: True
     log:
         "<logs>/freeze_plan/freeze_plan.log",
     benchmark:
         "<benchmarks>/freeze_plan/freeze_plan.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -39,18 +39,18 @@ rule score_predictions:
         scores="<results>/score_predictions/{experiment}/{run}.csv",
         distributions="<results>/score_predictions/{experiment}/{run}.distributions.csv",
         calibration="<results>/score_predictions/{experiment}/{run}.calibration.csv",
-    wildcard_constraints:
-        run=r"fold\d+_seed\d+|ensemble",
-    resources:
-        # Measured: 190 MB; 5 s for 113 real nodules.
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(30),
     log:
         "<logs>/score_predictions/{experiment}/{run}.log",
     benchmark:
         "<benchmarks>/score_predictions/{experiment}/{run}.tsv"
+    wildcard_constraints:
+        run=r"fold\d+_seed\d+|ensemble",
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 190 MB; 5 s for 113 real nodules.
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(30),
     params:
         script=script("score_predictions"),
         code=step_code("score_predictions"),
@@ -88,13 +88,13 @@ rule compare_experiments:
         ranks="<results>/compare_experiments/ranks.csv",
         bland_altman="<results>/compare_experiments/bland_altman.csv",
         calibration="<results>/compare_experiments/calibration.csv",
-    # The summary waits for it, and the report for the summary.
-    priority: 1
-    localrule: True
     log:
         "<logs>/compare_experiments/compare_experiments.log",
     benchmark:
         "<benchmarks>/compare_experiments/compare_experiments.tsv"
+    # The summary waits for it, and the report for the summary.
+    priority: 1
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -124,7 +124,9 @@ rule compare_with_readers:
         scores=scored_runs("<results>/score_predictions/{run}.csv"),
         test_scores=branch(
             CONFIG.compare_with_readers.opens_test_set,
-            expand("<results>/score_predictions/{experiment}/ensemble.csv", experiment=SEGMENTATIONS),
+            expand(
+                "<results>/score_predictions/{experiment}/ensemble.csv", experiment=SEGMENTATIONS
+            ),
         ),
         samples=rules.check_samples.output.samples,
         splits=rules.split_patients.output.splits,
@@ -138,11 +140,11 @@ rule compare_with_readers:
         by_group="<results>/compare_with_readers/by_group.csv",
         results="<results>/compare_with_readers/results.csv",
         looks="<results>/compare_with_readers/looks.csv",
-    localrule: True
     log:
         "<logs>/compare_with_readers/compare_with_readers.log",
     benchmark:
         "<benchmarks>/compare_with_readers/compare_with_readers.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -173,13 +175,13 @@ rule compare_papers:
         splits=rules.split_patients.output.splits,
     output:
         papers="<results>/compare_papers/{papers}.csv",
-    wildcard_constraints:
-        papers="papers|reproduced",
-    localrule: True
     log:
         "<logs>/compare_papers/{papers}.log",
     benchmark:
         "<benchmarks>/compare_papers/{papers}.tsv"
+    wildcard_constraints:
+        papers="papers|reproduced",
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -204,15 +206,15 @@ rule measure_radiomics:
         shard="<results>/make_samples/{shard}.h5",
     output:
         features="<results>/measure_radiomics/{shard}.parquet",
-    resources:
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(120),
     log:
         "<logs>/measure_radiomics/{shard}.log",
     benchmark:
         "<benchmarks>/measure_radiomics/{shard}.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(120),
     params:
         script=script("measure_radiomics"),
         code=step_code("measure_radiomics"),
@@ -231,15 +233,15 @@ rule score_radiomics:
         splits=rules.split_patients.output.splits,
     output:
         tables=directory("<results>/score_radiomics"),
-    resources:
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(20),
     log:
         "<logs>/score_radiomics/score_radiomics.log",
     benchmark:
         "<benchmarks>/score_radiomics/score_radiomics.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(20),
     params:
         script=script("score_radiomics"),
         code=step_code("score_radiomics"),

@@ -15,17 +15,17 @@ rule explain_predictions:
         sanity="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.sanity.csv",
         tests="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.tests.csv",
         evidence="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.evidence.csv",
-    threads: 1
-    resources:
-        # Measured: 1.1 GB; 17 s of CPU for the tiny run.
-        mem_mb=per_attempt(3000),
-        runtime=per_attempt(30),
     log:
         "<logs>/explain_predictions/{experiment}/fold{fold}_seed{seed}.log",
     benchmark:
         "<benchmarks>/explain_predictions/{experiment}/fold{fold}_seed{seed}.tsv"
     conda:
         "../../envs/quorum.yaml"
+    threads: 1
+    resources:
+        # Measured: 1.1 GB; 17 s of CPU for the tiny run.
+        mem_mb=per_attempt(3000),
+        runtime=per_attempt(30),
     params:
         script=script("explain_predictions"),
         code=step_code("explain_predictions"),

@@ -15,19 +15,19 @@ rule list_samples:
         dropped="<results>/list_samples/dropped.csv",
         about="<results>/list_samples/about.json",
         names="<results>/list_samples/names.csv",
+    log:
+        "<logs>/list_samples/list_samples.log",
+    benchmark:
+        "<benchmarks>/list_samples/list_samples.tsv"
     priority: 1
+    conda:
+        "../../envs/quorum.yaml"
     # Images that are yet to come have no headers to read.
     threads: 1 if SERIES_RULE else 2
     resources:
         # Measured: 300 MB and 2 s for the 897 nodules of LIDC-IDRI.
         mem_mb=per_attempt(2000),
         runtime=per_attempt(60),
-    log:
-        "<logs>/list_samples/list_samples.log",
-    benchmark:
-        "<benchmarks>/list_samples/list_samples.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("list_samples"),
         code=step_code("list_samples", SOURCE_MODULE),
@@ -53,11 +53,11 @@ checkpoint plan_shards:
     output:
         shards=all_shards("<results>/plan_shards/{shard}.parquet"),
         summary="<results>/plan_shards/shards.csv",
-    localrule: True
     log:
         "<logs>/plan_shards/plan_shards.log",
     benchmark:
         "<benchmarks>/plan_shards/plan_shards.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -81,11 +81,11 @@ rule split_patients:
         samples=rules.list_samples.output.samples,
     output:
         splits="<results>/split_patients/splits.csv",
-    localrule: True
     log:
         "<logs>/split_patients/split_patients.log",
     benchmark:
         "<benchmarks>/split_patients/split_patients.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

@@ -7,11 +7,11 @@ rule plan_experiment:
         grid=images_grid,
     output:
         experiment="<results>/plan_experiment/{experiment}.yaml",
-    localrule: True
     log:
         "<logs>/plan_experiment/{experiment}.log",
     benchmark:
         "<benchmarks>/plan_experiment/{experiment}.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -44,8 +44,14 @@ rule train_model:
         tensorboard=directory(
             "<results>/train_model/{experiment}/fold{fold}_seed{seed}/tensorboard"
         ),
+    log:
+        "<logs>/train_model/{experiment}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/train_model/{experiment}/fold{fold}_seed{seed}.tsv"
     priority: 20
     retries: 2
+    conda:
+        "../../envs/quorum.yaml"
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
     threads: num_threads
     resources:
@@ -53,12 +59,6 @@ rule train_model:
         mem_mb=per_attempt(3500),
         runtime=per_attempt(240),
         gpu=0,
-    log:
-        "<logs>/train_model/{experiment}/fold{fold}_seed{seed}.log",
-    benchmark:
-        "<benchmarks>/train_model/{experiment}/fold{fold}_seed{seed}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -100,20 +100,20 @@ rule predict_samples:
     output:
         predictions="<results>/predict_samples/{experiment}/{run}.h5",
         gains="<results>/predict_samples/{experiment}/{run}.gains.csv",
+    log:
+        "<logs>/predict_samples/{experiment}/{run}.log",
+    benchmark:
+        "<benchmarks>/predict_samples/{experiment}/{run}.tsv"
     wildcard_constraints:
         run=r"fold\d+_seed\d+|ensemble",
+    conda:
+        "../../envs/quorum.yaml"
     threads: num_threads
     resources:
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
         mem_mb=per_attempt(3000),
         runtime=per_attempt(120),
         gpu=0,
-    log:
-        "<logs>/predict_samples/{experiment}/{run}.log",
-    benchmark:
-        "<benchmarks>/predict_samples/{experiment}/{run}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("predict_samples"),
         code=step_code("predict_samples"),
@@ -150,18 +150,18 @@ rule score_experiment:
         shards=SHARD_FILES,
     output:
         tables=directory("<results>/score_experiment/{experiment}"),
-    threads: num_threads
-    resources:
-        # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
-        mem_mb=per_attempt(4000),
-        runtime=per_attempt(240),
-        gpu=0,
     log:
         "<logs>/score_experiment/{experiment}.log",
     benchmark:
         "<benchmarks>/score_experiment/{experiment}.tsv"
     conda:
         "../../envs/quorum.yaml"
+    threads: num_threads
+    resources:
+        # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
+        mem_mb=per_attempt(4000),
+        runtime=per_attempt(240),
+        gpu=0,
     params:
         script=script("score_experiment"),
         code=step_code("score_experiment"),
@@ -191,11 +191,11 @@ rule list_runs:
     output:
         runs="<results>/list_runs/runs.csv",
         spread="<results>/list_runs/spread.csv",
-    localrule: True
     log:
         "<logs>/list_runs/list_runs.log",
     benchmark:
         "<benchmarks>/list_runs/list_runs.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

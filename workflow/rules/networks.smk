@@ -7,16 +7,16 @@ rule compare_networks:
         experiments=experiment_files(),
     output:
         networks="<results>/compare_networks/networks.csv",
-    resources:
-        # Measured on 24 networks: 900 MB, 11 s of CPU.
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(10),
     log:
         "<logs>/compare_networks/compare_networks.log",
     benchmark:
         "<benchmarks>/compare_networks/compare_networks.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured on 24 networks: 900 MB, 11 s of CPU.
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(10),
     params:
         script=script("compare_networks"),
         code=step_code("compare_networks", *plugin_modules(NETWORKS)),
@@ -42,19 +42,19 @@ rule train_nnunet:
     output:
         predictions="<results>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.h5",
         record="<results>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.json",
+    log:
+        "<logs>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.log",
+    benchmark:
+        "<benchmarks>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.tsv"
     wildcard_constraints:
         nnunet="|".join(NNUNET_VARIANTS),
+    conda:
+        "../../envs/quorum.yaml"
     threads: 2
     resources:
         mem_mb=per_attempt(8000),
         runtime=per_attempt(1440),
         gpu=0,
-    log:
-        "<logs>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.log",
-    benchmark:
-        "<benchmarks>/train_nnunet/{nnunet}/fold{fold}_seed{seed}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("train_nnunet"),
         code=step_code("train_nnunet", "quorum.baselines.nnunet_job"),

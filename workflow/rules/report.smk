@@ -70,21 +70,26 @@ rule write_report:
             category="Figures",
             labels={"figure": "{figure}"},
         ),
-    resources:
-        # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(20),
     log:
         "<logs>/write_report/write_report.log",
     benchmark:
         "<benchmarks>/write_report/write_report.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 230 MB and 18 s for 706 real nodules and six experiments.
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(20),
     params:
         script=script("write_report"),
         code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
         templates=files_digest(*report_template_folders()),
-        flags=as_flags(CONFIG.write_report, study=STUDY.shareable_config(), viewer=NIIVUE if NIIVUE.is_file() else None, benchmarks=resolve("<benchmarks>")),
+        flags=as_flags(
+            CONFIG.write_report,
+            study=STUDY.shareable_config(),
+            viewer=NIIVUE if NIIVUE.is_file() else None,
+            benchmarks=resolve("<benchmarks>"),
+        ),
     shell:
         "python {params.script:q}"
         " --tables {input.tables:q}"

@@ -14,19 +14,19 @@ rule make_samples:
         samples="<results>/make_samples/{shard}.samples.csv",
         outlines="<results>/make_samples/{shard}.outlines.csv",
         dropped="<results>/make_samples/{shard}.dropped.csv",
+    log:
+        "<logs>/make_samples/{shard}.log",
+    benchmark:
+        "<benchmarks>/make_samples/{shard}.tsv"
     priority: 10
+    conda:
+        "../../envs/quorum.yaml"
     resources:
         images=IMAGE_SLOTS,
         # One image at a time. Measured: 400 MB for 706 real cut-outs in one shard.
         mem_mb=per_attempt(3000),
         # Measured: 0.1 s of CPU per nodule for full series, 35 ms for cut-outs; half of it is gzip.
         runtime=per_attempt(120),
-    log:
-        "<logs>/make_samples/{shard}.log",
-    benchmark:
-        "<benchmarks>/make_samples/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("make_samples"),
         code=step_code("make_samples", SOURCE_MODULE),
@@ -67,17 +67,17 @@ rule check_samples:
         outlines="<results>/check_samples/outlines.csv",
         dropped="<results>/check_samples/dropped.csv",
         grid="<results>/check_samples/grid.csv",
-    priority: 15
-    resources:
-        # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
-        mem_mb=per_attempt(1200),
-        runtime=per_attempt(20),
     log:
         "<logs>/check_samples/check_samples.log",
     benchmark:
         "<benchmarks>/check_samples/check_samples.tsv"
+    priority: 15
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 420 MB and 9 s for 706 real cubes (256 are held in memory at a time).
+        mem_mb=per_attempt(1200),
+        runtime=per_attempt(20),
     params:
         script=script("check_samples"),
         code=step_code("check_samples"),
@@ -107,12 +107,12 @@ rule accept_samples:
         checks=rules.check_samples.output.checks,
     output:
         accepted="<results>/accept_samples/accepted.csv",
-    priority: 15
-    localrule: True
     log:
         "<logs>/accept_samples/accept_samples.log",
     benchmark:
         "<benchmarks>/accept_samples/accept_samples.tsv"
+    priority: 15
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

@@ -10,18 +10,18 @@ rule simulate_images:
     output:
         files="<results>/simulate_images/{shard}.csv",
         folder=unless_kept(directory("<results>/simulate_images/{shard}")),
-    # Training waits for the images, so they come before the tables about readers.
-    priority: 1
-    resources:
-        # Measured: 415 MB, also with 465 slices; 0.5 s per series of 40 slices.
-        mem_mb=per_attempt(1100),
-        runtime=per_attempt(20),
     log:
         "<logs>/simulate_images/{shard}.log",
     benchmark:
         "<benchmarks>/simulate_images/{shard}.tsv"
+    # Training waits for the images, so they come before the tables about readers.
+    priority: 1
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        # Measured: 415 MB, also with 465 slices; 0.5 s per series of 40 slices.
+        mem_mb=per_attempt(1100),
+        runtime=per_attempt(20),
     params:
         script=script("simulate_images"),
         code=step_code("simulate_images"),
@@ -44,18 +44,18 @@ rule find_images:
     output:
         files="<results>/find_images/files.csv",
         unused="<results>/find_images/unused.csv",
-    # One core reads 1,700 headers per second: 244,000 files in 2.5 minutes. Slow disks take longer,
-    # but the threads wait in parallel. 236 MB for 1,064 files; a row takes under 1 kB.
-    threads: 2
-    resources:
-        mem_mb=per_attempt(1500),
-        runtime=per_attempt(60),
     log:
         "<logs>/find_images/find_images.log",
     benchmark:
         "<benchmarks>/find_images/find_images.tsv"
     conda:
         "../../envs/quorum.yaml"
+    # One core reads 1,700 headers per second: 244,000 files in 2.5 minutes. Slow disks take longer,
+    # but the threads wait in parallel. 236 MB for 1,064 files; a row takes under 1 kB.
+    threads: 2
+    resources:
+        mem_mb=per_attempt(1500),
+        runtime=per_attempt(60),
     params:
         script=script("find_images"),
         code=step_code("find_images"),
@@ -84,19 +84,19 @@ rule check_images:
         findings="<results>/check_images/{shard}.csv",
         slices="<results>/check_images/{shard}.parquet",
         headers="<results>/check_images/{shard}.headers.parquet",
+    log:
+        "<logs>/check_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/check_images/{shard}.tsv"
     priority: 5
+    conda:
+        "../../envs/quorum.yaml"
     # 4 ms of CPU per DICOM file; 399 series of volumes in 9 s and 341 MB. A compressed volume is
     # read in full: 0.4 GB for the largest series.
     resources:
         images=IMAGE_SLOTS,
         mem_mb=per_attempt(1500),
         runtime=per_attempt(20),
-    log:
-        "<logs>/check_images/{shard}.log",
-    benchmark:
-        "<benchmarks>/check_images/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("check_images"),
         code=step_code("check_images"),
@@ -123,11 +123,11 @@ rule summarize_series:
         series=branch(IS_LOCAL, rules.list_series.output.series),
     output:
         series="<results>/summarize_series/series.csv",
-    localrule: True
     log:
         "<logs>/summarize_series/summarize_series.log",
     benchmark:
         "<benchmarks>/summarize_series/summarize_series.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

@@ -98,6 +98,11 @@ SUBCOMMANDS = {
         "quorum.steps.score_detections",
         "score_detections",
     ),
+    "check": Subcommand(
+        "check a public collection that you downloaded by hand",
+        "quorum.steps.check_dataset",
+        "check_dataset",
+    ),
     "fetch": Subcommand(
         "download the viewers that reports and pages embed",
         "quorum.steps.fetch_viewer",

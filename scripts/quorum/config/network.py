@@ -79,7 +79,7 @@ class NetworkConfig(Settings):
         return 0
 
     def display_name(self, dimensions: Dimensions | None = None) -> str:
-        """Return what reports call the network, such as `2D U-Net`, in its own or other dimensions."""
+        """Return what reports call the network, such as `2D U-Net`."""
         return f"{dimensions or self.dimensions}D {self.title or self.name}"
 
     def build(self, num_inputs: int, num_outputs: int) -> nn.Module:

@@ -128,7 +128,7 @@ def _cohort_phrases(facts: StudyFacts) -> dict[str, str]:
 def format_spacing(facts: StudyFacts) -> str:
     """Return the side [mm] of the cubes' voxels."""
     spacing_mm = facts.study.make_samples.spacing_mm
-    return str(spacing_mm[0] if isinstance(spacing_mm, tuple) else spacing_mm)
+    return f"{spacing_mm[0]:g}" if spacing_mm else NOT_REPORTED
 
 
 def _model_phrases(facts: StudyFacts) -> dict[str, str]:

@@ -20,6 +20,7 @@ from quorum.prediction.explanation_files import Explanations
 from quorum.prediction.prediction_files import Predictions
 from quorum.report.labels import Terms
 from quorum.report.templating import DATA_WARNINGS
+from quorum.samples.sample import UNNAMED_STRUCTURE
 from quorum.samples.shards import MM, SampleSet
 from quorum.sources.catalog import Collection
 
@@ -119,8 +120,12 @@ class ReportInputs:
         """What the readers segmented; empty if the samples have no masks."""
         if not self.samples or not self.samples.num_readers.any():
             return []
-        labels = self.study.source.structure_labels
-        return [labels.get(name, name.replace("_", " ")) for name in self.samples.structures]
+        return [self.structure_label(name) for name in self.samples.structures]
+
+    def structure_label(self, name: str) -> str:
+        """Return what to call a structure of the samples."""
+        labels = {UNNAMED_STRUCTURE: "the region of interest", **self.study.source.structure_labels}
+        return labels.get(name, name.replace("_", " "))
 
     def require_samples(self) -> SampleSet:
         """Return `samples`, for a section that shows images.

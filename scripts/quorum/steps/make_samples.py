@@ -52,7 +52,7 @@ def make_samples(
         findings: Table `findings` of that check.
         folder: The shard's downloaded files.
         root: The folder that the paths in `slices` are relative to.
-        out_shard: HDF5 file to write; see workflow/schemas/shard.md.
+        out_shard: HDF5 file to write; see docs/explanations/shards.md.
         out_samples: Table `samples` to write, one row per sample in the shard.
         out_outlines: Table `outlines` to write, one row per whole image and structure.
         out_dropped: Table `dropped_samples` to write.

@@ -1,6 +1,6 @@
 table: external_scores
 made_by: score_series
-meaning: one row per lesion in the user's masks, region, subject and reference; measures as in scores.csv (workflow/schemas/evaluation.md), on the region's grid, within the masks' extent
+meaning: one row per lesion in the user's masks, region, subject and reference; measures as in scores.csv (docs/explanations/evaluation.md), on the region's grid, within the masks' extent
 columns:
   - run
   - {name: series_uid, meaning: "SeriesInstanceUID, or the volume's file name"}

@@ -6,12 +6,12 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from quorum.config.source import DATASETS
 from quorum.core.errors import InputError
 from quorum.datasets.folder import CaseSource
-from quorum.samples.sample import ListedSample, Sample
+from quorum.samples.sample import UNNAMED_STRUCTURE, ListedSample, Sample
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
@@ -26,7 +26,7 @@ class FundusSource(CaseSource):
     """CHASE_DB1: retinal vessels in photographs, in `root`."""
 
     title = "CHASE_DB1, photographs of the retina"
-    structure_labels = {"vessel": "retinal vessels"}
+    structure_labels: ClassVar[Mapping[str, str]] = {UNNAMED_STRUCTURE: "retinal vessels"}
     citation = (
         "Fraz et al. 2012, IEEE TBME 59(9), 2538-2548, doi 10.1109/TBME.2012.2205687; CC BY 4.0"
     )

@@ -48,7 +48,7 @@ class LidcNodulesConfig(SourceConfig):
     """
 
     title = "LIDC-IDRI, lung nodules in CT"
-    structure_labels = {"nodule": "lung nodules"}
+    structure_labels: ClassVar[Mapping[str, str]] = {"nodule": "lung nodules"}
     citation: ClassVar[str] = (
         "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
     )

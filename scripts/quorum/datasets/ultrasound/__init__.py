@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
 
 from quorum.config.source import DATASETS, SourceConfig
 from quorum.core.errors import InputError
 from quorum.samples.fields import TEXT, SampleField
-from quorum.samples.sample import ImageSize, ListedSample, Sample
+from quorum.samples.sample import UNNAMED_STRUCTURE, ImageSize, ListedSample, Sample
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
@@ -23,6 +23,7 @@ class UltrasoundSource(SourceConfig):
     """BUSI: breast tumours in ultrasound images, in `root`. A sample's recipe is its file."""
 
     title = "BUSI, breast ultrasound"
+    structure_labels: ClassVar[Mapping[str, str]] = {UNNAMED_STRUCTURE: "breast lesions"}
     citation = (
         "Al-Dhabyani et al. 2020, Data in Brief 28, 104863, doi 10.1016/j.dib.2019.104863; "
         "CC BY 4.0"

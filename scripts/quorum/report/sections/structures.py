@@ -24,7 +24,8 @@ class Structures(Section):
         masks = self.tables["outlines"]
         if masks.empty:
             return None
-        rows = [_describe(name, group) for name, group in masks.groupby("structure", sort=False)]
+        groups = masks.groupby("structure", sort=False)
+        rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
         gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
         return Content(gist, [self.table("structures", rows)])
 

@@ -3,7 +3,7 @@
     with simulated_gpu():
         train_model(...)
 
-For whole jobs, put tests/gpu_site on PYTHONPATH.
+For whole jobs, put tests/helpers/gpu_site on PYTHONPATH.
 
 The rules: no operation mixes devices, no tensor becomes a NumPy array without `.cpu()`, and a
 forked process can't use the GPU. The tensors claim the device `meta`, because a CPU build of torch

@@ -9,10 +9,7 @@ import re
 import sys
 from collections.abc import Iterator
 
-import pytest
-
 from quorum.core.code_digest import import_closure
-from quorum.core.errors import InputError
 from quorum.core.files import is_file_name, write_text
 from quorum.core.paths import PROJECT
 

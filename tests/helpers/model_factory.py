@@ -25,7 +25,7 @@ from quorum.samples.shard_writer import ShardWriter
 from quorum.training.experiments import complete_experiment
 from quorum.training.run_spec import RunSpec
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 SHAPE = (20, 40, 40)
 NUM_FOLDS = 5
 SITE = "here"

@@ -1,6 +1,5 @@
 """Collections downloaded by hand, compared with config/datasets.yaml."""
 
-import check_dataset
 import numpy as np
 import pytest
 import yaml
@@ -8,13 +7,14 @@ from PIL import Image
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.steps.check_dataset import check_dataset
 
 HOLDS = {"training/images/*.tif": 2, "training/1st_manual/*.gif": 2, "labels.csv": 1}
 
 
 @pytest.fixture
 def eyes(tmp_path):
-    """A register with one collection, and the complete collection."""
+    """A catalogue with one collection, and the complete collection."""
     texts = dict.fromkeys(("title", "source", "licence", "citation", "purpose"), "eyes")
     entry = {**texts, "ask_at": "https://example.org", "doi": None, "size_gb": None, "holds": HOLDS}
     (tmp_path / "datasets.yaml").write_text(yaml.safe_dump({"eyes": entry}))
@@ -31,9 +31,12 @@ def eyes(tmp_path):
 def run(root):
     """Check the collection; return its table."""
     folder = root.parents[2]
-    flags = ["--datasets", folder / "datasets.yaml", "--root", folder / "download"]
-    flags += ["--dataset", "eyes", "--out-files", folder / "files.csv"]
-    check_dataset.main([str(flag) for flag in flags])
+    check_dataset(
+        dataset="eyes",
+        root=folder / "download",
+        out_files=folder / "files.csv",
+        datasets=folder / "datasets.yaml",
+    )
     return read_table(folder / "files.csv", "dataset_files")
 
 
@@ -51,6 +54,6 @@ def test_a_missing_and_a_truncated_file_are_named(eyes):
         run(eyes)
 
 
-def test_a_collection_that_is_fetched_needs_no_check():
+def test_a_collection_that_is_fetched_needs_no_check(tmp_path):
     with pytest.raises(InputError, match="train on it"):
-        check_dataset.main(["--dataset", "nlst", "--root", ".", "--out-files", "x.csv"])
+        check_dataset(dataset="nlst", root=tmp_path, out_files=tmp_path / "files.csv")

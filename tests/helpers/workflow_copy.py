@@ -10,7 +10,7 @@ import yaml
 
 from quorum.core.yaml_files import Block, load_yaml, merge
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 PARTS = ("Snakefile", "Makefile", "config", "envs", "scripts", "workflow")
 # A copy has Python's compiled files, but not those that another process is writing.
 BEING_WRITTEN = shutil.ignore_patterns("*.pyc.*", "*.json.[0-9]*", ".*", "*.egg-info")
