@@ -1,15 +1,12 @@
-"""Fixtures for the tests on SLURM: a one-node cluster, and the tiny pipeline's run on it."""
+"""Submit the tiny pipeline to a test cluster, and wait for its jobs."""
 
 import contextlib
 import re
 import signal
 import subprocess
-import time
 from pathlib import Path
 
-import pytest
-from needs import require
-from slurm_cluster import MARK, Job, missing_reason, start_cluster, wait_for
+from slurm_cluster import Job, wait_for
 from workflow_copy import TINY, call, copy_project, environment_of, failed_logs
 
 PROFILE = "workflow/profiles/slurm"
@@ -120,25 +117,3 @@ def wait_for_checkpoint(folder: Path):
     """Wait until the training has written a checkpoint."""
     checkpoints = folder / "results" / ".checkpoints"
     wait_for(lambda: any(checkpoints.rglob("*.pt")), PATIENCE_S, "no checkpoint was written")
-
-
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    """A running cluster of one node with a declared GPU."""
-    reason = missing_reason()
-    require(not reason, reason)
-    with start_cluster(tmp_path_factory.mktemp(MARK)) as running:
-        yield running
-
-
-@pytest.fixture(scope="module")
-def slurm_run(cluster, tmp_path_factory) -> Path:
-    """A copy of the project in which the tiny configuration has run on the cluster; read-only."""
-    folder = fresh_project(tmp_path_factory.mktemp("slurm_run") / "project")
-    started = time.monotonic()
-    # As in the local run: the weights' last digits depend on the number of threads.
-    result = submit(folder, "--set-threads", "train_model=1")
-    assert result.returncode == 0, result.stdout[-6000:] + failed_logs(folder)
-    (folder / "output.txt").write_text(result.stdout)
-    (folder / "wall_s.txt").write_text(f"{time.monotonic() - started:.1f}\n")
-    return folder

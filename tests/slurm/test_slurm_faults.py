@@ -12,7 +12,6 @@ from slurm_runs import (
     TOO_LITTLE_MEMORY,
     TRAINED,
     TRAINING_LOG,
-    cluster,  # noqa: F401
     fresh_project,
     interrupt,
     submissions,

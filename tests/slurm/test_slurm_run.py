@@ -4,7 +4,6 @@ import h5py
 import numpy as np
 import pandas as pd
 import pytest
-from slurm_runs import cluster, slurm_run  # noqa: F401
 
 pytestmark = pytest.mark.slow
 # Wall times and memory differ between runs.

@@ -68,7 +68,7 @@ class XProtoNet(nn.Module):
         return self._compare(prepare_inputs(self, inputs, self.dimensions))
 
     def intrinsic_map(self, inputs: Tensor) -> Tensor:
-        """Return where the prototypes that raise the logit occur, weighted by their contribution."""
+        """Return where the prototypes that raise the logit occur, weighted by contribution."""
         evidence = self.evidence(inputs)
         contributions = (self.last.weight[0] * evidence.similarities).clamp(min=0)
         return (evidence.maps * contributions[:, :, None, None, None]).sum(1, keepdim=True)
