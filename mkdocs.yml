@@ -50,6 +50,7 @@ nav:
           - guides/read-a-ct.md
           - guides/read-in-a-browser.md
           - guides/score.md
+          - guides/benchmark.md
           - guides/export.md
           - guides/deidentify.md
       - Train:

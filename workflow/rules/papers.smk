@@ -5,11 +5,11 @@ rule fetch_paper_files:
     """Download a paper's files from their publisher, or take them from a copy, and verify them."""
     output:
         folder=directory("<results>/fetch_paper_files/{paper}"),
-    localrule: True
     log:
         "<logs>/fetch_paper_files/{paper}.log",
     benchmark:
         "<benchmarks>/fetch_paper_files/{paper}.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
@@ -31,15 +31,15 @@ rule run_paper:
         unpack(paper_inputs),
     output:
         measurements="<results>/run_paper/{paper}.csv",
-    resources:
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(30),
     log:
         "<logs>/run_paper/{paper}.log",
     benchmark:
         "<benchmarks>/run_paper/{paper}.tsv"
     conda:
         "../../envs/quorum.yaml"
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(30),
     params:
         script=script("run_paper"),
         code=protocol_code,
@@ -63,11 +63,11 @@ rule reproduce_papers:
         results="<results>/reproduce_papers/results.csv",
         caveats="<results>/reproduce_papers/caveats.csv",
         page="<results>/reproduce_papers/index.html",
-    localrule: True
     log:
         "<logs>/reproduce_papers/reproduce_papers.log",
     benchmark:
         "<benchmarks>/reproduce_papers/reproduce_papers.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:

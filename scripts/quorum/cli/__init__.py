@@ -90,6 +90,18 @@ SUBCOMMANDS = {
         "clean_dicom",
         extra="export",
     ),
+    "export benchmark": Subcommand(
+        "write the benchmark's nodules in nnU-Net's format",
+        "quorum.steps.export_benchmark",
+        "export_benchmark",
+        extra="train",
+    ),
+    "score benchmark": Subcommand(
+        "score any model's masks beside LIDC-IDRI's four readers",
+        "quorum.steps.score_benchmark",
+        "score_benchmark",
+        extra="train",
+    ),
     "score masks": Subcommand(
         "score a model on a series with readers' masks", "quorum.steps.score_series", "score_series"
     ),

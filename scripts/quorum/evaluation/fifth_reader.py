@@ -106,19 +106,8 @@ class Trial:
     def judge(self, results: Sequence[EndpointResult]) -> Row:
         """Return the verdict on all endpoints together, as columns of the table `fifth_reader`."""
         reasons = [self.no_verdict_reason(result.advantage.num_patients) for result in results]
-        if len(results) < len(_ENDPOINTS):
-            reasons.append("one of the endpoints has no value")
-        reason = next(filter(None, reasons), None)
-        if reason:
-            verdict = "none"
-        elif all(result.is_above_margin for result in results):
-            verdict = "not_inferior"
-        else:
-            verdict = "not_shown"
         has_access = self.part == TEST_PART and len(self.accesses) > 0
-        return {
-            "verdict": verdict,
-            "no_verdict_reason": reason,
+        return judge_endpoints(results, reasons) | {
             "look": int(self.accesses["look"].iloc[-1]) if has_access else None,
             "plan_sha256": self.frozen.plan_sha256,
         }
@@ -185,6 +174,20 @@ def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[Endpoint
             )
         )
     return results
+
+
+def judge_endpoints(results: Sequence[EndpointResult], reasons: Iterable[str | None]) -> Row:
+    """Return the columns `verdict` and `no_verdict_reason`, given any reasons against a verdict."""
+    reason = next(filter(None, reasons), None)
+    if reason is None and len(results) < len(_ENDPOINTS):
+        reason = "one of the endpoints has no value"
+    if reason:
+        verdict = "none"
+    elif all(result.is_above_margin for result in results):
+        verdict = "not_inferior"
+    else:
+        verdict = "not_shown"
+    return {"verdict": verdict, "no_verdict_reason": reason}
 
 
 def non_inferiority_p(

@@ -1,0 +1,107 @@
+"""A benchmark that anybody's masks can enter: a frozen split, a grid, and the fifth-reader test."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Self
+
+import numpy as np
+import pandas as pd
+from pydantic import Field, NonNegativeInt, PositiveFloat
+
+from quorum.config.types import Shape
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_text
+from quorum.core.paths import CONFIG
+from quorum.core.settings import Settings
+from quorum.core.tables import read_table
+from quorum.evaluation.analysis_plan import AnalysisPlan
+from quorum.samples.shards import SampleSet, open_shards
+
+LIDC_BENCHMARK = CONFIG / "benchmarks" / "lidc_v1.yaml"
+
+
+class BenchmarkTest(Settings):
+    """The settings of config/analysis_plan.yaml that decide the verdict. A benchmark fixes them."""
+
+    margin_dice: PositiveFloat
+    """Non-inferiority margin for Dice."""
+    margin_volume: PositiveFloat
+    """Non-inferiority margin for the relative error of the volume."""
+    resamples: int = Field(ge=2000)
+    """Bootstrap resamples of patients."""
+    seed: NonNegativeInt
+    """Seed of the bootstrap."""
+
+
+class BenchmarkFile(Settings):
+    """A file in config/benchmarks. Its table `benchmark_nodules` lies beside it."""
+
+    nodules_sha256: str = Field(pattern="^[0-9a-f]{64}$")
+    """The `nodules_digest` of that table. Another split is another benchmark."""
+    shape_vox: Shape
+    """The size of each nodule's cube along z, y and x [voxels]."""
+    spacing_mm: PositiveFloat
+    """The edge length of its voxels [mm]."""
+    test: BenchmarkTest
+
+
+@dataclass(frozen=True)
+class Benchmark:
+    """A benchmark's settings, and its table `benchmark_nodules`."""
+
+    name: str
+    settings: BenchmarkFile
+    nodules: pd.DataFrame
+
+    @classmethod
+    def read(cls, path: Path) -> Self:
+        """Read a file of config/benchmarks, and its table.
+
+        Raises:
+            InputError: If the table has been changed.
+        """
+        settings = BenchmarkFile.read(path)
+        table = path.with_suffix(".csv")
+        nodules = read_table(table, "benchmark_nodules")
+        if nodules_digest(nodules) != settings.nodules_sha256:
+            raise InputError(
+                f"the split in {table} has the digest {nodules_digest(nodules)}",
+                f"the frozen one, {settings.nodules_sha256}",
+                "restore the file, or give your split a benchmark of another name",
+            )
+        return cls(path.stem, settings, nodules)
+
+    @property
+    def plan(self) -> AnalysisPlan:
+        """Quorum's analysis plan, with this benchmark's margins and resamples."""
+        plan = AnalysisPlan.read(CONFIG / "analysis_plan.yaml")
+        return plan.replace(**self.settings.test.to_dict())
+
+    def open_samples(self, shards: Sequence[Path]) -> SampleSet:
+        """Open the shards of its nodules.
+
+        Raises:
+            InputError: If they have another grid.
+        """
+        samples = open_shards(shards)
+        shape_vox = self.settings.shape_vox
+        spacing_mm = self.settings.spacing_mm
+        if samples.shape_vox != shape_vox or not np.allclose(samples.spacing_zyx_mm, spacing_mm):
+            raise InputError(
+                f"the shards have {samples.shape_vox} voxels of {samples.spacing_zyx_mm} mm",
+                f"{shape_vox} voxels of {spacing_mm:g} mm, as in the benchmark {self.name}",
+                "make them with the study lidc",
+            )
+        return samples
+
+
+def nodules_digest(nodules: pd.DataFrame) -> str:
+    """Return the SHA-256 of a table `benchmark_nodules`, whatever its order and line endings."""
+    lines = nodules["sample_id"] + "," + nodules["patient_id"] + "," + nodules["part"]
+    return sha256_text("\n".join(sorted(lines)))
+
+
+def indices_of(nodules: pd.DataFrame, samples: SampleSet) -> list[int]:
+    """Return the indices of those rows of a table `benchmark_nodules` that the samples have."""
+    return [samples.index_of[name] for name in nodules["sample_id"] if name in samples.index_of]

@@ -1,0 +1,170 @@
+"""The benchmark: its frozen split, what entrants get, and the verdict on their masks."""
+
+import numpy as np
+import pandas as pd
+import pytest
+import SimpleITK as sitk
+import yaml
+from shard_factory import make_shard
+from workflow_copy import failed_logs, snakemake
+
+from quorum.baselines.nnunet_data import DATASET_NAME
+from quorum.config.samples import SamplesConfig
+from quorum.core.errors import InputError
+from quorum.core.paths import PRETRAINED, PROJECT
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, nodules_digest
+from quorum.samples.shards import open_shards
+from quorum.steps.export_benchmark import export_benchmark
+from quorum.steps.score_benchmark import score_benchmark
+
+SHAPE = (20, 24, 28)
+NUM_TRAINING = 2
+NUM_TEST = 20
+GUIDE = (PROJECT / "docs/guides/benchmark.md").read_text(encoding="utf-8")
+
+
+@pytest.fixture
+def entry(tmp_path):
+    """A small benchmark, exported; and in `masks`, its test images above a threshold."""
+    shard = make_shard(
+        tmp_path / "shard.h5", NUM_TRAINING + NUM_TEST, shape=SHAPE, data_kind="scan"
+    )
+    nodules = open_shards([shard]).table()[["sample_id", "patient_id"]]
+    nodules = nodules.assign(part=["fold0"] * NUM_TRAINING + ["test"] * NUM_TEST)
+    write_table(nodules, tmp_path / "tiny.csv", "benchmark_nodules")
+    settings = {
+        "nodules_sha256": nodules_digest(nodules),
+        "shape_vox": list(SHAPE),
+        "spacing_mm": 1,
+        "test": {"margin_dice": 0.03, "margin_volume": 0.04, "resamples": 2000, "seed": 0},
+    }
+    (tmp_path / "tiny.yaml").write_text(yaml.safe_dump(settings))
+    (tmp_path / "seen.csv").write_text("patient_id\nTEST-0000\n")
+    export_benchmark(shards=[shard], out_folder=tmp_path / "raw", benchmark=tmp_path / "tiny.yaml")
+    segment(tmp_path, lambda image: image > -450)
+    return tmp_path
+
+
+def segment(folder, model):
+    """Enter as anybody would: with another library, from the exported files alone."""
+    (folder / "masks").mkdir(exist_ok=True)
+    for path in (folder / "raw" / DATASET_NAME / "imagesTs").iterdir():
+        mask = model(sitk.ReadImage(path))
+        sitk.WriteImage(mask, folder / "masks" / path.name.replace("_0000.nii", ".nii"))
+
+
+def score(folder) -> pd.DataFrame:
+    score_benchmark(
+        masks=folder / "masks",
+        trained_on=folder / "seen.csv",
+        shards=[folder / "shard.h5"],
+        out_folder=folder / "out",
+        benchmark=folder / "tiny.yaml",
+    )
+    return read_table(folder / "out/verdict.csv", "benchmark_verdict").set_index("endpoint")
+
+
+def test_entrants_get_no_mask_of_a_test_nodule(entry):
+    dataset = entry / "raw" / DATASET_NAME
+    counts = {path.name: len(list(path.iterdir())) for path in dataset.iterdir() if path.is_dir()}
+    assert counts == {"imagesTr": 2, "labelsTr": 2, "readersTr": 2, "imagesTs": NUM_TEST}
+    samples = open_shards([entry / "shard.h5"])
+    readers = sitk.ReadImage(dataset / "readersTr" / f"{samples.sample_id[0]}.nii.gz")
+    assert np.array_equal(sitk.GetArrayFromImage(readers), samples.readers(0)[0])
+
+
+def test_true_masks_are_not_inferior_and_empty_ones_are(entry):
+    verdict = score(entry)
+    assert set(verdict["verdict"]) == {"not_inferior"}
+    assert set(verdict["num_nodules"]) == {NUM_TEST}
+    summary = read_table(entry / "out/summary.csv", "benchmark_summary")
+    dice = summary.set_index(["measure", "reference", "side"]).sort_index().loc["dice", "others"]
+    assert dice.loc["reader", "value"] == pytest.approx(verdict.loc["others", "reader"])
+    assert dice.loc["model", "low"] < verdict.loc["others", "model"] < dice.loc["model", "high"]
+
+    segment(entry, lambda image: image > 3000)
+    empty = score(entry)
+    assert set(empty["verdict"]) == {"not_shown"}
+    assert empty.loc["others", "model"] == 0
+    assert empty["reader"].equals(verdict["reader"])
+
+
+def test_masks_may_be_stored_with_flipped_axes(entry):
+    expected = score(entry)
+    segment(entry, lambda image: sitk.DICOMOrient(image > -450, "RAS"))
+    pd.testing.assert_frame_equal(score(entry), expected)
+
+
+def test_a_model_that_saw_a_test_patient_is_flagged(entry):
+    (entry / "seen.csv").write_text("patient_id\nTEST-0000\nTEST-0003\nTEST-0003\n")
+    verdict = score(entry).loc["others"]
+    assert (verdict["verdict"], verdict["num_seen_patients"]) == ("none", 1)
+    assert "saw 1 of the test patients" in verdict["no_verdict_reason"]
+
+
+@pytest.mark.parametrize(
+    ("num_nodules", "data_kind", "reason"), [(21, "scan", "lack 1"), (22, "phantom", "phantom")]
+)
+def test_other_samples_get_no_verdict(entry, num_nodules, data_kind, reason):
+    make_shard(entry / "shard.h5", num_nodules, shape=SHAPE, data_kind=data_kind)
+    verdict = score(entry).loc["others"]
+    assert verdict["verdict"] == "none"
+    assert reason in verdict["no_verdict_reason"]
+
+
+def test_wrong_masks_and_grids_are_refused(entry):
+    def shifted(image):
+        image.SetOrigin(np.add(image.GetOrigin(), (0, 0, 1)))
+        return image > -450
+
+    segment(entry, shifted)
+    with pytest.raises(InputError, match="has another grid"):
+        score(entry)
+    segment(entry, lambda image: image)
+    with pytest.raises(InputError, match="other values than 0 and 1"):
+        score(entry)
+    segment(entry, lambda image: image > -450)
+    next((entry / "masks").iterdir()).unlink()
+    with pytest.raises(InputError, match="is missing"):
+        score(entry)
+    make_shard(entry / "shard.h5", 2, shape=(20, 20, 20))
+    with pytest.raises(InputError, match="as in the benchmark tiny"):
+        score(entry)
+    assert not (entry / "out").exists()
+
+
+def test_a_changed_split_is_refused(entry):
+    table = entry / "tiny.csv"
+    table.write_text(table.read_text().replace("fold0", "test", 1))
+    with pytest.raises(InputError, match="the frozen one"):
+        score(entry)
+
+
+def test_the_split_is_by_patient_and_the_guide_describes_it():
+    benchmark = Benchmark.read(LIDC_BENCHMARK)
+    nodules = benchmark.nodules
+    assert len(nodules) == nodules["sample_id"].nunique() == 897
+    assert nodules.groupby("patient_id")["part"].nunique().max() == 1
+    assert benchmark.settings.shape_vox == SamplesConfig().shape_vox
+    test = nodules[nodules["part"] == "test"]
+    assert f"{len(test)} nodules of {test['patient_id'].nunique()} patients" in GUIDE
+    seen = set(pd.read_csv(PRETRAINED / "patients.csv")["patient_id"]) & set(test["patient_id"])
+    assert f"saw {len(seen)} of the test patients" in GUIDE
+
+
+@pytest.mark.slow
+def test_the_study_lidc_has_the_frozen_split_and_the_readers_scores_of_the_guide(project):
+    results = project / "results/studies/lidc"
+    tables = ["split_patients/splits.csv", "compare_readers/agreement.csv"]
+    targets = [f"results/studies/lidc/{table}" for table in tables]
+    result = snakemake(project, "--cores", "2", *targets, "--configfile", "config/lidc.yaml")
+    assert result.returncode == 0, result.stdout + failed_logs(project)
+    nodules = read_table(results / "select_nodules/nodules.csv", "nodules")
+    nodules = nodules.merge(read_table(results / tables[0], "splits"), on="patient_id")
+    assert nodules_digest(nodules) == Benchmark.read(LIDC_BENCHMARK).settings.nodules_sha256
+
+    agreement = read_table(results / tables[1], "agreement")
+    test = agreement.merge(nodules.loc[nodules["part"] == "test", ["sample_id"]])
+    for dice in test.groupby(["kind", "sample_id"])["dice"].mean().groupby("kind").mean():
+        assert f"| {dice:.3f} (" in GUIDE
