@@ -91,7 +91,7 @@ def test_the_models_page_answers_in_one_screen(browser, report):
         table = page.locator("#table-answer").bounding_box()
         assert table["y"] + table["height"] < 900
         frame = page.locator(".table:has(#table-answer)")
-        assert frame.evaluate("e => e.scrollWidth <= e.clientWidth"), "the headline table is cut"
+        assert frame.evaluate("e => e.scrollWidth <= e.clientWidth"), "the summary table is cut"
         assert page.evaluate("document.documentElement.scrollHeight") < 1800
         # Collapsed parts open with a click, or by their address.
         assert not page.locator("#table-failures").is_visible()

@@ -101,7 +101,7 @@ def set_checkbox(page: Page, label: str, is_checked: bool) -> None:
 
 
 def hide_contours(page: Page) -> None:
-    for checkbox in page.locator("dialog.viewer fieldset:has-text('outlines') input").all():
+    for checkbox in page.locator("dialog.viewer fieldset:has-text('contours') input").all():
         checkbox.set_checked(False)
 
 
@@ -110,7 +110,7 @@ def test_three_planes_and_the_volume_are_drawn(page):
     halves = np.array_split(pixels, 2, axis=0)
     quarters = [quarter for half in halves for quarter in np.array_split(half, 2, axis=1)]
     for quarter in quarters:
-        # Each quarter shows lung, the brighter nodule in it, and the outlines' colours.
+        # Each quarter shows lung, the brighter nodule in it, and the contours' colours.
         assert np.ptp(quarter.mean(axis=2)) > 60
         assert num_coloured(quarter) > 20
 

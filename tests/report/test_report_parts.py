@@ -48,14 +48,16 @@ def test_a_contour_encloses_the_masks_area():
     x, y = points.T
     area = abs(np.dot(x, np.roll(y, 1)) - np.dot(y, np.roll(x, 1))) / 2
     assert area == pytest.approx(20 * 10 - 4 * 0.125)
-    low_y, low_x = view.start_zyx[1], view.start_zyx[2]
+    low_y = view.start_zyx[1]
+    low_x = view.start_zyx[2]
     assert (x.min(), x.max()) == (35 - low_x, 45 - low_x)
     assert (y.min(), y.max()) == (30 - low_y, 50 - low_y)
 
 
 def test_head_is_up_and_the_patients_right_is_left():
     volume = np.zeros((40, 80, 80), np.int16)
-    volume[26, 40, 40], volume[20, 40, 46] = 1, 2
+    volume[26, 40, 40] = 1
+    volume[20, 40, 46] = 2
     view = pictures.View((20, 40, 40), (2, 22, 22), 36)
     axial, coronal, _ = pictures.cut_planes(volume, view)
     assert np.argwhere(coronal == 1)[0][0] < np.argwhere(coronal == 2)[0][0]

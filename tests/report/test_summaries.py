@@ -17,7 +17,7 @@ def table(columns: str, rows, **constants) -> pd.DataFrame:
     return pd.DataFrame(rows, columns=columns.split()).assign(**SHARED | constants)
 
 
-def detectors() -> dict:
+def detectors() -> dict[str, pd.DataFrame]:
     """A network that finds a tenth more at each rate, and blobs that find half."""
     sensitivities = {"network": np.linspace(0.2, 0.8, 7), "blobs": [0.5] * 7}
     rows = [
@@ -31,7 +31,7 @@ def detectors() -> dict:
     return {"detection_froc": curves, "detections": table("patient_id", list("abcdefghij"))}
 
 
-def ratings() -> dict:
+def ratings() -> dict[str, pd.DataFrame]:
     """The volume alone is better than the diameter alone."""
     areas = {"model": 0.95, "diameter": 0.9, "volume": 0.93}
     gains = {"model - diameter": 0.05, "model - volume": 0.02}
@@ -40,7 +40,7 @@ def ratings() -> dict:
     return {"rating_summary": table("subject value", rows, num_nodules=40, **constants)}
 
 
-def probes() -> dict:
+def probes() -> dict[str, pd.DataFrame]:
     """With ten labels, learning helps."""
     scores = {"learned": 0.8, "untrained": 0.6, "pixels": 0.5, "learned - untrained": 0.2}
     rows = [
@@ -52,7 +52,7 @@ def probes() -> dict:
     return {"probe_summary": summary}
 
 
-def generated() -> dict:
+def generated() -> dict[str, pd.DataFrame]:
     """Two words that are read back."""
     rows = [
         (subject, word, correlation)
@@ -62,7 +62,7 @@ def generated() -> dict:
     return {"generated_summary": table("subject word value", rows, num_nodules=40)}
 
 
-def gates() -> dict:
+def gates() -> dict[str, pd.DataFrame]:
     """XOR has no line."""
     rows = [("AND", 4, [0, 0, 0, 1]), ("XOR", 2, [0, 1, 1, 1])]
     weights = {"first_weight": 1.0, "second_weight": 1.0, "bias": -1.5}

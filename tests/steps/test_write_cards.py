@@ -7,7 +7,9 @@ import pandas as pd
 import pytest
 from card_inputs import make_card_inputs, write_record
 
+from quorum.config.experiment import Experiment
 from quorum.config.study import StudyConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG
@@ -115,7 +117,7 @@ def test_each_answer_is_asked_for_and_each_item_has_one():
 
 
 @pytest.fixture(scope="module")
-def cohort_inputs(tmp_path_factory) -> dict:
+def cohort_inputs(tmp_path_factory) -> dict[str, object]:
     """The inputs of a run on patients."""
     return make_card_inputs(tmp_path_factory.mktemp("studies"), data_kind="cut_out")
 
@@ -149,11 +151,11 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     check((cards / "methods.md").read_text(), claims(described) | study_claims)
 
 
-def network_settings(experiments: list) -> list:
+def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:
     return [e.settings for e in experiments if e.settings.method == "network"]
 
 
-def claims(networks: list) -> dict:
+def claims(networks: list[TrainingConfig]) -> dict[str, bool]:
     """Return phrases, and whether one of these networks' settings makes them true."""
     conditions = {
         "best on the validation fold were kept": lambda s: s.has_validation_fold,
@@ -168,7 +170,7 @@ def claims(networks: list) -> dict:
     return {phrase: any(map(is_true, networks)) for phrase, is_true in conditions.items()}
 
 
-def check(text: str, wanted: dict):
+def check(text: str, wanted: dict[str, object]):
     """Assert that a text has exactly the phrases that are true."""
     assert {phrase: phrase in text for phrase in wanted} == {k: bool(v) for k, v in wanted.items()}
 

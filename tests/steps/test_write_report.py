@@ -37,12 +37,12 @@ def written(folder, **choices):
     return folder / "report", inputs
 
 
-def read_pages(report) -> dict:
+def read_pages(report) -> dict[str, str]:
     """Return every page's text by its name."""
     return {path.stem: path.read_text(encoding="utf-8") for path in report.glob("*.html")}
 
 
-def table_path(inputs: dict, name: str) -> Path:
+def table_path(inputs: dict[str, object], name: str) -> Path:
     return next(path for path in inputs["tables"] if path.stem == name)
 
 
@@ -159,7 +159,7 @@ def test_nobody_is_called_a_patient_who_isnt_one(tmp_path):
     assert {card.split('"')[0] for card in first} == {"digit0", "digit1"}
 
 
-def with_tables(inputs, folder, tables: dict) -> dict:
+def with_tables(inputs, folder, tables: dict[str, list[dict[str, object]]]) -> dict[str, str]:
     """Return the pages of a report with additional tables, given as rows by schema."""
     more = [save(folder, name, rows, name) for name, rows in tables.items()]
     write_report(**inputs | {"tables": [*more, *inputs["tables"]]}, out_report=folder / "r")

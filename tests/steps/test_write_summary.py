@@ -14,7 +14,7 @@ from quorum.samples.shards import open_shards
 from quorum.steps.write_summary import write_summary
 
 
-def summary_inputs(folder) -> dict:
+def summary_inputs(folder) -> dict[str, object]:
     """Return the step's arguments for a run on phantoms."""
     inputs = make_card_inputs(folder)
     shard = folder / "shard00.h5"

@@ -652,7 +652,7 @@ function createContourControls(niivue, scene) {
       niivue.updateGLVolume();
     });
   });
-  return createFieldset("outlines", checkboxes);
+  return createFieldset("contours", checkboxes);
 }
 
 /**

@@ -119,10 +119,10 @@ class Terms:
             "median": "median",
         }
         nouns = self._nouns()
-        *words, last_word = (nouns.get(part, part) for part in parts)
-        if words and last_word in units:
-            return f"{' '.join(words)}, {units[last_word]}"
-        return " ".join([*words, last_word])
+        *leading, last = (nouns.get(part, part) for part in parts)
+        if leading and last in units:
+            return f"{' '.join(leading)}, {units[last]}"
+        return " ".join([*leading, last])
 
     def measure_label(self, measure: str) -> str:
         """Return the name of a measure as text, with its unit."""

@@ -89,6 +89,7 @@ class Picture:
         return render_fragment(
             "picture.svg.j2",
             title=self.title,
+            is_2d=self.view is not None and self.view.is_2d,
             width=width,
             height=height,
             image_url=self._data_url(),

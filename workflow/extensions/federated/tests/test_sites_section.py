@@ -40,7 +40,8 @@ def test_the_report_shows_dice_by_site_in_cross_validation_only():
 
 
 def test_the_report_shows_each_networks_measure_at_each_site():
-    patients, is_true = [f"p{k}" for k in range(40)], np.arange(40) % 4 < 2
+    patients = [f"p{k}" for k in range(40)]
+    is_true = np.arange(40) % 4 < 2
     sites = np.where(np.arange(40) % 2, "a", "b")
     # A network that learned at site a tells the classes apart there, and not at site b.
     known = np.where(sites == "a", is_true, 0.5)
