@@ -36,9 +36,11 @@ def timed(num_nodules: int) -> float:
         for name in ("tables", "shards", "predictions"):
             command += [f"--{name}", *map(str, inputs[name])]
         command += ["--viewer", str(NIIVUE), "--out-report", str(report)]
-        start, before = time.monotonic(), cpu_seconds()
+        start = time.monotonic()
+        before = cpu_seconds()
         subprocess.run(command, check=True, capture_output=True)
-        seconds, busy = time.monotonic() - start, cpu_seconds() - before
+        seconds = time.monotonic() - start
+        busy = cpu_seconds() - before
         size_mb = sum(p.stat().st_size for p in report.rglob("*") if p.is_file()) / 1e6
         page_mb = max(p.stat().st_size for p in report.glob("*.html")) / 1e6
     peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
@@ -58,7 +60,8 @@ def cpu_seconds() -> float:
 def main():
     """Time a small and a large report."""
     small, large = (int(word) for word in sys.argv[1:3]) if len(sys.argv) > 2 else (224, 897)
-    first, second = timed(small), timed(large)
+    first = timed(small)
+    second = timed(large)
     print(f"CPU seconds per nodule, large against small: {second / large / (first / small):.2f}")
 
 

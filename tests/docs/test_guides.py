@@ -109,7 +109,7 @@ def test_the_pages_that_these_tests_name_have_something_to_run():
     assert "tutorial.md" in AFTER_A_RUN
 
 
-def prepare_clone(folder: Path, settings: dict):
+def prepare_clone(folder: Path, settings: dict[str, object]):
     """Change a copy's default study, and give it the environment of `make env`."""
     change(folder / "config/config.yaml", settings)
     shutil.copy(ROOT / "LICENSE", folder)

@@ -30,7 +30,7 @@ HEADER = {
 EXPERIMENTS = {"threshold": 0.5, "unet3d": 0.8}
 
 
-def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict:
+def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, object]:
     """Write every input, and return the arguments of write_cards except `out_files`."""
     cubes = open_shards(make_shard(folder / "shard00.h5", 6, shape=SHAPE, data_kind=data_kind))
     paths = cohort_tables(folder, cubes)
@@ -60,7 +60,7 @@ def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict:
     }
 
 
-def cohort_tables(folder: Path, cubes) -> dict:
+def cohort_tables(folder: Path, cubes) -> dict[str, Path]:
     """Write the tables of the cohort; the last patient is the test set."""
     uids = list(dict.fromkeys(cubes.columns["series_uid"]))
     patients = list(dict.fromkeys(cubes.patient_id))

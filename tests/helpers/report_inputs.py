@@ -31,7 +31,7 @@ EXPERIMENTS = ("threshold", "unet3d")
 PLACEHOLDERS = {"string": "x", "integer": 1, "number": 1.0, "boolean": False}
 
 
-def save(folder: Path, name: str, rows: list, table: str) -> Path:
+def save(folder: Path, name: str, rows: list[dict[str, object]], table: str) -> Path:
     """Write a table. Columns that the rows lack are empty or, if they may not be, invented."""
     columns = load_schema(table).columns_for({key for row in rows for key in row})
     defaults = {
@@ -43,13 +43,15 @@ def save(folder: Path, name: str, rows: list, table: str) -> Path:
     return path
 
 
-def settings_for(kind: str = "phantom", **changes) -> dict:
+def settings_for(kind: str = "phantom", **changes) -> dict[str, object]:
     """Return the settings that write_report needs, for a data set."""
     study = StudyConfig.parse({"source": {"kind": kind}, **changes}, "a test")
     return {"study": study, "config": ReportConfig()}
 
 
-def make_inputs(folder, num_nodules=8, *, data_kind="phantom", num_scored=None) -> dict:
+def make_inputs(
+    folder, num_nodules=8, *, data_kind="phantom", num_scored=None
+) -> dict[str, object]:
     """Write all inputs, and return the step's arguments except `out_report`.
 
     Args:
@@ -88,7 +90,7 @@ def make_inputs(folder, num_nodules=8, *, data_kind="phantom", num_scored=None) 
     }
 
 
-def score_tables(folder: Path, shards: list, predictions: list) -> list:
+def score_tables(folder: Path, shards: list[Path], predictions: list[Path]) -> list[Path]:
     """Return the tables of scores and their summary, made by the real steps."""
     scores = [path.with_suffix(".scores.csv") for path in predictions]
     distributions = [path.with_suffix(".distributions.csv") for path in predictions]
@@ -117,9 +119,10 @@ def score_tables(folder: Path, shards: list, predictions: list) -> list:
     return [*scores, *distributions, *outputs.values()]
 
 
-def cohort_tables(folder: Path, cubes) -> list:
+def cohort_tables(folder: Path, cubes) -> list[Path]:
     """Return every table about the cohort."""
-    ids, patients = list(cubes.sample_id), list(cubes.patient_id)
+    ids = list(cubes.sample_id)
+    patients = list(cubes.patient_id)
     uids = list(cubes.columns["series_uid"])
     tables = {
         "series": [
@@ -151,7 +154,7 @@ def cohort_tables(folder: Path, cubes) -> list:
     return [save(folder, table, rows, table) for table, rows in tables.items()]
 
 
-def nodule_rows(cubes) -> list:
+def nodule_rows(cubes) -> list[dict[str, object]]:
     """Return the cubes' rows of nodules.csv."""
     rows = []
     for k, nodule in enumerate(cubes.sample_id):
@@ -173,24 +176,24 @@ def nodule_rows(cubes) -> list:
     return rows
 
 
-def attrition_rows(num_nodules: int) -> list:
+def attrition_rows(num_nodules: int) -> list[dict[str, object]]:
     """Return three criteria after which `num_nodules` remain."""
     counts = [num_nodules + 30, num_nodules + 9, num_nodules + 4, num_nodules]
-    words = ["no group of more than 4", "4 annotations", "among 30 drawn patients <seed 0>"]
+    criteria = ["no group of more than 4", "4 annotations", "among 30 drawn patients <seed 0>"]
     return [
         {
             "step": k + 1,
-            "criterion": word,
+            "criterion": criterion,
             "num_in": counts[k],
             "num_out": counts[k + 1],
             "num_dropped": counts[k] - counts[k + 1],
             "note": None,
         }
-        for k, word in enumerate(words)
+        for k, criterion in enumerate(criteria)
     ]
 
 
-def agreement_rows(ids) -> list:
+def agreement_rows(ids) -> list[dict[str, object]]:
     """Return six pairs, and four readers against the others, per nodule; one pair is empty."""
     generator = np.random.default_rng(0)
     rows = []
@@ -217,7 +220,7 @@ def agreement_rows(ids) -> list:
     return rows
 
 
-def split_rows(patients) -> list:
+def split_rows(patients) -> list[dict[str, object]]:
     """Return fold 0 for all patients except the last, which are the locked test set."""
     unique = sorted(set(patients))
     return [
@@ -230,7 +233,7 @@ def split_rows(patients) -> list:
     ]
 
 
-def volume_rows(cubes) -> list:
+def volume_rows(cubes) -> list[dict[str, object]]:
     """Return each consensus' volume, 1 % larger on the grid."""
     return [
         {
@@ -272,7 +275,7 @@ def write_predictions(folder: Path, cubes, experiment: str, num_scored: int) -> 
     return path
 
 
-def history_rows(data_kind: str) -> list:
+def history_rows(data_kind: str) -> list[dict[str, object]]:
     """Return 60 steps of the network, with a validation every 20."""
     return [
         {
@@ -303,7 +306,7 @@ def write_flat_shard(path: Path, samples: list, **options) -> Path:
     return path
 
 
-def make_digits(folder: Path) -> dict:
+def make_digits(folder: Path) -> dict[str, object]:
     """Write 12 digits of 3 classes and a network's answers, 2 of them wrong; as `make_inputs`."""
     names = [f"digit{number}" for number in range(12)]
     classes = [str(number % 3) for number in range(12)]

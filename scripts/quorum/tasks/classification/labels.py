@@ -32,7 +32,8 @@ class Labels(NamedTuple):
             counts = zip(self.target[labelled].sum(0).astype(int), self.classes, strict=True)
             listed = ", ".join(f"{count} {name}" for count, name in counts)
             raise InputError(
-                f"{part_name} has {len(labelled)} samples with a label, all of one class ({listed})",
+                f"{part_name} has {len(labelled)} samples with a label, "
+                f"all of one class ({listed})",
                 "samples of several classes in every fold that a run uses",
                 "use fewer folds, more patients, or another task.label",
             )
