@@ -156,7 +156,7 @@ def _connected_to_sides(mask: Mask) -> Mask:
     is_connected[labels[:, [0, -1], :]] = True
     is_connected[labels[:, :, [0, -1]]] = True
     is_connected[0] = False
-    return is_connected[labels]
+    return np.asarray(is_connected[labels], bool)
 
 
 def _within_body(soft_tissue: Mask) -> Mask:
@@ -193,7 +193,8 @@ def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp]) -> Mask:
     is_above_base = np.zeros(len(sizes), bool)
     is_above_base[labels[_quantile_index(areas, BASE_SHARE) :]] = True
     is_large = sizes >= MIN_VOLUME_SHARE * sizes.max()
-    return (is_large & is_above_base)[labels]
+    is_lung = is_large & is_above_base
+    return np.asarray(is_lung[labels], bool)
 
 
 def _first_slice_above_lungs(lungs: Mask, slice_spacing_mm: float) -> int:
@@ -218,7 +219,7 @@ def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     closed = edt.edt(dilated, anisotropy=coarse_spacing_mm, parallel=1) > CLOSING_MM
     for axis, pad in enumerate(pads):
         closed = np.take(closed, np.arange(mask.shape[axis]) // 2 + pad, axis)
-    return mask | closed
+    return mask | np.asarray(closed, bool)
 
 
 def _fill_hull(plane: Mask) -> None:

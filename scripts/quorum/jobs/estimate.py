@@ -232,7 +232,7 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
         "score_experiment": num_runs * len(samples) * size.as_stored / num_folds,
     }
     series_mb = PHANTOM_SERIES_MB if config.source.series_rule == "simulate_images" else 0.0
-    if collection:
+    if collection and collection.size_gb:
         series_mb = 1e3 * collection.size_gb / collection.num_series
         items_per_job[_DOWNLOAD_RULE] = series_per_shard * series_mb
 
