@@ -72,8 +72,10 @@ def render_page(reproductions: Sequence[Reproduction], context: Sequence[Publish
     templates = open_templates(
         REPORT_TEMPLATES / "reproductions", is_html=True, amount=_amount, sentence=capitalize
     )
-    # Those that ran come first.
-    ordered = sorted(reproductions, key=lambda each: each.measurements is None)
+    # Those that ran come first, and among them those with the most figures.
+    ordered = sorted(
+        reproductions, key=lambda each: (each.measurements is None, -len(each.paper.figures))
+    )
     papers = [each for each in ordered if each.paper.kind == "paper"]
     return templates.get_template("page.html.j2").render(
         papers=papers,

@@ -46,7 +46,7 @@ caveats:
   - question: What does one run give, if nothing is chosen on the test set?
     explanation: >-
       The published figure is the largest of 90 scores on the test set, as the book says. With
-      these initial weights an output unit can stay saturated, and a run then misses a whole digit.
+      these initial weights an output unit can stay saturated, so some runs are far worse for many epochs.
     measurements:
       best epoch of the best run: best_run.best_epoch
       best epoch, mean of the runs: mean_run.best_epoch
