@@ -1,4 +1,4 @@
 boxes:
   caption: Brightness of the held-out boxes
-  schema: brightness_scores
+  meanings_from: brightness_scores
   columns: {sample_id: box, brightness}
