@@ -16,7 +16,7 @@ methods:
     Accuracy and sensitivity at 0.5, and the AUC by trapezoids over 101 thresholds, as means over
     the splits. The upper bound counts only errors on equal ratings with different labels.
 guesses:
-  cohort: The first release is what pylidc marks as `is_from_initial`.
+  cohort: The first release is what pylidc marks as is_from_initial.
   split: Exactly a quarter of the annotations is tested.
   model: >-
     The solver isn't stated. We use scikit-learn's newton-cholesky with its default penalty;
