@@ -78,11 +78,11 @@ def write_reference(*, out_folder: Path = PROJECT) -> None:
 
 def config_schema() -> JsonSchema:
     """Return the JSON Schema of a configuration file, for editors."""
-    plugins = [
-        plugin for registry in _REGISTRY_BY_BASE.values() for plugin in registry.all().values()
-    ]
+    models: list[type[Settings]] = [StudyConfig]
+    for registry in _REGISTRY_BY_BASE.values():
+        models += registry.all().values()
     references, schema = models_json_schema(
-        [(model, "validation") for model in (StudyConfig, *plugins)],
+        [(model, "validation") for model in models],
         schema_generator=_PartialSchemaGenerator,
     )
     definitions = schema["$defs"]
@@ -126,7 +126,9 @@ class _PartialSchemaGenerator(GenerateJsonSchema):
 
 
 def _or_auto(setting: JsonSchema) -> JsonSchema:
-    notes = {key: setting[key] for key in ("default", "description") if key in setting}
+    notes: JsonSchema = {
+        key: value for key, value in setting.items() if key in ("default", "description")
+    }
     values = {key: value for key, value in setting.items() if key not in notes}
     return {"anyOf": [values, {"const": AUTO}], **notes}
 
