@@ -24,7 +24,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-federated env-radiomics run read page plan status test test-full coverage check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-federated env-radiomics run read page doctor plan status test test-full coverage check-gpu lint lint-js viewer docs clean help test-env env-export system-packages
 .DEFAULT_GOAL := help
 
 help:  ## list all commands
@@ -55,6 +55,9 @@ read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder
 page: env  ## write a page that reads chest CTs in any browser; OUT=folder, MODELS=results of your own
 	@$(QUORUM) page $(if $(MODELS),--models $(call quoted,$(MODELS))) \
 	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
+
+doctor: env  ## check that this machine is ready: torch, GPUs, disk, network, SLURM
+	@$(QUORUM) doctor $(OWN) $(ARGS)
 
 plan: env  ## estimate jobs, hours and disk space of a run
 	@$(QUORUM) plan $(OWN) $(ARGS)

@@ -2,6 +2,8 @@
 # at a time:
 #   make run ARGS="--configfile config/lidc.yaml"
 # To use your own copy, add: --config 'source={kind: local, root: /path/to/LIDC-IDRI}'
+# The test set stays locked. For the verdict on it, once the recipe is final, run again with:
+#   --config 'compare_with_readers={opens_test_set: true}'
 pathvars:
   results: results/studies/lidc
 

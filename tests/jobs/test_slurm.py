@@ -1,16 +1,23 @@
 """Checks before a run's first job is submitted, and jobs that SLURM lost."""
 
+import hashlib
 import os
 import types
 from pathlib import Path
 
 import pytest
+import torch
 from snakemake_interface_executor_plugins.settings import SharedFSUsage
 
 from quorum.core.errors import InputError
 from quorum.jobs import slurm
-from quorum.jobs.hooks import check_test_set_is_logged
+from quorum.jobs.hooks import check_test_set_is_logged, fetch_weights
+from quorum.jobs.launch import SnakemakeCall
+from quorum.jobs.profiles import SLURM_PROFILE
+from quorum.jobs.resources import retry_resuming_rules
 from quorum.jobs.study import Study
+from quorum.sources.transfers import HttpClient
+from quorum.training.transfer import find_file
 
 SHARED = SharedFSUsage.all()
 
@@ -40,6 +47,58 @@ def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
         check_test_set_is_logged(without_shared_disk, opening)
     check_test_set_is_logged(without_shared_disk, Study.from_config({}))
     check_test_set_is_logged(workflow_of("local"), opening)
+
+
+@pytest.mark.parametrize(
+    ("is_local", "retries", "expected"), [(True, 0, 2), (True, 5, None), (False, 0, None)]
+)
+def test_trainings_are_retried_on_one_machine_unless_the_user_decides(is_local, retries, expected):
+    names = ("train_model", "needed_download_images", "write_report")
+    rules = [types.SimpleNamespace(name=name, restart_times=None) for name in names]
+    settings = types.SimpleNamespace(retries=retries)
+    retry_resuming_rules(
+        types.SimpleNamespace(rules=rules, local_exec=is_local, execution_settings=settings)
+    )
+    assert [rule.restart_times for rule in rules] == [expected, expected, None]
+
+
+def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
+    from snakemake.cli import parse_set_resources
+
+    flags = ["--workflow-profile", str(SLURM_PROFILE), "--set-resources", "train_model:gpu=4"]
+    resources = parse_set_resources(list(SnakemakeCall.build(flags).flags[3:]))
+    assert resources["train_model"]["gpu"].raw == 4
+    assert resources["train_model"]["slurm_partition"].raw == "gpu"
+    assert resources["predict_samples"]["gpu"].raw == 1
+    assert SnakemakeCall.build(flags[:2]).flags == tuple(flags[:2])
+
+
+def test_weights_are_fetched_before_a_training_is_submitted(tmp_path, monkeypatch):
+    url = "https://example.org/weights.pth"
+    content = b"weights"
+    sha256 = hashlib.sha256(content).hexdigest()
+    requested = []
+
+    def fetch(client, url, path, limit):
+        requested.append(url)
+        path.write_bytes(content)
+
+    monkeypatch.setattr(HttpClient, "fetch", fetch)
+    monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path))
+    start_from = {"weights": url, "sha256": sha256}
+    study = Study.from_config(
+        {"experiments": ["unet3d"], "train_model": {"start_from": start_from}}
+    )
+    workflow = workflow_of("slurm")
+    fetch_weights(workflow, study)
+    assert not requested, "nothing is to be trained"
+
+    training = types.SimpleNamespace(rule=types.SimpleNamespace(name="train_model"))
+    workflow.dag.needrun_jobs = lambda: [training]
+    fetch_weights(workflow, study)
+    assert requested == [url]
+    assert find_file(url, sha256).read_bytes() == content
+    assert requested == [url], "the job needs no network"
 
 
 @pytest.fixture

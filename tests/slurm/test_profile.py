@@ -9,7 +9,7 @@ import pytest
 from needs import quick_only
 from slurm_runs import PROFILE, fresh_project, submit
 from workflow.conftest import project  # noqa: F401
-from workflow_copy import ROOT, snakemake
+from workflow_copy import ROOT, quorum, snakemake
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
@@ -39,10 +39,43 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch): 
     assert single + counts["make_samples"] < 120
 
 
-def test_a_shards_rules_are_one_group():
+def test_a_shards_rules_are_one_group_except_the_download():
     groups = load_yaml(ROOT / PROFILE / "config.yaml")["groups"]
     assert set(groups.values()) == {"{shard}"}
-    assert {"check_images", "make_samples", "download_images"} <= set(groups)
+    assert {"check_images", "make_samples"} <= set(groups)
+    assert "download_images" in read_local_rules() - set(groups)
+
+
+def test_only_networks_ask_for_gpus_and_all_get_the_sites_memory_and_time(project):  # noqa: F811
+    site = ["gres=gpu:a100:1", "mem_mb=9000*attempt", "runtime=min(600*attempt,480)"]
+    flags = ["-n", "-p", "--workflow-profile", PROFILE, "--configfile", "config/lidc.yaml"]
+    flags += ["--config", "seeds=[0]", "run_folds=[0]", "experiments=[ball, unet3d]"]
+    flags += ["--set-resources", *(f"train_model:{entry}" for entry in site)]
+    result = quorum(project, "train", *flags)
+    assert result.returncode == 0, result.stdout
+
+    def job(rule: str, experiment: str) -> str:
+        blocks = re.split(r"^(?=(?:local)?rule \w+:)", result.stdout, flags=re.M)
+        of_rule = [block for block in blocks if block.startswith(f"rule {rule}:")]
+        (block,) = [block for block in of_rule if f"experiment={experiment}," in block]
+        return block
+
+    for rule in ("train_model", "predict_samples"):
+        for part in ("gpu=1", "slurm_partition=gpu", "QUORUM_DEVICE=cuda"):
+            assert part in job(rule, "unet3d")
+            assert part not in job(rule, "ball")
+        assert "slurm_partition=cpu" in job(rule, "ball")
+    assert "gres=gpu:a100:1" in job("train_model", "unet3d")
+    assert "gres" not in job("train_model", "ball")
+    for experiment in ("ball", "unet3d"):
+        assert "mem_mb=9000" in job("train_model", experiment)
+        assert "runtime=480" in job("train_model", experiment)
+    assert "localrule download_images:" in result.stdout
+
+
+def test_no_rule_overrides_a_profiles_retries():
+    paths = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+    assert not [path for path in paths if re.search(r"^ +retries:", path.read_text(), re.M)]
 
 
 @pytest.mark.parametrize(

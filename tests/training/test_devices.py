@@ -4,6 +4,7 @@ import logging
 import os
 import subprocess
 import sys
+import tempfile
 import warnings
 from dataclasses import replace
 
@@ -55,6 +56,29 @@ def test_a_usable_gpu_is_chosen_and_logged_once(choose_on, caplog, requested):
     assert caplog.messages == [
         "device: cuda (A100; torch 2.13.0 for CUDA 13.0; NVIDIA driver 580.65)"
     ]
+
+
+def test_of_several_gpus_a_job_takes_a_free_one(choose_on, monkeypatch, tmp_path):
+    current = []
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
+    monkeypatch.setattr(torch.cuda, "set_device", current.append)
+    for index in (0, 1, 0):
+        choose_on(replace(A100, gpus=A100.gpus * 2), "auto")
+        assert choose_device() == torch.device("cuda", index)
+    assert current == [0, 1, 0]
+
+
+def test_nnunet_sees_only_the_gpu_that_its_job_took(monkeypatch, tmp_path):
+    python = tmp_path / "python"
+    python.write_text("#!/bin/sh\necho cuda 2\n")
+    python.chmod(0o755)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    for expected in ("2", "5"):
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "2,5")
+        assert choose_nnunet_device(python) == "cuda"
+        assert os.environ["CUDA_VISIBLE_DEVICES"] == expected
 
 
 @pytest.mark.parametrize("cause", UNUSABLE)

@@ -21,6 +21,7 @@ from quorum.jobs.params import (
     step_code,
     untracked_flags,
 )
+from quorum.jobs.resources import request_gpus_only_if
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
 from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES
@@ -189,6 +190,11 @@ def plugins_code(wildcards):
 
 def plugin_modules(registry):
     return list(registry.modules().values())
+
+
+def is_network(wildcards):
+    """Return whether a job's experiment is a network, and not a baseline."""
+    return settings_of(wildcards.experiment).method == "network"
 
 
 def num_threads(wildcards):

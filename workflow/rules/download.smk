@@ -12,7 +12,8 @@ rule download_images:
         files="<results>/download_images/{shard}.csv",
         manifest="<results>/download_images/{shard}.manifest.csv",
         folder=unless_kept(directory("<results>/download_images/{shard}")),
-    retries: 2
+    # Compute nodes may have no network. A profile can still submit it, by putting it into a group.
+    localrule: True
     resources:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
         mem_mb=per_attempt(1000),

@@ -45,7 +45,6 @@ rule train_model:
             "<results>/train_model/{experiment}/fold{fold}_seed{seed}/tensorboard"
         ),
     priority: 20
-    retries: 2
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
     threads: num_threads
     resources:
@@ -182,6 +181,11 @@ rule score_experiment:
         " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"
+
+
+# Baselines compute on the CPU, whatever a profile sets for these rules.
+for gpu_rule in (rules.train_model, rules.predict_samples, rules.score_experiment):
+    request_gpus_only_if(workflow, gpu_rule.rule, is_network)
 
 
 rule list_runs:

@@ -22,6 +22,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.images.geometry import Geometry
+from quorum.training.gpu_locks import claim_gpu, visible_gpu_ids
 
 _JOB_SCRIPT = Path(__file__).resolve().with_name("nnunet_job.py")
 _START_TIMEOUT_S = 60
@@ -30,13 +31,13 @@ _PR_SET_PDEATHSIG = 1
 _FIND_NNUNET = "import importlib.util, sys; sys.exit(importlib.util.find_spec('nnunetv2') is None)"
 # Quorum's folder comes last, because it may be a site-packages with another build of torch.
 _CHOOSE_DEVICE = """
-import logging, sys
+import logging, sys, torch
 sys.path.append(sys.argv[1])
 from quorum.core.errors import InputError
-from quorum.training.devices import choose_device
+from quorum.training.devices import choose_device_type
 logging.basicConfig(level=logging.INFO, format="%(message)s")
 try:
-    print(choose_device().type)
+    print(choose_device_type(), torch.cuda.device_count())
 except InputError as error:
     sys.exit(f"error: {error}")
 """
@@ -116,7 +117,8 @@ def check_environment(python: Path) -> None:
 def choose_nnunet_device(python: str | Path) -> str:
     """Return the device for nnU-Net, `cpu` or `cuda`, and log it.
 
-    Its environment has its own build of torch, so the choice is made there.
+    Its environment has its own build of torch, so the choice is made there. nnU-Net always takes
+    the first GPU that it sees, so of several, this process's children get to see only one.
 
     Raises:
         InputError: If the job asks for a GPU that this build can't use, or torch doesn't start.
@@ -129,7 +131,11 @@ def choose_nnunet_device(python: str | Path) -> str:
             "a build of torch that works on this machine",
             "follow the error above, in that environment",
         )
-    return result.stdout.strip()
+    device_type, count = result.stdout.split()[-2:]
+    num_gpus = int(count)
+    if device_type == "cuda" and num_gpus > 1:
+        os.environ["CUDA_VISIBLE_DEVICES"] = visible_gpu_ids(num_gpus)[claim_gpu(num_gpus)]
+    return device_type
 
 
 def raw_folder(folder: Path) -> Path:

@@ -63,6 +63,12 @@ SUBCOMMANDS = {
         extra="train",
         passes_flags_on=True,
     ),
+    "doctor": Subcommand(
+        "say whether this machine is ready, and how to fix it",
+        "quorum.cli.doctor",
+        "doctor",
+        passes_flags_on=True,
+    ),
     "status": Subcommand(
         "show the progress and the failures of a run", "quorum.cli.workflow", "status"
     ),

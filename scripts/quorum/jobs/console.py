@@ -1,6 +1,7 @@
 """What `quorum train` prints: the running steps, and at the end the outcome or the error."""
 
 import csv
+import json
 import re
 import sys
 import time
@@ -15,6 +16,10 @@ from quorum.jobs.status import Job, RunStatus, format_duration
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0
 _MAX_NAMED_JOBS = 5
+_VERDICTS = {
+    "not_inferior": "agrees with the readers as well as they agree with each other (not inferior)",
+    "not_shown": "was not shown to agree with the readers as well as they agree with each other",
+}
 _KILLED = "exit status 137"
 # Snakemake writes its metadata into the working directory, and its cache into the home folder.
 _PERMISSION_DENIED = re.compile(
@@ -77,12 +82,15 @@ def closing_line(status: RunStatus) -> str:
 
 
 def outcome_lines(results: Path) -> list[str]:
-    """Return how many cases are used, where those left out are listed, and where the report is."""
+    """Return how many cases are used, where those left out are listed, and where the report is.
+
+    The last line of a study that can get a verdict on the test set gives it, or says how to get it.
+    """
     lines = _case_lines(results)
     report = results / "write_report" / "index.html"
     if report.is_file():
         lines.append(f"report: {report.resolve()}")
-    return lines
+    return lines + _verdict_lines(results)
 
 
 def error_lines(status: RunStatus, output: str) -> list[str]:
@@ -148,6 +156,36 @@ def _case_lines(results: Path) -> list[str]:
     if names_table.is_file() and _read_rows(names_table):
         lines.append(f"patients have pseudonyms; who is who: {names_table} (don't share it)")
     return lines
+
+
+def _verdict_lines(results: Path) -> list[str]:
+    """Only whole scans can get a verdict, and only the network that the analysis plan names."""
+    table = results / "compare_with_readers" / "fifth_reader.csv"
+    frozen_plan = results / "freeze_plan" / "plan.json"
+    if not (table.is_file() and frozen_plan.is_file()):
+        return []
+    plan = json.loads(frozen_plan.read_text(encoding="utf-8"))["plan"]
+    network = plan["network"]
+    # All endpoints of a part have the same verdict.
+    row_by_part = {
+        row["part"]: row
+        for row in _read_rows(table)
+        if row["experiment"] == network and row["data_kind"] == "scan"
+    }
+    if test := row_by_part.get("test"):
+        if test["verdict"] in _VERDICTS:
+            return [f"verdict on the test set: {network} {_VERDICTS[test['verdict']]}"]
+        return [f"no verdict on the test set: {test['no_verdict_reason']}"]
+
+    folds = row_by_part.get("cross_validation")
+    # With too few seeds, opening the test set would use it up without a verdict.
+    if folds is None or int(folds["num_seeds"]) < plan["min_seeds"]:
+        return []
+    return [
+        f"no verdict yet, because the test set is locked; only the first use counts, so once "
+        f"{network} is final, run again with: "
+        "--config 'compare_with_readers={opens_test_set: true}'"
+    ]
 
 
 def _read_rows(path: Path) -> list[dict[str, str]]:

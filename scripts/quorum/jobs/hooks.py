@@ -13,6 +13,7 @@ from quorum.core.yaml_files import Block
 from quorum.jobs.console import outcome_lines
 from quorum.jobs.events import record_run
 from quorum.jobs.locks import end_on_sigterm, lock_results
+from quorum.jobs.resources import retry_resuming_rules
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.slurm import check_slurm
 from quorum.jobs.study import Study
@@ -47,9 +48,11 @@ def start_run(workflow: "Workflow", study: Study) -> None:
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
         check_slurm(workflow)
+        fetch_weights(workflow, study)
         for each in study.with_needed_studies():
             lock_results(each.config.results)
             claim_results(each.config.results, each.config.source)
+    retry_resuming_rules(workflow)
     end_on_sigterm()
     record_run(workflow)
 
@@ -96,6 +99,26 @@ def check_test_set_is_logged(workflow: "Workflow", study: Study) -> None:
             "a shared disk for runs that use the test set",
             "train the models here, then open the test set with: make run, without the profile",
         )
+
+
+def fetch_weights(workflow: "Workflow", study: Study) -> None:
+    """Download the weights that trainings on SLURM start from: its nodes may have no network.
+
+    Raises:
+        InputError: If a file can't be downloaded, or has another digest.
+    """
+    if workflow.executor_plugin.name != "slurm":
+        return
+    if not any(job.rule.name.endswith("train_model") for job in workflow.dag.needrun_jobs()):
+        return
+    for each in study.with_needed_studies():
+        for experiment in each.experiments():
+            start_from = experiment.settings.start_from
+            if start_from.weights and start_from.weights.startswith(("http://", "https://")):
+                # Imported here, because torch takes seconds.
+                from quorum.training.transfer import find_file
+
+                find_file(start_from.weights, start_from.sha256)
 
 
 def _remove_leftover_images(study: Study) -> None:

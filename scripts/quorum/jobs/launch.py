@@ -31,6 +31,7 @@ from quorum.jobs.console import (
     without_preamble,
 )
 from quorum.jobs.locks import SNAKEMAKE_LOCKS, is_locked, refuse_live_run, wait_for_jobs
+from quorum.jobs.profiles import Profile
 from quorum.jobs.status import RunStatus
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
@@ -42,6 +43,8 @@ _WAIT_FOR_OUTPUT_S = 2.0
 # As in shells, a process that a signal ended exits with this plus the signal's number.
 _EXIT_BY_SIGNAL = 128
 _FLAGS_THAT_LIMIT_JOBS = ("--workflow-profile", "--profile", "--executor", "-e")
+# Snakemake drops a profile's whole block if the command line has the same flag.
+_MERGED_PROFILE_BLOCKS = ("set-resources", "default-resources", "set-threads", "groups")
 
 
 @dataclass(frozen=True)
@@ -56,21 +59,43 @@ class SnakemakeCall:
     ) -> "SnakemakeCall":
         """Add a bundled study and a folder of images to Snakemake's flags, which override both.
 
+        Flags such as `--set-resources` change single entries of the profile; its others are added.
+
         Raises:
-            InputError: If there is no such study.
+            InputError: If there is no such study, or the profile can't be read.
         """
         flags = list(flags)
         if data:
             source = f"source={{kind: folder, root: {json.dumps(str(data.absolute()))}}}"
-            flags = _with_first_value(flags, "--config", source)
+            flags = _with_first_values(flags, "--config", source)
         if study:
-            flags = _with_first_value(flags, "--configfile", str(find_study(study)))
+            flags = _with_first_values(flags, "--configfile", str(find_study(study)))
+        if profile := cls(tuple(flags)).load_profile():
+            for key in _MERGED_PROFILE_BLOCKS:
+                if f"--{key}" in flags:
+                    flags = _with_first_values(flags, f"--{key}", *profile.entries(key))
         return cls(tuple(flags))
 
     @property
     def folder(self) -> Path:
         """The working directory of the run."""
         return Path(self._known_flags().directory)
+
+    @property
+    def profile_location(self) -> Path | None:
+        """The profile that the flags name, if any. As in Snakemake, the workflow's comes first."""
+        known = self._known_flags()
+        location = known.workflow_profile or known.profile
+        return None if location in (None, "none") else Path(location)
+
+    def load_profile(self) -> Profile | None:
+        """Return the profile, if the flags name one by its path.
+
+        Raises:
+            InputError: If it can't be read.
+        """
+        location = self.profile_location
+        return Profile.find(location) if location else None
 
     def load_study(self) -> Study:
         """Return the study as the Snakefile will see it.
@@ -101,6 +126,8 @@ class SnakemakeCall:
         parser.add_argument("--configfile", "--configfiles", nargs="+", default=[])
         parser.add_argument("--config", "-C", nargs="+", default=[])
         parser.add_argument("--directory", "-d", default=".")
+        parser.add_argument("--workflow-profile")
+        parser.add_argument("--profile")
         return parser.parse_known_args(self.flags)[0]
 
 
@@ -150,13 +177,13 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     return exit_status
 
 
-def _with_first_value(flags: list[str], flag: str, value: str) -> list[str]:
-    """Snakemake keeps only a flag's last occurrence, so a value joins the existing ones."""
+def _with_first_values(flags: list[str], flag: str, *values: str) -> list[str]:
+    """Snakemake keeps only a flag's last occurrence, so values join the existing ones."""
     if flag in flags:
         position = flags.index(flag) + 1
-        return [*flags[:position], value, *flags[position:]]
+        return [*flags[:position], *values, *flags[position:]]
     end = flags.index("--") if "--" in flags else len(flags)
-    return [*flags[:end], flag, value, *flags[end:]]
+    return [*flags[:end], flag, *values, *flags[end:]]
 
 
 def _run_snakemake(call: SnakemakeCall) -> int:

@@ -1,15 +1,16 @@
 """Problems that Snakemake's SLURM executor doesn't report: jobs that can't start or were lost."""
 
+import math
 import re
 import shutil
 import subprocess
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from quorum.core.errors import InputError
 
 if TYPE_CHECKING:
-    from snakemake.iocontainers import Resources
     from snakemake.jobs import Job
     from snakemake.workflow import Workflow
 
@@ -26,7 +27,10 @@ _SBATCH_FLAG_BY_RESOURCE = {
     "nodes": "nodes",
     "tasks": "ntasks",
 }
+# Such as `30:00`, `4:00:00` or `2-00:00:00`.
+_TIME_LIMIT = re.compile(r"(?:(?P<days>\d+)-)?(?:(?P<hours>\d+):)?(?P<minutes>\d+):\d+")
 _TIMEOUT_S = 60
+_SINFO_TIMEOUT_S = 15
 
 
 class QueuedJob(NamedTuple):
@@ -35,6 +39,23 @@ class QueuedJob(NamedTuple):
     state: str
     """SLURM's name of its state, such as `PENDING`."""
     folder: Path
+
+
+class Partition(NamedTuple):
+    """One of SLURM's partitions."""
+
+    name: str
+    is_up: bool
+    max_runtime_min: float
+    """Infinite if there is no limit."""
+    gpus_per_node: int
+    """The most that one of its nodes has."""
+
+    def describe(self) -> str:
+        """Return its name, with its GPUs if it has any."""
+        if self.gpus_per_node:
+            return f"{self.name} (GPUs per node: {self.gpus_per_node})"
+        return self.name
 
 
 def check_slurm(workflow: "Workflow") -> None:
@@ -60,8 +81,9 @@ def check_slurm(workflow: "Workflow") -> None:
             f"wait until they have ended, or cancel them with: scancel {' '.join(active_ids)}",
         )
     jobs = [job for job in workflow.dag.needrun_jobs() if not workflow.is_local(job.rule)]
-    one_job_per_rule = {job.rule.name: job for job in jobs}
-    for job in one_job_per_rule.values():
+    # A rule's networks and its baselines go to different partitions.
+    one_job_per_kind = {(job.rule.name, bool(requested_gpus(job.resources))): job for job in jobs}
+    for job in one_job_per_kind.values():
         _refuse_endless_wait(job)
 
 
@@ -74,7 +96,23 @@ def read_queue(*squeue_flags: str) -> dict[str, QueuedJob]:
     return {slurm_id: QueuedJob(state, Path(folder)) for slurm_id, state, folder in rows}
 
 
-def requested_gpus(resources: "Resources") -> int:
+def read_partitions() -> dict[str, Partition]:
+    """Return SLURM's partitions by their name; none if SLURM doesn't respond."""
+    try:
+        listing = _run(["sinfo", "--all", "-h", "-o", "%R|%a|%l|%G"], _SINFO_TIMEOUT_S)
+    except subprocess.TimeoutExpired:
+        return {}
+    partitions: dict[str, Partition] = {}
+    # A partition has one line per kind of node.
+    for line in listing.stdout.splitlines():
+        name, state, time_limit, gres = line.split("|")
+        num_gpus = requested_gpus({"gres": gres})
+        if name not in partitions or num_gpus > partitions[name].gpus_per_node:
+            partitions[name] = Partition(name, state == "up", _minutes(time_limit), num_gpus)
+    return partitions
+
+
+def requested_gpus(resources: Mapping[str, int | str]) -> int:
     """Return the number of GPUs that a job requests, by the resource `gpu` or `gres`."""
     gres = str(resources.get("gres", ""))
     by_gres = 1 if gres == "gpu" else sum(int(count) for count in _GPUS_IN_GRES.findall(gres))
@@ -97,5 +135,13 @@ def _refuse_endless_wait(job: "Job") -> None:
         )
 
 
-def _run(argv: list[str]) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(argv, capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
+def _minutes(time_limit: str) -> float:
+    match = _TIME_LIMIT.fullmatch(time_limit)
+    if match is None:
+        return math.inf
+    days, hours, minutes = (int(part) for part in match.groups(default="0"))
+    return (24 * days + hours) * 60 + minutes
+
+
+def _run(argv: list[str], timeout_s: float = _TIMEOUT_S) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(argv, capture_output=True, text=True, timeout=timeout_s, check=False)

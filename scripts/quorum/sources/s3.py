@@ -6,6 +6,7 @@ from xml.etree import ElementTree
 
 from quorum.core.errors import InputError
 from quorum.images.limits import checked_file_name
+from quorum.sources.buckets import url_of_bucket
 from quorum.sources.transfers import HttpClient, RemoteSeries, StoredFile, TransferError
 
 _BUCKET_OR_FOLDER = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]{1,99}")
@@ -48,9 +49,7 @@ def bucket_url(endpoint: str | None, series: RemoteSeries) -> str:
                 "a bucket and a folder of letters, digits, dots and dashes",
                 "install the version of idc-index-data pinned in envs/constraints.txt",
             )
-    if endpoint:
-        return f"{endpoint.rstrip('/')}/{series.bucket}"
-    return f"https://{series.bucket}.s3.amazonaws.com"
+    return url_of_bucket(series.bucket, endpoint)
 
 
 def _parse_page(content: bytes) -> ElementTree.Element:

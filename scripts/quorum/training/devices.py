@@ -13,14 +13,18 @@ import re
 import subprocess
 import warnings
 from dataclasses import dataclass
+from typing import Literal
 
 import torch
 
 from quorum.core.errors import InputError
+from quorum.training.gpu_locks import claim_gpu
 
 CPU = torch.device("cpu")
 GPU = torch.device("cuda")
 INSTALL_GUIDE = "https://pytorch.org/get-started/locally/"
+GPU_REMEDY = f"install a build of torch that fits the GPU and its driver ({INSTALL_GUIDE})"
+DEVICE_CHOICES = ("auto", "cpu", "cuda")
 
 _LOG = logging.getLogger("quorum")
 _DRIVER_TIMEOUT_S = 5
@@ -56,6 +60,27 @@ class Machine:
 def choose_device() -> torch.device:
     """Return the device of this process, and log it once.
 
+    Of several GPUs it takes one with few of Quorum's jobs, and makes it torch's current device.
+
+    Raises:
+        InputError: See `choose_device_type`.
+    """
+    if choose_device_type() == "cpu":
+        return CPU
+    num_gpus = torch.cuda.device_count()
+    # The processes of a training on several GPUs have been given one each.
+    has_own_gpu = torch.distributed.is_available() and torch.distributed.is_initialized()
+    if num_gpus <= 1 or has_own_gpu:
+        return GPU
+    index = claim_gpu(num_gpus)
+    torch.cuda.set_device(index)
+    _LOG.info("this job uses cuda:%d of %d GPUs", index, num_gpus)
+    return torch.device("cuda", index)
+
+
+def choose_device_type() -> Literal["cpu", "cuda"]:
+    """Return the kind of device that this process computes on, and log it.
+
     With `auto`, this is the GPU if torch can use it, otherwise the CPU. Apple's GPU is never
     chosen: it lacks float64, which training and scoring use.
 
@@ -63,31 +88,31 @@ def choose_device() -> torch.device:
         InputError: If QUORUM_DEVICE is unknown, or is `cuda` and there is no usable GPU.
     """
     requested = os.environ.get("QUORUM_DEVICE") or "auto"
-    if requested not in ("auto", "cpu", "cuda"):
+    if requested not in DEVICE_CHOICES:
         raise InputError(f"QUORUM_DEVICE is {requested!r}", "auto, cpu or cuda", "set one of these")
     if requested == "cpu":
         _LOG.info("device: cpu (QUORUM_DEVICE=cpu)")
-        return CPU
+        return "cpu"
 
     machine = inspect_machine()
-    software = _describe_software(machine)
+    software = describe_software(machine)
     problem = find_gpu_problem(machine)
     if problem is None:
         names = ", ".join(gpu.name for gpu in machine.gpus)
         _LOG.info("device: cuda (%s; %s)", names, software)
-        return GPU
+        return "cuda"
 
-    remedy = f"install a build of torch that fits the GPU and its driver ({INSTALL_GUIDE})"
     if requested == "cuda":
         raise InputError(
             f"this job asks for a GPU, but {problem} ({software})",
             "a GPU that torch can use",
-            f"{remedy}, or use the CPU: give the rule the resource gpu=0, or set QUORUM_DEVICE=cpu",
+            f"{GPU_REMEDY}, or use the CPU: give the rule the resource gpu=0, "
+            "or set QUORUM_DEVICE=cpu",
         )
     _LOG.info("device: cpu (%s)", software)
     if machine.driver or machine.gpus:
-        _LOG.warning("warning: no GPU is used, because %s; to use one, %s.", problem, remedy)
-    return CPU
+        _LOG.warning("warning: no GPU is used, because %s; to use one, %s.", problem, GPU_REMEDY)
+    return "cpu"
 
 
 def find_gpu_problem(machine: Machine) -> str | None:
@@ -129,6 +154,13 @@ def inspect_machine() -> Machine:
         gpus=gpus,
         cuda_error=" ".join(errors[0].split()) if errors else None,
     )
+
+
+def describe_software(machine: Machine) -> str:
+    """Return torch's build and the driver, as a phrase."""
+    build = f"torch {machine.torch_version} for {machine.toolkit or 'CPUs'}"
+    driver = f"NVIDIA driver {machine.driver}" if machine.driver else "no NVIDIA driver found"
+    return f"{build}; {driver}"
 
 
 def _list_gpus() -> tuple[Gpu, ...]:
@@ -173,9 +205,3 @@ def _has_kernels(architectures: tuple[str, ...], capability: tuple[int, int]) ->
         if built_for <= capability and (is_same_family or match["kind"] == "compute"):
             return True
     return False
-
-
-def _describe_software(machine: Machine) -> str:
-    build = f"torch {machine.torch_version} for {machine.toolkit or 'CPUs'}"
-    driver = f"NVIDIA driver {machine.driver}" if machine.driver else "no NVIDIA driver found"
-    return f"{build}; {driver}"

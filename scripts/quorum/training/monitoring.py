@@ -39,7 +39,7 @@ def hardware_usage(*, uses_gpu: bool) -> HardwareUsage:
         cpu_s=round(cpu_s, 1),
         peak_memory_mb=process.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
         peak_memory_children_mb=children.ru_maxrss * _MAXRSS_UNIT_BYTES // _MEGABYTE,
-        gpu=torch.cuda.get_device_name(0) if has_gpu else None,
+        gpu=torch.cuda.get_device_name() if has_gpu else None,
         gpu_peak_memory_mb=torch.cuda.max_memory_allocated() // _MEGABYTE if has_gpu else None,
     )
 

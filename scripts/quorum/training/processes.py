@@ -16,7 +16,7 @@ import torch
 from torch import Tensor
 
 from quorum.core.errors import InputError, Preempted
-from quorum.training.devices import choose_device
+from quorum.training.devices import choose_device, choose_device_type
 
 if TYPE_CHECKING:
     from lightning_fabric import Fabric
@@ -81,9 +81,9 @@ class ProcessGroup:
 
 def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
     """Start a run's other processes, one per GPU, and return this one's view of the group."""
-    device = choose_device()
     if devices * nodes == 1:
-        return ProcessGroup(device)
+        return ProcessGroup(choose_device())
+    device_type = choose_device_type()
 
     # Imported here, because it takes seconds.
     from lightning_fabric import Fabric
@@ -98,7 +98,7 @@ def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
         on_slurm = SLURMEnvironment.detect() and int(os.environ.get("SLURM_NTASKS", "1")) > 1
         environment = SLURMEnvironment(auto_requeue=False) if on_slurm else LightningEnvironment()
         fabric = Fabric(
-            accelerator=device.type,
+            accelerator=device_type,
             strategy=DDPStrategy(timeout=PEER_TIMEOUT),
             devices=devices,
             num_nodes=nodes,

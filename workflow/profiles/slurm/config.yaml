@@ -3,7 +3,7 @@
 
 # ---- The site: partitions, account, QoS, GPUs ----
 
-# Defaults for all jobs, unless set by rule below.
+# Defaults for all jobs, unless set by rule below. Memory and time can only be set by rule.
 default-resources:
   # The partition, as listed by `sinfo`.
   slurm_partition: cpu
@@ -12,12 +12,15 @@ default-resources:
   # The quality of service, if your site requires one.
   # qos: normal
 
-# Rules that can use a GPU.
+# Rules that can use a GPU. Their jobs for baselines ask for none, and get the defaults above.
 set-resources:
   # Training: partition and GPUs. For a cluster without GPUs: `gpu: 0` and a CPU partition.
   train_model: &training
     slurm_partition: gpu
     gpu: 1
+    # Memory [MB] and time [min], instead of the rule's. `attempt` is 1, then 2 for the first retry.
+    # mem_mb: 16000 * attempt
+    # runtime: min(240 * attempt, 480)
     # The GPU model, if a partition has several (`scontrol show node`, Gres=gpu:MODEL:N).
     # gpu_model: a100
     # If your site needs --gres instead of --gpus: this line, and `gpu: 0` above.
@@ -44,6 +47,20 @@ set-resources:
   needed_train_model: *training
   needed_predict_samples: *prediction
   needed_score_experiment: *prediction
+  # For downloads on a transfer partition; see `groups` below.
+  # download_images:
+  #   slurm_partition: transfer
+
+# The rules of a group run as one job per shard, because they share large files that are then deleted.
+groups:
+  simulate_images: "{shard}"
+  check_images: "{shard}"
+  make_samples: "{shard}"
+  # Downloads run on the head node, so that no other node needs a network. To submit them instead,
+  # to a transfer partition:
+  # download_images: "download_{shard}"
+  # Or, if all nodes have a network:
+  # download_images: "{shard}"
 
 # CPU cores per training, for the processes that stream samples if they don't fit into memory.
 set-threads:
@@ -70,15 +87,8 @@ executor: slurm
 # Maximum number of queued and running jobs.
 jobs: 100
 
-# Cores of the head node for the small rules.
+# Cores of the head node for the small rules and the downloads.
 local-cores: 2
-
-# These rules run as one job per shard, because they share large files that are deleted at the end.
-groups:
-  simulate_images: "{shard}"
-  download_images: "{shard}"
-  check_images: "{shard}"
-  make_samples: "{shard}"
 
 # Failed jobs are retried with more memory and time (`attempt`); training resumes from its last
 # checkpoint.

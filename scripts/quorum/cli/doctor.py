@@ -1,0 +1,56 @@
+"""The subcommand `doctor`."""
+
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from quorum.jobs import readiness
+from quorum.jobs.launch import SnakemakeCall
+from quorum.jobs.profiles import SLURM_PROFILE, Profile
+from quorum.jobs.readiness import Check, Level
+
+
+def doctor(
+    *, study: str | None = None, data: Path | None = None, snakemake_flags: Sequence[str] = ()
+) -> None:
+    """Say whether this machine is ready: Python, torch, GPUs, disk, the bucket and SLURM.
+
+    Give it the flags that you would give `quorum train`, such as `--configfile` and
+    `--workflow-profile`. A fault that would stop this run is an error, and makes the exit status 1.
+    Any other fault is a warning.
+
+    Args:
+        study: One of the bundled studies.
+        data: A folder of your own images.
+        snakemake_flags: The flags for Snakemake.
+
+    Raises:
+        InputError: If a setting is wrong.
+    """
+    call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
+    is_ready = True
+    for check in _run_checks(call):
+        print(check, flush=True)
+        if check.level == Level.ERROR:
+            is_ready = False
+    print("ready" if is_ready else "not ready: fix the errors above")
+    if not is_ready:
+        sys.exit(1)
+
+
+def _run_checks(call: SnakemakeCall) -> Iterator[Check]:
+    yield readiness.check_python(must_train=bool(call.flags))
+    profile = call.load_profile()
+    yield from readiness.check_torch(profile)
+    config = call.load_study().config
+    yield readiness.check_disk(call.folder / config.results, config.source.disk_budget_gb)
+    yield readiness.check_bucket(config.source)
+
+    if call.profile_location is None:
+        if bundled := Profile.find(SLURM_PROFILE):
+            yield from readiness.check_partitions(bundled, is_used=False)
+    elif profile is None:
+        outcome = f"not checked: there is no profile in {call.profile_location.absolute()}"
+        yield Check("SLURM", outcome, Level.WARNING, "name the profile by its path")
+    elif profile.uses_slurm:
+        yield from readiness.check_partitions(profile, is_used=True)

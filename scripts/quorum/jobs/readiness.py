@@ -1,0 +1,231 @@
+"""The checks of `quorum doctor`. None needs the extra `train`, and none changes anything."""
+
+import importlib.util
+import os
+import platform
+import shutil
+import threading
+import urllib.request
+from collections import defaultdict
+from dataclasses import dataclass
+from enum import StrEnum
+from http.client import HTTPException
+from pathlib import Path
+
+from quorum.config.source import SourceConfig
+from quorum.jobs.profiles import Profile, ResourceValues
+from quorum.jobs.slurm import Partition, read_partitions, requested_gpus
+from quorum.sources.buckets import MAIN_BUCKET, url_of_bucket
+
+BUCKET_TIMEOUT_S = 5.0
+
+# ASSUME: a disk with less counts as full. The smallest study keeps 0.1 GB, and needs more meanwhile.
+_MIN_FREE_GB = 1.0
+# Not all of the extra `train`, but no run starts without these.
+_TRAINING_MODULES = ("snakemake", "pylidc", "idc_index_data", "requests", "lightning_fabric")
+_LISTING_START_BYTES = 1000
+
+
+class Level(StrEnum):
+    """How much a check's outcome matters."""
+
+    OK = "ok"
+    WARNING = "warning"
+    """The run works, but slowly, or another study wouldn't."""
+    ERROR = "error"
+    """The run would stop."""
+
+
+@dataclass(frozen=True)
+class Check:
+    """What was found out about one part of the machine. Every fault has a remedy."""
+
+    subject: str
+    outcome: str
+    level: Level = Level.OK
+    remedy: str | None = None
+
+    def __str__(self) -> str:
+        line = f"{self.level:<9}{self.subject:<8}{self.outcome}"
+        return f"{line}; to fix it, {self.remedy}" if self.remedy else line
+
+
+def check_python(*, must_train: bool) -> Check:
+    """Name this Python, and check that it has the packages that run a study."""
+    python = f"{platform.python_version()} on {platform.system()} {platform.machine()}"
+    missing = [name for name in _TRAINING_MODULES if importlib.util.find_spec(name) is None]
+    if not missing:
+        return Check("Python", python)
+    return Check(
+        "Python",
+        f"{python} can't run studies without {', '.join(missing)}",
+        _level(stops_run=must_train),
+        'run in a clone of Quorum, on Linux or macOS: pip install ".[train]"',
+    )
+
+
+def check_torch(profile: Profile | None) -> list[Check]:
+    """Check torch's build against the driver and the GPUs, of this machine or of a cluster."""
+    try:
+        from quorum.training import devices
+    except (ImportError, OSError) as error:
+        remedy = "install it again: pip install --force-reinstall torch"
+        return [Check("torch", f"can't be imported ({error})", Level.ERROR, remedy)]
+
+    machine = devices.inspect_machine()
+    software = Check("torch", devices.describe_software(machine))
+    requested = os.environ.get("QUORUM_DEVICE") or "auto"
+    if requested not in devices.DEVICE_CHOICES:
+        remedy = f"set it to one of {', '.join(devices.DEVICE_CHOICES)}"
+        return [software, Check("GPUs", f"QUORUM_DEVICE is {requested!r}", Level.ERROR, remedy)]
+    if requested == "cpu":
+        return [software, Check("GPUs", "not used, because QUORUM_DEVICE is cpu")]
+
+    problem = devices.find_gpu_problem(machine)
+    has_hardware = bool(machine.driver or machine.gpus)
+    submits_gpu_jobs = profile is not None and _submits_gpu_jobs(profile)
+    must_use_gpu = requested == "cuda" or submits_gpu_jobs
+    if problem is None:
+        gpus = Check("GPUs", ", ".join(gpu.name for gpu in machine.gpus))
+    elif submits_gpu_jobs and machine.toolkit and not has_hardware:
+        trial = "srun --partition PARTITION --gpus 1 quorum doctor"
+        gpus = Check("GPUs", f"none on this node; check a node's driver with: {trial}")
+    elif must_use_gpu or has_hardware:
+        effect = "jobs that ask for one will stop" if must_use_gpu else "jobs will use the CPU"
+        level = _level(stops_run=must_use_gpu)
+        gpus = Check("GPUs", f"{problem}, so {effect}", level, devices.GPU_REMEDY)
+    else:
+        gpus = Check("GPUs", "none that Quorum can use; jobs will use the CPU")
+    return [software, gpus]
+
+
+def check_disk(results: Path, budget_gb: float | None) -> Check:
+    """Check that a results folder, which needn't exist yet, can be written and has space."""
+    results = results.absolute()
+    folder = next(path for path in (results, *results.parents) if path.exists())
+    move = "choose another folder with the setting pathvars.results"
+    if not (folder.is_dir() and os.access(folder, os.W_OK)):
+        remedy = f"change its permissions, or {move}"
+        return Check("disk", f"{folder} is no folder that can be written", Level.ERROR, remedy)
+
+    free_gb = shutil.disk_usage(folder).free / 1e9
+    outcome = f"{free_gb:.1f} GB free in {folder}"
+    remedy = f"free some space, or {move}; `quorum plan` estimates the need"
+    if free_gb < _MIN_FREE_GB:
+        return Check("disk", outcome, Level.ERROR, remedy)
+    if budget_gb is not None and free_gb < budget_gb:
+        outcome += f", less than source.disk_budget_gb ({budget_gb:g})"
+        return Check("disk", outcome, Level.WARNING, remedy)
+    return Check("disk", outcome)
+
+
+def check_bucket(source: SourceConfig) -> Check:
+    """Check that the Imaging Data Commons' bucket, or the study's mirror of it, can be listed."""
+    if source.kind == "tcia":
+        return Check("bucket", "not checked: this study downloads from TCIA")
+    url = url_of_bucket(MAIN_BUCKET, source.endpoint)
+    problem = _find_listing_problem(url)
+    if problem is None:
+        return Check("bucket", f"{url} answers")
+    is_needed = source.series_rule == "download_images"
+    outcome = f"{url} can't be listed ({problem})"
+    if not is_needed:
+        outcome += "; only studies that download need it"
+    remedy = "check the network and HTTPS_PROXY, or set source.endpoint to a mirror"
+    return Check("bucket", outcome, _level(stops_run=is_needed), remedy)
+
+
+def check_partitions(profile: Profile, *, is_used: bool) -> list[Check]:
+    """Check that SLURM has the partitions that a profile names, with their GPUs and time.
+
+    Args:
+        profile: A profile for SLURM.
+        is_used: Whether the run uses it. If not, no fault is an error.
+    """
+    level = _level(stops_run=is_used)
+    if shutil.which("sinfo") is None:
+        if not is_used:
+            return [Check("SLURM", "not installed; jobs will run on this machine")]
+        remedy = "log in to the cluster's head node, or run without the profile"
+        return [Check("SLURM", "the command sinfo was not found", level, remedy)]
+    partitions = read_partitions()
+    if not partitions:
+        remedy = "try `sinfo` yourself, and ask the cluster's administrator"
+        return [Check("SLURM", "sinfo doesn't answer, or lists no partition", level, remedy)]
+
+    rules_by_problem = defaultdict(list)
+    for rule, resources in profile.resources().items():
+        if problem := _find_partition_problem(resources, partitions):
+            rules_by_problem[problem].append(rule)
+    if not rules_by_problem:
+        return [Check("SLURM", f"the partitions fit {profile.path}")]
+    choices = ", ".join(partition.describe() for partition in partitions.values())
+    return [
+        Check(
+            "SLURM",
+            problem,
+            level,
+            f"correct {', '.join(rules)} in {profile.path}; the partitions are {choices}",
+        )
+        for problem, rules in rules_by_problem.items()
+    ]
+
+
+def _level(*, stops_run: bool) -> Level:
+    return Level.ERROR if stops_run else Level.WARNING
+
+
+def _submits_gpu_jobs(profile: Profile) -> bool:
+    return profile.uses_slurm and any(map(_gpus_per_node, profile.resources().values()))
+
+
+def _gpus_per_node(resources: ResourceValues) -> int:
+    """Expressions aren't evaluated: they count as no GPU, and as one node."""
+    numbers = {name: value for name, value in resources.items() if isinstance(value, int)}
+    with_gpus = requested_gpus({"gpu": numbers.get("gpu", 0) // (numbers.get("nodes") or 1)})
+    with_gres = requested_gpus({"gres": resources.get("gres", "")})
+    return max(with_gpus, with_gres)
+
+
+def _find_partition_problem(
+    resources: ResourceValues, partitions: dict[str, Partition]
+) -> str | None:
+    """Return why none of the partitions that a rule names can run it; None if one can."""
+    if "slurm_partition" not in resources:
+        return None
+    num_gpus = _gpus_per_node(resources)
+    runtime = resources.get("runtime")
+    runtime_min = runtime if isinstance(runtime, int) else 0
+    problems = []
+    for name in str(resources["slurm_partition"]).split(","):
+        partition = partitions.get(name)
+        if partition is None:
+            problems.append(f"there is no partition {name}")
+        elif not partition.is_up:
+            problems.append(f"the partition {name} is not up")
+        elif num_gpus > partition.gpus_per_node:
+            problems.append(f"no node of the partition {name} has the GPUs asked for ({num_gpus})")
+        elif runtime_min > partition.max_runtime_min:
+            limit = f"{partition.max_runtime_min:g} minutes"
+            problems.append(f"the partition {name} allows {limit}, not {runtime_min}")
+        else:
+            return None
+    return ", and ".join(problems)
+
+
+def _find_listing_problem(url: str) -> str | None:
+    """Return why a bucket can't be listed. A thread asks, since a socket's timeout omits DNS."""
+    problems: list[str | None] = []
+
+    def ask() -> None:
+        try:
+            with urllib.request.urlopen(f"{url}?list-type=2&max-keys=1") as response:
+                is_listing = b"ListBucketResult" in response.read(_LISTING_START_BYTES)
+            problems.append(None if is_listing else "the answer is no listing")
+        except (OSError, HTTPException, ValueError) as error:
+            problems.append(str(getattr(error, "reason", error)))
+
+    thread = threading.Thread(target=ask, daemon=True)
+    thread.start()
+    thread.join(BUCKET_TIMEOUT_S)
+    return problems[0] if problems else f"no answer in {BUCKET_TIMEOUT_S:g} s"

@@ -1,0 +1,158 @@
+"""`quorum doctor` on described GPUs, with a scripted sinfo and a local S3 server."""
+
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import types
+from dataclasses import replace
+
+import pytest
+from needs import ROOT
+from s3_server import PUBLIC_BUCKET, client, s3_server
+
+from quorum.cli.doctor import doctor
+from quorum.config.source import DATASETS
+from quorum.jobs import readiness
+from quorum.jobs.profiles import SLURM_PROFILE, Profile
+from quorum.jobs.readiness import Level
+from quorum.training import devices
+from quorum.training.devices import Gpu, Machine
+
+LAPTOP = Machine("2.13.0", toolkit=None, driver=None)
+HEAD_NODE = replace(LAPTOP, toolkit="CUDA 13.0")
+A100 = replace(HEAD_NODE, driver="580", architectures=("sm_80",), gpus=(Gpu("A100", (8, 0)),))
+V100 = replace(A100, gpus=(Gpu("V100", (7, 0)),))
+OLD_DRIVER = replace(HEAD_NODE, driver="535", cuda_error="the driver is too old")
+CPU_PARTITION = "cpu|up|infinite|(null)"
+# Nothing listens on this port.
+CLOSED = "http://127.0.0.1:9"
+
+
+@pytest.fixture(autouse=True)
+def no_programs(tmp_path, monkeypatch):
+    """A machine without SLURM, whatever this one has."""
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("QUORUM_DEVICE", raising=False)
+    monkeypatch.chdir(tmp_path)
+
+
+def install_sinfo(folder, *lines: str):
+    program = folder / "sinfo"
+    program.write_text("\n".join(["#!/bin/sh", *(f"echo '{line}'" for line in lines), ""]))
+    program.chmod(0o755)
+
+
+def check_bucket(endpoint: str, kind: str = "idc") -> readiness.Check:
+    return readiness.check_bucket(DATASETS.parse({"kind": kind, "endpoint": endpoint}))
+
+
+@pytest.mark.parametrize(
+    ("machine", "requested", "on_cluster", "level", "phrase"),
+    [
+        (A100, "auto", False, Level.OK, "A100"),
+        (LAPTOP, "auto", False, Level.OK, "will use the CPU"),
+        (LAPTOP, "gpu", False, Level.ERROR, "auto, cpu, cuda"),
+        (V100, "auto", False, Level.WARNING, "compute capability 7.0"),
+        (V100, "cpu", False, Level.OK, "not used"),
+        (OLD_DRIVER, "cuda", False, Level.ERROR, "driver is too old"),
+        (LAPTOP, "auto", True, Level.ERROR, "built without CUDA"),
+        (HEAD_NODE, "auto", True, Level.OK, "srun"),
+    ],
+)
+def test_torch_against_the_gpus(monkeypatch, machine, requested, on_cluster, level, phrase):
+    monkeypatch.setattr(devices, "inspect_machine", lambda: machine)
+    monkeypatch.setenv("QUORUM_DEVICE", requested)
+    software, gpus = readiness.check_torch(Profile.find(SLURM_PROFILE) if on_cluster else None)
+    assert "2.13.0" in software.outcome
+    assert gpus.level == level
+    assert phrase in str(gpus)
+    assert bool(gpus.remedy) == (level != Level.OK)
+
+
+@pytest.mark.parametrize(
+    ("free_gb", "level"), [(0.1, Level.ERROR), (10, Level.WARNING), (30, Level.OK)]
+)
+def test_free_space_against_the_budget(tmp_path, monkeypatch, free_gb, level):
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: types.SimpleNamespace(free=free_gb * 1e9))
+    assert readiness.check_disk(tmp_path / "new" / "results", budget_gb=20).level == level
+
+
+def test_results_below_a_file_are_an_error(tmp_path):
+    (tmp_path / "file").touch()
+    assert readiness.check_disk(tmp_path / "file" / "results", None).level == Level.ERROR
+
+
+def test_the_bucket_must_exist_and_be_listed():
+    with s3_server(5801) as endpoint:
+        assert check_bucket(endpoint).level == Level.ERROR
+        client(endpoint).create_bucket(Bucket=PUBLIC_BUCKET, ACL="public-read")
+        assert check_bucket(endpoint).level == Level.OK
+
+
+def test_a_silent_server_is_given_up_and_only_stops_studies_that_download(monkeypatch):
+    monkeypatch.setattr(readiness, "BUCKET_TIMEOUT_S", 0.2)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        endpoint = f"http://127.0.0.1:{server.getsockname()[1]}"
+        assert "no answer in 0.2 s" in check_bucket(endpoint).outcome
+        assert check_bucket(endpoint).level == Level.ERROR
+        assert check_bucket(endpoint, "phantom").level == Level.WARNING
+
+
+@pytest.mark.parametrize(
+    ("gpu_lines", "problem"),
+    [
+        (["gpu|up|1-00:00:00|(null)", "gpu|up|1-00:00:00|gpu:a100:4(S:0-1)"], None),
+        (["a100|up|4:00:00|gpu:4"], "there is no partition gpu"),
+        (["gpu|down|infinite|gpu:4"], "the partition gpu is not up"),
+        (["gpu|up|infinite|gpu:2"], "no node of the partition gpu has the GPUs asked for (4)"),
+        (["gpu|up|4:00:00|gpu:4"], "the partition gpu allows 240 minutes, not 600"),
+    ],
+)
+def test_partitions_against_the_profile(tmp_path, gpu_lines, problem):
+    install_sinfo(tmp_path, CPU_PARTITION, *gpu_lines)
+    training = {"slurm_partition": "gpu", "gpu": 8, "nodes": 2, "runtime": 600}
+    content = {
+        "default-resources": {"slurm_partition": "cpu"},
+        "set-resources": {"train_model": training},
+    }
+    profile = Profile(tmp_path / "site.yaml", content)
+    (check,) = readiness.check_partitions(profile, is_used=True)
+    if problem is None:
+        assert check.level == Level.OK
+    else:
+        assert (check.level, check.outcome) == (Level.ERROR, problem)
+        assert f"correct train_model in {profile.path}" in check.remedy
+        assert readiness.check_partitions(profile, is_used=False)[0].level == Level.WARNING
+
+
+def test_the_exit_status_says_whether_this_run_would_stop(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(devices, "inspect_machine", lambda: A100)
+    flags = ["--config", f"source={{endpoint: '{CLOSED}'}}"]
+    on_slurm = [*flags, "--workflow-profile", str(SLURM_PROFILE)]
+    doctor(snakemake_flags=flags)
+    for arguments in ({"study": "lidc", "snakemake_flags": flags}, {"snakemake_flags": on_slurm}):
+        with pytest.raises(SystemExit, match="1"):
+            doctor(**arguments)
+    install_sinfo(tmp_path, CPU_PARTITION, "gpu|up|infinite|gpu:1")
+    doctor(snakemake_flags=on_slurm)
+    lines = capsys.readouterr().out.splitlines()
+    assert [line.split()[1] for line in lines if line.startswith("error")] == ["bucket", "SLURM"]
+    assert lines[-1] == "ready"
+
+
+def test_it_works_without_the_extra_train():
+    modules = "snakemake requests pylidc idc_index_data lightning_fabric sklearn skimage matplotlib"
+    code = (
+        f"import sys; sys.modules.update(dict.fromkeys({modules.split()}))\n"
+        "from quorum.cli import main; main(['doctor'])"
+    )
+    variables = {"PYTHONPATH": str(ROOT / "scripts"), "https_proxy": CLOSED, "no_proxy": ""}
+    result = subprocess.run(
+        [sys.executable, "-c", code], env=os.environ | variables, capture_output=True, text=True
+    )
+    assert result.returncode == 0, result.stderr
+    assert 'pip install ".[train]"' in result.stdout
+    assert "https://idc-open-data.s3.amazonaws.com" in result.stdout
+    assert result.stdout.endswith("\nready\n")

@@ -1,0 +1,67 @@
+"""The last line of a study that can get a verdict on the test set."""
+
+import json
+import shlex
+
+import pandas as pd
+import pytest
+
+from quorum.core.yaml_files import load_yaml
+from quorum.jobs.console import outcome_lines
+from quorum.jobs.launch import SnakemakeCall
+from quorum.jobs.study import ANALYSIS_PLAN, find_config_file
+
+FOLDS = {
+    "experiment": "unet3d",
+    "part": "cross_validation",
+    "data_kind": "scan",
+    "num_seeds": 3,
+    "verdict": "none",
+    "no_verdict_reason": "cross-validation",
+}
+
+
+@pytest.fixture
+def last_line(tmp_path):
+    """A function that returns the last line after a run with these rows of `fifth_reader`."""
+    for rule in ("freeze_plan", "compare_with_readers", "write_report"):
+        (tmp_path / rule).mkdir()
+    (tmp_path / "write_report" / "index.html").touch()
+    plan = load_yaml(find_config_file(ANALYSIS_PLAN))
+    (tmp_path / "freeze_plan" / "plan.json").write_text(json.dumps({"plan": plan}))
+
+    def line(*rows: dict) -> str:
+        pd.DataFrame(rows).to_csv(tmp_path / "compare_with_readers" / "fifth_reader.csv")
+        return outcome_lines(tmp_path)[-1]
+
+    return line
+
+
+def test_the_advice_opens_the_test_set_of_the_full_study(last_line):
+    flags = shlex.split(last_line(FOLDS).partition("run again with: ")[2])
+    assert (
+        SnakemakeCall.build(flags, study="lidc")
+        .load_study()
+        .config.compare_with_readers.opens_test_set
+    )
+
+
+@pytest.mark.parametrize(
+    ("verdict", "start"),
+    [
+        ("not_inferior", "verdict on the test set: unet3d agrees"),
+        ("not_shown", "verdict on the test set: unet3d was not shown"),
+        ("none", "no verdict on the test set: a second look"),
+    ],
+)
+def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):
+    test = FOLDS | {"part": "test", "verdict": verdict, "no_verdict_reason": "a second look"}
+    other = test | {"experiment": "vnet", "no_verdict_reason": "exploratory", "verdict": "none"}
+    assert last_line(FOLDS, test, other).startswith(start)
+
+
+@pytest.mark.parametrize(
+    "change", [{"data_kind": "phantom"}, {"num_seeds": 1}, {"experiment": "vnet"}]
+)
+def test_a_study_that_can_get_no_verdict_is_not_told_to_open_its_test_set(last_line, change):
+    assert last_line(FOLDS | change).startswith("report: ")
