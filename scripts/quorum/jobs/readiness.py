@@ -19,7 +19,7 @@ from quorum.sources.buckets import MAIN_BUCKET, url_of_bucket
 
 BUCKET_TIMEOUT_S = 5.0
 
-# ASSUME: a disk with less counts as full. The smallest study keeps 0.1 GB, and needs more meanwhile.
+# ASSUME: a disk with less counts as full. The default study keeps 0.1 GB, and peaks higher.
 _MIN_FREE_GB = 1.0
 # Not all of the extra `train`, but no run starts without these.
 _TRAINING_MODULES = ("snakemake", "pylidc", "idc_index_data", "requests", "lightning_fabric")
