@@ -70,7 +70,6 @@ def test_only_networks_ask_for_gpus_and_all_get_the_sites_memory_and_time(projec
     for experiment in ("ball", "unet3d"):
         assert "mem_mb=9000" in job("train_model", experiment)
         assert "runtime=480" in job("train_model", experiment)
-    assert "localrule download_images:" in result.stdout
 
 
 def test_no_rule_overrides_a_profiles_retries():

@@ -135,6 +135,8 @@ def check_disk(
         free_gb,
     )
     refuse_overflow(estimate, budget_gb=budget_gb, free_gb=free_gb)
+    if budget_gb is not None:
+        _refuse_pile_up(shards, paths, budget_gb)
 
 
 class Progress:
@@ -198,6 +200,21 @@ def only_job(path: Path) -> Iterator[None]:
             finally:
                 path.unlink(missing_ok=True)
             return
+
+
+def _refuse_pile_up(shards: pd.DataFrame, paths: ShardPaths, budget_gb: float) -> None:
+    """With `--keep-going`, a shard whose samples failed keeps its images but frees its slot."""
+    is_this_shard = shards["shard"] == paths.name
+    others = [paths.files.with_name(name) for name in shards["shard"][~is_this_shard]]
+    present_gb = sum(folder_size(folder) for folder in others) / 1e9
+    shard_gb = float(shards["num_bytes"][is_this_shard].sum()) / 1e9
+    if present_gb + shard_gb > budget_gb:
+        raise InputError(
+            f"{present_gb:.1f} GB of other shards' images are still in {paths.files.parent}, and "
+            f"{paths.name} needs {shard_gb:.1f} GB",
+            f"at most source.disk_budget_gb ({budget_gb:.1f} GB)",
+            "correct what stopped their check_images or make_samples, or remove their folders",
+        )
 
 
 def _parent_snakemake() -> psutil.Process | None:

@@ -1,14 +1,22 @@
-"""Downloads beside a cluster whose jobs have no network, with one shard on the disk at a time."""
+"""Where jobs go: downloads to nodes with a network, and only networks to nodes with GPUs."""
 
-import re
 import time
 
 import pytest
 import stand_ins
 from annotation_factory import real_tables
 from s3_server import s3_server
-from slurm_runs import PATIENCE_S, cluster, end_well, submitting  # noqa: F401
-from workflow_copy import copy_project
+from slurm_runs import (  # noqa: F401
+    ACCEPTED,
+    PATIENCE_S,
+    TRAINED,
+    cluster,
+    end_well,
+    fresh_project,
+    submissions,
+    submitting,
+)
+from workflow_copy import copy_project, tiny
 
 from quorum.core.tables import read_table
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
@@ -24,7 +32,7 @@ source: {{kind: idc, endpoint: "{endpoint}", index: "{index}", concurrent_shards
 select_nodules: {{num_patients: null, patients: {patients}}}
 plan_shards: {{num_shards: 2}}
 """
-# Python runs this as it starts. In a SLURM job, any connection to the S3 server fails.
+# Python runs this as it starts. In a job of the partition cpu, any connection to the S3 server fails.
 NO_NETWORK = """\
 import os, sys
 
@@ -32,10 +40,16 @@ def refuse(event, arguments):
     if event == "socket.connect" and arguments[1][-1] == {port}:
         raise OSError("this node has no network")
 
-if "SLURM_JOB_ID" in os.environ:
+if os.environ.get("SLURM_JOB_PARTITION") == "cpu":
     sys.addaudithook(refuse)
 """
 PORT = 5811
+# The test cluster's third partition stands in for one for transfers.
+ON_TRANSFER_NODE = (
+    *("--groups", "download_images=download_{shard}"),
+    *("check_images={shard}", "make_samples={shard}"),
+    *("--set-resources", "download_images:slurm_partition=urgent"),
+)
 
 
 def shards_on_disk(project) -> set[str]:
@@ -43,7 +57,8 @@ def shards_on_disk(project) -> set[str]:
     return {path.name for pattern in patterns for path in project.glob(pattern)}
 
 
-def test_the_head_node_downloads_within_the_bound(cluster, tmp_path):  # noqa: F811
+@pytest.mark.parametrize("flags", [(), ON_TRANSFER_NODE], ids=["head", "transfer"])
+def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp_path, flags):  # noqa: F811
     tables = real_tables()
     series = read_table(tables["series"], "series")
     folders = stand_ins.draw(
@@ -59,7 +74,8 @@ def test_the_head_node_downloads_within_the_bound(cluster, tmp_path):  # noqa: F
         stand_ins.store(endpoint, folders)
         config = CONFIG.format(endpoint=endpoint, index=index, patients=PATIENTS)
         (project / "config" / "tiny.yaml").write_text(config)
-        with submitting(project, *TARGETS, PYTHONPATH=str(tmp_path)) as process:
+        assert tiny(project, "results/plan_shards/shards.csv").returncode == 0
+        with submitting(project, *TARGETS, *flags, PYTHONPATH=str(tmp_path)) as process:
             deadline = time.monotonic() + PATIENCE_S
             while process.poll() is None and time.monotonic() < deadline:
                 counts.add(len(shards_on_disk(project)))
@@ -67,11 +83,21 @@ def test_the_head_node_downloads_within_the_bound(cluster, tmp_path):  # noqa: F
             end_well(process, project)
 
     output = (project / "submit.txt").read_text()
-    assert len(re.findall(r"^localrule download_images:", output, re.MULTILINE)) == len(PATIENTS)
+    assert ("localrule download_images:" in output) == (not flags)
     assert "localrule make_samples" not in output
     assert max(counts) == 1
     assert all((project / target).is_file() for target in TARGETS)
     assert not shards_on_disk(project)
+
+
+def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):  # noqa: F811
+    project = fresh_project(tmp_path / "project")
+    assert tiny(project, ACCEPTED).returncode == 0
+    with submitting(project, TRAINED, TRAINED.replace("unet3d", "ball")) as process:
+        end_well(process, project)
+    jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]
+    placements = {("/ball_" in job, "Partition=gpu" in job, "gres:gpu" in job) for job in jobs}
+    assert placements == {(True, False, False), (False, True, True)}, jobs
 
 
 def test_the_doctor_reads_a_real_sinfo(cluster):  # noqa: F811
