@@ -1,6 +1,6 @@
 # All nodules of LIDC-IDRI that four readers marked, with the full training, downloaded a few shards
 # at a time:
-#   make run ARGS="--configfile config/lidc.yaml"
+#   quorum train --study lidc
 # To use your own copy, add: --config 'source={kind: local, root: /path/to/LIDC-IDRI}'
 # The test set stays locked. For the verdict on it, once the recipe is final, run again with:
 #   --config 'compare_with_readers={opens_test_set: true}'

@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from needs import quick_only
 from slurm_runs import PROFILE, fresh_project, submit
-from workflow.conftest import project  # noqa: F401
 from workflow_copy import ROOT, quorum, snakemake
 
 from quorum.core.tables import read_table
@@ -17,7 +16,7 @@ from quorum.jobs.estimate import count_jobs
 from quorum.jobs.launch import SnakemakeCall
 
 
-def read_local_rules() -> set:
+def read_local_rules() -> set[str]:
     """Return the rules that run on a cluster's head node."""
     text = "\n".join(path.read_text() for path in (ROOT / "workflow" / "rules").glob("*.smk"))
     blocks = re.split(r"^(?:rule|checkpoint) (\w+):", text, flags=re.M)[1:]
@@ -26,7 +25,7 @@ def read_local_rules() -> set:
 
 
 @pytest.mark.slow
-def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):  # noqa: F811
+def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):
     """32 shards, 5 folds, one experiment: determined by the profile's groups and local rules."""
     monkeypatch.chdir(project)
     config = "source={kind: local, root: " + str(tmp_path) + "}"
@@ -35,8 +34,8 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch): 
     assert counts["make_samples"] == 32
     assert counts["train_model"] == 5
     grouped = set(load_yaml(ROOT / PROFILE / "config.yaml")["groups"])
-    single = sum(counts[rule] for rule in set(counts) - read_local_rules() - grouped)
-    assert single + counts["make_samples"] < 120
+    num_ungrouped_jobs = sum(counts[rule] for rule in set(counts) - read_local_rules() - grouped)
+    assert num_ungrouped_jobs + counts["make_samples"] < 120
 
 
 def test_a_shards_rules_are_one_group_except_the_download():
@@ -46,7 +45,7 @@ def test_a_shards_rules_are_one_group_except_the_download():
     assert "download_images" in read_local_rules() - set(groups)
 
 
-def test_only_networks_ask_for_gpus_and_all_get_the_sites_memory_and_time(project):  # noqa: F811
+def test_only_networks_ask_for_gpus_and_all_get_the_sites_memory_and_time(project):
     site = ["gres=gpu:a100:1", "mem_mb=9000*attempt", "runtime=min(600*attempt,480)"]
     flags = ["-n", "-p", "--workflow-profile", PROFILE, "--configfile", "config/lidc.yaml"]
     flags += ["--config", "seeds=[0]", "run_folds=[0]", "experiments=[ball, unet3d]"]
@@ -92,7 +91,7 @@ def test_no_rule_overrides_a_profiles_retries():
         (["train_model:gpu=4"], "--devices 4 --nodes 1"),
     ),
 )
-def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):  # noqa: F811
+def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):
     target = "results/train_model/unet3d/fold0_seed0/model.pt"
     base = ("-n", "--printshellcmds", "--workflow-profile", PROFILE, target)
     result = snakemake(project, *base, "--set-resources", *flags)
@@ -105,7 +104,7 @@ def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):
 
 
 @pytest.fixture(scope="module")
-def resources() -> dict:
+def resources() -> dict[str, dict[str, int]]:
     """Resources requested by each rule of the default run, from a dry run on a cluster."""
     result = snakemake(ROOT, "-n", "--forceall", "--executor", "slurm", "--jobs", "1")
     blocks = re.findall(r"^rule (\w+):.*?^    resources: (.*?)$", result.stdout, re.M | re.S)
@@ -115,12 +114,14 @@ def resources() -> dict:
 
 def test_the_profiles_name_the_rules_that_can_use_a_gpu(resources):
     """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
-    can = {rule for rule, asked in resources.items() if "gpu" in asked}
-    assert "train_model" in can
+    gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
+    assert "train_model" in gpu_rules
     for name in ("slurm", "kubernetes"):
         named = load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
-        assert can <= set(named)
-        assert name == "slurm" or all(named[rule]["gpu_manufacturer"] == "nvidia" for rule in can)
+        assert gpu_rules <= set(named)
+        assert name == "slurm" or all(
+            named[rule]["gpu_manufacturer"] == "nvidia" for rule in gpu_rules
+        )
 
 
 def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):
@@ -135,7 +136,7 @@ def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):
         assert asked["runtime"] * 60 >= 10 * largest.loc[rule, "max_wall_s"], rule
 
 
-def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):  # noqa: F811
+def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
     """Otherwise, `make plan` would count 0 s for it."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")

@@ -24,7 +24,7 @@ from quorum.jobs.params import (
 from quorum.jobs.resources import request_gpus_only_if
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
-from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES
+from quorum.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, REPORT_TEMPLATES, SECTIONS, SUMMARIES, report_template_folders
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = workflow.pathvars.apply
@@ -44,6 +44,7 @@ IS_CUT_OUT = CONFIG.make_samples.shape_vox is not None
 
 
 def optional_path(path, key):
+    """Return the expanded path of the setting `key`, or None if it is empty."""
     return str(expand_path(path, key)) if path else None
 
 
@@ -85,11 +86,12 @@ def config_file(path):
 
 
 def all_shards(pattern):
+    """Return one path per shard; other wildcards stay open."""
     return expand(pattern, shard=SHARDS, allow_missing=True)
 
 
 def shard_assignment(wildcards):
-    """Return one shard's samples. Behind the checkpoint, an unchanged list reruns nothing."""
+    """Return the path of a shard's list of samples. Behind the checkpoint, an unchanged list reruns nothing."""
     checkpoints.plan_shards.get()
     return f"<results>/plan_shards/{wildcards.shard}.parquet"
 
@@ -121,6 +123,7 @@ def settings_of(experiment):
 
 
 def is_encoder(experiment):
+    """Return whether an experiment's network is an encoder whose features others can use."""
     network = settings_of(experiment).network
     return network.kind == "encoder" and isinstance(network, FeatureSourceConfig)
 
@@ -178,6 +181,7 @@ def experiment_files():
 
 
 def experiment_flag(wildcards):
+    """Return an experiment as one JSON flag, with its settings as written, so `auto` stays."""
     experiment = STUDY.experiment(wildcards.experiment)
     content = experiment.to_dict() | {"settings": experiment.settings.as_written()}
     return format_flags(experiment=content)
@@ -341,6 +345,7 @@ def outputs_of_needed_study(paths):
 
 
 def weights_of_needed_study(wildcards):
+    """Return an experiment's starting weights if the needed study makes them."""
     weights = settings_of(wildcards.experiment).start_from.weights
     return outputs_of_needed_study([weights]) if weights else []
 

@@ -178,7 +178,10 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
 
 
 def _with_first_values(flags: list[str], flag: str, *values: str) -> list[str]:
-    """Snakemake keeps only a flag's last occurrence, so values join the existing ones."""
+    """Return the flags with `values` before `flag`'s other values; the flag is added if missing.
+
+    It can't be given twice, as Snakemake keeps only a flag's last occurrence.
+    """
     if flag in flags:
         position = flags.index(flag) + 1
         return [*flags[:position], *values, *flags[position:]]

@@ -23,6 +23,7 @@ class SegNet(nn.Module):
 
     @override
     def forward(self, image: Tensor) -> Tensor:
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = image
         indices_per_level = []
         for stage in self.down:
@@ -35,6 +36,8 @@ class SegNet(nn.Module):
 
 def unpool(maxima: Tensor, indices: Tensor) -> Tensor:
     """Return maps of twice the size, with the maxima where they were before pooling, else 0.
+
+    `maxima` and `indices` are a max pooling's results: (batch, channel, z, y, x), without z in 2D.
 
     Unlike `nn.MaxUnpool3d`, this is deterministic.
     """
