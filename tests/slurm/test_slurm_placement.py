@@ -32,7 +32,7 @@ source: {{kind: idc, endpoint: "{endpoint}", index: "{index}", concurrent_shards
 select_nodules: {{num_patients: null, patients: {patients}}}
 plan_shards: {{num_shards: 2}}
 """
-# Python runs this as it starts. In a job of the partition cpu, any connection to the S3 server fails.
+# Python runs this as it starts. Jobs of the partition cpu then fail to reach the S3 server.
 NO_NETWORK = """\
 import os, sys
 
