@@ -11,10 +11,10 @@ from slurm_runs import (  # noqa: F401
     PATIENCE_S,
     TRAINED,
     cluster,
-    end_well,
     fresh_project,
     submissions,
     submitting,
+    wait_for_success,
 )
 from workflow_copy import copy_project, tiny
 
@@ -80,7 +80,7 @@ def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp
             while process.poll() is None and time.monotonic() < deadline:
                 counts.add(len(shards_on_disk(project)))
                 time.sleep(0.05)
-            end_well(process, project)
+            wait_for_success(process, project)
 
     output = (project / "submit.txt").read_text()
     assert ("localrule download_images:" in output) == (not flags)
@@ -94,7 +94,7 @@ def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):  # noqa: F811
     project = fresh_project(tmp_path / "project")
     assert tiny(project, ACCEPTED).returncode == 0
     with submitting(project, TRAINED, TRAINED.replace("unet3d", "ball")) as process:
-        end_well(process, project)
+        wait_for_success(process, project)
     jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]
     placements = {("/ball_" in job, "Partition=gpu" in job, "gres:gpu" in job) for job in jobs}
     assert placements == {(True, False, False), (False, True, True)}, jobs

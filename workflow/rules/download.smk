@@ -12,6 +12,12 @@ rule download_images:
         files="<results>/download_images/{shard}.csv",
         manifest="<results>/download_images/{shard}.manifest.csv",
         folder=unless_kept(directory("<results>/download_images/{shard}")),
+    log:
+        "<logs>/download_images/{shard}.log",
+    benchmark:
+        "<benchmarks>/download_images/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
     # Compute nodes may have no network. A profile can still submit it, by putting it into a group.
     localrule: True
     resources:
@@ -24,18 +30,19 @@ rule download_images:
         images=IMAGE_SLOTS,
         # Limits concurrent downloads even when the images are kept.
         downloads=1,
-    log:
-        "<logs>/download_images/{shard}.log",
-    benchmark:
-        "<benchmarks>/download_images/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     params:
         script=script("download_images"),
         code=step_code("download_images"),
         optional=optional_inputs("shards"),
-        flags=as_flags(source="tcia" if SOURCE.kind == "tcia" else "idc", partial=resolve("<results>/.partial")),
-        server=untracked_flags(endpoint=SOURCE.endpoint, concurrent_shards=STUDY.shards_on_disk, disk_budget_gb=SOURCE.disk_budget_gb),
+        flags=as_flags(
+            source="tcia" if SOURCE.kind == "tcia" else "idc",
+            partial=resolve("<results>/.partial"),
+        ),
+        server=untracked_flags(
+            endpoint=SOURCE.endpoint,
+            concurrent_shards=STUDY.shards_on_disk,
+            disk_budget_gb=SOURCE.disk_budget_gb,
+        ),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"
@@ -55,11 +62,11 @@ rule list_dataset:
         datasets=config_file("config/datasets.yaml"),
     output:
         series="<results>/list_dataset/{dataset}.csv",
-    localrule: True
     log:
         "<logs>/list_dataset/{dataset}.log",
     benchmark:
         "<benchmarks>/list_dataset/{dataset}.tsv"
+    localrule: True
     conda:
         "../../envs/quorum.yaml"
     params:
