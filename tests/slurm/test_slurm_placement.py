@@ -6,11 +6,10 @@ import pytest
 import stand_ins
 from annotation_factory import real_tables
 from s3_server import s3_server
-from slurm_runs import (  # noqa: F401
+from slurm_runs import (
     ACCEPTED,
     PATIENCE_S,
     TRAINED,
-    cluster,
     fresh_project,
     submissions,
     submitting,
@@ -58,7 +57,7 @@ def shards_on_disk(project) -> set[str]:
 
 
 @pytest.mark.parametrize("flags", [(), ON_TRANSFER_NODE], ids=["head", "transfer"])
-def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp_path, flags):  # noqa: F811
+def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp_path, flags):
     tables = real_tables()
     series = read_table(tables["series"], "series")
     folders = stand_ins.draw(
@@ -90,7 +89,7 @@ def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp
     assert not shards_on_disk(project)
 
 
-def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):  # noqa: F811
+def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):
     project = fresh_project(tmp_path / "project")
     assert tiny(project, ACCEPTED).returncode == 0
     with submitting(project, TRAINED, TRAINED.replace("unet3d", "ball")) as process:
@@ -100,6 +99,6 @@ def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):  # noqa: F811
     assert placements == {(True, False, False), (False, True, True)}, jobs
 
 
-def test_the_doctor_reads_a_real_sinfo(cluster):  # noqa: F811
+def test_the_doctor_reads_a_real_sinfo(cluster):
     (check,) = check_partitions(Profile.find(SLURM_PROFILE), is_used=True)
     assert check.level == Level.OK, check
