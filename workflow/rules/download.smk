@@ -16,10 +16,10 @@ rule download_images:
         "<logs>/download_images/{shard}.log",
     benchmark:
         "<benchmarks>/download_images/{shard}.tsv"
-    conda:
-        "../../envs/quorum.yaml"
     # Compute nodes may have no network. A profile can still submit it, by putting it into a group.
     localrule: True
+    conda:
+        "../../envs/quorum.yaml"
     resources:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
         mem_mb=per_attempt(1000),
