@@ -61,6 +61,7 @@ nav:
           - guides/notebook.md
           - guides/reproduce-papers.md
       - Run:
+          - guides/check-a-machine.md
           - guides/manage-runs.md
           - guides/snakemake.md
           - guides/slurm.md

@@ -95,6 +95,18 @@ def test_what_is_on_the_disk_is_counted(tmp_path):
     check_disk(shard_table([0.001, 0.003]), paths, concurrent_shards=1, budget_gb=None)
 
 
+def test_the_images_of_failed_shards_stop_further_downloads_at_the_budget(tmp_path):
+    shards = shard_table([0.4, 0.4, 0.4])
+    paths = ShardPaths(tmp_path, tmp_path / "shard02", tmp_path / "shard02.csv", tmp_path / "m.csv")
+    for name in ("shard00", "shard01"):
+        check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
+        (tmp_path / name).mkdir()
+        with open(tmp_path / name / "sparse.dcm", "wb") as stream:
+            stream.truncate(400_000_000)
+    with pytest.raises(InputError, match=r"0\.8 GB of other shards' images are still in"):
+        check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
+
+
 def peak_of_a_run(sizes_gb: list[float], durations_s: list[float], concurrent: int) -> float:
     """Return the maximum images on the disk if a shard starts once the previous one is cubes."""
     ends = []

@@ -1,0 +1,104 @@
+"""Where jobs go: downloads to nodes with a network, and only networks to nodes with GPUs."""
+
+import time
+
+import pytest
+import stand_ins
+from annotation_factory import real_tables
+from s3_server import s3_server
+from slurm_runs import (
+    ACCEPTED,
+    PATIENCE_S,
+    TRAINED,
+    fresh_project,
+    submissions,
+    submitting,
+    wait_for_success,
+)
+from workflow_copy import copy_project, tiny
+
+from quorum.core.tables import read_table
+from quorum.jobs.profiles import SLURM_PROFILE, Profile
+from quorum.jobs.readiness import Level, check_partitions
+
+pytestmark = pytest.mark.slow
+
+# One patient per shard, with thin slabs.
+PATIENTS = ["LIDC-IDRI-0037", "LIDC-IDRI-0504"]
+TARGETS = [f"results/make_samples/shard0{number}.h5" for number in range(len(PATIENTS))]
+CONFIG = """\
+source: {{kind: idc, endpoint: "{endpoint}", index: "{index}", concurrent_shards: 1}}
+select_nodules: {{num_patients: null, patients: {patients}}}
+plan_shards: {{num_shards: 2}}
+"""
+# Python runs this as it starts. Jobs of the partition cpu then fail to reach the S3 server.
+NO_NETWORK = """\
+import os, sys
+
+def refuse(event, arguments):
+    if event == "socket.connect" and arguments[1][-1] == {port}:
+        raise OSError("this node has no network")
+
+if os.environ.get("SLURM_JOB_PARTITION") == "cpu":
+    sys.addaudithook(refuse)
+"""
+PORT = 5811
+# The test cluster's third partition stands in for one for transfers.
+ON_TRANSFER_NODE = (
+    *("--groups", "download_images=download_{shard}"),
+    *("check_images={shard}", "make_samples={shard}"),
+    *("--set-resources", "download_images:slurm_partition=urgent"),
+)
+
+
+def shards_on_disk(project) -> set[str]:
+    patterns = ("results/download_images/shard0?", "results/.partial/shard0?")
+    return {path.name for pattern in patterns for path in project.glob(pattern)}
+
+
+@pytest.mark.parametrize("flags", [(), ON_TRANSFER_NODE], ids=["head", "transfer"])
+def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp_path, flags):
+    tables = real_tables()
+    series = read_table(tables["series"], "series")
+    folders = stand_ins.draw(
+        tmp_path / "drawn", series[series["patient_id"].isin(PATIENTS)], tables
+    )
+    index = tmp_path / "index.parquet"
+    stand_ins.write_index(index, folders)
+    project = copy_project(tmp_path / "project")
+    (tmp_path / "sitecustomize.py").write_text(NO_NETWORK.format(port=PORT))
+
+    counts = set()
+    with s3_server(PORT) as endpoint:
+        stand_ins.store(endpoint, folders)
+        config = CONFIG.format(endpoint=endpoint, index=index, patients=PATIENTS)
+        (project / "config" / "tiny.yaml").write_text(config)
+        assert tiny(project, "results/plan_shards/shards.csv").returncode == 0
+        with submitting(project, *TARGETS, *flags, PYTHONPATH=str(tmp_path)) as process:
+            deadline = time.monotonic() + PATIENCE_S
+            while process.poll() is None and time.monotonic() < deadline:
+                counts.add(len(shards_on_disk(project)))
+                time.sleep(0.05)
+            wait_for_success(process, project)
+
+    output = (project / "submit.txt").read_text()
+    assert ("localrule download_images:" in output) == (not flags)
+    assert "localrule make_samples" not in output
+    assert max(counts) == 1
+    assert all((project / target).is_file() for target in TARGETS)
+    assert not shards_on_disk(project)
+
+
+def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):
+    project = fresh_project(tmp_path / "project")
+    assert tiny(project, ACCEPTED).returncode == 0
+    with submitting(project, TRAINED, TRAINED.replace("unet3d", "ball")) as process:
+        wait_for_success(process, project)
+    jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]
+    placements = {("/ball_" in job, "Partition=gpu" in job, "gres:gpu" in job) for job in jobs}
+    assert placements == {(True, False, False), (False, True, True)}, jobs
+
+
+def test_the_doctor_reads_a_real_sinfo(cluster):
+    (check,) = check_partitions(Profile.find(SLURM_PROFILE), is_used=True)
+    assert check.level == Level.OK, check
