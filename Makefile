@@ -93,6 +93,7 @@ $(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt envs/constr
 	@echo 'installing the pinned packages (a few minutes)'
 	@$(BIN)/python -m pip install -qq -r envs/requirements-read.txt -r envs/requirements.txt -c envs/constraints.txt
 	@$(BIN)/python -m pip install -qq --no-deps highdicom -c envs/constraints.txt
+	@$(BIN)/python -m pip install -qq --no-deps --no-build-isolation -e .
 	@$(QUORUM) fetch --page True || true
 	@touch $@
 

@@ -125,8 +125,9 @@ def test_an_import_for_type_checkers_is_not_followed(project):
 def test_no_other_module_escapes_the_digest(root):
     """Relative imports, and imports by a computed name, can't be followed."""
     package = root / "scripts" / "quorum"
-    # The rules add their plugins to the digest. No step imports through the other two.
-    allowed = [package / path for path in ("core/registry.py", "__init__.py", "cli/__init__.py")]
+    # The rules add their plugins to the digest. No rule imports through the others.
+    names = ("core/registry.py", "__init__.py", "cli/__init__.py", "export/bundle_parts.py")
+    allowed = [package / name for name in names]
     for path in sorted(package.rglob("*.py")):
         text = path.read_text(encoding="utf-8")
         assert not re.search(r"import_module\((f|[a-z_])", text) or path in allowed, path

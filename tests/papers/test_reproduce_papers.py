@@ -4,9 +4,9 @@ import pandas as pd
 import pytest
 import yaml
 
+from quorum.config.published import PUBLISHED
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.published_rows import PUBLISHED
 from quorum.papers.measuring import Measurement
 from quorum.papers.paper import Figure, Paper, find_paper, paper_paths, select_papers
 from quorum.papers.verdicts import Verdict

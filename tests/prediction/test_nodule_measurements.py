@@ -5,9 +5,9 @@ import pytest
 import SimpleITK as sitk
 from scipy import ndimage
 
-from quorum.evaluation.guidelines import apply_guideline, read_guidelines
 from quorum.images.geometry import Geometry
 from quorum.prediction.growth import Change, coarse_image, register
+from quorum.prediction.guidelines import apply_guideline, read_guidelines
 from quorum.prediction.lungs import lungs_of
 from quorum.prediction.nodule_masks import measure_nodule
 from quorum.sources.any_series import open_series

@@ -7,6 +7,11 @@ from score_factory import make_distributions, make_scores, write_runs
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import experiment_paths
+from quorum.config.published import (
+    published_files,
+    read_published_file,
+    read_published_scores,
+)
 from quorum.config.source import DATASETS
 from quorum.core.errors import InputError
 from quorum.core.paths import PROJECT
@@ -16,11 +21,6 @@ from quorum.evaluation.published import (
     OurResult,
     describe_differences,
     nearest_definition,
-)
-from quorum.evaluation.published_rows import (
-    published_files,
-    read_published_file,
-    read_published_scores,
 )
 from quorum.steps.compare_papers import compare_papers
 

@@ -128,7 +128,7 @@ def test_what_scripts_import_is_required():
         needed = required(*WORKFLOW_LISTS)
         if path in EXPORTS or path.parent in EXPORTS:
             needed = needed | required("requirements-export")
-        if path.name == "measure_radiomics.py":
+        if path.name == "radiomics.py":
             needed = needed | required("requirements-radiomics")
         if "quorum_federated" in path.parts:
             needed = needed | FLOWER_PACKAGES

@@ -39,16 +39,17 @@ def calls(folder) -> list[str]:
 def test_the_environment_is_installed_once_and_again_when_a_pin_changes(folder):
     fake_environment(folder)
     assert call(folder, "make", "env").returncode == 0
-    assert len(calls(folder)) == 3
+    assert len(calls(folder)) == 4
     assert "-r envs/requirements.txt -c envs/constraints.txt" in calls(folder)[0]
     assert "--no-deps highdicom -c envs/constraints.txt" in calls(folder)[1]
-    assert calls(folder)[2] == "-m quorum fetch --page True"
+    assert calls(folder)[2].endswith("-e .")
+    assert calls(folder)[3] == "-m quorum fetch --page True"
     assert call(folder, "make", "env").returncode == 0
-    assert len(calls(folder)) == 3
+    assert len(calls(folder)) == 4
     later = time.time() + 5
     os.utime(folder / "envs" / "constraints.txt", (later, later))
     assert call(folder, "make", "env").returncode == 0
-    assert len(calls(folder)) == 6
+    assert len(calls(folder)) == 8
 
 
 def test_a_failed_installation_is_not_taken_for_a_whole_one(folder):

@@ -1,4 +1,4 @@
-// Apply published guidelines for lung nodules, as in quorum.evaluation.guidelines.
+// Apply published guidelines for lung nodules, as in quorum.prediction.guidelines.
 /** @import { Condition, Guideline, GuidelineRule } from "./constants.js" */
 /** @import { Columns } from "./types.js" */
 import { GUIDELINE_SIZE_LABELS, TEXTURES } from "./constants.js";

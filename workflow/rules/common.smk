@@ -7,7 +7,7 @@ from quorum.config.types import expand_path
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import listing_digest, sha256_file
-from quorum.evaluation.published_rows import published_files
+from quorum.config.published import published_files
 from quorum.jobs.params import (
     as_flags,
     files_digest,
@@ -21,7 +21,7 @@ from quorum.jobs.params import (
     step_code,
     untracked_flags,
 )
-from quorum.jobs.resources import request_gpus_only_if
+from quorum.jobs.resources import request_gpus_only_if, resuming_retries
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
 from quorum.papers.paper import find_paper, paper_paths, select_papers

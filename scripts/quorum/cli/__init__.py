@@ -1,4 +1,4 @@
-"""The command `quorum`. Each subcommand is a typed function; its flags follow from its signature."""
+"""The command `quorum`. A subcommand is a typed function; its flags follow from its signature."""
 
 import argparse
 import importlib

@@ -21,7 +21,7 @@ Seeds: TypeAlias = Annotated[
 
 
 class Experiment(Settings):
-    """One way to train. The rule plan_experiment writes it to YAML, with every default filled in."""
+    """One way to train. The rule plan_experiment writes it to YAML with all its defaults."""
 
     name: str
     """The name of its file, followed by a sweep's values, if any."""
@@ -29,7 +29,7 @@ class Experiment(Settings):
     """The consensus of the readers against which it is scored."""
     settings: TrainingConfig
     """The study's block `train_model` with the experiment's changes."""
-    changes: dict[str, JsonValue] = {}
+    changes: dict[str, JsonValue] = Field(default_factory=dict)
     """Only these changes, for the record."""
 
     @property

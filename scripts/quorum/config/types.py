@@ -41,14 +41,15 @@ def expand_path(path: str, key: str) -> Path:
     """
     if Path(path).exists():
         return Path(path)
+    if path.startswith("$"):
+        variable = Path(path).parts[0].strip("${}")
+        if not os.environ.get(variable):
+            raise InputError(
+                f"{key} uses ${variable}, which is not set",
+                "an environment variable that names a folder",
+                f"export {variable}=/path/to/folder, or correct {key}",
+            )
     expanded = os.path.expandvars(os.path.expanduser(path))
-    if expanded.startswith("$"):
-        variable = Path(expanded).parts[0].strip("${}")
-        raise InputError(
-            f"{key} uses ${variable}, which is not set",
-            "an environment variable that names a folder",
-            f"export {variable}=/path/to/folder, or correct {key}",
-        )
     if not Path(expanded).exists():
         raise InputError(
             f"{key} is {expanded!r}, which doesn't exist",

@@ -150,7 +150,7 @@ def sha256_text(text: str) -> str:
 
 
 def listing_digest(folder: str | Path) -> str:
-    """Return a digest of the names, sizes and times of all files in a folder, without reading any."""
+    """Return a digest of the names, sizes and times of a folder's files, without reading any."""
     return sha256_text(repr(list_files(folder)))[:16]
 
 

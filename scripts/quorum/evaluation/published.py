@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.cohort.split import TEST_PART
+from quorum.config.published import PublishedDetection, PublishedScore, ScoreTopic
 from quorum.config.types import Consensus
 from quorum.core.bootstrap import Bootstrap, CohortEstimate
 from quorum.core.tables import Row
@@ -20,7 +21,6 @@ from quorum.evaluation.comparison import (
     model_against,
     untruncated,
 )
-from quorum.evaluation.published_rows import PublishedDetection, PublishedScore, ScoreTopic
 from quorum.evaluation.scores import CONSENSUS, MODEL
 
 UNKNOWN = "unknown"

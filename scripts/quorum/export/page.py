@@ -24,7 +24,6 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.datasets.folder.reading import FULL_SCALE
 from quorum.datasets.lidc.ratings import RATINGS
-from quorum.evaluation.guidelines import read_guidelines
 from quorum.export.page_bundle import bundle_script
 from quorum.export.page_constants import shared_constants
 from quorum.export.page_models import ExportedModels, export_models
@@ -35,6 +34,7 @@ from quorum.images.whole_series import even_geometry, even_slices
 from quorum.prediction import growth
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.findings import Finding
+from quorum.prediction.guidelines import read_guidelines
 from quorum.prediction.lungs import Lungs, header_of
 from quorum.prediction.trained import WHOLE
 from quorum.report import PAGE, REPORT_TEMPLATES

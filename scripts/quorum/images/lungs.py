@@ -219,7 +219,7 @@ def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     closed = edt.edt(dilated, anisotropy=coarse_spacing_mm, parallel=1) > CLOSING_MM
     for axis, pad in enumerate(pads):
         closed = np.take(closed, np.arange(mask.shape[axis]) // 2 + pad, axis)
-    return mask | np.asarray(closed, bool)
+    return np.asarray(mask | closed, bool)
 
 
 def _fill_hull(plane: Mask) -> None:

@@ -8,8 +8,8 @@ import numpy as np
 
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
-from quorum.evaluation.guidelines import Recommendation
 from quorum.prediction.growth import Change
+from quorum.prediction.guidelines import Recommendation
 from quorum.prediction.lungs import Side
 from quorum.prediction.nodule_masks import NoduleMask
 from quorum.prediction.ratings import Ratings

@@ -16,12 +16,12 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.settings import Settings
 from quorum.core.tables import Row, check_table
-from quorum.evaluation.guidelines import apply_guideline, read_guidelines
 from quorum.images.scans import Scan
 from quorum.prediction.caveats import KNOWN_MISSES
 from quorum.prediction.find_nodules import MIN_CANDIDATE_PROBABILITY, find_nodules
 from quorum.prediction.findings import Finding, Origin, fixed_columns
 from quorum.prediction.growth import EarlierScan
+from quorum.prediction.guidelines import apply_guideline, read_guidelines
 from quorum.prediction.lungs import Lungs, limitations_of, lungs_of
 from quorum.prediction.nodule_masks import NoduleMask
 from quorum.prediction.ratings import NoduleRater

@@ -8,7 +8,7 @@ from typing import NamedTuple, Self
 from markupsafe import Markup
 
 from quorum import __version__
-from quorum.evaluation.published_rows import PublishedDetections, PublishedFile, PublishedScores
+from quorum.config.published import PublishedDetections, PublishedFile, PublishedScores
 from quorum.papers.measuring import Measurement
 from quorum.papers.paper import Figure, Unit
 from quorum.papers.verdicts import Reproduction

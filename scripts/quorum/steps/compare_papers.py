@@ -3,6 +3,12 @@
 from pathlib import Path
 
 from quorum.config.evaluation import BootstrapConfig
+from quorum.config.published import (
+    PublishedCounts,
+    PublishedDetections,
+    PublishedScores,
+    read_published_file,
+)
 from quorum.config.types import Consensus
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import log_counts
@@ -10,12 +16,6 @@ from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.comparison import read_runs, require_same_cohort
 from quorum.evaluation.published import OurRuns, detection_row
-from quorum.evaluation.published_rows import (
-    PublishedCounts,
-    PublishedDetections,
-    PublishedScores,
-    read_published_file,
-)
 
 
 @step

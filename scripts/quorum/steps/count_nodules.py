@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.config.published import PublishedCounts
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
@@ -17,7 +18,6 @@ from quorum.datasets.lidc.nodule_table import describe_nodules
 from quorum.datasets.lidc.pylidc_database import read_contours, read_marks
 from quorum.datasets.lidc.pylidc_grouping import group_like_pylidc
 from quorum.datasets.lidc.reader_nodules import read_overrides
-from quorum.evaluation.published_rows import PublishedCounts
 
 
 @step

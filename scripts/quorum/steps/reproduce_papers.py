@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
+from quorum.config.published import read_published_file
 from quorum.core.errors import check_name
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.evaluation.published_rows import read_published_file
 from quorum.papers.measuring import Measurement, Measurements
 from quorum.papers.paper import Paper
 from quorum.papers.verdicts import Reproduction

@@ -1,6 +1,6 @@
 """Published detectors of lung nodules, with what is known of their protocols."""
 
-from quorum.evaluation.published_rows import PUBLISHED, PublishedDetections
+from quorum.config.published import PUBLISHED, PublishedDetections
 from quorum.report import SECTIONS, charts
 from quorum.report.section import Content, Section
 from quorum.report.summaries.detection import draw_froc

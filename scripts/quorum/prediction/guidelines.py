@@ -3,15 +3,15 @@
 import math
 from dataclasses import dataclass
 
-from quorum.core.errors import InputError
-from quorum.datasets.lidc.ratings import TEXTURES
-from quorum.evaluation.published_rows import (
+from quorum.config.published import (
     PUBLISHED,
     Guideline,
     GuidelineConditions,
     GuidelineRule,
     SizeRange,
 )
+from quorum.core.errors import InputError
+from quorum.datasets.lidc.ratings import TEXTURES
 
 GUIDELINES = ("lung_rads", "fleischner")
 """The names of their files, and of their columns in the table of findings."""
