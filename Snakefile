@@ -86,10 +86,9 @@ rule all:
 
 
 rule samples:
-    """Only make and check the samples, for use in your own code."""
+    """Only make the samples, for use in your own code."""
     input:
         SHARD_FILES,
-        rules.check_samples.output.dropped,
         COHORT_TABLES.get("scanners", []),
 
 

@@ -422,3 +422,17 @@ def test_a_profile_bounds_its_own_jobs():
     assert SnakemakeCall.build(["--configfile", "x.yaml"]).cores_flags() == ["--cores", "all"]
     for flags in (["--workflow-profile", "p"], ["--profile=p"], ["--executor", "slurm"]):
         assert SnakemakeCall.build(flags).cores_flags() == []
+
+
+def test_a_run_that_ends_with_the_samples_also_says_what_was_left_out(tmp_path):
+    tables = {
+        "plan_shards/shards.csv": "shard\nshard00\n",
+        "list_samples/dropped.csv": "sample_id\n",
+        "make_samples/shard00.samples.csv": "sample_id\na\nb\n",
+        "make_samples/shard00.dropped.csv": "sample_id\nc\n",
+    }
+    for name, text in tables.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    dropped = tmp_path / "make_samples/shard00.dropped.csv"
+    assert outcome_lines(tmp_path) == [f"2 of 3 cases used; 1 left out: see {dropped}"]

@@ -6,10 +6,9 @@ and meanings are declared in workflow/page/constants.d.ts, under the names on th
 
 from quorum.datasets.folder import reading as folder_reading
 from quorum.datasets.lidc import ratings
-from quorum.evaluation import guidelines
 from quorum.images import dicom_pixels, resampling
 from quorum.images import lungs as lung_masks
-from quorum.prediction import find_nodules, nodule_masks, region_segmenter
+from quorum.prediction import find_nodules, guidelines, nodule_masks, region_segmenter
 from quorum.prediction import lungs as lung_checks
 from quorum.samples import grid
 from quorum.tasks.detection import candidates, froc

@@ -1,7 +1,6 @@
 """What `quorum train` prints: the running steps, and at the end the outcome or the error."""
 
 import csv
-import json
 import re
 import sys
 import time
@@ -139,53 +138,42 @@ def without_preamble(output: str) -> str:
 
 
 def _case_lines(results: Path) -> list[str]:
-    samples_table = results / "check_samples" / "samples.csv"
-    dropped_table = results / "check_samples" / "dropped.csv"
-    names_table = results / "list_samples" / "names.csv"
-    if not (samples_table.is_file() and dropped_table.is_file()):
+    samples_tables, dropped_tables = _case_tables(results)
+    if not samples_tables or not all(path.is_file() for path in samples_tables + dropped_tables):
         return []
 
-    samples = _read_rows(samples_table)
-    num_dropped = len(_read_rows(dropped_table))
-    line = f"{len(samples)} of {len(samples) + num_dropped} cases used"
-    if num_dropped:
-        line += f"; {num_dropped} left out: see {dropped_table}"
+    samples = [row for path in samples_tables for row in _read_rows(path)]
+    num_dropped = {path: len(_read_rows(path)) for path in dropped_tables}
+    total_dropped = sum(num_dropped.values())
+    line = f"{len(samples)} of {len(samples) + total_dropped} cases used"
+    if total_dropped:
+        tables = ", ".join(str(path) for path, count in num_dropped.items() if count)
+        line += f"; {total_dropped} left out: see {tables}"
     lines = [line]
     if num_repaired := sum(1 for sample in samples if sample.get("repairs")):
-        lines.append(f"{num_repaired} used after repairs: see column repairs in {samples_table}")
+        others = " and the tables beside it" if len(samples_tables) > 1 else ""
+        table = f"{samples_tables[0]}{others}"
+        lines.append(f"{num_repaired} used after repairs: see column repairs in {table}")
+    names_table = results / "list_samples" / "names.csv"
     if names_table.is_file() and _read_rows(names_table):
         lines.append(f"patients have pseudonyms; who is who: {names_table} (don't share it)")
     return lines
 
 
-def _verdict_lines(results: Path) -> list[str]:
-    """Only whole scans can get a verdict, and only the network that the analysis plan names."""
-    table = results / "compare_with_readers" / "fifth_reader.csv"
-    frozen_plan = results / "freeze_plan" / "plan.json"
-    if not (table.is_file() and frozen_plan.is_file()):
-        return []
-    plan = json.loads(frozen_plan.read_text(encoding="utf-8"))["plan"]
-    network = plan["network"]
-    # All endpoints of a part have the same verdict.
-    row_by_part = {
-        row["part"]: row
-        for row in _read_rows(table)
-        if row["experiment"] == network and row["data_kind"] == "scan"
-    }
-    if test := row_by_part.get("test"):
-        if test["verdict"] in _VERDICTS:
-            return [f"verdict on the test set: {network} {_VERDICTS[test['verdict']]}"]
-        return [f"no verdict on the test set: {test['no_verdict_reason']}"]
+def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
+    """Return the tables of the samples and of the dropped cases.
 
-    folds = row_by_part.get("cross_validation")
-    # With too few seeds, opening the test set would use it up without a verdict.
-    if folds is None or int(folds["num_seeds"]) < plan["min_seeds"]:
-        return []
-    return [
-        f"no verdict yet, because the test set is locked; only the first use counts, so once "
-        f"{network} is final, run again with: "
-        "--config 'compare_with_readers={opens_test_set: true}'"
-    ]
+    check_samples collects them. A run that ends before it, such as `samples`, has each shard's.
+    """
+    assignment = results / "plan_shards" / "shards.csv"
+    shards = [row["shard"] for row in _read_rows(assignment)] if assignment.is_file() else []
+    samples_tables = [results / "make_samples" / f"{shard}.samples.csv" for shard in shards]
+    dropped_tables = [results / "make_samples" / f"{shard}.dropped.csv" for shard in shards]
+    collected = results / "check_samples" / "samples.csv"
+    made_s = max((path.stat().st_mtime for path in samples_tables if path.is_file()), default=0)
+    if collected.is_file() and collected.stat().st_mtime >= made_s:
+        return [collected], [collected.with_name("dropped.csv")]
+    return samples_tables, [results / "list_samples" / "dropped.csv", *dropped_tables]
 
 
 def _read_rows(path: Path) -> list[dict[str, str]]:
