@@ -176,6 +176,36 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     return samples_tables, [results / "list_samples" / "dropped.csv", *dropped_tables]
 
 
+def _verdict_lines(results: Path) -> list[str]:
+    """Only whole scans can get a verdict, and only the network that the analysis plan names."""
+    table = results / "compare_with_readers" / "fifth_reader.csv"
+    frozen_plan = results / "freeze_plan" / "plan.json"
+    if not (table.is_file() and frozen_plan.is_file()):
+        return []
+    plan = json.loads(frozen_plan.read_text(encoding="utf-8"))["plan"]
+    network = plan["network"]
+    # All endpoints of a part have the same verdict.
+    row_by_part = {
+        row["part"]: row
+        for row in _read_rows(table)
+        if row["experiment"] == network and row["data_kind"] == "scan"
+    }
+    if test := row_by_part.get("test"):
+        if test["verdict"] in _VERDICTS:
+            return [f"verdict on the test set: {network} {_VERDICTS[test['verdict']]}"]
+        return [f"no verdict on the test set: {test['no_verdict_reason']}"]
+
+    folds = row_by_part.get("cross_validation")
+    # With too few seeds, opening the test set would use it up without a verdict.
+    if folds is None or int(folds["num_seeds"]) < plan["min_seeds"]:
+        return []
+    return [
+        f"no verdict yet, because the test set is locked; only the first use counts, so once "
+        f"{network} is final, run again with: "
+        "--config 'compare_with_readers={opens_test_set: true}'"
+    ]
+
+
 def _read_rows(path: Path) -> list[dict[str, str]]:
     with open(path, newline="", encoding="utf-8") as stream:
         return list(csv.DictReader(stream))
