@@ -1,6 +1,7 @@
 """What `quorum train` prints: the running steps, and at the end the outcome or the error."""
 
 import csv
+import json
 import re
 import sys
 import time
