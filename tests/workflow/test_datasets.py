@@ -112,7 +112,7 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
     outlines = read_tables(results.glob("make_samples/*.outlines.csv"), "outlines")
     assert outlines["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)
     shards = sorted(results.glob("make_samples/*.h5"))
-    assert open_shards(shards).attributes["image_unit"] == "HU"
+    assert open_shards(shards).image_unit == "HU"
 
 
 @pytest.mark.slow
