@@ -17,7 +17,7 @@ from quorum.jobs.hooks import finish_run, load_study, start_run
 configfile: str(PROJECT / "config" / "config.yaml")
 
 
-STUDY = load_study(config)
+STUDY = load_study(workflow, config)
 CONFIG = STUDY.config
 
 

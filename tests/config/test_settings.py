@@ -4,9 +4,11 @@ import copy
 import shutil
 from pathlib import Path
 
+import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from image_folders import write
 from pydantic import BaseModel
 
 from quorum.config.experiment import ExperimentFile, experiment_paths
@@ -182,6 +184,18 @@ def test_the_root_may_start_with_an_environment_variable(tmp_path, monkeypatch):
     monkeypatch.delenv("MY_DATA")
     with pytest.raises(InputError, match="MY_DATA, which is not set"):
         source.require_root()
+
+
+def test_a_folders_defaults_replace_the_default_study_but_not_what_a_run_sets(tmp_path):
+    for name in ("ill", "well"):
+        write(tmp_path / name / "1.png", np.zeros((8, 8), np.uint8))
+    overrides = {
+        "source": {"kind": "folder", "root": str(tmp_path)},
+        "train_model": {"max_steps": 7},
+    }
+    config = Study.from_config({"experiments": ["ball"], **overrides}, overrides).config
+    assert config.experiments == ("classes",)
+    assert config.train_model.max_steps == 7
 
 
 def test_path_variables_are_filled_in():

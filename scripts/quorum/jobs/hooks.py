@@ -33,10 +33,12 @@ _JOB_VARIABLES = {
 }
 
 
-def load_study(config: Block) -> Study:
+def load_study(workflow: "Workflow", config: Block) -> Study:
     """Validate Snakemake's `config`, and set the environment variables that jobs inherit."""
+    is_module = not workflow.modifier.is_main_snakefile()
+    overrides = config if is_module else workflow.config_settings.overwrite_config
     with one_line_errors():
-        study = Study.from_config(config)
+        study = Study.from_config(config, overrides)
         refuse_other_results(study.config.results, study.config.source)
         _set_job_environment()
     return study

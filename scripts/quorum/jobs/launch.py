@@ -22,7 +22,7 @@ from quorum.core.extensions import extension_files
 from quorum.core.files import remove
 from quorum.core.logs import LOG
 from quorum.core.paths import CONFIG, PROJECT
-from quorum.core.yaml_files import merge
+from quorum.core.yaml_files import Block, merge
 from quorum.jobs.console import (
     closing_line,
     error_lines,
@@ -104,17 +104,18 @@ class SnakemakeCall:
             InputError: If a setting is wrong.
         """
         known = self._known_flags()
-        config = read_config_file(DEFAULT_CONFIG)
+        overrides: Block = {}
         for path in known.configfile:
-            config = merge(config, read_config_file(Path(path)))
+            overrides = merge(overrides, read_config_file(Path(path)))
         for assignment in known.config:
             key, _, value = assignment.partition("=")
             with reading(
                 f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError
             ):
-                config = merge(config, {key: yaml.safe_load(value)})
+                overrides = merge(overrides, {key: yaml.safe_load(value)})
+        config = merge(read_config_file(DEFAULT_CONFIG), overrides)
         with contextlib.chdir(self.folder):
-            return Study.from_config(config)
+            return Study.from_config(config, overrides)
 
     def cores_flags(self) -> list[str]:
         """Return `--cores all`, unless a profile or an executor limits the jobs."""

@@ -34,11 +34,13 @@ class Study:
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def from_config(cls, content: Block, depth: int = 0) -> "Study":
+    def from_config(cls, content: Block, overrides: Block | None = None, depth: int = 0) -> "Study":
         """Validate Snakemake's `config`, with all its experiments and the study that it needs.
 
         Args:
             content: The merged configuration files and `--config` values.
+            overrides: The part of them that was given for this run, by default all. The defaults
+                that suit a user's folder replace the rest, which is config/config.yaml.
             depth: How many studies need this one.
 
         Raises:
@@ -47,7 +49,11 @@ class Study:
         source = DATASETS.parse(content.get("source", {"kind": "phantom"}))
         if source.root or source.series_rule == "find_images":
             source.require_root()
-        content = merge(source.study_defaults(), content)
+        if defaults := source.study_defaults():
+            # Snakemake takes the folders from the configuration files, whatever the defaults are.
+            folders = {"pathvars": content.get("pathvars", {})}
+            given = content if overrides is None else merge(folders, overrides)
+            content = merge(merge(content, defaults), given)
         config = StudyConfig.parse(content, origin="the configuration")
         study = cls(config, _load_needed_study(config, depth), content)
         study._check_crops()
@@ -179,7 +185,7 @@ def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
             "correct the key needs",
         )
     content = merge(read_config_file(DEFAULT_CONFIG), read_config_file(find_config_file(path)))
-    needed = Study.from_config(content, depth + 1)
+    needed = Study.from_config(content, depth=depth + 1)
     if needed.config.results == config.results:
         raise InputError(
             f"this study and {path}, which it needs, both write to {config.results}",
