@@ -14,7 +14,7 @@ from quorum.jobs import slurm
 from quorum.jobs.hooks import check_test_set_is_logged, fetch_weights
 from quorum.jobs.launch import SnakemakeCall
 from quorum.jobs.profiles import SLURM_PROFILE
-from quorum.jobs.resources import resuming_retries
+from quorum.jobs.resources import retry_resuming_rules
 from quorum.jobs.study import Study
 from quorum.sources.transfers import HttpClient
 from quorum.training.transfer import find_file
@@ -50,12 +50,16 @@ def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
 
 
 @pytest.mark.parametrize(
-    ("is_main", "retries", "expected"), [(True, 0, 2), (True, 5, None), (False, 0, None)]
+    ("is_local", "retries", "expected"), [(True, 0, 2), (True, 5, None), (False, 0, None)]
 )
-def test_trainings_are_retried_unless_the_user_decides(is_main, retries, expected):
+def test_trainings_are_retried_on_one_machine_unless_the_user_decides(is_local, retries, expected):
+    names = ("train_model", "needed_download_images", "write_report")
+    rules = [types.SimpleNamespace(name=name, restart_times=None) for name in names]
     settings = types.SimpleNamespace(retries=retries)
-    workflow = types.SimpleNamespace(is_main_process=is_main, execution_settings=settings)
-    assert resuming_retries(workflow) == expected
+    retry_resuming_rules(
+        types.SimpleNamespace(rules=rules, local_exec=is_local, execution_settings=settings)
+    )
+    assert [rule.restart_times for rule in rules] == [expected, expected, None]
 
 
 def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():

@@ -65,6 +65,8 @@ def required(*names: str) -> set[str]:
     return {normalized(Requirement(line).name) for line in lines if line and line[0] != "#"}
 
 
+# _typeshed exists only for type checkers.
+STANDARD_MODULES = sys.stdlib_module_names | {"_typeshed"}
 WORKFLOW_LISTS = ("requirements-read", "requirements")
 CONSTRAINTS = read_pins((ROOT / "envs" / "constraints.txt").read_text().splitlines())
 FLOWER_LIST = ROOT / "workflow" / "extensions" / "federated" / "envs" / "requirements.txt"
@@ -140,7 +142,7 @@ def test_what_scripts_import_is_required():
                 names = [alias.name for alias in node.names]
             elif isinstance(node, ast.ImportFrom) and node.module:
                 names = [node.module]
-            for top in {name.split(".")[0] for name in names} - ours - sys.stdlib_module_names:
+            for top in {name.split(".")[0] for name in names} - ours - STANDARD_MODULES:
                 assert normalized(DISTRIBUTIONS.get(top, top)) in needed, (
                     f"{path.name} imports {top}"
                 )

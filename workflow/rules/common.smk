@@ -21,7 +21,7 @@ from quorum.jobs.params import (
     step_code,
     untracked_flags,
 )
-from quorum.jobs.resources import request_gpus_only_if, resuming_retries
+from quorum.jobs.resources import request_gpus_only_if
 from quorum.jobs.study import find_config_file, planned_network
 from quorum.networks import FeatureSourceConfig
 from quorum.papers.paper import find_paper, paper_paths, select_papers

@@ -16,7 +16,6 @@ rule download_images:
         "<logs>/download_images/{shard}.log",
     benchmark:
         "<benchmarks>/download_images/{shard}.tsv"
-    retries: resuming_retries(workflow)
     # Compute nodes may have no network. A profile can still submit it, by putting it into a group.
     localrule: True
     conda:

@@ -49,7 +49,6 @@ rule train_model:
     benchmark:
         "<benchmarks>/train_model/{experiment}/fold{fold}_seed{seed}.tsv"
     priority: 20
-    retries: resuming_retries(workflow)
     conda:
         "../../envs/quorum.yaml"
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.

@@ -28,7 +28,9 @@ _GPU_RESOURCES = (
     "tasks_per_node",
     "cpus_per_gpu",
 )
-_DEFAULT_RETRIES = 2
+# These continue where they stopped, so another attempt costs little.
+_RESUMING_RULES = ("download_images", "train_model")
+_RETRIES_ON_ONE_MACHINE = 2
 
 
 def request_gpus_only_if(
@@ -50,15 +52,18 @@ def request_gpus_only_if(
             rule.resources[name] = _choice(needs_gpu, rule.resources[name], defaults.get(name))
 
 
-def resuming_retries(workflow: "Workflow") -> int | None:
-    """Return the `retries` of a rule that continues where it stopped; None leaves them to the user.
+def retry_resuming_rules(workflow: "Workflow") -> None:
+    """Retry downloads and trainings on one machine, unless `--retries` or a profile decides.
 
-    A rule's own number would override `--retries` and a profile's, and would also repeat a job
-    inside each of its allocations on a cluster.
+    A rule's own `retries` would override these, and would also repeat a job inside each of its
+    allocations on a cluster.
     """
-    if workflow.execution_settings.retries or not workflow.is_main_process:
-        return None
-    return _DEFAULT_RETRIES
+    if workflow.execution_settings.retries or not workflow.local_exec:
+        return
+    for rule in workflow.rules:
+        # A study that another one needs has a prefix.
+        if rule.name.endswith(_RESUMING_RULES):
+            rule.restart_times = _RETRIES_ON_ONE_MACHINE
 
 
 def _choice(
