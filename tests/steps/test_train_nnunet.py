@@ -45,6 +45,7 @@ import json, sys
 from pathlib import Path
 import numpy as np
 if sys.argv[1] == "-c":
+    print("cpu", 0)
     sys.exit(0)
 job = json.load(open(sys.argv[2]))
 for path in Path(job["images"]).iterdir():
@@ -340,7 +341,9 @@ def test_without_its_environment_nothing_is_begun(tmp_path):
 def test_nnunet_ends_with_the_job_that_started_it(tmp_path, stand_in):
     cohort = make_cohort(tmp_path)
     program, seen = stand_in
-    program.write_text(f'#!/bin/sh\n[ "$1" = -c ] && exit 0\necho $$ > {seen}\nexec sleep 100\n')
+    program.write_text(
+        f'#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\necho $$ > {seen}\nexec sleep 100\n'
+    )
     job = subprocess.Popen(command_of(arguments_of(cohort, program)))
     try:
         wait_until(lambda: seen.is_file() and seen.read_text().endswith("\n"))
@@ -369,7 +372,7 @@ def wait_until(condition, limit_s: float = 60):
 def test_when_it_fails_nothing_is_written(tmp_path, stand_in):
     cohort = make_cohort(tmp_path)
     program, _ = stand_in
-    program.write_text('#!/bin/sh\n[ "$1" = -c ] && exit 0\nexit 3\n')
+    program.write_text('#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\nexit 3\n')
     with pytest.raises(InputError, match="exited with status 3"):
         train_nnunet(**arguments_of(cohort, program))
     assert not (tmp_path / "p.h5").exists()

@@ -6,6 +6,7 @@
 import inspect
 import json
 import os
+import sys
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
@@ -362,6 +363,8 @@ def _flag_default(default: object) -> str:
         return "required"
     if default in (None, "", ()):
         return ""
+    if isinstance(default, Path) and default.is_relative_to(sys.prefix):
+        return f"`<environment>/{default.relative_to(sys.prefix).as_posix()}`"
     if isinstance(default, Path) and default.is_relative_to(PROJECT):
         default = default.relative_to(PROJECT)
     return f"`{default}`"
