@@ -126,7 +126,7 @@ def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_pa
     results = project / "results/studies/lidc_scans"
     assert not list(results.glob("download_images/**/*.dcm"))
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
-    ((box,),) = samples.nodules
+    ((box,),) = samples.columns["nodules"]
     center = samples.geometry(0).index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
 
