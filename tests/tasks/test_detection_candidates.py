@@ -66,14 +66,14 @@ def test_a_candidate_counts_less_among_clutter_but_not_among_sure_nodules():
     assert probability_among([0.99] * 99) == pytest.approx(0.7)
 
 
-def test_one_mirror_image_without_the_peak_does_not_outvote_seven_sure_ones():
+def test_one_mirror_image_without_the_peak_does_not_outvote_a_sure_one():
     scan = torch.zeros(1, 1, 8, 8, 8)
     scan[..., 3, 3, 3] = 1
-    sees_peak = iter([False] + [True] * 7)
+    sees_peak = iter([False, True])
 
-    # The second stage sees the peak in all but the first of the eight mirrored passes.
+    # The second stage sees the peak only in the second of the two passes.
     def predict(image):
         is_peak = (image.roll(2, -1) > 0) & next(sees_peak)
         return torch.cat([image, torch.where(is_peak, 7.0, -torch.inf)], 1)
 
-    assert stage_maps(predict, scan, divisor=4, flip_axes="zyx")[1, 3, 3, 3] > 0.99
+    assert stage_maps(predict, scan, divisor=4, flip_axes="zyx")[1, 3, 3, 3] > 0.7

@@ -8,8 +8,8 @@ import type { Zyx } from "./types.js";
 interface Model {
   /** The shape of the network's input. */
   cropVox: Zyx;
-  /** Predictions are averaged over all combinations of flips along these axes (0 is z). */
-  flipAxes: number[];
+  /** Predictions are averaged over these passes. Each lists the axes to reverse (0 is z). */
+  flips: number[][];
 }
 
 export interface DetectionModel extends Model {

@@ -45,7 +45,7 @@ export async function detectCandidates(lungs, model, networks, reportProgress) {
   const { data, shape } = padToMultiple(image.data, image.shape, model.shapeDivisor);
   const output = await networks.runWithFlips(
     { network: "detection", data: new Float32Array(data), shape },
-    model.flipAxes,
+    model.flips,
     (fraction) => reportProgress(`Looking for nodules: ${Math.round(100 * fraction)} %.`),
   );
   const [heatMap, ...logitMaps] = split(output, product(shape));

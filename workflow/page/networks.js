@@ -95,12 +95,11 @@ export class Networks {
   /**
    * Return a network's mean output over flipped copies of its input (test-time augmentation).
    * @param {Input} input
-   * @param {number[]} flipAxes Every combination of these is used; 0 is z.
+   * @param {number[][]} flips For each copy, the axes to reverse; 0 is z.
    * @param {(fractionDone: number) => void} [onProgress]
    * @returns {Promise<Float32Array>}
    */
-  async runWithFlips({ network, data, shape }, flipAxes, onProgress) {
-    const flips = subsets(flipAxes);
+  async runWithFlips({ network, data, shape }, flips, onProgress) {
     let total = new Float32Array(0);
     let numDone = 0;
 
@@ -118,15 +117,4 @@ export class Networks {
     await Promise.all(flips.map(addFlip));
     return total.map((value) => value / flips.length);
   }
-}
-
-/**
- * Return all subsets of some axes, the empty one first.
- * @param {number[]} axes
- */
-function subsets(axes) {
-  /** @type {number[][]} */
-  const result = [[]];
-  for (const axis of axes) result.push(...result.map((subset) => [...subset, axis]));
-  return result;
 }

@@ -27,7 +27,7 @@ export async function predictRatings(scan, mask, model, networks) {
   const data = imageAndMask(scan, mask, model);
   const output = await networks.runWithFlips(
     { network: "rating", data, shape: model.cropVox },
-    model.flipAxes,
+    model.flips,
   );
 
   // Ordinal regression: a scale has one output for each of its levels but the last.

@@ -92,7 +92,7 @@ export class NoduleSegmenter {
    * @returns {Promise<BoxMask | null>}
    */
   async previewAt(point) {
-    const model = { ...this.model, flipAxes: [], keepsNearestComponent: true, fillsHoles: false };
+    const model = { ...this.model, flips: [[]], keepsNearestComponent: true, fillsHoles: false };
     const { image, mask } = await this.#predict(point, CROP_ENLARGEMENTS[0], model);
     const box = boundingBox(mask, image.shape);
     return box && resampleMask(cropVolume({ ...image, data: mask }, box), this.scan);
@@ -154,7 +154,7 @@ export class NoduleSegmenter {
     const image = resampleImage(this.scan, grid);
     const output = await this.networks.runWithFlips(
       { network: "segmentation", data: new Float32Array(image.data), shape },
-      model.flipAxes,
+      model.flips,
     );
     const inSearchRegion = interpolate(this.searchRegion, grid);
     const probability = output.map((value, offset) => (inSearchRegion[offset] < 0.5 ? 0 : value));

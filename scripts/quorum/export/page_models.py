@@ -12,11 +12,11 @@ from quorum.export.onnx import trace_onnx
 from quorum.prediction.trained import SEARCHING_TASKS, WHOLE
 from quorum.report import PAGE
 from quorum.sources.npm import fetch_packages
-from quorum.tasks.detection.candidates import for_averaging
+from quorum.tasks.detection.candidates import for_averaging, scan_flips
 from quorum.tasks.detection.task import DetectionCalibration
 from quorum.tasks.masses.segmentation import predict_masses, side_divisor
 from quorum.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
-from quorum.tasks.segmentation.nodules import to_probability
+from quorum.tasks.segmentation.nodules import flip_sets, to_probability
 from quorum.tasks.segmentation.postprocessing import steps_of
 from quorum.training.augmentation import normalize
 from quorum.training.model_files import TrainedModel
@@ -116,10 +116,11 @@ def _model_settings(role: str, model: TrainedModel) -> dict[str, object]:
     """Return what the page's JavaScript must know to run a model in its role."""
     settings: dict[str, object] = {
         "cropVox": model.settings.crop_vox,
-        "flipAxes": ["zyx".index(axis) for axis in model.settings.flip_axes],
+        "flips": [flip.nonzero()[:, 0].tolist() for flip in flip_sets(model.settings.flip_axes)],
         "spacingMm": min(model.run.spacing_zyx_mm),
     }
     if role == "detection":
+        settings["flips"] = scan_flips(model.settings.flip_axes)
         settings["shapeDivisor"] = model.settings.network.crop_divisors()[0]
         settings["stageWeights"] = model.calibration_as(DetectionCalibration).stage_weights
     elif role == "masses":
@@ -151,5 +152,5 @@ def _postprocessing_settings(model: TrainedModel) -> dict[str, object]:
         "fillsHoles": "holes" in steps,
     }
     if not operating_point.is_flipped:
-        settings["flipAxes"] = []
+        settings["flips"] = [[]]
     return settings

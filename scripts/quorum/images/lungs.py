@@ -15,6 +15,7 @@ from scipy.spatial import ConvexHull
 
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, tight_box, whole_geometry
+from quorum.images.morphology import erode
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan, read_grid
 
@@ -153,7 +154,9 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
     if (lungs & open_air).any():
         # An open airway leads on to the throat and the sinuses.
         lungs[_first_slice_above_lungs(lungs, spacing_mm[0]) :] = False
-    return _close(lungs, spacing_mm)
+    box = _box_for_closing(lungs, spacing_mm)
+    lungs[box] = _close(lungs[box], spacing_mm)
+    return lungs
 
 
 def body_middle(image_hu: Image) -> int:
@@ -206,14 +209,21 @@ def _connected_to_sides(mask: Mask) -> Mask:
 def _within_body(soft_tissue: Mask) -> Mask:
     """Return the voxels that have the body on most sides: in front, behind, left and right."""
     # The erosion removes the table's shell and blankets.
-    tissue = ndimage.binary_erosion(soft_tissue, border_value=1)
+    tissue = erode(soft_tissue, steps=1)
     labels, _ = ndimage.label(tissue)
     body = tissue & (labels == np.bincount(labels[tissue], minlength=1).argmax())
     num_sides = np.zeros(body.shape, np.uint8)
     for axis in (1, 2):
-        num_sides += np.logical_or.accumulate(body, axis)
-        num_sides += np.flip(np.logical_or.accumulate(np.flip(body, axis), axis), axis)
+        num_sides += _from_first_on(body, axis)
+        num_sides += np.flip(_from_first_on(np.flip(body, axis), axis), axis)
     return num_sides >= MIN_BODY_SIDES
+
+
+def _from_first_on(mask: Mask, axis: int) -> Mask:
+    """Return each line along an axis from its first voxel in a mask (z, y, x) to its end."""
+    positions = np.indices(mask.shape, np.int16, sparse=True)[axis]
+    first = mask.argmax(axis, keepdims=True).astype(np.int16)
+    return np.asarray((positions >= first) & mask.any(axis, keepdims=True), bool)
 
 
 def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) -> NDArray[np.intp]:
@@ -224,7 +234,7 @@ def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) 
         return np.bincount(labels[mask], minlength=num_labels)
 
     air = labels > 0
-    core = ndimage.binary_erosion(air, iterations=WALL_VOX, border_value=1)
+    core = erode(air, steps=WALL_VOX)
     sizes = count(air)
     is_in_body = count(air & in_body) > sizes / 2
     is_parenchyma = count(core & (image_hu > GAS_HU)) > MIN_PARENCHYMA_SHARE * count(core)
@@ -241,20 +251,22 @@ def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp], open_air: 
         sizes: Each region's number of voxels, by its label.
         open_air: The air that is connected to that outside the body: (z, y, x).
     """
-    areas = (labels == sizes.argmax()).sum(axis=(1, 2))
-    is_above_base = np.zeros(len(sizes), bool)
-    is_above_base[labels[_quantile_index(areas, BASE_SHARE) :]] = True
-    min_shares = np.full(len(sizes), MIN_VOLUME_SHARE)
-    min_shares[labels[open_air]] = MIN_OPEN_VOLUME_SHARE
-    is_large = sizes >= min_shares * sizes.max()
-    is_lung = is_large & is_above_base
-    return np.asarray(is_lung[labels], bool)
+    areas = np.count_nonzero(labels == int(sizes.argmax()), axis=(1, 2))
+    above_base = slice(_quantile_index(areas, BASE_SHARE), None)
+    shares = sizes / sizes.max()
+    lungs = np.zeros(labels.shape, bool)
+    for label in np.flatnonzero(shares >= MIN_VOLUME_SHARE).tolist():
+        region = labels == label
+        is_large = shares[label] >= MIN_OPEN_VOLUME_SHARE or not (region & open_air).any()
+        if is_large and region[above_base].any():
+            lungs |= region
+    return lungs
 
 
 def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) -> Mask:
     """Return lungs (z, y, x) without the air at their base that is nearer to gas than to lung."""
     base = slice(_quantile_index(lungs.sum(axis=(1, 2)), BASE_SHARE) + 1)
-    cores = ndimage.binary_erosion(lungs[base], iterations=WALL_VOX, border_value=1)
+    cores = erode(lungs[base], steps=WALL_VOX)
     labels, num_labels = ndimage.label(cores)
     sizes = np.bincount(labels[cores], minlength=num_labels + 1)
     num_parenchyma = np.bincount(labels[cores & (image_hu[base] > GAS_HU)], minlength=len(sizes))
@@ -284,6 +296,12 @@ def _first_slice_above_lungs(lungs: Mask, slice_spacing_mm: float) -> int:
     return neck + int(np.ceil(APEX_MM / slice_spacing_mm))
 
 
+def _box_for_closing(mask: Mask, spacing_mm: Sequence[float]) -> tuple[slice, ...]:
+    """Return a box outside which `_close` changes nothing. It starts at even voxels."""
+    box = tight_box(mask, margin=2 * int(np.ceil(CLOSING_MM / min(spacing_mm))))
+    return tuple(slice(side.start - side.start % 2, side.stop) for side in box)
+
+
 def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     """Return a mask closed with a ball: gaps narrower than its diameter are filled.
 
@@ -307,13 +325,24 @@ def _fill_hull(plane: Mask) -> None:
         return
     labels, _ = ndimage.label(plane)
     sizes = np.bincount(labels[plane])
-    points = np.argwhere((sizes >= MIN_AREA_SHARE * sizes.max())[labels])
+    points = _ends_of_rows((sizes >= MIN_AREA_SHARE * sizes.max())[labels])
     if not _spans_an_area(points):
         return
     edges = ConvexHull(points).equations
-    pixels = np.indices(plane.shape).reshape(2, -1)
-    distances = edges[:, :2] @ pixels + edges[:, 2:]
-    plane |= (distances < 1e-6).all(axis=0).reshape(plane.shape)  # 0, but for rounding
+    first_row, first_column = points.min(axis=0)
+    last_row, last_column = points.max(axis=0)
+    box = np.s_[first_row : last_row + 1, first_column : last_column + 1]
+    pixels = np.mgrid[box]
+    distances = np.tensordot(edges[:, :2], pixels, axes=1) + edges[:, 2, None, None]
+    plane[box] |= (distances < 1e-6).all(axis=0)  # 0, but for rounding
+
+
+def _ends_of_rows(plane: Mask) -> NDArray[np.intp]:
+    """Return the first and the last pixel of each row of a 2D mask, (n, 2): its hull is theirs."""
+    rows = np.flatnonzero(plane.any(axis=1))
+    first_columns = plane[rows].argmax(axis=1)
+    last_columns = plane.shape[1] - 1 - plane[rows, ::-1].argmax(axis=1)
+    return np.column_stack([np.tile(rows, 2), np.concatenate([first_columns, last_columns])])
 
 
 def _spans_an_area(points: NDArray[np.intp]) -> bool:

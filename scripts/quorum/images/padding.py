@@ -20,5 +20,6 @@ def whole_hu(hu: Array) -> NDArray[np.int16]:
         hu = np.rint(hu)
     # False for nan.
     is_measured = hu >= PADDING_BELOW_HU
-    clipped = np.minimum(hu, np.int16(np.iinfo(np.int16).max))
-    return np.where(is_measured, clipped, np.int16(OUTSIDE_HU)).astype(np.int16, copy=False)
+    clipped = hu.clip(np.int16(OUTSIDE_HU), np.int16(np.iinfo(np.int16).max))
+    clipped[~is_measured] = OUTSIDE_HU
+    return clipped.astype(np.int16, copy=False)

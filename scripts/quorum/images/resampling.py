@@ -69,12 +69,15 @@ def resample_image(
     coverage = is_inside[0][:, None, None] & is_inside[1][:, None] & is_inside[2]
 
     if is_padding.any():
-        measured_share = apply_weights(~is_padding, weights)
+        measured_share = _measured_share(is_padding, weights)
         is_measured = measured_share > _MIN_WEIGHT
-        image = apply_weights(np.where(is_padding, 0, hu), weights)
+        measured_hu = hu.copy()
+        measured_hu[is_padding] = 0
+        image = apply_weights(measured_hu, weights)
         image /= np.where(is_measured, measured_share, 1)
-        nearest = np.ix_(*[axis.nearest(positions) for axis, positions in axes_and_positions])
-        coverage = coverage & ~is_padding[nearest] & is_measured
+        for index, (axis, positions) in enumerate(axes_and_positions):
+            is_padding = is_padding.take(axis.nearest(positions), index)
+        coverage = coverage & ~is_padding & is_measured
         image = _fill_uncovered_voxels(image, coverage)
     else:
         image = _fill_uncovered_planes(apply_weights(hu, weights), is_inside)
@@ -180,6 +183,16 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
     return resampled
 
 
+def _measured_share(is_padding: BoolArray, weights: Sequence[FloatArray]) -> FloatArray:
+    """Return the share of each new voxel (z, y, x) that doesn't come from padding."""
+    weights_z, weights_y, weights_x = weights
+    # Most scanners measure the same circle in every slice, so one slice stands for all.
+    if (is_padding == is_padding[0]).all():
+        is_padding = is_padding[:1]
+        weights_z = weights_z.sum(axis=1, keepdims=True)
+    return apply_weights(~is_padding, [weights_z, weights_y, weights_x])
+
+
 def _linear_weights(axis: Axis, positions_mm: FloatArray) -> FloatArray:
     """Return the weights (positions, voxels) of linear interpolation between voxels' centres.
 
@@ -226,8 +239,8 @@ def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray
         return np.zeros_like(image)
     # Most scanners measure the same circle in every slice. The nearest voxel is then in the slice.
     if (coverage == coverage[0]).all():
-        rows, columns = _nearest_covered(coverage[0])
-        return image[:, rows, columns]
+        pixels = np.ravel_multi_index(tuple(_nearest_covered(coverage[0])), image.shape[1:])
+        return image.reshape(len(image), -1).take(pixels, axis=1)
     slices, rows, columns = _nearest_covered(coverage)
     return np.asarray(image[slices, rows, columns])
 

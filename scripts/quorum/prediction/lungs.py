@@ -7,13 +7,13 @@ from typing import Literal, TypeAlias
 import numpy as np
 import pydicom
 from numpy.typing import ArrayLike
-from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.dicom_pixels import local_path
 from quorum.images.geometry import Geometry
 from quorum.images.lungs import body_middle, read_lung_masks, read_whole
+from quorum.images.morphology import dilate
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
 
@@ -104,7 +104,7 @@ def lungs_of(scan: Scan, *, is_required: bool = True) -> Lungs:
     if _doubts(mask, middle):
         reach = np.ones(image_hu.shape, bool)
     else:
-        reach = ndimage.binary_dilation(hulls, iterations=BESIDE_VOX)
+        reach = dilate(hulls, steps=BESIDE_VOX)
     return Lungs(mask, geometry, middle, reach)
 
 

@@ -31,6 +31,8 @@ from quorum.training.model_files import TrainedModel
 TIGHT_THRESHOLD = 0.7
 # ASSUME: in these steps, a crop of 24 mm grows to hold masses of 12 cm (choice).
 CROP_ENLARGEMENTS = (1.5, 2.25, 3.5, 5)
+# On a CPU, torch convolves a single small crop three times as slowly as each of a batch.
+_BATCH_SIZE = 4
 
 
 @dataclass(frozen=True)
@@ -170,12 +172,14 @@ class RegionSegmenter:
     def _predict_crops(self, crops: Tensor) -> Tensor:
         """Return the probability of crops, averaged over flips; both are (batch, 1, z, y, x)."""
         crops = crops.to(self._network.device)
-        probabilities = []
-        for dimensions in self._flips:
-            logits = self._network.predict(crops.flip(dimensions))
-            probability = to_probability(logits, self._temperature)[:, None]
-            probabilities.append(probability.flip(dimensions))
-        return torch.stack(probabilities).mean(0).cpu()
+        flipped = torch.cat([crops.flip(dimensions) for dimensions in self._flips])
+        logits = torch.cat([self._network.predict(batch) for batch in flipped.split(_BATCH_SIZE)])
+        probabilities = to_probability(logits, self._temperature)[:, None].split(len(crops))
+        restored = [
+            probability.flip(dimensions)
+            for probability, dimensions in zip(probabilities, self._flips, strict=True)
+        ]
+        return torch.stack(restored).mean(0).cpu()
 
 
 def flipped_dimensions(axes: Collection[str]) -> list[list[int]]:

@@ -59,6 +59,9 @@ class Worker:
 
 
 def _new_pool() -> ProcessPoolExecutor:
+    # With this, glibc keeps even the largest arrays' memory for the next ones. Having the system
+    # clear it each time took a fifth of a scan's time.
+    os.environ.setdefault("MALLOC_MMAP_MAX_", "0")
     # Not forked: neither CUDA nor macOS's libraries survive that.
     context = multiprocessing.get_context("spawn")
     return ProcessPoolExecutor(1, context, _prepare_process, (LOG.getEffectiveLevel(),))

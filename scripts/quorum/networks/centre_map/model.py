@@ -21,6 +21,9 @@ _MIN_PEAKS = 2
 _PEAK_VOX = 5
 # Before training, one voxel in 100 is a centre (Lin 2017, arXiv 1708.02002).
 _INITIAL_LOGIT = -4.6
+# In prediction, the second stage sees each cube as it is, and turned by 180 degrees around each axis.
+# A turn reverses two dimensions of (cube, channel, z, y, x).
+_HALF_TURNS = ((), (3, 4), (2, 4), (2, 3))
 
 
 class CentreMap(CompactUNet):
@@ -72,7 +75,11 @@ class CentreMap(CompactUNet):
         if self.training:
             # As augmentation, half of the cubes swap y and x.
             cubes[::2] = cubes[::2].transpose(-1, -2).clone()
-        logits = second_stage(cubes).reshape(chosen.shape).float()
+            logits = second_stage(cubes)
+        else:
+            cubes = cubes.contiguous(memory_format=torch.channels_last_3d)
+            logits = torch.stack([second_stage(cubes.flip(turn)) for turn in _HALF_TURNS]).mean(0)
+        logits = logits.reshape(chosen.shape).float()
         rescored = torch.full_like(peaks, -torch.inf).scatter(1, chosen, logits)
         return rescored.reshape(heat_map.shape)
 

@@ -33,7 +33,7 @@ class CompactUNet(nn.Module):
         features, *skips = reversed(self.features(blocks))
         for narrow, up, skip in zip(self.narrow, self.up, skips, strict=True):
             features = up(skip + functional.interpolate(narrow(features), scale_factor=2.0))
-        features = (self.wide(features) + self.detail(blocks)).relu_()
+        features = self.wide(features).add_(self.detail(blocks)).relu_()
         return channels_to_space(self.head(features))
 
 

@@ -222,7 +222,7 @@ class _Header(Settings):
 def _overview(scan: Scan, reconstruction: Reconstruction) -> Volume:
     """Return the whole scan on a coarse grid, with its HU rounded to `_OVERVIEW_STEP_HU`."""
     image_hu, coverage, grid = read_whole(scan, SPACING_MM)
-    rounded_hu = np.rint(image_hu / _OVERVIEW_STEP_HU) * _OVERVIEW_STEP_HU
+    rounded_hu = np.rint(image_hu / np.float32(_OVERVIEW_STEP_HU)) * _OVERVIEW_STEP_HU
     return Volume(
         np.where(coverage, rounded_hu, OUTSIDE_HU).astype(np.int16),
         grid,

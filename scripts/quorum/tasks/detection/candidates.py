@@ -5,7 +5,6 @@ one classifies that map's peaks again.
 """
 
 from collections.abc import Callable, Sequence
-from itertools import combinations
 from typing import NamedTuple
 
 import numpy as np
@@ -15,6 +14,7 @@ from scipy.special import expit, logit
 from torch import Tensor
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.images.morphology import dilate
 from quorum.networks.blocks.tensors import highest_near
 from quorum.tasks.detection.froc import MAX_CANDIDATES
 
@@ -63,7 +63,7 @@ def stage_maps(
         predict: The network, from inputs to logits.
         inputs: The normalised scan: (1, channels, z, y, x).
         divisor: The network needs sides that are multiples of this.
-        flip_axes: The maps are averaged over the mirror images along these of z, y and x. Not for
+        flip_axes: The maps are averaged over the `scan_flips` along these of z, y and x. Not for
             networks that score only single voxels, which can differ by one between mirror images.
     """
     depth, height, width = inputs.shape[2:]
@@ -73,7 +73,8 @@ def stage_maps(
     total = inputs.new_zeros(())
     num_flips = 0
     with torch.inference_mode():
-        for dimensions in _flip_dimensions(flip_axes):
+        for axes in scan_flips(flip_axes):
+            dimensions = [2 + axis for axis in axes]
             maps = for_averaging(predict(inputs.flip(dimensions)).flip(dimensions))
             total = total + maps
             num_flips += 1
@@ -84,10 +85,20 @@ def stage_maps(
     return torch.cat([mean[:1], mean[1:].sigmoid()]).cpu().numpy()
 
 
+def scan_flips(flip_axes: Sequence[str]) -> list[list[int]]:
+    """Return the axes (0 is z) to reverse in each pass over a scan: none, and then all of these.
+
+    The passes take most of a scan's time. With these two, the pretrained detector found as many
+    nodules as with all eight combinations of flips: see its model card.
+    """
+    all_axes = ["zyx".index(axis) for axis in flip_axes]
+    return [[], all_axes] if all_axes else [[]]
+
+
 def for_averaging(logits: Tensor) -> Tensor:
     """Return the first stage's probabilities, and the later stages' logits at the nearest peak.
 
-    A mass has its peak elsewhere in each mirror image. One that lacks it mustn't outvote the rest.
+    A mass has its peak elsewhere in each mirror image. One that lacks it mustn't outvote the other.
 
     Args:
         logits: (batch, stages, z, y, x), as is the result.
@@ -104,7 +115,7 @@ def find_peaks(maps: FloatArray, lungs: BoolArray) -> Candidates:
         lungs: (z, y, x).
     """
     heat = maps[0]
-    peaks = _local_maxima(heat, ndimage.binary_dilation(lungs, iterations=LUNG_MARGIN_VOX))
+    peaks = _local_maxima(heat, dilate(lungs, steps=LUNG_MARGIN_VOX))
     first_stage, *later_stages = maps[:, *peaks.T].astype(float)
     probabilities = [first_stage, *map(relative_to_clutter, later_stages)]
     return Candidates(_centers_of_mass(heat, peaks), np.stack(probabilities, 1))
@@ -180,16 +191,10 @@ def blob_map(image_hu: Array, spacing_mm: Sequence[float]) -> FloatArray:
     return strongest
 
 
-def _flip_dimensions(flip_axes: Sequence[str]) -> list[tuple[int, ...]]:
-    """Return all combinations of the axes, the empty one first, as dimensions of a batch."""
-    dimensions = ["zyx".index(axis) + 2 for axis in flip_axes]
-    sizes = range(len(dimensions) + 1)
-    return [combination for size in sizes for combination in combinations(dimensions, size)]
-
-
 def _local_maxima(heat: FloatArray, region: BoolArray) -> IntArray:
     """Return the voxels of the highest peaks in a region, the highest first: (n, 3)."""
-    is_peak = (heat == ndimage.maximum_filter(heat, PEAK_WINDOW_VOX)) & region & (heat > 0)
+    highest = highest_near(torch.from_numpy(heat)[None, None], PEAK_WINDOW_VOX)[0, 0].numpy()
+    is_peak = (heat == highest) & region & (heat > 0)
     order = np.argsort(-heat[is_peak], kind="stable")
     peaks = np.argwhere(is_peak)[order[: 2 * MAX_CANDIDATES]]
     # Neighbours can be equally high, above all in bf16: the first one counts.

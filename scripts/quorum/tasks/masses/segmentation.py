@@ -64,9 +64,8 @@ def predict_masses(
         hu_window: That of the network's experiment.
     """
     inputs = in_windows(coarsen(image_hu), hu_window)
-    probability = predict(inputs).sigmoid()
-    mirrored = predict(inputs.flip(-1)).flip(-1).sigmoid()
-    mean = (probability + mirrored) / 2
+    both = predict(torch.cat([inputs, inputs.flip(-1)])).sigmoid()
+    mean = (both[:1] + both[1:].flip(-1)) / 2
     return functional.interpolate(mean, scale_factor=float(COARSENING), mode="trilinear")
 
 
