@@ -2,9 +2,9 @@
 
     python tests/bench/bench_cohort.py FOLDER_OF_SERIES_FOLDERS --num-scans 200
 
-Real series are copied under new UIDs, two dates for each patient. A fifth of them is read on two
-cores, and then the rest is added. Then all are read anew through a one-node SLURM cluster, which
-needs root and Debian's SLURM packages, like the tests. 200 scans take about 20 GB.
+Real series are copied under new UIDs, and every tenth is a follow-up of the one before. A fifth of
+them is read on two cores, and then the rest is added. Then all are read anew through a one-node
+SLURM cluster, which needs root and Debian's SLURM packages, like the tests. 200 scans take 18 GB.
 """
 
 import argparse
@@ -28,7 +28,7 @@ from workflow_copy import copy_project, failed_logs, quorum
 
 from quorum.core.tables import read_benchmarks
 
-DATES = ("20230101", "20240101")
+FOLLOW_UP_EVERY = 10
 TABLES = ("scans.csv", "findings.csv", "timelines.csv")
 ON_TWO_CORES = ("--cores", "2")
 ON_SLURM = ("--workflow-profile", PROFILE, *QUICK, *WITHOUT_ACCOUNTING)
@@ -43,16 +43,15 @@ def main() -> None:
     if reason := missing_reason():
         sys.exit(reason)
     sources = ct_folders(args.folder)
-    num_patients = args.num_scans // len(DATES)
-    num_first = max(1, num_patients // 5)
+    num_first = max(1, args.num_scans // 5)
 
     with tempfile.TemporaryDirectory(prefix=MARK) as temporary:
         project = copy_project(Path(temporary, "project"))
-        for patients in (range(num_first), range(num_first, num_patients)):
-            add_patients(sources, patients, project / "scans")
-            print(f"on two cores, {len(patients) * len(DATES)} new scans:")
+        for numbers in (range(num_first), range(num_first, args.num_scans)):
+            add_scans(sources, numbers, project / "scans")
+            print(f"on two cores, {len(numbers)} new scans:")
             run(project, "results/local", *ON_TWO_CORES)
-        print(f"on SLURM, {num_patients * len(DATES)} scans:")
+        print(f"on SLURM, {args.num_scans} scans:")
         with start_cluster(Path(temporary, MARK)):
             run(project, "results/slurm", *ON_SLURM)
 
@@ -73,15 +72,15 @@ def ct_folders(parent: Path) -> list[Path]:
     return sorted(folders, key=lambda folder: len(list(folder.iterdir())))
 
 
-def add_patients(sources: list[Path], numbers: range, folder: Path) -> None:
-    """Write the patients of these numbers. Each has one of the sources, in turn, on both dates."""
+def add_scans(sources: list[Path], numbers: range, folder: Path) -> None:
+    """Write the scans of these numbers. The patients have the sources in turn."""
     for number in numbers:
-        source = sources[number % len(sources)]
-        patient_id = f"patient{number:04d}"
-        for date in DATES:
-            copy_under_new_uids(
-                source, folder / patient_id / date, patient_id=patient_id, date=date
-            )
+        num_follow_ups, remainder = divmod(number + 1, FOLLOW_UP_EVERY)
+        patient_number = number - num_follow_ups
+        patient_id = f"patient{patient_number:04d}"
+        date = "20230101" if remainder else "20240101"
+        source = sources[patient_number % len(sources)]
+        copy_under_new_uids(source, folder / patient_id / date, patient_id=patient_id, date=date)
 
 
 def run(project: Path, out_folder: str, *flags: str) -> None:

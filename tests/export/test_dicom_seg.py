@@ -1,5 +1,6 @@
 """A user's series gets a valid SEG and SR with the mask in place, whatever its headers are like."""
 
+import dataclasses
 from pathlib import Path
 
 import numpy as np
@@ -38,6 +39,20 @@ def write_nodule(series: Path, out_folder: Path) -> pydicom.Dataset:
     assert write_dicom(scan_headers(scan), SUBJECTS, [nodule_in(scan)], out_folder) == []
     check_valid(out_folder, num_files=2)
     return pydicom.dcmread(out_folder / "finding-1.seg.dcm")
+
+
+@pytest.mark.parametrize(("kind", "meaning"), [("mass", "Mass"), ("solid tissue", "Lesion")])
+def test_what_is_no_nodule_is_not_coded_as_one(tmp_path, kind, meaning):
+    scan = open_series(EXPORTS["prone_and_feet_first"].write(tmp_path / "series"))
+    out_folder = tmp_path / "out"
+    out_folder.mkdir()
+    finding = dataclasses.replace(nodule_in(scan), kind=kind)
+    assert write_dicom(scan_headers(scan), SUBJECTS, [finding], out_folder) == []
+    check_valid(out_folder, num_files=2)
+    for path in out_folder.iterdir():
+        elements = pydicom.dcmread(path).iterall()
+        meanings = {element.value for element in elements if element.keyword == "CodeMeaning"}
+        assert meanings & {"Nodule", meaning} == {meaning}
 
 
 def segmented_points(seg: pydicom.Dataset) -> FloatArray:

@@ -1,13 +1,18 @@
 """Whole runs of a cohort: from a folder, and from a server of public series."""
 
+import os
 import shutil
+import signal
+import subprocess
+import sys
+import time
 from pathlib import Path
 
 import pandas as pd
 import pytest
 from cohort_factory import copy_under_new_uids, write_chest_series
 from s3_server import PUBLIC_BUCKET, put_series, s3_server
-from workflow_copy import copy_project, failed_logs, quorum
+from workflow_copy import copy_project, environment_of, failed_logs, quorum
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -82,6 +87,33 @@ def test_names_appear_only_on_request_and_a_new_scan_costs_only_itself(project_w
     assert "4 series: 3 read, 1 failed" in output
     assert [log.stat().st_mtime_ns for log in earlier_logs] == times_before
     assert "Doe, Jane (ID-B)" in page_text(project)
+
+
+def test_a_killed_run_goes_on_with_the_scans_that_are_left(project):
+    for number in range(3):
+        folder = project / "scans" / str(number)
+        write_chest_series(folder, patient_id=f"P{number}", series_uid=f"2.25.{number + 1}")
+    study = "pathvars: {results: results/cohort}\nlist_scans: {folder: scans, scans_per_shard: 1}\n"
+    (project / "cohort.yaml").write_text(study)
+    flags = ("train", "--configfile", "cohort.yaml")
+    first_run = subprocess.Popen(
+        [sys.executable, "-m", "quorum", *flags, "--cores", "1"],
+        cwd=project,
+        env=environment_of({"PYTHONPATH": str(project / "scripts")}),
+        start_new_session=True,
+    )
+    logs = project / "results/cohort/logs/read_scans"
+    while len(list(logs.glob("*.log"))) < 2:
+        assert first_run.poll() is None, failed_logs(project)
+        time.sleep(0.1)
+    os.killpg(first_run.pid, signal.SIGKILL)
+    first_run.wait()
+    finished_log = min(logs.glob("*.log"), key=lambda log: log.stat().st_mtime_ns)
+    finished_ns = finished_log.stat().st_mtime_ns
+
+    assert "3 series: 3 read" in run(project, *flags)
+    assert table(project, "scans")["patient_id"].tolist() == ["P0", "P1", "P2"]
+    assert finished_log.stat().st_mtime_ns == finished_ns
 
 
 @pytest.fixture(scope="module")

@@ -64,7 +64,11 @@ const SOURCE_ATTRIBUTES = [
 
 const TISSUE = code("85756007", "SCT", "Tissue");
 const ABNORMAL_STRUCTURE = code("49755003", "SCT", "Morphologically Abnormal Structure");
-const NODULE = code("27925004", "SCT", "Nodule");
+const FINDING_TYPES = {
+  nodule: code("27925004", "SCT", "Nodule"),
+  mass: code("4147007", "SCT", "Mass"),
+  "solid tissue": code("52988006", "SCT", "Lesion"),
+};
 const SEGMENTATION = code("113076", "DCM", "Segmentation");
 const SOURCE_IMAGE = code("121322", "DCM", "Source image for image processing operation");
 
@@ -250,13 +254,13 @@ function planeGeometry({ axes, spacingMm }) {
  * @param {Columns} columns
  * @returns {Dataset}
  */
-function describeSegment(segmentNumber, rank, { structure, probability, is_corrected }) {
+function describeSegment(segmentNumber, rank, { structure, kind, probability, is_corrected }) {
   const isAddedByHand = probability === null && !structure;
   return {
     SegmentNumber: segmentNumber,
     SegmentLabel: toAscii(structure ?? `Finding ${rank}`),
     SegmentedPropertyCategoryCodeSequence: [structure ? TISSUE : ABNORMAL_STRUCTURE],
-    SegmentedPropertyTypeCodeSequence: [structure ? TISSUE : NODULE],
+    SegmentedPropertyTypeCodeSequence: [structure ? TISSUE : FINDING_TYPES[kind ?? "nodule"]],
     SegmentAlgorithmType: is_corrected || isAddedByHand ? "SEMIAUTOMATIC" : "AUTOMATIC",
     SegmentAlgorithmName: "Quorum",
   };

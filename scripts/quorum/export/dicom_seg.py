@@ -19,7 +19,7 @@ from quorum.export.dicom_sources import on_stored_slice, refer_to_frames, scan_h
 from quorum.export.masks import MAX_LABEL_LENGTH, PHANTOM_PREFIX, MaskSize, NoduleMasks, Subject
 from quorum.images.scans import Scan
 from quorum.prediction.caveats import KNOWN_MISSES
-from quorum.prediction.findings import Finding
+from quorum.prediction.findings import Finding, Kind
 from quorum.samples.series_masks import join_boxes, to_series
 
 # highdicom logs every module that it copies.
@@ -31,7 +31,11 @@ _MANUFACTURER = "Quorum"
 
 # Source: DICOM PS3.16 CID 7150 and 7159; the same codes as IDC's segmentations of LIDC-IDRI.
 _ABNORMAL_STRUCTURE = Code("49755003", "SCT", "Morphologically Abnormal Structure")
-_NODULE = Code("27925004", "SCT", "Nodule")
+_FINDING_TYPES: dict[Kind, Code] = {
+    "nodule": Code("27925004", "SCT", "Nodule"),
+    "mass": Code("4147007", "SCT", "Mass"),
+    "solid tissue": Code("52988006", "SCT", "Lesion"),
+}
 _LUNG = Code("39607008", "SCT", "Lung")
 _LONG_AXIS = Code("103339001", "SCT", "Long Axis")
 _CT_CHEST = Code("24627-2", "LN", "CT Chest")
@@ -108,7 +112,12 @@ def write_dicom(
                 continue
             shown = [subjects[index] for index in not_empty]
             seg = make_seg(
-                touched_headers, masks[not_empty], shown, sample_id=nodule.name, number=number
+                touched_headers,
+                masks[not_empty],
+                shown,
+                sample_id=nodule.name,
+                number=number,
+                kind=nodule.kind,
             )
             seg.save_as(path)
             segs.append(seg)
@@ -131,6 +140,7 @@ def make_seg(
     *,
     sample_id: str,
     number: int,
+    kind: Kind = "nodule",
 ) -> highdicom.seg.Segmentation:
     """Return a DICOM Segmentation of one nodule, with one segment per subject.
 
@@ -140,6 +150,7 @@ def make_seg(
         subjects: Who made each mask.
         sample_id: The nodule's name.
         number: Its number in the series, from 1.
+        kind: What the segments are coded as.
     """
     labels = [subject.label for subject in subjects]
     prefix = _phantom_prefix(labels[0])
@@ -148,7 +159,7 @@ def make_seg(
         pixel_array=np.moveaxis(masks, 0, -1).astype(np.uint8),
         segmentation_type=highdicom.seg.SegmentationTypeValues.BINARY,
         segment_descriptions=[
-            _describe_segment(segment_number, subject, sample_id)
+            _describe_segment(segment_number, subject, sample_id, kind)
             for segment_number, subject in enumerate(subjects, start=1)
         ],
         series_instance_uid=_new_uid(),
@@ -159,11 +170,11 @@ def make_seg(
         manufacturer_model_name="export_masks",
         software_versions=__version__,
         device_serial_number="0",
-        content_label="NODULE",
-        content_description=f"{prefix}nodule {sample_id}",
+        content_label=kind.upper(),
+        content_description=f"{prefix}{kind} {sample_id}",
         content_creator_name="Quorum^Export",
     )
-    segmentation.SeriesDescription = f"{prefix}Quorum nodule {sample_id}"
+    segmentation.SeriesDescription = f"{prefix}Quorum {kind} {sample_id}"
     refer_to_frames(segmentation, headers)
     return segmentation
 
@@ -212,7 +223,7 @@ def _masks_of_finding(finding: Finding, scan: Scan) -> NoduleMasks:
         MaskSize(measurements.volume_mm3, measurements.long_axis_mm),
         MaskSize(measurements.tight_volume_mm3, measurements.tight_long_axis_mm),
     ]
-    return NoduleMasks(f"finding-{finding.rank}", scan, masks, start, sizes)
+    return NoduleMasks(f"finding-{finding.rank}", scan, masks, start, sizes, finding.kind)
 
 
 def _new_uid() -> UID:
@@ -226,7 +237,7 @@ def _phantom_prefix(label: str) -> str:
 
 
 def _describe_segment(
-    number: int, subject: Subject, sample_id: str
+    number: int, subject: Subject, sample_id: str, kind: Kind
 ) -> highdicom.seg.SegmentDescription:
     types = highdicom.seg.SegmentAlgorithmTypeValues
     algorithm = highdicom.AlgorithmIdentificationSequence(
@@ -238,7 +249,7 @@ def _describe_segment(
         segment_number=number,
         segment_label=subject.label,
         segmented_property_category=_ABNORMAL_STRUCTURE,
-        segmented_property_type=_NODULE,
+        segmented_property_type=_FINDING_TYPES[kind],
         algorithm_type=types.AUTOMATIC if subject.is_automatic else types.SEMIAUTOMATIC,
         algorithm_identification=algorithm,
         tracking_uid=_new_uid(),
@@ -265,11 +276,11 @@ def _measurement_group(
     long_axis = highdicom.sr.Measurement(
         name=_LONG_AXIS, value=round(size.long_axis_mm, 3), unit=codes.UCUM.Millimeter
     )
-    tracking_uid = seg.SegmentSequence[segment_number - 1].TrackingUID
+    description = seg.get_segment_description(segment_number)
     return highdicom.sr.VolumetricROIMeasurementsAndQualitativeEvaluations(
-        tracking_identifier=highdicom.sr.TrackingIdentifier(tracking_uid, identifier),
+        tracking_identifier=highdicom.sr.TrackingIdentifier(description.tracking_uid, identifier),
         referenced_segment=segment,
-        finding_type=_NODULE,
+        finding_type=description.segmented_property_type,
         finding_category=_ABNORMAL_STRUCTURE,
         finding_sites=[highdicom.sr.FindingSite(anatomic_location=_LUNG)],
         measurements=[volume, long_axis],

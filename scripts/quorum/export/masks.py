@@ -10,6 +10,7 @@ from scipy.spatial.distance import pdist
 
 from quorum.core.arrays import BoolArray
 from quorum.images.scans import Scan
+from quorum.prediction.findings import Kind
 
 PHANTOM_PREFIX = "PHANTOM "
 """How every label and description of a simulated image starts."""
@@ -49,6 +50,7 @@ class NoduleMasks:
     """The index of the box's first voxel in the scan."""
     sizes: Sequence[MaskSize]
     """One per subject."""
+    kind: Kind = "nodule"
 
 
 def measure_on_series(mask: BoolArray, first_slice: int, scan: Scan) -> MaskSize:

@@ -21,9 +21,9 @@ _MIN_PEAKS = 2
 _PEAK_VOX = 5
 # Before training, one voxel in 100 is a centre (Lin 2017, arXiv 1708.02002).
 _INITIAL_LOGIT = -4.6
-# In prediction, the second stage sees each cube as it is, and turned by 180 degrees around each axis.
-# A turn reverses two dimensions of (cube, channel, z, y, x).
-_HALF_TURNS = ((), (3, 4), (2, 4), (2, 3))
+# In prediction, the second stage sees each cube as it is, and turned by 180 degrees around each
+# axis. A turn reverses two dimensions of (cube, channel, z, y, x).
+_HALF_TURNS = ((3, 4), (2, 4), (2, 3))
 
 
 class CentreMap(CompactUNet):
@@ -77,8 +77,8 @@ class CentreMap(CompactUNet):
             cubes[::2] = cubes[::2].transpose(-1, -2).clone()
             logits = second_stage(cubes)
         else:
-            cubes = cubes.contiguous(memory_format=torch.channels_last_3d)
-            logits = torch.stack([second_stage(cubes.flip(turn)) for turn in _HALF_TURNS]).mean(0)
+            views = [cubes, *(cubes.flip(turn) for turn in _HALF_TURNS)]
+            logits = torch.stack([second_stage(view) for view in views]).mean(0)
         logits = logits.reshape(chosen.shape).float()
         rescored = torch.full_like(peaks, -torch.inf).scatter(1, chosen, logits)
         return rescored.reshape(heat_map.shape)
@@ -106,7 +106,8 @@ def _cubes_at(image: Tensor, flat_indices: Tensor, radius_vox: int) -> Tensor:
         z, y, x = (indices.clamp(0, side - 1) for indices, side in axes)
         # The three indices broadcast to (n, side, side, side).
         cubes.append(image[:, z[:, :, None, None], y[:, None, :, None], x[:, None, None]])
-    return torch.cat(cubes).transpose(0, 1)
+    # In memory, the channels vary fastest: convolutions are quicker so.
+    return torch.cat(cubes).permute(1, 2, 3, 4, 0).contiguous().permute(0, 4, 1, 2, 3)
 
 
 def _unravel(flat_indices: Tensor, size: Sequence[int]) -> Tensor:
