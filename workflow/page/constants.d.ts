@@ -109,6 +109,8 @@ export const MAX_LENGTH_MM: number;
 export const MIN_BODY_MM: number;
 export const AIR_RANGE_HU: [number, number];
 export const MIN_AIR_SHARE: number;
+export const STORED_TISSUE_RANGE: [number, number];
+export const MAX_STORED_TISSUE_SHARE: number;
 export const TISSUE_RANGE_HU: [number, number];
 export const MIN_TISSUE_SHARE: number;
 export const SAMPLE_STEP_VOX: number;

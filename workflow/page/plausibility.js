@@ -4,12 +4,14 @@ import { AXES, ravelIndex } from "./arrays.js";
 import {
   AIR_RANGE_HU,
   MAX_LENGTH_MM,
+  MAX_STORED_TISSUE_SHARE,
   MAX_WIDTH_MM,
   MIN_AIR_SHARE,
   MIN_BODY_MM,
   MIN_TISSUE_SHARE,
   OUTSIDE_HU,
   SAMPLE_STEP_VOX,
+  STORED_TISSUE_RANGE,
   TISSUE_RANGE_HU,
   VOXEL_RANGE_MM,
 } from "./constants.js";
@@ -78,7 +80,9 @@ function checkHu(volume) {
   const shareWithin = ([low, high]) =>
     measured.filter((value) => value >= low && value <= high).length / measured.length;
   const hasAir = shareWithin(AIR_RANGE_HU) >= MIN_AIR_SHARE;
-  const hasTissue = shareWithin(TISSUE_RANGE_HU) >= MIN_TISSUE_SHARE;
+  // The padding of such an image can pass for air, and its air for soft tissue.
+  const lacksIntercept = shareWithin(STORED_TISSUE_RANGE) > MAX_STORED_TISSUE_SHARE;
+  const hasTissue = !lacksIntercept && shareWithin(TISSUE_RANGE_HU) >= MIN_TISSUE_SHARE;
   if (hasAir && hasTissue) return;
   const lowest = measured.reduce((least, value) => Math.min(least, value));
   const missing = hasAir ? "soft tissue near 0" : "air near -1000";

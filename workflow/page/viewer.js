@@ -118,6 +118,7 @@ export class Viewer extends EventTarget {
   #context;
   /** @type {Volume | null} */
   #scan = null;
+  #isSideKnown = true;
   /** @type {Map<number, {key: string, canvas: HTMLCanvasElement}>} The last slice by `normal`. */
   #sliceCache = new Map();
   #animationFrame = 0;
@@ -139,9 +140,10 @@ export class Viewer extends EventTarget {
     return this.#scan;
   }
 
-  /** @param {Volume} scan */
+  /** @param {Volume & {isSideKnown?: boolean}} scan */
   open(scan) {
     this.#scan = scan;
+    this.#isSideKnown = scan.isSideKnown ?? true;
     this.#sliceCache.clear();
     const center = centerVoxel(scan.shape);
     this.update({ cursor: center, zoomCenter: center, ruler: null });
@@ -398,7 +400,7 @@ export class Viewer extends EventTarget {
     const projection = last > first ? `, MIP ${slabMm.toFixed(1)} mm` : "";
     const sliceNumber = `${this.state.cursor[normal] + 1} / ${this.scan.shape[normal]}${projection}`;
     const labels = [
-      { text: leftLabel, x: 8, y: area.height / 2 - 6 },
+      { text: this.#isSideKnown ? leftLabel : "?", x: 8, y: area.height / 2 - 6 },
       { text: topLabel, x: area.width / 2 + 6, y: 18 },
       { text: this.#isInScan(normal) ? sliceNumber : "not scanned", x: 8, y: area.height - 10 },
     ];

@@ -128,8 +128,8 @@ class NativeInputs(SampleInputs):
     ) -> None:
         super().__init__(cubes, consensus)
         self._root = root
-        nodule_rows = read_table(nodules, "nodules").to_dict("records")
-        self._nodules = {row["sample_id"]: row for row in nodule_rows}
+        nodule_rows = read_table(nodules, "nodules").itertuples()
+        self._nodules = {row.sample_id: row for row in nodule_rows}
         if absent := sorted(set(cubes.index_of) - set(self._nodules)):
             raise InputError(
                 f"{nodules} lacks the nodule {absent[0]} ({len(absent)} in all) of the shards",
@@ -142,7 +142,7 @@ class NativeInputs(SampleInputs):
         annotation_ids = {
             piece
             for sample_id in cubes.index_of
-            for annotation_id in self._nodules[sample_id]["annotation_ids"]
+            for annotation_id in self._nodules[sample_id].annotation_ids
             for piece in pieces_of(annotation_id)
         }
         self._contours = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
@@ -184,7 +184,7 @@ class NativeInputs(SampleInputs):
 
     def _consensus_on(self, grid: Geometry, scan: Scan, index: int) -> BoolArray:
         """Return the consensus (z, y, x) of a nodule's contours, drawn on its scan, on a grid."""
-        annotation_ids = self._nodules[str(self.samples.sample_id[index])]["annotation_ids"]
+        annotation_ids = self._nodules[str(self.samples.sample_id[index])].annotation_ids
         contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
         drawn = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
         padding_vox = int(self.samples.attributes["staple_padding_vox"])

@@ -74,7 +74,6 @@ SUBCOMMANDS = {
         "write a page that reads chest CTs in any browser",
         "quorum.steps.write_page",
         "write_page",
-        extra="export",
     ),
     "train": Subcommand(
         "run a study: from images to trained models and a report",

@@ -8,10 +8,13 @@ from quorum.config.reading import CohortReadingConfig, ReadingConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.volume_files import is_volume
+from quorum.prediction.risk import RiskFactors
 from quorum.sources.archives import LocatedFile, locate
 from quorum.steps.read_scan import read_scan
 from quorum.worklist.results import ShardResults
 from quorum.worklist.shards import ListedScan, ShardAssignment, read_shard
+
+_NOTHING_KNOWN = RiskFactors()
 
 
 def report(
@@ -21,6 +24,7 @@ def report(
     series_uid: str = "",
     compare: bool = True,
     same_patient: bool = False,
+    risk_factors: RiskFactors = _NOTHING_KNOWN,
     index: Path | None = None,
     endpoint: str | None = None,
     threads: int = os.cpu_count() or 1,
@@ -36,6 +40,7 @@ def report(
         series_uid: Chooses another scan than the latest.
         compare: Whether to compare it with the earlier scans.
         same_patient: Whether to compare them even if their headers or their anatomy differ.
+        risk_factors: What the Brock model needs to know, beyond the age and sex in the header.
         index: Another release's `idc_index.parquet`, for public scans.
         endpoint: URL of another S3 server than the public one.
         threads: Number of threads.
@@ -52,6 +57,7 @@ def report(
             image=scans.path_of(latest_uid),
             previous=[scans.path_of(uid) for uid in earlier_uids] if compare else [],
             same_patient=same_patient,
+            patient=risk_factors,
             models=Path(settings.models) if settings.models else None,
             index=index,
             endpoint=endpoint,

@@ -7,7 +7,7 @@ Each folder in `workflow/extensions` is one, and so is each folder that the envi
         README.md
         quorum_my_topic/     a Python package, with plugins in networks/, tasks/, datasets/, ...
         rules.smk            included by the Snakefile
-        scripts/             one script per rule
+        scripts/             one script per rule, or per command of its own
         config/              studies, and experiments in config/experiments
         schemas/tables/      the schemas of its tables
         tests/

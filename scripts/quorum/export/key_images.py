@@ -60,7 +60,7 @@ def close_up_image(scan: Scan, center_lps_mm: ArrayLike, side_mm: float, caption
 def overview_image(scan: Scan, center_lps_mm: ArrayLike) -> bytes:
     """Return a JPEG of one panel: the coronal plane around a point, for a scan without findings."""
     panel = _draw_scan(scan, _plane_grid(scan, center_lps_mm, _MAX_OVERVIEW_MM, "coronal"))
-    _label_sides(panel)
+    _label_sides(panel, scan)
     return _as_jpeg(panel)
 
 
@@ -101,7 +101,7 @@ def _overview(scan: Scan, point_lps_mm: ArrayLike, ring_mm: float) -> Image.Imag
     ImageDraw.Draw(panel).circle(
         (column, row), ring_mm / grid.spacing_mm[2], outline=_ORANGE, width=_LINE_PX
     )
-    _label_sides(panel)
+    _label_sides(panel, scan)
     return panel
 
 
@@ -149,7 +149,9 @@ def _outline(nodule: NoduleMask, grid: Geometry) -> BoolArray:
     return outline
 
 
-def _label_sides(panel: Image.Image) -> None:
+def _label_sides(panel: Image.Image, scan: Scan) -> None:
+    if not scan.is_side_known:
+        return
     _write(panel, "R", (_MARGIN_PX, _MARGIN_PX), anchor="lt")
     _write(panel, "L", (PANEL_PX - _MARGIN_PX, _MARGIN_PX), anchor="rt")
 

@@ -7,6 +7,7 @@ modules of workflow/page, the networks, what runs them, and in a report the scan
 import base64
 import gzip
 import json
+import math
 import re
 import tempfile
 from collections.abc import Mapping
@@ -58,6 +59,8 @@ _STYLE_SHEETS = (
 _WORKERS = ("analysis_worker", "network_worker", "dicom_worker")
 _LUNG_MARGIN_MM = 20.0
 """A report holds the scan up to this far around the lungs."""
+_PRINTED_ROWS_PER_COLUMN = 1.5
+"""In a grid of this shape, the pictures of dozens of findings fit on one page."""
 _MAX_8_BIT_VALUE = 255
 _MIN_WHOLE_PERCENT_RISK = 0.1
 """Lower risks are shown with one decimal."""
@@ -136,6 +139,8 @@ def write_report(path: Path, reading: ScanReading) -> None:
         "title": "1 finding listed" if len(rows) == 1 else f"{len(rows) or 'No'} findings listed",
         "reading": reading,
         "has_earlier_scan": reading.follow_up is not None,
+        "num_earlier": len(reading.follow_up.scans.records) - 1 if reading.follow_up else 0,
+        "num_printed_columns": max(1, math.ceil(math.sqrt(len(rows) / _PRINTED_ROWS_PER_COLUMN))),
         "findings": rows,
         "nodules": nodules,
         "most_severe": max(nodules, key=_severity, default=None),

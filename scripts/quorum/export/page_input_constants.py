@@ -64,6 +64,8 @@ def input_constants() -> dict[str, object]:
         "MIN_BODY_MM": plausibility.MIN_BODY_MM,
         "AIR_RANGE_HU": plausibility.AIR_RANGE_HU,
         "MIN_AIR_SHARE": plausibility.MIN_AIR_SHARE,
+        "STORED_TISSUE_RANGE": plausibility.STORED_TISSUE_RANGE,
+        "MAX_STORED_TISSUE_SHARE": plausibility.MAX_STORED_TISSUE_SHARE,
         "TISSUE_RANGE_HU": plausibility.TISSUE_RANGE_HU,
         "MIN_TISSUE_SHARE": plausibility.MIN_TISSUE_SHARE,
         "SAMPLE_STEP_VOX": plausibility.SAMPLE_STEP_VOX,

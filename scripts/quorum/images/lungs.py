@@ -221,7 +221,7 @@ def _within_body(soft_tissue: Mask) -> Mask:
 
 def _from_first_on(mask: Mask, axis: int) -> Mask:
     """Return each line along an axis from its first voxel in a mask (z, y, x) to its end."""
-    positions = np.indices(mask.shape, np.int16, sparse=True)[axis]
+    positions: NDArray[np.int16] = np.indices(mask.shape, np.int16, sparse=True)[axis]
     first = mask.argmax(axis, keepdims=True).astype(np.int16)
     return np.asarray((positions >= first) & mask.any(axis, keepdims=True), bool)
 

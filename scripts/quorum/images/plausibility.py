@@ -23,6 +23,9 @@ AIR_RANGE_HU = (-1100, -700)
 MIN_AIR_SHARE = 0.005
 TISSUE_RANGE_HU = (-200, 200)
 MIN_TISSUE_SHARE = 0.02
+# ASSUME: without its intercept, soft tissue is near 1024. No body has a tenth of such dense bone.
+STORED_TISSUE_RANGE = (824, 1224)
+MAX_STORED_TISSUE_SHARE = 0.1
 SAMPLE_STEP_VOX = 4
 """Values are judged by every so many voxels along each axis."""
 
@@ -50,9 +53,11 @@ def check_hu(values: NDArray[np.int16]) -> None:
     measured = sample[sample != OUTSIDE_HU]
     if measured.size == 0:
         raise BadFile("no HU", "its values aren't HU: all are padding")
+    # The padding of such an image can pass for air, and its air for soft tissue.
+    lacks_intercept = _share_within(measured, STORED_TISSUE_RANGE) > MAX_STORED_TISSUE_SHARE
     if _share_within(measured, AIR_RANGE_HU) < MIN_AIR_SHARE:
         missing = "air near -1000"
-    elif _share_within(measured, TISSUE_RANGE_HU) < MIN_TISSUE_SHARE:
+    elif lacks_intercept or _share_within(measured, TISSUE_RANGE_HU) < MIN_TISSUE_SHARE:
         missing = "soft tissue near 0"
     else:
         return

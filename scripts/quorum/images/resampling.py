@@ -240,7 +240,7 @@ def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray
     # Most scanners measure the same circle in every slice. The nearest voxel is then in the slice.
     if (coverage == coverage[0]).all():
         pixels = np.ravel_multi_index(tuple(_nearest_covered(coverage[0])), image.shape[1:])
-        return image.reshape(len(image), -1).take(pixels, axis=1)
+        return np.asarray(image.reshape(len(image), -1).take(pixels, axis=1))
     slices, rows, columns = _nearest_covered(coverage)
     return np.asarray(image[slices, rows, columns])
 

@@ -1,9 +1,9 @@
 """A series as a scan to read boxes from: DICOM slices, or a volume file."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
@@ -313,12 +313,27 @@ def scans_of(rows: pd.DataFrame, root: str | Path) -> list[Scan]:
     return scans
 
 
-def choose_scan(scans: Sequence[Scan], nodule: Mapping[str, Any]) -> Scan:
+@dataclass(frozen=True)
+class NodulePlace:
+    """A nodule's centre, and the box around its contours: columns of the table `nodules`."""
+
+    center_row_px: float
+    center_column_px: float
+    center_z_mm: float
+    min_row: float
+    max_row: float
+    min_column: float
+    max_column: float
+    min_z_mm: float
+    max_z_mm: float
+
+
+def choose_scan(scans: Sequence[Scan], nodule: NodulePlace) -> Scan:
     """Return the scan that contains a nodule's centre, and most of the box around its contours.
 
     Args:
         scans: Those of the nodule's series.
-        nodule: Its row of the table `nodules`.
+        nodule: Where the readers drew it.
 
     Raises:
         Dropped: If none contains the centre.
@@ -440,17 +455,13 @@ def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: A
     return Raster(upright, first_row, first_column, tuple(lean))
 
 
-def _scanned_share(raster: Raster, nodule: Mapping[str, Any]) -> float:
+def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
     """Return the scanned share of the box around a nodule's contours; 0 without its centre."""
     axis_z, axis_y, axis_x = raster.geometry.axes
-    positions_mm = raster.z_to_position(
-        [nodule["min_z_mm"], nodule["center_z_mm"], nodule["max_z_mm"]]
-    )
+    positions_mm = raster.z_to_position([nodule.min_z_mm, nodule.center_z_mm, nodule.max_z_mm])
     down_px, right_px = raster.shifts_px(positions_mm[1])
-    rows = np.array([nodule["min_row"], nodule["center_row_px"], nodule["max_row"]], float)
-    columns = np.array(
-        [nodule["min_column"], nodule["center_column_px"], nodule["max_column"]], float
-    )
+    rows = np.array([nodule.min_row, nodule.center_row_px, nodule.max_row], float)
+    columns = np.array([nodule.min_column, nodule.center_column_px, nodule.max_column], float)
     y_mm = axis_y.centers_mm[0] + (rows - (raster.row0 - down_px)) * axis_y.spacing_mm
     x_mm = axis_x.centers_mm[0] + (columns - (raster.column0 - right_px)) * axis_x.spacing_mm
     return (

@@ -51,8 +51,6 @@ class Interval:
     solid_diameter_change_mm: float = 0.0
     is_new: bool = False
     """Whether the first of the scans shows no nodule there."""
-    has_volume_grown: bool = False
-    """Whether its volume increased by more than the error of measurement."""
 
 
 @functools.cache
@@ -137,9 +135,12 @@ def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interv
     if latest.is_new:
         return replace(nodule, course="new")
     recent = _since_last_growth(history, nodule.texture)
-    if _is_growing(recent, nodule.texture):
+    if _is_growing(recent, nodule.texture) or _has_new_solid_part(nodule, latest):
         return replace(nodule, course="growing")
-    if round(sum(interval.diameter_change_mm for interval in recent), 1) > GROWTH_MM:
+    increases_mm = [sum(interval.diameter_change_mm for interval in recent)]
+    if nodule.texture == "part-solid":
+        increases_mm.append(sum(interval.solid_diameter_change_mm for interval in recent))
+    if round(max(increases_mm), 1) > GROWTH_MM:
         return replace(nodule, course="slowly growing")
 
     # Even without growth, a nodule that reaches a higher category by size is classified by size.
@@ -148,13 +149,17 @@ def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interv
         return nodule
     earlier = _with_course(guideline, earlier, earlier_history)
     earlier_answer = _answer(guideline, earlier)
-    if latest.has_volume_grown:
-        # ASSUME: it isn't growing by the guideline, but must not step down as stable (choice).
-        keeping_category = replace(nodule, course="stable", earlier_answer=earlier_answer)
-        return keeping_category if earlier_answer > _answer(guideline, nodule) else nodule
     days_before = earlier.stable_days if earlier.earlier_answer == earlier_answer else 0
     stable_days = days_before + (latest.days or 0)
     return replace(nodule, course="stable", earlier_answer=earlier_answer, stable_days=stable_days)
+
+
+def _has_new_solid_part(nodule: _Nodule, latest: Interval) -> bool:
+    """Return whether a nodule was pure ground glass before. That counts however long it took."""
+    had_none = round(nodule.before(latest).solid_diameter_mm, 1) == 0
+    # ASSUME: a smaller solid part is a voxel or two, which noise can make (choice).
+    has_one = nodule.solid_diameter_mm > GROWTH_MM
+    return nodule.texture == "part-solid" and had_none and has_one
 
 
 def _since_last_growth(history: Sequence[Interval], texture: str) -> Sequence[Interval]:

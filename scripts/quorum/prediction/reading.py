@@ -291,7 +291,7 @@ def _load_fit_model(path: Path, task: str) -> TrainedModel:
 
 
 def _open_earlier(path: str | Path, scan: Scan) -> Scan:
-    earlier = open_series(path)
+    earlier = open_series(path, before=scan.info.study_date)
     if earlier.data_kind != scan.data_kind:
         raise InputError(
             f"{path} is a {earlier.data_kind}, but --image is a {scan.data_kind}",

@@ -35,7 +35,9 @@ _EXPECTED = "a CT in HU with its true geometry: DICOM files, an archive of them,
 _FIX = "export the original, thin series of the chest as DICOM"
 
 
-def open_series(path: str | Path, series_uid: str = "") -> Scan:
+def open_series(
+    path: str | Path, series_uid: str = "", *, before: datetime.date | None = None
+) -> Scan:
     """Read one patient's CT into memory, as a regular, axial scan.
 
     Of several series, the thin, original one of the chest is chosen, and of several studies the
@@ -45,6 +47,7 @@ def open_series(path: str | Path, series_uid: str = "") -> Scan:
         path: A folder with DICOM files in any layout, such as a patient's CD, a zip or tar archive
             of it, a multi-frame DICOM file, or a volume (.mha, .mhd, .nii, .nii.gz, .nrrd) in HU.
         series_uid: Chooses another series; a volume in a folder is chosen by its path.
+        before: If some studies are older than this date, the newest of these is chosen.
 
     Raises:
         InputError: If there is no series that can be measured, or there are several patients.
@@ -55,7 +58,7 @@ def open_series(path: str | Path, series_uid: str = "") -> Scan:
     if series_uid:
         chosen = _named_series(surveyed.series, series_uid, path)
     else:
-        chosen = _best_series(surveyed.series, path)
+        chosen = _best_series(surveyed.series, path, before)
     scan = open_files(chosen.source, chosen.paths)
     remarks = [*scan.remarks, *_describe_choice(chosen, surveyed.series)]
     if num_damaged := sum(file.reason in DAMAGE_REASONS for file in surveyed.unused):
@@ -182,7 +185,9 @@ def _named_series(
     raise InputError(what, f"one of {_list_uids(usable)}", "pass its UID as --series-uid")
 
 
-def _best_series(all_series: Sequence[SurveyedSeries], path: str | Path) -> SurveyedSeries:
+def _best_series(
+    all_series: Sequence[SurveyedSeries], path: str | Path, before: datetime.date | None
+) -> SurveyedSeries:
     """Return the chosen series of the newest study that shows the lungs; DICOM before volumes."""
     chosen = [series for series in all_series if series.is_chosen]
     dicom = [series for series in chosen if not is_volume(series.paths[0])]
@@ -197,7 +202,12 @@ def _best_series(all_series: Sequence[SurveyedSeries], path: str | Path) -> Surv
         return chosen[0]
     most_lung_ml = max(series.lung_ml for series in dicom)
     of_chest = [series for series in dicom if not lacks_lungs(series.lung_ml, most_lung_ml)]
-    return max(of_chest, key=_recency)
+    older = [series for series in of_chest if _is_before(series.info.study_date, before)]
+    return max(older or of_chest, key=_recency)
+
+
+def _is_before(date: datetime.date | None, limit: datetime.date | None) -> bool:
+    return date is not None and limit is not None and date < limit
 
 
 def _recency(series: SurveyedSeries) -> tuple[datetime.date, float]:

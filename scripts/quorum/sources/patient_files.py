@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.images.dicom_files import open_header
+from quorum.images.ct_volumes import read_ct_header
+from quorum.images.dicom_files import open_header, read_identity
 from quorum.images.limits import BadFile
 from quorum.images.volume_files import is_volume
 from quorum.sources.archives import is_archive, unpack
@@ -26,20 +27,36 @@ def patient_of(path: Path) -> str | None:
 
 
 def has_several_patients(folder: Path) -> bool:
-    """Return whether a folder holds DICOM images of several patients, or only several volumes.
+    """Return whether a folder holds DICOM images of several patients, or only several CT volumes.
 
-    It stops reading at the second patient.
+    Without a PatientID, each study counts as a patient. It stops reading at the second one.
     """
     patient_ids = set()
     num_volumes = 0
     for name in walk_files(folder):
         if is_volume(name):
-            num_volumes += 1
+            num_volumes += _may_be_ct(folder / name)
         elif (patient_id := patient_of(folder / name)) is not None:
-            patient_ids.add(patient_id)
+            patient_ids.add(patient_id or _study_of(folder / name))
         if len(patient_ids) > 1:
             return True
     return not patient_ids and num_volumes > 1
+
+
+def _may_be_ct(volume: Path) -> bool:
+    """Return whether a volume file's header can be that of a CT, unlike that of most masks."""
+    try:
+        read_ct_header(volume)
+    except BadFile:
+        return False
+    return True
+
+
+def _study_of(path: Path) -> str:
+    """Return the StudyInstanceUID of a DICOM file; "" for any other file."""
+    with contextlib.suppress(BadFile):
+        return str(read_identity(path).get("StudyInstanceUID") or "")
+    return ""
 
 
 def _patients_of_images(folder: Path) -> Iterator[str]:

@@ -15,7 +15,6 @@ from quorum.core.files import raise_for_disk_error, remove, write_whole_folder
 from quorum.core.logs import LOG
 from quorum.core.provenance import record_inputs, step
 from quorum.core.tables import write_table
-from quorum.export.dicom_seg import write_findings
 from quorum.export.page import write_report
 from quorum.images.image_files import write_volume
 from quorum.prediction import reading
@@ -202,7 +201,12 @@ def _write_dicom(result: ScanReading, folder: Path) -> None:
     if not segmented or not result.scan.is_dicom:
         return
     try:
+        # On Python 3.14, pip doesn't install highdicom: see envs/requirements-read.txt.
+        from quorum.export.dicom_seg import write_findings
+
         failures = write_findings(segmented, result.scan, folder)
+    except ModuleNotFoundError as error:
+        failures = [f"no DICOM SEG and SR; to get them, run: pip install --no-deps {error.name}"]
     except InputError as error:
         failures = [f"no DICOM SEG and SR: {error}"]
     for failure in failures:

@@ -63,7 +63,14 @@ class ShardReading:
         try:
             return worker.call(self._read_public if scan.public_series else self._read_local, scan)
         except WorkerCrashedError:
-            return ScanRows([_failed_row(series_uid, _CRASHED) for series_uid in scan.series_uids])
+            reason = _CRASHED
+        except InputError:
+            raise
+        except Exception as error:
+            raise_for_disk_error(error, self.results.folder / scan.scan_id)
+            LOG.exception("reading %s failed", scan.scan_id)
+            reason = f"Quorum failed on it: {error!r}"
+        return ScanRows([_failed_row(series_uid, reason) for series_uid in scan.series_uids])
 
     def _read_local(self, scan: ListedScan) -> ScanRows:
         return self._read_files(scan.scan_id, scan.series_uid, scan.paths)
@@ -103,10 +110,6 @@ class ShardReading:
         except InputError as error:
             reason = error.what.replace(f"{self.source}/", "")
             return ScanRows([_failed_row(series_uid, reason)])
-        except Exception as error:
-            raise_for_disk_error(error, self.results.folder / scan_id)
-            LOG.exception("reading %s failed", series_uid)
-            return ScanRows([_failed_row(series_uid, f"Quorum failed on it: {error!r}")])
 
         if not reading.findings and not reading.lungs.mask.any():
             return ScanRows([_failed_row(series_uid, "no lungs were found")])

@@ -28,7 +28,7 @@ def make_cube(nodule: Nodule, images: ScanIndex, grid: SamplesConfig) -> Sample:
     if num_readers > MAX_READERS:
         raise Dropped("too many annotations", f"{num_readers}, but a shard can store {MAX_READERS}")
     spacing_mm = cube_grid(grid).spacing_mm
-    scan = choose_scan(images.scans(nodule.series_uid, nodule.sample_id), vars(nodule))
+    scan = choose_scan(images.scans(nodule.series_uid, nodule.sample_id), nodule)
     center_mm = scan.raster.center_lps_mm(
         nodule.center_row_px, nodule.center_column_px, nodule.center_z_mm
     )

@@ -11,6 +11,7 @@ import pandas as pd
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.ratings import MIDDLE, RATINGS
 from quorum.images.contours import Contour, contours_by_annotation
+from quorum.images.scans import NodulePlace
 from quorum.samples.sample import Covariate, ListedSample, Place
 
 _NODULE_COVARIATES = ["diameter_mm", *(f"{rating}_median" for rating in RATINGS)]
@@ -21,7 +22,7 @@ _PlainContour: TypeAlias = tuple[float, bool, list[int], list[int]]
 
 
 @dataclass(frozen=True)
-class Nodule:
+class Nodule(NodulePlace):
     """All that is needed to cut out or simulate a nodule: the recipe of its `ListedSample`.
 
     Most attributes are the columns of these names in the table `nodules`.
@@ -37,15 +38,6 @@ class Nodule:
     patient_id: str
     series_uid: str
     annotation_ids: list[str]
-    center_row_px: float
-    center_column_px: float
-    center_z_mm: float
-    min_row: float
-    max_row: float
-    min_column: float
-    max_column: float
-    min_z_mm: float
-    max_z_mm: float
     diameter_mm: float
     ratings: dict[str, list[float]]
     median_ratings: dict[str, float]

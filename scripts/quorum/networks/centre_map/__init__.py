@@ -21,7 +21,8 @@ class CentreMapConfig(NetworkConfig):
     The first stage is `compact_unet`. A second stage looks at the map's highest peaks again, each
     in a cube of its own at full resolution, and in wider ones at a half and a quarter of it, which
     show all of a mass. It sees the image and the map. Its output is another map: logits at these
-    peaks, and -inf elsewhere.
+    peaks, and -inf elsewhere. In prediction, it averages over half turns of each cube, so train it
+    with flips along all three axes.
     """
 
     title = "centre-map detector"

@@ -74,11 +74,15 @@ def follow_back(
     earlier_records = [
         record_scan(scan, lungs_of(scan, is_required=False)) for scan in earlier_scans
     ]
+    limitations = [
+        sentence
+        for scan, record in zip(earlier_scans, earlier_records, strict=True)
+        for sentence in _doubts_about(scan, record, present)
+    ]
     if all(record.examination.date for record in earlier_records):
         earlier_records.sort(key=lambda record: str(record.examination.date))
     scans = PatientScans([*earlier_records, present], is_same_patient=is_same_patient)
 
-    limitations = []
     for earlier in earlier_records:
         _require_earlier(earlier, present)
         differences = ", and ".join(scans.differences(present, earlier))
@@ -99,6 +103,16 @@ def follow_back(
 def _name(earlier: ScanRecord) -> str:
     date = earlier.examination.date
     return f"the earlier scan of {date}" if date else "the earlier scan"
+
+
+def _doubts_about(scan: Scan, earlier: ScanRecord, present: ScanRecord) -> list[str]:
+    """Return what must be said about an earlier scan, a sentence each. `earlier` is its record."""
+    remarks = list(scan.remarks)
+    if scan.repairs:
+        remarks.append(f"{scan.repairs}.")
+    if scan.is_dicom and scan.series_uid == present.examination.series_uid:
+        remarks.append("it is the same series as this one, so nothing can have changed.")
+    return [f"About {_name(earlier)}: {remark}" for remark in remarks]
 
 
 def _require_earlier(earlier: ScanRecord, present: ScanRecord) -> None:

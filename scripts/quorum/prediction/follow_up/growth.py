@@ -71,11 +71,6 @@ class Change:
         """Whether the later scan shows only lung at the nodule's place."""
         return self.compared_volume_mm3 == 0
 
-    @property
-    def has_volume_grown(self) -> bool:
-        """Whether the volume increased by more than the error of measurement."""
-        return bool(self.is_beyond_error) and (self.growth or 0) > 0
-
 
 @dataclass(frozen=True)
 class NoduleComparer:

@@ -325,11 +325,6 @@ def _history(observations: Sequence[Observation]) -> list[Interval]:
         elif change.diameter_change_mm is None or change.solid_diameter_change_mm is None:
             history = []
         else:
-            interval = Interval(
-                days,
-                change.diameter_change_mm,
-                change.solid_diameter_change_mm,
-                has_volume_grown=change.has_volume_grown,
-            )
+            interval = Interval(days, change.diameter_change_mm, change.solid_diameter_change_mm)
             history.append(interval)
     return history

@@ -160,6 +160,9 @@ def _first_examinations(folder: Path) -> set[_Examination] | None:
             continue
         if header.get("Modality") in MASK_MODALITIES:
             return None
+        # A DICOMDIR has no pixels, and no patient of its own.
+        if not header.get("Rows"):
+            continue
         num_read[subfolder] += 1
         examinations.add(_Examination(header.get("PatientID"), header.get("StudyInstanceUID")))
         num_patients = len({examination.patient_id for examination in examinations})

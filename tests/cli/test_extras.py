@@ -1,0 +1,51 @@
+"""Each command works with no more than the extra that it names."""
+
+import subprocess
+import sys
+
+import pytest
+from cohort_factory import write_chest_series
+from workflow_copy import ROOT, call
+
+from quorum.cli import SUBCOMMANDS
+
+# The modules of packages that only one extra installs.
+TRAIN_MODULES = [
+    *("contourpy", "einops", "lightning_fabric", "matplotlib", "opacus", "pylidc", "pywt"),
+    *("skimage", "sklearn", "snakemake", "statsmodels", "tensorboard", "xlrd"),
+]
+EXPORT_MODULES = ["alembic", "dicomanonymizer", "fire", "ignite", "mlflow", "sqlalchemy"]
+NOT_IN_PLAIN_INSTALL = [*TRAIN_MODULES, *EXPORT_MODULES, "markdown"]
+
+
+def run_without(modules: list[str], code: str, folder) -> subprocess.CompletedProcess:
+    """Run Python code in a process that can't import these modules, and check that it succeeds."""
+    blocking = f"import sys; sys.modules.update(dict.fromkeys({modules}))"
+    result = call(folder, sys.executable, "-c", f"{blocking}\n{code}", PYTHONPATH=f"{ROOT}/scripts")
+    assert result.returncode == 0, result.stdout
+    return result
+
+
+@pytest.mark.parametrize(
+    ("extra", "missing"), [(None, NOT_IN_PLAIN_INSTALL), ("export", TRAIN_MODULES)]
+)
+def test_the_commands_of_an_extra_load_without_the_other_extras(tmp_path, extra, missing):
+    names = [name for name, command in SUBCOMMANDS.items() if command.extra == extra]
+    assert names
+    code = f"from quorum.cli import SUBCOMMANDS\nfor name in {names}: SUBCOMMANDS[name].load()"
+    run_without(missing, code, tmp_path)
+
+
+def test_the_public_names_load_without_any_extra(tmp_path):
+    code = "import quorum\nfor name in quorum.__all__: getattr(quorum, name)"
+    run_without(NOT_IN_PLAIN_INSTALL, code, tmp_path)
+
+
+@pytest.mark.slow
+def test_a_scan_is_read_without_any_extra_and_without_highdicom(tmp_path):
+    """That is what `pip install .` gives on Python 3.14."""
+    write_chest_series(tmp_path / "scan", patient_id="P1", series_uid="2.25.1")
+    code = "from quorum.cli import main; main(['read', 'scan', '--out-folder', 'out'])"
+    result = run_without([*NOT_IN_PLAIN_INSTALL, "highdicom"], code, tmp_path)
+    assert (tmp_path / "out/report.html").is_file()
+    assert "pip install --no-deps highdicom" in result.stdout
