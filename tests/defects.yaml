@@ -233,7 +233,7 @@
   file: scripts/quorum/sources/manifest.py
   old: if stored.md5 and _md5_file(path) != stored.md5
   new: if not _md5_file(path)
-  tests: [tests/faults/test_archive_faults.py::test_the_archives_md5_is_held_against_every_file]
+  tests: [tests/faults/test_archive_faults.py::test_a_wrong_md5_of_any_one_file_fails_the_download]
 
 - name: A downloaded archive writes files outside its folder
   file: scripts/quorum/sources/nbia.py

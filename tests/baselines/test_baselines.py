@@ -48,45 +48,54 @@ def make_case(radius=6.0, click=CENTER, box=((0, 0, 0), SHAPE), image=None):
     return TrainingCase(image, coverage, box, click, CENTER, 2 * radius, reference=reference)
 
 
-def test_a_ball_has_its_volume_and_its_dice_is_known():
+def test_a_ball_has_the_volume_of_its_diameter():
     ball = Ball(diameter_mm=12).segment(make_case())
     assert ball.sum() == pytest.approx(4 / 3 * np.pi * 6**3, rel=0.03)
+
+
+def test_a_fitted_ball_has_the_median_diameter():
     # The cases' diameters are 10, 12 and 18 mm.
-    numbers = fit_baseline("ball", [make_case(5), make_case(6), make_case(9)])
+    numbers = fit_baseline("ball", [make_case(radius=5), make_case(radius=6), make_case(radius=9)])
     assert numbers["diameter_mm"] == 12
-    assert dice(apply_baseline("ball", numbers, make_case(6)), make_case(6).reference) == 1
+    assert (
+        dice(apply_baseline("ball", numbers, make_case(radius=6)), make_case(radius=6).reference)
+        == 1
+    )
 
 
-def test_the_oracle_is_told_the_answer():
-    """The oracle knows each nodule's diameter, so it draws a round nodule exactly."""
+def test_the_oracle_draws_a_round_nodule_exactly():
+    """The oracle knows each nodule's diameter, whatever its size."""
     for radius in (4, 7):
         case = make_case(radius)
         assert dice(apply_baseline("ball_oracle", {}, case), case.reference) == 1
 
 
-def test_a_threshold_is_fitted_and_takes_the_component_at_the_click():
-    cases = [make_case(5), make_case(6), make_case(7)]
+def test_a_fitted_threshold_lies_between_the_lung_and_the_nodule():
+    cases = [make_case(radius=5), make_case(radius=6), make_case(radius=7)]
     numbers = fit_baseline("threshold", cases)
     assert -800 < numbers["threshold_hu"] <= -100
     assert numbers["training_dice"] > 0.9
-    other = make_case(6)
-    other.image[:3, :3, :3] = 0  # a second bright object, far from the click
-    mask = apply_baseline("threshold", {"threshold_hu": -400, "radius_mm": 30}, other)
-    assert np.array_equal(mask, other.reference)
+
+
+def test_a_threshold_takes_only_the_component_at_the_click():
+    case = make_case(radius=6)
+    case.image[:3, :3, :3] = 0  # a second bright object, far from the click
+    mask = apply_baseline("threshold", {"threshold_hu": -400, "radius_mm": 30}, case)
+    assert np.array_equal(mask, case.reference)
 
 
 def test_a_click_beside_the_nodule_finds_it_within_3_mm():
     rule = Threshold(threshold_hu=-400, radius_mm=30)
     # The radius is 6 mm, so the clicks are 2 and 4.5 mm outside the ball.
-    near = make_case(6, click=CENTER + np.array([0, 8, 0]))
+    near = make_case(radius=6, click=CENTER + np.array([0, 8, 0]))
     assert np.array_equal(rule.segment(near), near.reference)
-    far = make_case(6, click=CENTER + np.array([0, 10.5, 0]))
+    far = make_case(radius=6, click=CENTER + np.array([0, 10.5, 0]))
     assert not rule.segment(far).any()
 
 
 def test_the_radius_bounds_the_component():
     rule = Threshold(threshold_hu=-400, radius_mm=5)
-    assert np.array_equal(rule.segment(make_case(8)), ball_mask(5))
+    assert np.array_equal(rule.segment(make_case(radius=8)), ball_mask(5))
 
 
 def test_an_ellipsoid_touches_its_box():
@@ -94,6 +103,7 @@ def test_an_ellipsoid_touches_its_box():
     voxels = np.argwhere(rule.segment(make_case(box=((4, 10, 5), (16, 30, 35)))))
     assert voxels.min(0).tolist() == [4, 10, 5]
     assert voxels.max(0).tolist() == [15, 29, 34]
+    # An ellipsoid fills pi / 6 of its box.
     assert len(voxels) == pytest.approx(np.pi / 6 * 12 * 20 * 30, rel=0.03)
 
 
@@ -106,12 +116,13 @@ def boxed(radius, margin, image=None):
     return make_case(radius, box=(CENTER + 0.5 - reach, CENTER + 0.5 + reach), image=image)
 
 
-def test_axes_follow_what_the_sides_give_away():
+def test_the_ellipsoids_axes_are_fitted_from_the_sides_of_the_box():
     """A linear function of the box's sides predicts the ball's diameter along each axis."""
     cases = [boxed(radius, margin) for radius in (4.0, 5.0, 6.0, 7.0) for margin in (6.0, 8.0)]
     coefficients = fit_axes(cases)
     for case in cases:
-        sides = np.append(1.0, case.box[1] - case.box[0])
+        start, stop = case.box
+        sides = np.append(1.0, stop - start)  # the 1 is for the intercept
         assert sides @ coefficients == pytest.approx([case.diameter_mm] * 3, abs=0.6)
     numbers = fit_baseline("coverage_ellipsoid", cases)
     assert numbers["training_dice"] > 0.9
@@ -119,8 +130,8 @@ def test_axes_follow_what_the_sides_give_away():
 
 def test_the_ellipsoid_looks_at_no_hu_and_the_threshold_does():
     noise = np.random.default_rng(0).integers(-1000, 400, SHAPE).astype(np.int16)
-    plain = boxed(6.0, 7.0)
-    noisy = boxed(6.0, 7.0, image=noise)
+    plain = boxed(radius=6.0, margin=7.0)
+    noisy = boxed(radius=6.0, margin=7.0, image=noise)
     numbers = fit_baseline("coverage_ellipsoid", [plain])
     assert numbers["training_dice"] > 0.9
     masks = [apply_baseline("coverage_ellipsoid", numbers, case) for case in (plain, noisy)]
@@ -135,10 +146,10 @@ def test_the_ellipsoid_looks_at_no_hu_and_the_threshold_does():
 
 
 @given(st.integers(0, 1000))
-def test_the_table_of_dice_is_that_of_the_masks(seed):
+def test_the_table_of_dice_by_factor_and_threshold_matches_the_drawn_masks(seed):
     generator = np.random.default_rng(seed)
     image = generator.integers(-1000, 400, SHAPE).astype(np.int16)
-    case = make_case(6, box=((3, 10, 10), (17, 30, 28)), image=image)
+    case = make_case(radius=6, box=((3, 10, 10), (17, 30, 28)), image=image)
     case = dataclasses.replace(case, reference=case.reference & case.coverage)
     table = ellipsoid_dice(case, WHOLE_BOX, np.array(THRESHOLDS_HU))
     row = generator.integers(len(FACTORS))
@@ -162,7 +173,7 @@ def test_the_table_of_dice_is_that_of_the_masks(seed):
     ],
 )
 def test_nothing_is_drawn_where_nothing_is_covered(method, numbers):
-    mask = apply_baseline(method, numbers, make_case(6, box=((0, 0, 0), (20, 20, 40))))
+    mask = apply_baseline(method, numbers, make_case(radius=6, box=((0, 0, 0), (20, 20, 40))))
     assert mask.any()
     assert not mask[:, 20:].any()
 

@@ -95,15 +95,18 @@ def assert_same_scan(opened: dict[str, Any], scan: Scan) -> None:
     assert np.abs(page_hu - python_hu).max() <= 1
 
 
-@pytest.mark.parametrize("name", EXPORTS)
+@pytest.mark.parametrize("name", [name for name in EXPORTS if EXPORTS[name].refusal])
+def test_the_page_refuses_an_unusable_export_with_the_reason(opener, tmp_path, name):
+    export = EXPORTS[name]
+    opened = open_in_page(opener, export.write(tmp_path / name))
+    assert export.refusal in opened["error"]
+
+
+@pytest.mark.parametrize("name", [name for name in EXPORTS if not EXPORTS[name].refusal])
 def test_the_page_opens_an_export_as_python_does(opener, tmp_path, name):
     export = EXPORTS[name]
     path = export.write(tmp_path / name)
     opened = open_in_page(opener, path)
-    if export.refusal:
-        assert export.refusal in opened["error"]
-        return
-
     scan = open_series(path)
     assert opened.get("error") is None
     assert_same_scan(opened, scan)
@@ -127,5 +130,6 @@ def test_the_page_saves_a_valid_seg(opener, tmp_path, write):
     seg = tmp_path / "seg.dcm"
     seg.write_bytes(bytes(file_input.evaluate(WRITE_SEG)))
     lines = subprocess.run(["dciodvfy", seg], capture_output=True, text=True).stderr.splitlines()
+    # The validator names the kind of DICOM object that it has recognised.
     assert "Segmentation" in lines
     assert [line for line in lines if line.startswith("Error")] == []

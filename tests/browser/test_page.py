@@ -232,7 +232,7 @@ def report(page, python_results) -> Page:
     return page
 
 
-def test_the_page_is_small_enough_to_pass_on(page_file):
+def test_the_page_stays_below_its_size_limit(page_file):
     assert sum(path.stat().st_size for path in page_file.parent.iterdir()) < MAX_PAGE_BYTES
 
 
@@ -296,18 +296,19 @@ def test_a_ct_without_lungs_is_shown_with_a_warning(page, tmp_path, lowest_hu):
     assert "No lungs found" in page.text_content("#limits")
 
 
-def test_a_click_works_where_no_lungs_are_found(page, tmp_path):
+def test_a_nodule_can_be_segmented_by_hand_where_no_lungs_are_found(page, tmp_path):
     path = tmp_path / "cut_out.nii"
     # A box of about 40 mm around the first nodule, whose centre is the voxel (30, 36, 24).
     write(path, make_chest()[24:37, 28:45, 16:33], SPACING_MM[::-1])
     assert read_in_chromium(page, path) == []
     assert "No lungs found" in page.text_content("#limits")
+    # Enter segments at the cursor, which starts in the middle of the scan.
     (finding,) = press(page, "Enter", "Segmented")
     assert finding["diameter_mm"] == pytest.approx(NODULE_DIAMETERS_MM[0], abs=2.5)
 
 
 @pytest.mark.slow
-def test_masses_are_those_of_read_scan(page, tmp_path):
+def test_the_page_finds_the_same_mass_as_read_scan(page, tmp_path):
     """A mass fills the whole width of the left lung; the right lung keeps its nodule."""
     hu = make_chest()
     hu[ellipsoid((100, 100, 180), (22, 70, 50)) & (hu < -500) & ellipsoid(*LEFT_LUNG_MM)] = 35
@@ -350,6 +351,7 @@ def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
         sample = read_only_sample(folder)
         mask = sample.readers.any(axis=0)
         assert mask.sum() * VOXEL_MM3 == pytest.approx(total_volume_mm3(findings), rel=0.02)
+        # The mask lies on soft tissue, not on lung.
         assert np.median(sample.image[0][mask]) > -100
 
     require(bool(shutil.which("dciodvfy")), "dciodvfy is missing (apt-get install dicom3tools)")
@@ -374,8 +376,10 @@ def test_in_the_report_a_finding_is_removed_segmented_again_and_restored(report,
         added = findings_after(report, add, "Segmented")[-1]
         assert added["volume_mm3"] == pytest.approx(original[0]["volume_mm3"], rel=0.1)
         assert added["texture"] == "solid"
+    # After an edit, the report warns that parts of it are outdated.
     assert report.is_visible("#outdated")
 
+    # Each way made two changes: a removal and an addition.
     for _ in range(2 * len(ways_to_add)):
         undo(report)
     assert listed_findings(report) == original
@@ -482,13 +486,13 @@ def test_a_page_with_a_users_network_for_mr_gives_what_segment_images_gives(page
 
 
 @pytest.mark.slow
-def test_firefox_finds_the_same(page_file, chest_file, python_results):
+def test_firefox_gives_the_findings_of_read_scan(page_file, chest_file, python_results):
     with firefox_page(page_file.as_uri()) as firefox:
         assert_same_findings(firefox.read([chest_file]), python_results / "findings.csv")
 
 
 @pytest.mark.slow
-def test_webgpu_finds_the_same(page, chest_file, tmp_path):
+def test_webgpu_gives_the_findings_of_read_scan(page, chest_file, tmp_path):
     # Without a GPU, Chromium runs the shaders slowly: so one pass, over few voxels.
     detector = load_model(pretrained_path("detection"))
     run = detector.run.with_settings(flip_axes=()).replace(spacing_zyx_mm=(4.0, 4.0, 4.0))

@@ -86,7 +86,7 @@ def test_every_page_opens_on_both_screens_in_both_themes(browser, report, name):
 
 
 @pytest.mark.slow
-def test_the_models_page_answers_in_one_screen(browser, report):
+def test_the_models_page_fits_its_summary_on_one_screen_and_collapses_the_details(browser, report):
     with open_page(browser, report, "models", viewport={"width": 1300, "height": 900}) as page:
         table = page.locator("#table-answer").bounding_box()
         assert table["y"] + table["height"] < 900
@@ -151,7 +151,7 @@ def test_search_takes_words_and_comparisons(gallery):
     assert rows.count() == 2
     assert gallery.text_content("input[data-search='table-samples'] + output") == "2 of 30"
     diameters = sorted(float(key) for key in column_keys(gallery, "diameter_mm"))
-    limit = diameters[20]
+    limit = diameters[20]  # any that leaves some larger ones
     box.fill(f"diameter>{limit}")
     assert rows.count() == sum(value > limit for value in diameters) > 0
     box.fill("part=test")
@@ -160,7 +160,7 @@ def test_search_takes_words_and_comparisons(gallery):
     assert rows.count() == 30
 
 
-def test_what_a_search_left_can_be_saved(gallery):
+def test_the_rows_that_match_a_search_can_be_saved_as_csv(gallery):
     button = gallery.locator("[data-save='table-samples']")
     assert not button.is_visible()
     gallery.locator("input[data-search='table-samples']").last.fill("TEST-0003")
@@ -195,7 +195,7 @@ def table_ids(page: Page) -> list[str]:
 
 
 @pytest.mark.slow
-def test_the_gallery_shows_all_and_follows_any_column(gallery):
+def test_the_gallery_expands_to_all_cards_and_sorts_like_the_table_by_any_column(gallery):
     # Each click adds `CARDS_PER_PAGE` cards, until all 30 are shown.
     for expected in (24, 30):
         gallery.locator("#gallery-more").click()
@@ -209,6 +209,7 @@ def test_the_gallery_shows_all_and_follows_any_column(gallery):
         heading = gallery.locator("#table-samples th").nth(column)
         assert heading.get_attribute("aria-sort") == "ascending"
         assert gallery_ids(gallery) == table_ids(gallery)[:CARDS_PER_PAGE]
+    # This button reverses the order.
     gallery.locator("#gallery-turn").click()
     wait_for_cards(gallery, CARDS_PER_PAGE)
     assert gallery_ids(gallery) == table_ids(gallery)[:CARDS_PER_PAGE]
@@ -220,17 +221,18 @@ def test_the_gallery_follows_the_search(gallery):
     assert gallery_ids(gallery) == table_ids(gallery)
 
 
-def test_a_nodule_opens_by_keyboard_turns_and_closes(gallery):
+def test_the_keyboard_opens_a_nodule_goes_to_the_next_and_closes_the_dialog(gallery):
     links = gallery.locator("#table-samples [data-nodule]")
     names = links.all_text_contents()
-    links.nth(20).focus()
+    row = 20  # beyond the cards that the gallery shows at first
+    links.nth(row).focus()
     gallery.keyboard.press("Enter")
     gallery.wait_for_selector("dialog[open] .card")
     name = gallery.locator("#dialog-card .card code")
-    assert name.text_content() == names[20]
+    assert name.text_content() == names[row]
     gallery.keyboard.press("ArrowRight")
     gallery.wait_for_function(
-        "id => document.querySelector('#dialog-card code').textContent === id", arg=names[21]
+        "id => document.querySelector('#dialog-card code').textContent === id", arg=names[row + 1]
     )
     gallery.keyboard.press("Escape")
     assert not gallery.locator("dialog").is_visible()
@@ -313,7 +315,7 @@ def test_controls_have_accessible_names_and_headings_skip_no_level(browser, repo
             )
 
 
-def test_works_without_script(browser, report):
+def test_the_gallery_and_the_table_are_shown_without_javascript(browser, report):
     with open_page(browser, report, "samples", java_script_enabled=False) as page:
         assert page.locator("#gallery-cards .card").count() == CARDS_PER_PAGE
         assert page.locator("#table-samples tbody tr").count() == 30

@@ -74,7 +74,7 @@ def test_key_images_are_shown_without_scripts(opened, results):
         assert "beyond the error" in page.inner_text("#summary figcaption")
 
 
-def test_the_first_picture_comes_before_the_scan_is_opened(opened):
+def test_the_first_picture_is_painted_before_the_page_has_loaded_or_within_a_second(opened):
     loaded_s = opened.evaluate("performance.getEntriesByType('navigation')[0].loadEventEnd") / 1000
     assert first_picture_s(opened) < max(loaded_s, 1)
 
@@ -95,7 +95,7 @@ def test_the_report_prints_on_one_page(opened):
     assert b"/Subtype /Image" in pdf
 
 
-def test_the_earlier_scan_follows_and_a_mip_shows_the_nodule_from_afar(opened):
+def test_both_scans_scroll_together_and_a_mip_shows_a_nodule_outside_the_slice(opened):
     opened.uncheck("#show-masks")
     opened.click("#list button")
     assert grey_in_middle(opened, "scan") > MIN_TISSUE_GREY
@@ -105,6 +105,7 @@ def test_the_earlier_scan_follows_and_a_mip_shows_the_nodule_from_afar(opened):
     press_often(opened, "PageUp", 2)
     assert grey_in_middle(opened, "scan") > MIN_TISSUE_GREY
     assert grey_in_middle(opened, "earlier-scan") < MIN_TISSUE_GREY
+    # One more slice is above the nodule, but a MIP over a slab of 15 mm still reaches it.
     press_often(opened, "PageUp", 1)
     assert grey_in_middle(opened, "scan") < MIN_TISSUE_GREY
     opened.select_option("#slab", "15")
@@ -115,7 +116,7 @@ def test_the_earlier_scan_follows_and_a_mip_shows_the_nodule_from_afar(opened):
 def test_the_ruler_measures_millimetres(opened):
     opened.select_option("#tool", "ruler")
     opened.press("#scan", " ")
-    # 3 and 4 voxels of 5 mm
+    # The space bar sets both ends. With voxels of 5 mm, they are 5 * hypot(3, 4) mm apart.
     press_often(opened, "ArrowRight", 3)
     press_often(opened, "ArrowDown", 4)
     opened.press("#scan", " ")

@@ -139,11 +139,12 @@ def test_contours_switch_off_and_on(page):
 
 def test_consensus_and_prediction_are_layers_of_their_own(page):
     hide_contours(page)
-    plain = screenshot(page)
+    without_layers = screenshot(page)
     set_checkbox(page, "consensus", True)
     white = screenshot(page)
+    # The consensus is drawn in white: it adds brightness, but no colour.
     assert num_coloured(white) == 0
-    assert (white - plain).max() > 100
+    assert (white - without_layers).max() > 100
     set_checkbox(page, "consensus", False)
     set_checkbox(page, "unet3d", True)
     coloured = coloured_pixels(screenshot(page))
@@ -182,7 +183,7 @@ def test_windows_change_the_brightness_and_sliders_the_plane(page):
     assert np.abs(screenshot(page) - first).max() > 40
 
 
-def test_the_planes_meet_in_the_nodule_at_its_own_brightness(page):
+def test_the_planes_cross_in_the_nodule_and_the_caption_gives_its_hu(page):
     # The factory's nodules are balls of about -100 HU in lung of -800 HU near the centre.
     page.locator("dialog.viewer").get_by_label("whole cube").check()
     page.wait_for_selector("dialog.viewer[data-shown]")
@@ -190,6 +191,7 @@ def test_the_planes_meet_in_the_nodule_at_its_own_brightness(page):
     match = re.fullmatch(r"slice (\d+), row (\d+), column (\d+): (-?\d+) HU", caption)
     *voxel, hu = (int(number) for number in match.groups())
     assert -250 < hu < 50
+    # The centre of a cube of 40 x 80 x 80 voxels.
     assert voxel == pytest.approx([20, 40, 40], abs=3)
 
 
@@ -198,10 +200,13 @@ def test_only_the_first_cubes_can_be_opened_and_the_page_says_so(page, report):
     assert "3 of 4 samples can be opened in 3D" in page.locator("#samples").text_content()
     names = {path.stem for path in (report / "assets" / "viewer").glob("*-*.js")}
     assert len(names) == 3
+
+
+def test_the_report_includes_the_viewers_licence(report):
     assert "BSD 2-Clause" in (report / "assets" / "viewer" / "LICENSE.niivue.txt").read_text()
 
 
-def test_a_missing_cube_is_one_sentence_and_escape_closes(tab):
+def test_escape_closes_the_viewer_and_a_missing_cube_shows_a_message(tab):
     page, log = tab
     page.keyboard.press("Escape")
     assert not page.locator("dialog.viewer").is_visible()

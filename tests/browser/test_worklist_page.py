@@ -57,8 +57,9 @@ def test_an_opened_row_shows_the_key_image_the_timeline_and_the_command(page):
 
 
 @pytest.mark.slow
-def test_the_last_patient_is_found_and_a_name_is_only_text(page):
+def test_the_search_finds_the_last_patient_whose_name_is_not_run_as_html(page):
     page.reload()
+    # The empty filter shows all patients.
     page.check("input[value='']")
     page.fill("input[type=search]", "ONERROR")
     assert page.locator(".label").all_inner_texts() == [HOSTILE_NAME]

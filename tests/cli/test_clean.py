@@ -38,21 +38,21 @@ def files_in(folder) -> set[str]:
     return {str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()}
 
 
-def test_only_undeclared_files_go(results):
+def test_only_undeclared_files_are_removed(results):
     workflow.clean()
     assert files_in(results) == set(KEPT)
     assert not (results / ".checkpoints").exists()
     assert not (results / "download_images" / ".partial").exists()
 
 
-def test_a_stale_lock_goes(results, tmp_path):
+def test_a_stale_lock_is_removed(results, tmp_path):
     (tmp_path / SNAKEMAKE_LOCKS).mkdir(parents=True)
     (tmp_path / SNAKEMAKE_LOCKS / "0.input.lock").write_text("results/a\n")
     workflow.clean()
     assert not (tmp_path / SNAKEMAKE_LOCKS).exists()
 
 
-def test_nothing_goes_while_a_run_is_at_work(results, monkeypatch):
+def test_nothing_is_removed_during_a_run(results, monkeypatch):
     def refuse():
         raise InputError("Snakemake is at work", "one run", "wait")
 

@@ -13,7 +13,7 @@ from quorum.jobs.slurm import QueuedJob
 from quorum.jobs.status import RunStatus, format_duration, read_mean_job_seconds
 
 DESCRIPTIONS = {"list_series": "Series.", "make_samples": "One shard.", "train_model": "Weights."}
-NO_SUCH_PID = 2**22 + 1
+NO_SUCH_PID = 2**22 + 1  # above Linux's largest process ID
 
 
 def run_started(pid: int) -> RunStarted:
@@ -52,10 +52,10 @@ def read(folder, **mean_job_s) -> RunStatus:
     return run
 
 
-def test_what_runs_waits_and_failed(folder):
+def test_the_status_lists_running_waiting_and_failed_jobs(folder):
     run = read(folder, list_series=30, make_samples=60, train_model=90)
     # The training's own estimate, 700 s, is about 12 min.
-    assert status_lines(run, 100.0) == [
+    assert status_lines(run, now_s=100.0) == [
         "1 of 6 steps done, about 12 min left",
         "running:",
         "  Weights. (train_model unet3d_0)",
@@ -66,21 +66,27 @@ def test_what_runs_waits_and_failed(folder):
     ]
 
 
-def test_the_time_left_is_that_of_the_work_left(folder):
+def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     costs = {"list_series": 30, "make_samples": 60, "train_model": 90}
+    # Without its log, the training gives no estimate of its own.
     (folder / "train.log").unlink()
     # In 100 s: 30 s of finished work and 10 s of a running training, out of 330 s.
-    assert read(folder, **costs).seconds_left(100) == pytest.approx(100 * (330 - 40) / 40)
+    assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (330 - 40) / 40)
     # A rule without a measurement gets the mean of the others, 45 s.
     del costs["train_model"]
-    assert read(folder, **costs).seconds_left(100) == pytest.approx(100 * (240 - 40) / 40)
-    # A running job never counts as done, however long it takes.
+    assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (240 - 40) / 40)
+    # A running job counts as at most 90 % done, however long it takes.
     done_s = 30 + 0.9 * 45
-    assert read(folder, **costs).seconds_left(900) == pytest.approx(900 * (240 - done_s) / done_s)
-    assert RunStatus().seconds_left(100) is None
+    assert read(folder, **costs).seconds_left(now_s=900) == pytest.approx(
+        900 * (240 - done_s) / done_s
+    )
 
 
-def test_a_job_that_is_started_again_runs(folder):
+def test_the_time_left_is_unknown_before_a_run_starts():
+    assert RunStatus().seconds_left(now_s=100) is None
+
+
+def test_a_restarted_job_counts_as_running_and_no_longer_as_failed(folder):
     run = read(folder)
     assert len(run.jobs_in("failed")) == 1
     append(folder, JobStarted(time_s=99, job_id=2, rule="make_samples", wildcards="", log=""))
@@ -89,7 +95,7 @@ def test_a_job_that_is_started_again_runs(folder):
     assert run.jobs_in("failed") == []
 
 
-def test_half_a_line_is_read_when_it_is_whole(folder):
+def test_a_partly_written_event_is_read_only_once_it_is_complete(folder):
     run = read(folder)
     line = JobEnded(job_id=3, state="done").model_dump_json()
     with open(folder / EVENTS_FILE, "a") as stream:
@@ -106,7 +112,7 @@ def test_half_a_line_is_read_when_it_is_whole(folder):
     ("seconds", "text"),
     [(0.4, "0 s"), (89, "89 s"), (91, "2 min"), (5399, "90 min"), (7300, "2 h")],
 )
-def test_durations(seconds, text):
+def test_a_duration_is_rounded_to_seconds_minutes_or_hours(seconds, text):
     assert format_duration(seconds) == text
 
 
@@ -122,12 +128,12 @@ def test_a_killed_run_and_an_ended_one_are_announced(folder, capsys):
     assert capsys.readouterr().out.startswith("the run has ended\n")
 
 
-def test_without_a_run_one_sentence_says_so(tmp_path):
+def test_the_status_without_a_run_is_an_input_error(tmp_path):
     with pytest.raises(InputError, match="no run was ever started"):
         status(folder=tmp_path)
 
 
-def test_a_job_that_slurm_forgot_is_lost():
+def test_a_submitted_job_that_is_missing_from_slurms_queue_is_reported():
     queue = {"16": QueuedJob("RUNNING", Path("/x")), "17": QueuedJob("PENDING", Path("/x"))}
     assert cluster_lines({"16", "17"}, queue) == ["in SLURM's queue: 1 of 2 submitted jobs"]
     assert "the jobs 18, but" in cluster_lines({"16", "17", "18"}, queue)[1]
@@ -140,5 +146,8 @@ def test_costs_are_the_mean_of_the_measured_jobs(tmp_path):
     path.write_text("\n".join(["rule,num_jobs,num_items,wall_s_per_item", *rows]) + "\n")
     expected = {"train_model": (1600 + 120) / 8, "write_report": 3.5}
     assert read_mean_job_seconds(path) == pytest.approx(expected)
+
+
+def test_in_the_shipped_costs_training_takes_longer_than_listing():
     measured = read_mean_job_seconds()
     assert measured["train_model"] > measured["list_series"] > 0

@@ -15,7 +15,7 @@ def write(path, *, wall_s, memory, cpu_s):
     path.write_text(f"{HEAD}{wall_s}\t0:00:01\t{memory}\t1\t1\t1\t0\t0\t50\t{cpu_s}\n")
 
 
-def test_time_is_by_item_and_memory_the_largest(tmp_path):
+def test_time_is_averaged_per_item_and_memory_is_the_maximum(tmp_path):
     folder = tmp_path / "benchmarks" / "make_samples"
     write(folder / "shard00.tsv", wall_s=10, memory=300, cpu_s=6)
     write(folder / "shard01.tsv", wall_s=20, memory=500, cpu_s=12)
@@ -43,13 +43,13 @@ def test_the_command_line_writes_the_table(tmp_path, capsys):
     summarize_benchmarks(results=[tmp_path], out_costs=tmp_path / "costs.csv")
     costs = read_table(tmp_path / "costs.csv", "costs").set_index("experiment")
     assert costs.loc["unet3d", "item"] == "step"
-    assert costs.loc["unet3d", "cpu_s_per_item"] == 2.0
+    assert costs.loc["unet3d", "cpu_s_per_item"] == 100 / 50
     assert costs.loc["ball", "item"] == "job"
     assert set(costs["data_kind"]) == {"none"}
     assert "unet3d" in capsys.readouterr().out
 
 
-def test_without_benchmarks_one_sentence_says_so(tmp_path):
+def test_a_folder_without_benchmarks_is_an_input_error(tmp_path):
     with pytest.raises(InputError, match="there are no benchmarks in"):
         read_jobs(tmp_path)
 

@@ -7,7 +7,7 @@ from quorum.config.types import expand_path
 from quorum.core.errors import InputError
 
 
-def test_the_default_has_no_files():
+def test_by_default_annotations_come_from_pylidc_and_need_no_files():
     study = StudyConfig()
     assert study.read_annotations.to_dict() == {"source": "pylidc", "xml": None}
     assert study.group_annotations.method == "pylidc"
@@ -24,12 +24,12 @@ def test_the_default_has_no_files():
         ),
     ],
 )
-def test_a_source_that_lacks_what_is_asked_of_it_is_one_sentence(settings, complaint):
+def test_a_setting_that_needs_the_xml_files_is_refused_without_them(settings, complaint):
     with pytest.raises(InputError, match=complaint):
         StudyConfig.parse(settings, origin="a test")
 
 
-def test_the_variable_is_expanded(tmp_path, monkeypatch):
+def test_an_environment_variable_in_a_path_is_expanded(tmp_path, monkeypatch):
     (tmp_path / "a.zip").touch()
     monkeypatch.setenv("QUORUM_REAL_DATA", str(tmp_path))
     assert expand_path("$QUORUM_REAL_DATA/a.zip", "read_annotations.xml") == tmp_path / "a.zip"
@@ -39,7 +39,7 @@ def test_the_variable_is_expanded(tmp_path, monkeypatch):
     ("path", "complaint"),
     [("/nowhere/a.zip", "which doesn.t exist"), ("$QUORUM_REAL_DATA/a.xls", "which is not set")],
 )
-def test_a_file_that_is_not_there_is_one_sentence(path, complaint, monkeypatch):
+def test_a_missing_file_or_an_unset_variable_in_its_path_is_refused(path, complaint, monkeypatch):
     monkeypatch.delenv("QUORUM_REAL_DATA", raising=False)
     with pytest.raises(InputError, match=complaint):
         expand_path(path, "read_annotations.xml")

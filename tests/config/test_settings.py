@@ -108,10 +108,10 @@ def all_keys(settings: BaseModel, path=()):
 
 
 @given(st.sampled_from(sorted(all_keys(StudyConfig()))), st.data())
-def test_any_key_with_one_letter_wrong_is_refused(key, data):
+def test_any_misspelled_key_is_refused(key, data):
     *block_names, name = key
     position = data.draw(st.integers(0, len(name) - 1))
-    wrong_name = name[:position] + name[position + 1 :] + "q"
+    wrong_name = name[:position] + name[position + 1 :] + "q"  # one letter dropped, one added
     content = StudyConfig().to_dict()
     block = content
     for block_name in block_names:
@@ -130,10 +130,11 @@ def test_an_experiment_changes_only_what_its_file_lists(experiments):
     assert config.train_model.optimizer.learning_rate != 0.5
 
 
-def test_another_network_takes_no_settings_of_the_studys_network(experiments):
+def test_an_experiment_inherits_network_settings_only_if_it_keeps_the_studys_network(experiments):
     (experiments / "other.yaml").write_text("network: {name: vnet}\n")
     (experiments / "same.yaml").write_text("network: {dropout: 0.5}\n")
     config = parse()
+    # Pydantic's model_fields_set has the fields that were given, not left at their defaults.
     assert config.experiment("other").settings.network.model_fields_set == {"name"}
     expected = config.train_model.network.replace(dropout=0.5)
     assert config.experiment("same").settings.network == expected
@@ -169,11 +170,16 @@ BLOCK = st.dictionaries(st.text(max_size=2), YAML, max_size=3)
 
 
 @given(BLOCK, BLOCK)
-def test_merging_twice_is_merging_once_and_leaves_its_arguments(base, changes):
-    before = copy.deepcopy((base, changes))
+def test_merging_the_same_changes_again_or_no_changes_has_no_effect(base, changes):
     merged = merge(base, changes)
     assert merge(merged, changes) == merged
     assert merge(base, {}) == base
+
+
+@given(BLOCK, BLOCK)
+def test_merging_does_not_modify_its_arguments(base, changes):
+    before = copy.deepcopy((base, changes))
+    merge(base, changes)
     assert (base, changes) == before
 
 
@@ -182,7 +188,7 @@ def test_the_root_may_start_with_an_environment_variable(tmp_path, monkeypatch):
     source = DATASETS.parse({"kind": "local", "root": "$MY_DATA/ct", "volumes": "$HOME/a.csv"})
     monkeypatch.setenv("MY_DATA", str(tmp_path))
     assert source.root_folder == tmp_path / "ct"
-    assert source.volumes == "$HOME/a.csv"
+    assert source.volumes == "$HOME/a.csv"  # the setting itself stays as it was written
     monkeypatch.delenv("MY_DATA")
     with pytest.raises(InputError, match="MY_DATA, which is not set"):
         source.require_root()
@@ -195,7 +201,9 @@ def test_a_folders_defaults_replace_the_default_study_but_not_what_a_run_sets(tm
         "source": {"kind": "folder", "root": str(tmp_path)},
         "train_model": {"max_steps": 7},
     }
-    config = Study.from_config({"experiments": ["ball"], **overrides}, overrides).config
+    default_study = {"experiments": ["ball"]}
+    config = Study.from_config(default_study | overrides, overrides).config
+    # For one subfolder of images per class, the default is the experiment "classes".
     assert config.experiments == ("classes",)
     assert config.train_model.max_steps == 7
 
@@ -203,6 +211,10 @@ def test_a_folders_defaults_replace_the_default_study_but_not_what_a_run_sets(tm
 def test_path_variables_are_filled_in():
     path = PathVariables(results="/tmp/other").resolve("<benchmarks>/{shard}.tsv")
     assert path == "/tmp/other/benchmarks/{shard}.tsv"
+
+
+def test_path_variables_that_refer_to_each_other_are_refused():
+    # By default, <logs> is a folder in <results>.
     with pytest.raises(InputError, match="in a circle"):
         PathVariables(results="<logs>").resolve("<benchmarks>")
 
@@ -216,14 +228,16 @@ def results(tmp_path, monkeypatch) -> Path:
 
 
 def test_results_of_another_source_are_refused(results):
-    refuse_other_results(results, PHANTOM)
+    refuse_other_results(results, PHANTOM)  # accepted: the folder is new
     claim_results(results, PHANTOM)
-    refuse_other_results(results, PHANTOM.replace(keep_dicom=True))
+    refuse_other_results(results, PHANTOM.replace(keep_dicom=True))  # accepted: the same images
     with pytest.raises(InputError, match="contains results of the source"):
         refuse_other_results(results, DATASETS.parse({"kind": "idc"}))
 
 
-def test_a_moved_or_copied_results_folder_needs_its_history(results, tmp_path, monkeypatch):
+def test_copied_results_are_refused_until_snakemakes_folder_is_copied_too(
+    results, tmp_path, monkeypatch
+):
     claim_results(results, PHANTOM)
     other_clone = tmp_path / "other"
     shutil.copytree(results, other_clone / results)
@@ -231,29 +245,35 @@ def test_a_moved_or_copied_results_folder_needs_its_history(results, tmp_path, m
     with pytest.raises(InputError, match="moved or copied here without the folder"):
         refuse_other_results(results, PHANTOM)
     shutil.copytree(tmp_path / ".snakemake", ".snakemake")
-    refuse_other_results(results, PHANTOM)
+    refuse_other_results(results, PHANTOM)  # accepted now
+
+
+def test_a_renamed_results_folder_is_refused(results):
+    claim_results(results, PHANTOM)
+    renamed = results.rename("renamed")
     with pytest.raises(InputError, match="the folder renamed was moved"):
-        refuse_other_results(results.rename("renamed"), PHANTOM)
+        refuse_other_results(renamed, PHANTOM)
 
 
-def test_patients_in_file_names_can_be_added_but_not_forgotten(results):
-    folder = DATASETS.parse({"kind": "folder", "root": "."})
-    with_patients = folder.replace(patient=r"p\d+")
-    claim_results(results, folder)
-    refuse_other_results(results, with_patients)
-    claim_results(results, with_patients)
-    refuse_other_results(results, with_patients)
+def test_a_later_run_may_add_a_pattern_for_patient_ids_but_not_drop_it(results):
+    """Without the pattern, one patient's images could be in both training and test data."""
+    without_pattern = DATASETS.parse({"kind": "folder", "root": "."})
+    with_pattern = without_pattern.replace(patient=r"p\d+")
+    claim_results(results, without_pattern)
+    refuse_other_results(results, with_pattern)  # accepted: the pattern is added
+    claim_results(results, with_pattern)
+    refuse_other_results(results, with_pattern)  # accepted: the pattern is kept
     with pytest.raises(InputError, match="counts each image as a patient"):
-        refuse_other_results(results, folder)
+        refuse_other_results(results, without_pattern)
 
 
-def test_a_torn_marker_of_the_source_is_one_sentence(tmp_path):
+def test_a_truncated_source_json_is_refused_with_its_name(tmp_path):
     (tmp_path / "source.json").write_text('{"kind": "pha')
     with pytest.raises(InputError, match=r"source\.json"):
         refuse_other_results(tmp_path, PHANTOM)
 
 
-def test_quoted_settings_dont_say_where_files_are(tmp_path):
+def test_shareable_settings_reveal_no_local_folders(tmp_path):
     root = tmp_path / "jane" / "patients"
     root.mkdir(parents=True)
     content = {
@@ -261,10 +281,10 @@ def test_quoted_settings_dont_say_where_files_are(tmp_path):
         "label_malignancy": {"diagnosis": "~/secret/diagnosis.xls"},
         "read_annotations": {"xml": "$MY_DATA/xml"},
     }
-    quoted = Study.from_config(content).shareable_config()
-    assert quoted["source"]["root"] == "patients"
-    assert quoted["read_annotations"]["xml"] == "$MY_DATA/xml"
-    assert not [word for word in ("jane", "secret", "pathvars") if word in str(quoted)]
+    shareable = Study.from_config(content).shareable_config()
+    assert shareable["source"]["root"] == "patients"
+    assert shareable["read_annotations"]["xml"] == "$MY_DATA/xml"
+    assert not [word for word in ("jane", "secret", "pathvars") if word in str(shareable)]
 
 
 def test_values_from_the_command_line_get_their_types():
@@ -285,43 +305,63 @@ def test_values_from_the_command_line_get_their_types():
 
 
 @pytest.mark.parametrize("name", ["config", "sample", "lidc"])
-def test_settings_survive_the_way_through_json(name):
+def test_settings_survive_a_round_trip_through_a_dict(name):
     config = StudyConfig.read(CONFIG / f"{name}.yaml")
     assert parse(**config.to_dict()).to_dict() == config.to_dict()
 
 
-def test_a_model_in_a_sweep_is_named_by_its_experiment():
+def test_a_sweep_over_model_files_names_each_by_the_experiment_that_trained_it():
+    # forty.yaml sweeps start_from.weights: .../pretrained_segmentation/<run>/model.pt, and null.
     names = parse(experiments=["forty"]).experiment_names()
     assert names == ["forty~weights=pretrained_segmentation", "forty~weights=none"]
 
 
-def test_a_sweep_stands_for_its_points_and_has_seeds_of_its_own(experiments):
+@pytest.fixture
+def study_with_sweep(experiments) -> StudyConfig:
+    """A study of "plain", which changes nothing, and "rates", a sweep over a grid of 2 x 2."""
     grid = "sweep: {optimizer.learning_rate: [0.001, 0.00001], losses.dice: [1, 0.5]}\n"
     (experiments / "rates.yaml").write_text(f"{grid}seeds: [3, 4]\nbatch_size: 2\n")
     (experiments / "plain.yaml").write_text("")
-    config = parse(experiments=["plain", "rates"])
-    names = config.experiment_names()
-    assert names == [
+    return parse(experiments=["plain", "rates"])
+
+
+def test_a_sweep_expands_to_one_experiment_per_combination(study_with_sweep):
+    assert study_with_sweep.experiment_names() == [
         "plain",
         "rates~dice=1~learning_rate=0.001",
         "rates~dice=0.5~learning_rate=0.001",
         "rates~dice=1~learning_rate=1e-05",
         "rates~dice=0.5~learning_rate=1e-05",
     ]
-    settings = config.experiment(names[-1]).settings
+
+
+def test_an_experiment_of_a_sweep_has_its_own_values_and_the_files_other_settings(study_with_sweep):
+    settings = study_with_sweep.experiment("rates~dice=0.5~learning_rate=1e-05").settings
     assert (settings.optimizer.learning_rate, settings.losses["dice"]) == (1e-5, 0.5)
     assert settings.batch_size == 2
-    assert config.experiment(names[1]).changes["losses"] == {"dice": 1}
-    assert config.seeds_of(names[-1]) == (3, 4)
-    assert config.seeds_of("plain") == config.seeds
+    changes = study_with_sweep.experiment("rates~dice=1~learning_rate=0.001").changes
+    assert changes["losses"] == {"dice": 1}
+
+
+def test_the_seeds_in_a_sweeps_file_apply_only_to_its_experiments(study_with_sweep):
+    assert study_with_sweep.seeds_of("rates~dice=0.5~learning_rate=1e-05") == (3, 4)
+    assert study_with_sweep.seeds_of("plain") == study_with_sweep.seeds
+
+
+def test_a_study_may_list_the_experiments_of_a_sweep_by_their_names(study_with_sweep):
+    names = study_with_sweep.experiment_names()
     assert parse(experiments=names).experiment_names() == names
 
 
-def test_a_list_of_points_is_taken_as_it_is(experiments):
+def test_a_sweep_over_a_whole_block_is_refused_since_it_gives_no_valid_name(experiments):
     config = parse(experiments=["some"])
     (experiments / "some.yaml").write_text("sweep: [{network: {name: vnet}}, {batch_size: 2}]")
     with pytest.raises(InputError, match="which is not a valid name"):
         config.experiment_names()
+
+
+def test_a_sweep_given_as_a_list_has_one_experiment_per_entry(experiments):
+    config = parse(experiments=["some"])
     (experiments / "some.yaml").write_text("sweep: [{batch_size: 2}, {network.name: dynunet}]")
     assert config.experiment_names() == ["some~batch_size=2", "some~name=dynunet"]
     assert config.experiment("some~name=dynunet").settings.network.name == "dynunet"
@@ -340,7 +380,7 @@ def test_a_list_of_points_is_taken_as_it_is(experiments):
         ("", "bed~batch_size=3", "'bad', the closest"),
     ],
 )
-def test_experiments_that_cannot_be_run(experiments, content, name, phrase):
+def test_an_invalid_experiment_file_or_name_is_refused(experiments, content, name, phrase):
     (experiments / "bad.yaml").write_text(content)
     with pytest.raises(InputError) as refusal:
         Study.from_config({"experiments": [name]})
@@ -348,12 +388,13 @@ def test_experiments_that_cannot_be_run(experiments, content, name, phrase):
 
 
 @pytest.mark.parametrize("name", ["lidc", "lidc_first", "sample", "networks", "folder"])
-def test_the_quick_default_network_changes_no_study_of_real_images(name):
+def test_studies_of_real_images_use_residual_units(name):
+    """They must not inherit num_res_units = 0 from the small default network."""
     assert StudyConfig.read(CONFIG / f"{name}.yaml").train_model.network.num_res_units == 2
 
 
 @pytest.mark.parametrize("changes", [{"network": {"dropuot": 0.1}}, {"max_step": 3}])
-def test_a_wrong_change_names_its_file_once(changes):
+def test_the_error_for_a_misspelled_setting_names_its_file_once_and_the_reference_page(changes):
     with pytest.raises(InputError) as caught:
         StudyConfig().train_model.with_changes(changes, origin="mine.yaml")
     assert str(caught.value).count("mine.yaml") == 1

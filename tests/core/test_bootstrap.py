@@ -6,6 +6,8 @@ from hypothesis import strategies as st
 
 from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap
 
+VALUE_AND_PATIENT = st.tuples(st.floats(-1, 1), st.integers(0, 15))
+
 
 def test_whole_patients_are_resampled():
     # A patient's nodules are equal, so a second one is no additional evidence.
@@ -18,49 +20,61 @@ def test_whole_patients_are_resampled():
     assert once.low < once.value < once.high
 
 
-def test_any_statistic_of_sums_resamples_whole_patients():
-    def share(sums):
-        return sums[:, 0] / sums[:, 1]
+def ratio(sums):
+    """Return each resample's ratio from its sums: (resamples, 2), numerator and denominator."""
+    return sums[:, 0] / sums[:, 1]
 
+
+def test_the_interval_of_a_ratio_resamples_whole_patients():
     bootstrap = Bootstrap(resamples=200)
     patients = np.arange(12)
     # A numerator and a denominator per patient. The numerator is 1 for 4 of the 12.
     terms = np.ones((12, 2))
     terms[4:, 0] = 0.0
-    low, high = bootstrap.interval(terms, patients, share)
+    low, high = bootstrap.interval(terms, patients, ratio)
     assert low < 4 / 12 < high
-    assert bootstrap.interval(terms.repeat(2, axis=0), patients.repeat(2), share) == (low, high)
-    # Nine patients are too few for an interval.
-    assert np.isnan(bootstrap.interval(terms, patients % 9, share)).all()
+    # A copy of each patient's row is no additional evidence.
+    assert bootstrap.interval(terms.repeat(2, axis=0), patients.repeat(2), ratio) == (low, high)
 
 
-def test_few_patients_have_a_mean_and_no_interval():
-    mean = Bootstrap(resamples=100).mean(np.arange(27.0), np.arange(27) % 9)
-    assert (mean.value, mean.num_patients) == (13.0, 9)
+def test_too_few_patients_have_no_interval_of_a_ratio():
+    terms = np.ones((12, 2))
+    patients = np.arange(12) % (MIN_PATIENTS - 1)
+    assert np.isnan(Bootstrap(resamples=200).interval(terms, patients, ratio)).all()
+
+
+def test_too_few_patients_have_a_mean_but_no_interval():
+    num_patients = MIN_PATIENTS - 1
+    patients = np.arange(num_patients).repeat(3)
+    values = np.arange(len(patients), dtype=float)
+    mean = Bootstrap(resamples=100).mean(values, patients)
+    assert (mean.value, mean.num_patients) == (values.mean(), num_patients)
     assert np.isnan([mean.low, mean.high]).all()
 
 
-def test_the_interval_covers_as_often_as_it_says():
+def test_about_95_percent_of_the_intervals_contain_the_true_mean():
     generator = np.random.default_rng(0)
     num_covering = 0
     for trial in range(200):
+        # 40 patients with two nodules each, which share their patient's effect.
         patient_effects = generator.normal(size=40)
         values = patient_effects.repeat(2) + generator.normal(size=80)
         mean = Bootstrap(resamples=300, seed=trial).mean(values, np.arange(40).repeat(2))
         num_covering += mean.low <= 0 <= mean.high
-    # The intervals are at 95 %, and the true mean is 0.
+    # The true mean is 0. With so few patients, percentile intervals are a little too narrow.
     assert 0.88 <= num_covering / 200 <= 0.99
 
 
 @settings(max_examples=30, deadline=None)
-@given(st.lists(st.tuples(st.floats(-1, 1), st.integers(0, 15)), max_size=60), st.integers(0, 99))
-def test_the_interval_holds_the_mean_and_is_repeatable(samples, seed):
+@given(samples=st.lists(VALUE_AND_PATIENT, max_size=60), seed=st.integers(0, 99))
+def test_an_interval_is_within_the_range_of_the_values_and_repeatable(samples, seed):
     values = [value for value, _ in samples]
     patients = [patient for _, patient in samples]
-    mean = Bootstrap(200, seed).mean(values, patients)
+    mean = Bootstrap(resamples=200, seed=seed).mean(values, patients)
     assert mean.num_nodules == len(samples)
     if mean.num_patients < MIN_PATIENTS:
+        # Hypothesis also draws cohorts that are too small for an interval.
         assert np.isnan(mean.low)
         return
     assert min(values) - 1e-9 <= mean.low <= mean.high <= max(values) + 1e-9
-    assert mean == Bootstrap(200, seed).mean(values, patients)
+    assert mean == Bootstrap(resamples=200, seed=seed).mean(values, patients)

@@ -38,10 +38,10 @@ def forget_files():
         function.cache_clear()
 
 
-def digest(*modules) -> str:
-    """Return the digest of the step as a new process would compute it."""
+def digest(*extra_modules) -> str:
+    """Return the digest of the step and any extra modules, as a new process would compute it."""
     forget_files()
-    return code.code_digest("quorum.step", *modules)
+    return code.code_digest("quorum.step", *extra_modules)
 
 
 @pytest.mark.parametrize(
@@ -65,7 +65,7 @@ def test_changed_code_changes_the_digest(project):
     assert digest() != before
 
 
-def test_a_changed_import_changes_the_digest_and_another_module_does_not(project):
+def test_a_changed_module_changes_the_digest_only_if_the_step_imports_it(project):
     before = digest()
     (project / "quorum" / "other.py").write_text("OTHER = 2\n")
     assert digest() == before
@@ -92,27 +92,28 @@ def test_imports_inside_functions_and_packages_are_followed(project, statement):
     assert digest() != before
 
 
-def test_an_import_in_a_circle_ends(project):
+def test_circular_imports_cause_no_endless_loop(project):
     (project / "quorum" / "helper.py").write_text("import quorum.other\n" + HELPER)
     (project / "quorum" / "other.py").write_text("import quorum.helper\n")
-    assert len(digest()) == 16
+    assert len(digest()) == 16  # hexadecimal digits, like any code digest
 
 
-def test_a_script_that_is_no_python_is_named_with_its_line(project):
+def test_a_syntax_error_is_reported_with_its_file_and_line(project):
     (project / "quorum" / "helper.py").write_text("def add(:\n")
     with pytest.raises(InputError, match=r"quorum/helper\.py is not valid Python \(line 1"):
         digest()
 
 
-def test_a_module_that_is_loaded_by_name_is_given_to_the_digest(project):
-    (project / "quorum" / "named.py").write_text("VALUE = 1\n")
-    before = digest("quorum.named")
-    assert before != digest()
-    (project / "quorum" / "named.py").write_text("VALUE = 2\n")
-    without = digest()
-    assert digest("quorum.named") != before
-    (project / "quorum" / "named.py").write_text("VALUE = 1\n")
-    assert digest() == without
+def test_a_plugin_that_the_step_does_not_import_counts_only_if_passed_to_the_digest(project):
+    plugin = project / "quorum" / "plugin.py"
+    plugin.write_text("VALUE = 1\n")
+    with_plugin = digest("quorum.plugin")
+    without_plugin = digest()
+    assert with_plugin != without_plugin
+
+    plugin.write_text("VALUE = 2\n")
+    assert digest("quorum.plugin") != with_plugin
+    assert digest() == without_plugin
 
 
 def test_an_import_for_type_checkers_is_not_followed(project):
@@ -123,13 +124,16 @@ def test_an_import_for_type_checkers_is_not_followed(project):
     assert digest() == before
 
 
-def test_no_other_module_escapes_the_digest(root):
+def test_the_package_has_no_imports_that_the_digest_cannot_follow(root):
     """Relative imports, and imports by a computed name, can't be followed."""
     package = root / "scripts" / "quorum"
-    # The rules add their plugins to the digest. No rule imports through the others.
+    # These may import by a computed name. The registry loads plugins, which the rules pass to the
+    # digest themselves; no rule imports through the other three.
     names = ("core/registry.py", "__init__.py", "cli/__init__.py", "export/bundle_parts.py")
     allowed = [package / name for name in names]
     for path in sorted(package.rglob("*.py")):
         text = path.read_text(encoding="utf-8")
-        assert not re.search(r"import_module\((f|[a-z_])", text) or path in allowed, path
+        # The argument is an f-string or a variable.
+        imports_by_computed_name = re.search(r"import_module\((f|[a-z_])", text)
+        assert not imports_by_computed_name or path in allowed, path
         assert "\nfrom ." not in text, path

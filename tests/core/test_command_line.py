@@ -4,6 +4,7 @@ import json
 import logging
 import os
 import shlex
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -17,7 +18,7 @@ from quorum.core.command_line import as_command, call_with_flags, parse_flags
 from quorum.core.errors import InputError, Preempted
 from quorum.core.provenance import Provenance, current_provenance, step
 
-SHA256_OF_ABC = "ba7816bf8f01cfea"
+START_OF_SHA256_OF_ABC = "ba7816bf8f01cfea"
 
 
 @step
@@ -38,7 +39,7 @@ def test_an_input_error_becomes_one_sentence_and_status_1(capsys):
 def test_a_preempted_job_asks_to_be_run_again():
     with pytest.raises(SystemExit) as stop, as_command():
         raise Preempted
-    assert stop.value.code == 75
+    assert stop.value.code == 75  # EX_TEMPFAIL of sysexits.h: "try again"
 
 
 def test_another_exception_is_not_hidden():
@@ -47,26 +48,32 @@ def test_another_exception_is_not_hidden():
 
 
 @pytest.mark.parametrize(
-    ("line", "statement", "message", "exit_status"),
+    ("shell_line", "statement", "message", "exit_status"),
     [
         (
             "$SCRIPT",
             "signal.raise_signal(signal.SIGINT)",
             "interrupted; run again to continue",
-            130,
+            128 + signal.SIGINT,
         ),
         ("$SCRIPT > /dev/full", "print('x' * 99)", "error: the disk filled up", 1),
-        ("$SCRIPT | head -1; exit ${PIPESTATUS[0]}", "print('x\\n' * 99999)", "", 141),
+        (
+            "$SCRIPT | head -1; exit ${PIPESTATUS[0]}",
+            "print('x\\n' * 99999)",
+            "",
+            128 + signal.SIGPIPE,
+        ),
     ],
 )
-def test_what_a_person_or_the_disk_does_is_one_line_at_most(
-    root, line, statement, message, exit_status
+def test_ctrl_c_a_full_disk_or_a_closed_pipe_prints_at_most_one_line(
+    root, shell_line, statement, message, exit_status
 ):
+    """By the shell's convention, the exit status after a signal is 128 plus its number."""
     program = "import signal\nfrom quorum.core.command_line import as_command\n"
     program += f"with as_command():\n {statement}"
     script = shlex.join([sys.executable, "-c", program])
     result = subprocess.run(
-        ["bash", "-c", line.replace("$SCRIPT", script)],
+        ["bash", "-c", shell_line.replace("$SCRIPT", script)],
         capture_output=True,
         text=True,
         env={**os.environ, "PYTHONPATH": str(root / "scripts")},
@@ -74,7 +81,7 @@ def test_what_a_person_or_the_disk_does_is_one_line_at_most(
     )
     assert result.returncode == exit_status, result.stderr
     assert result.stderr.startswith(message)
-    assert result.stderr.count("\n") == bool(message)
+    assert result.stderr.count("\n") == len(message.splitlines())
 
 
 def test_the_fields_of_settings_are_flags_with_their_defaults():
@@ -93,7 +100,7 @@ def test_a_flag_outside_its_limits_is_one_sentence():
 
 def test_a_flag_may_not_be_shortened():
     with pytest.raises(SystemExit):
-        call_with_flags(describe, ["--tables", "--out", "c"])
+        call_with_flags(describe, ["--tables", "--out", "c"])  # short for --out-table
 
 
 def test_unknown_flags_can_be_passed_on_as_they_are():
@@ -105,10 +112,13 @@ def test_unknown_flags_can_be_passed_on_as_they_are():
     assert arguments == {"wait_s": 3, "others": ["--config", "a_b=1", "-n", "--", "all"]}
 
 
-def test_counts_that_do_not_add_up_are_refused(caplog):
+def test_dropped_items_are_logged_with_their_reason(caplog):
     caplog.set_level(logging.INFO)
     logs.log_counts("nodules", came_in=5, dropped={"too thick": 2}, went_out=3)
     assert "nodules: 2 dropped: too thick" in caplog.text
+
+
+def test_counts_that_do_not_add_up_are_refused():
     with pytest.raises(RuntimeError, match="don't add up"):
         logs.log_counts("nodules", came_in=5, dropped={"too thick": 1}, went_out=3)
 
@@ -125,18 +135,33 @@ def test_progress_yields_everything_and_tells_what_is_left(monkeypatch, caplog):
     ]
 
 
-def test_provenance_names_settings_inputs_code_and_versions(tmp_path):
-    table = tmp_path / "in.csv"
-    table.write_bytes(b"abc")
+@pytest.fixture
+def table(tmp_path) -> Path:
+    """An input file, in.csv, with the content "abc"."""
+    path = tmp_path / "in.csv"
+    path.write_bytes(b"abc")
+    return path
+
+
+def test_provenance_records_the_step_its_settings_inputs_and_version_as_json(table, tmp_path):
     made_by = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=3))
     assert made_by["script"] == "describe"
     assert made_by["flags"] == SplitConfig(seed=3).to_dict()
-    assert made_by["input_sha256"]["tables:in.csv"].startswith(SHA256_OF_ABC)
+    assert made_by["input_sha256"]["tables:in.csv"].startswith(START_OF_SHA256_OF_ABC)
     assert made_by["versions"]["quorum"] == __version__
     assert json.loads(json.dumps(made_by)) == made_by
-    assert describe(tables=[table], out_table=tmp_path / "y", config=SplitConfig(seed=3)) == made_by
-    changed = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=4))
-    assert changed["config_digest"] != made_by["config_digest"]
+
+
+def test_provenance_depends_on_the_settings_but_not_on_the_output_path(table, tmp_path):
+    made_by = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=3))
+    other_output = describe(tables=[table], out_table=tmp_path / "y", config=SplitConfig(seed=3))
+    other_seed = describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig(seed=4))
+    assert other_output == made_by
+    assert other_seed["config_digest"] != made_by["config_digest"]
+
+
+def test_provenance_is_empty_once_the_step_has_returned(table, tmp_path):
+    describe(tables=[table], out_table=tmp_path / "x", config=SplitConfig())
     assert current_provenance() == {}
 
 

@@ -7,7 +7,6 @@ import shutil
 import signal
 import subprocess
 import sys
-import time
 
 import pytest
 
@@ -35,7 +34,8 @@ def test_an_error_leaves_the_old_file_and_nothing_else(tmp_path):
     assert os.listdir(tmp_path) == ["table.csv"]
 
 
-def test_what_a_killed_job_left_is_removed(tmp_path):
+def test_a_killed_jobs_temporary_file_is_removed_but_not_that_of_another_output(tmp_path):
+    # A temporary file is named .<output>.<process id>.tmp<suffix>.
     (tmp_path / ".shard0.h5.123.tmp.h5").write_text("half")
     (tmp_path / ".shard01.h5.123.tmp.h5").write_text("another output's")
     with files.write_whole(tmp_path / "shard0.h5") as temporary:
@@ -48,7 +48,7 @@ def test_two_processes_may_write_a_shared_file_at_once(tmp_path, monkeypatch):
     path = tmp_path / "key.json"
     with files.write_whole(path, is_shared=True) as first:
         first.write_text("same")
-        monkeypatch.setattr("os.getpid", lambda: 0)
+        monkeypatch.setattr("os.getpid", lambda: 0)  # the second writer is another process
         with files.write_whole(path, is_shared=True) as second:
             second.write_text("same")
     assert path.read_text() == "same"
@@ -66,7 +66,7 @@ def test_a_folder_appears_whole_and_replaces_the_old_one(tmp_path):
     assert os.listdir(tmp_path) == ["assets"]
 
 
-def test_a_folder_that_fails_leaves_the_old_one(tmp_path):
+def test_an_error_while_writing_a_folder_leaves_the_old_one(tmp_path):
     path = tmp_path / "assets"
     path.mkdir()
     (path / "old.txt").write_text("old")
@@ -78,7 +78,7 @@ def test_a_folder_that_fails_leaves_the_old_one(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("number", "phrase"),
+    ("error_number", "phrase"),
     [
         (errno.ENOSPC, "the disk filled up"),
         (errno.EDQUOT, "the disk filled up"),
@@ -86,15 +86,15 @@ def test_a_folder_that_fails_leaves_the_old_one(tmp_path):
         (errno.EROFS, "can't be read or written"),
     ],
 )
-def test_disk_trouble_becomes_one_sentence(tmp_path, number, phrase):
+def test_disk_trouble_becomes_one_sentence(tmp_path, error_number, phrase):
     path = tmp_path / "table.csv"
     with pytest.raises(InputError, match=phrase), files.write_whole(path) as temporary:
         temporary.write_text("half")
-        raise OSError(number, os.strerror(number))
+        raise OSError(error_number, os.strerror(error_number))
     assert os.listdir(tmp_path) == []
 
 
-def test_a_really_full_disk(tmp_path):
+def test_a_really_full_disk_is_reported_and_leaves_no_file(tmp_path):
     """/dev/full responds to each write like a full disk."""
     path = tmp_path / "table.csv"
     with pytest.raises(InputError, match="filled up"), files.write_whole(path) as temporary:
@@ -104,16 +104,17 @@ def test_a_really_full_disk(tmp_path):
     assert os.listdir(tmp_path) == []
 
 
-def test_a_library_that_does_not_name_the_full_disk(tmp_path, monkeypatch):
+def test_an_obscure_error_on_a_full_disk_is_reported_as_a_full_disk(tmp_path, monkeypatch):
     """torch.save only says `unexpected pos 576 vs 534`."""
-    monkeypatch.setattr(files.shutil, "disk_usage", lambda path: shutil._ntuple_diskusage(9, 9, 0))
+    full_disk = shutil._ntuple_diskusage(total=9, used=9, free=0)
+    monkeypatch.setattr(files.shutil, "disk_usage", lambda path: full_disk)
     with pytest.raises(InputError, match="filled up"), files.write_whole(tmp_path / "model.pt"):
         raise RuntimeError("unexpected pos 576 vs 534")
 
 
 def test_another_error_of_the_system_passes_through(tmp_path):
     with pytest.raises(FileNotFoundError), files.write_whole(tmp_path / "table.csv"):
-        pass
+        pass  # Nothing is written, so there is no temporary file to rename.
 
 
 def test_a_killed_writer_leaves_no_file_of_the_final_name(tmp_path, root):
@@ -134,13 +135,13 @@ def test_a_killed_writer_leaves_no_file_of_the_final_name(tmp_path, root):
     assert child.stdout.readline() == b"ready\n"
     child.send_signal(signal.SIGKILL)
     child.wait()
-    time.sleep(0.1)
     assert not path.exists()
 
 
 def test_digests_are_those_of_sha256(tmp_path):
     path = tmp_path / "file"
-    path.write_bytes(b"abc" * 700_000)
-    assert files.sha256_file(path) == hashlib.sha256(b"abc" * 700_000).hexdigest()
+    content = b"abc" * 700_000  # 2 MB, so that the file is read in several blocks
+    path.write_bytes(content)
+    assert files.sha256_file(path) == hashlib.sha256(content).hexdigest()
     # FIPS 180-4, appendix B.1.
     assert files.sha256_text("abc").startswith("ba7816bf8f01cfea")

@@ -1,6 +1,6 @@
 """Nothing relies on what only one system, or one build of Python, has.
 
-These are stand-ins, which read the code or take features away. None has met macOS or Windows.
+These tests only read the code, or imitate another system. None has run on macOS or Windows.
 """
 
 import ast
@@ -15,7 +15,9 @@ from quorum.core.paths import PROJECT
 
 ROOT = PROJECT
 SCRIPTS = ROOT / "scripts"
-READING = [f"quorum.steps.{name}" for name in ("read_scan", "write_page", "segment_images")]
+CT_READING_STEPS = [
+    f"quorum.steps.{name}" for name in ("read_scan", "write_page", "segment_images")
+]
 # From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
 ONLY_LINUX = re.compile(
     r"os\.(memfd_create|sched_[gs]et\w+|pidfd_\w+|eventfd\w*|timerfd\w+|copy_file_range|splice"
@@ -63,32 +65,33 @@ def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
     return list(filter(pattern.fullmatch, names))
 
 
-def test_a_call_is_noticed_unless_its_function_asks_for_the_platform():
+def test_the_search_finds_a_system_specific_call_unless_its_function_checks_the_platform():
     assert _unguarded_uses("os.memfd_create('x')", ONLY_LINUX) == ["os.memfd_create"]
     assert _unguarded_uses("from fcntl import flock", ONLY_UNIX) == ["fcntl.flock"]
     guarded = "def f():\n if sys.platform == 'linux': open('/proc/stat')"
     assert not _unguarded_uses(guarded, ONLY_LINUX)
 
 
-def test_nothing_needs_linux():
+def test_no_script_uses_a_linux_only_feature():
     for path in SCRIPTS.rglob("*.py"):
         assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_LINUX), path
 
 
-def test_reading_a_ct_needs_no_unix():
-    for path in import_closure(*READING).values():
+def test_the_code_that_reads_a_ct_uses_no_unix_only_feature():
+    for path in import_closure(*CT_READING_STEPS).values():
         assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_UNIX), path
 
 
-def test_reading_a_ct_names_the_encoding_of_every_text():
-    for path in import_closure(*READING).values():
+def test_the_code_that_reads_a_ct_gives_an_encoding_for_all_text_input_and_output():
+    for path in import_closure(*CT_READING_STEPS).values():
         for node in ast.walk(ast.parse(path.read_bytes())):
             if not isinstance(node, ast.Call):
                 continue
             call = ast.unparse(node)
-            is_text = re.search(r"\.(read|write)_text$|^open$", ast.unparse(node.func))
-            is_binary = re.search(r"'[rwax]\+?b\+?'", call)
-            if (is_text and not is_binary) or "text=True" in call:
+            is_file_access = re.search(r"\.(read|write)_text$|^open$", ast.unparse(node.func))
+            has_binary_mode = re.search(r"'[rwax]\+?b\+?'", call)
+            is_text_subprocess = "text=True" in call
+            if (is_file_access and not has_binary_mode) or is_text_subprocess:
                 assert re.search("encoding=|utf-8", call), f"{path}: {call}"
 
 
@@ -103,17 +106,28 @@ def test_no_two_files_differ_only_in_case():
     assert len(set(names)) == len(names)
 
 
-def test_files_are_written_under_the_rules_of_windows(tmp_path, monkeypatch):
+def test_on_windows_only_the_file_is_flushed_and_it_is_open_for_writing(tmp_path, monkeypatch):
+    """Windows can flush neither a folder nor a file that is open only for reading."""
     flushed = []
 
-    def flush_if_writable(descriptor: int) -> None:
+    def fsync_as_on_windows(descriptor: int) -> None:
+        # This writes nothing, but raises OSError unless the descriptor is open for writing.
         os.write(descriptor, b"")
         flushed.append(descriptor)
 
     monkeypatch.setattr(sys, "platform", "win32")
-    monkeypatch.setattr(os, "fsync", flush_if_writable)
+    monkeypatch.setattr(os, "fsync", fsync_as_on_windows)
+    write_text(tmp_path / "size.txt", "6 mm")
+    assert len(flushed) == 1  # the file, and not also its folder
+
+
+def test_text_is_written_in_utf_8_on_windows_too(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "platform", "win32")
     write_text(tmp_path / "size.txt", "≥ 6 mm")
     assert (tmp_path / "size.txt").read_bytes() == "≥ 6 mm".encode()
-    assert len(flushed) == 1
-    assert not is_file_name("a\\..\\..\\b")
+
+
+def test_on_windows_a_file_name_may_contain_no_backslash_or_drive_letter(monkeypatch):
+    monkeypatch.setattr(sys, "platform", "win32")
+    assert not is_file_name(r"a\..\..\b")
     assert not is_file_name("C:b")

@@ -18,6 +18,7 @@ from quorum.core.provenance import step
 from quorum.core.table_schemas import TableSchema
 from quorum.core.yaml_files import load_yaml
 
+# As in columns.yaml: columns that a schema can use by name, and "shape", a group of two of them.
 SHARED = {
     "count": {"dtype": "integer", "unit": None, "nullable": False, "meaning": "count"},
     "is_good": {"dtype": "boolean", "unit": None, "nullable": True, "meaning": "good"},
@@ -72,7 +73,7 @@ def one_row(**changes) -> pd.DataFrame:
 
 
 @pytest.mark.parametrize("suffix", [".csv", ".parquet"])
-def test_a_table_survives_the_way_there_and_back(tmp_path, suffix):
+def test_a_table_survives_a_round_trip(tmp_path, suffix):
     path = tmp_path / f"things{suffix}"
     tables.write_table(one_row(), path, "things")
     row = tables.read_table(path, "things").iloc[0]
@@ -95,13 +96,15 @@ def test_a_table_survives_the_way_there_and_back(tmp_path, suffix):
         ("it's = fine", "it's = fine"),
     ],
 )
-def test_a_spreadsheet_runs_no_text_of_a_table(tmp_path, text, written):
+def test_text_that_looks_like_a_spreadsheet_formula_is_escaped_in_csv(tmp_path, text, written):
     path = tmp_path / "things.csv"
     tables.write_table(one_row(name=text), path, "things")
     with open(path, newline="") as stream:
         assert next(csv.DictReader(stream))["name"] == written
     assert tables.read_table(path, "things")["name"][0] == text
-    assert tables.csv_text(pd.DataFrame({"a": [text, 1]})).splitlines()[1] == written
+    # A table without a schema is escaped too, even in a column that mixes text and numbers.
+    _header, text_line, _number_line = tables.csv_text(pd.DataFrame({"a": [text, 1]})).splitlines()
+    assert text_line == written
 
 
 @pytest.mark.parametrize("suffix", [".csv", ".parquet"])
@@ -116,7 +119,7 @@ def test_missing_values_stay_missing(tmp_path, suffix):
 
 
 @pytest.mark.parametrize("suffix", [".csv", ".parquet"])
-def test_an_empty_table_is_fine(tmp_path, suffix):
+def test_an_empty_table_keeps_its_columns(tmp_path, suffix):
     path = tmp_path / f"things{suffix}"
     tables.write_table(one_row().iloc[:0], path, "things")
     frame = tables.read_table(path, "things")
@@ -163,13 +166,20 @@ def test_the_metadata_name_units_and_what_made_the_table(tmp_path):
 def test_a_table_that_breaks_its_schema_is_not_written(tmp_path, frame, phrase):
     with pytest.raises(InputError, match=phrase) as refusal:
         tables.write_table(frame, tmp_path / "things.csv", "things")
-    assert "make_things" in str(refusal.value)
+    assert SCHEMA["made_by"] in str(refusal.value)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize(
     "content",
-    [None, b"", b"name,size_mm\n1,2,3,4,5\n", b"name\nx\n", b"\xff\xfe\x00", b"PAR1 torn"],
+    [
+        pytest.param(None, id="no file"),
+        pytest.param(b"", id="empty"),
+        pytest.param(b"name,size_mm\n1,2,3,4,5\n", id="more values than columns"),
+        pytest.param(b"name\nx\n", id="missing columns"),
+        pytest.param(b"\xff\xfe\x00", id="not UTF-8"),
+        pytest.param(b"PAR1 torn", id="truncated Parquet"),
+    ],
 )
 @pytest.mark.parametrize("suffix", [".csv", ".parquet"])
 def test_a_table_that_can_not_be_read_is_one_sentence(tmp_path, content, suffix):
@@ -183,9 +193,10 @@ def test_a_table_that_can_not_be_read_is_one_sentence(tmp_path, content, suffix)
 
 
 @pytest.mark.parametrize("rows", ["1 x", "1.5"])
-def test_a_list_with_a_wrong_member_is_one_sentence(tmp_path, rows):
+def test_a_non_integer_in_a_list_of_integers_is_refused_with_the_columns_name(tmp_path, rows):
     path = tmp_path / "things.csv"
     tables.write_table(one_row(), path, "things")
+    # In CSV, the value [1, 2] of the column "rows" is written as "1 2".
     path.write_text(path.read_text().replace("1 2", rows))
     with pytest.raises(InputError, match="rows"):
         tables.read_table(path, "things")
@@ -237,7 +248,8 @@ def test_a_misspelled_table_gets_the_closest_name():
         table_schemas.load_schema("thing")
 
 
-def test_no_schema_repeats_a_shared_column(root, shipped):
+@pytest.mark.usefixtures("shipped")
+def test_no_schema_repeats_the_meaning_of_a_shared_column(root):
     shared = load_yaml(root / "workflow" / "schemas" / "columns.yaml")
     for path in table_schemas.schema_paths().values():
         for column in load_yaml(path)["columns"]:
@@ -245,12 +257,19 @@ def test_no_schema_repeats_a_shared_column(root, shipped):
                 assert column.get("meaning") != shared[column["name"]]["meaning"], path
 
 
-UNITS = {"_mm": "mm", "_hu": "HU", "_vox": "voxel", "_s": "s", "_mb": "MB", "_deg": "degree"}
+UNIT_BY_SUFFIX = {
+    "_mm": "mm",
+    "_hu": "HU",
+    "_vox": "voxel",
+    "_s": "s",
+    "_mb": "MB",
+    "_deg": "degree",
+}
 
 
 def test_a_unit_in_a_columns_name_is_the_unit_of_its_schema(shipped):
     for table, schema in shipped.items():
         for column in schema.columns:
-            for suffix, unit in UNITS.items():
+            for suffix, unit in UNIT_BY_SUFFIX.items():
                 if column.name.endswith(suffix):
                     assert column.unit == unit, (table, column.name)

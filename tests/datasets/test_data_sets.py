@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 import SimpleITK as sitk
 import torch
-from dicom_factory import make_rtstruct, write_series
+from dicom_factory import SERIES_UID, make_rtstruct, write_series
 from image_folders import write_brain
 from PIL import Image
 from sample_steps import make_data_set, split
@@ -41,16 +41,22 @@ def test_a_dry_run_can_import_every_data_set_without_slow_packages(root):
     assert subprocess.check_output(command, cwd=root / "scripts", text=True).strip() == ""
 
 
-def test_photographs_of_one_lesion_stay_together_and_bring_age_sex_and_place(real_data):
-    source = SkinSource(kind="skin", root=str(real_data / "ham10000"))
-    listed = listed_by_id(source)
+def test_photographs_of_one_skin_lesion_count_as_one_patient(real_data):
+    listed = listed_by_id(SkinSource(kind="skin", root=str(real_data / "ham10000")))
+    # The folder has 26 photographs, and at most two of the same lesion.
     assert len(listed) == 26
     assert max(Counter(sample.patient_id for sample in listed.values()).values()) == 2
+
+
+def test_a_skin_photograph_comes_with_its_labels_and_its_mask_if_it_has_one(real_data):
+    source = SkinSource(kind="skin", root=str(real_data / "ham10000"))
+    listed = listed_by_id(source)
     naevus = source.read_sample(listed["ISIC_0027001"], ReadContext())
     assert naevus.image.shape == (3, 1, 450, 600)
     assert naevus.labels == {"class": "naevus", "age": 40, "sex": "female", "place": "trunk"}
     assert 0.02 < naevus.readers.mean() < 0.9
-    assert source.read_sample(listed["ISIC_0024338"], ReadContext()).num_readers == 0
+    without_mask = source.read_sample(listed["ISIC_0024338"], ReadContext())
+    assert without_mask.num_readers == 0
 
 
 def test_both_observers_of_the_fundus_photographs_lie_on_the_vessels(real_data):
@@ -58,7 +64,7 @@ def test_both_observers_of_the_fundus_photographs_lie_on_the_vessels(real_data):
     listed = source.list_samples({})
     assert len({sample.patient_id for sample in listed}) == 10
     sample = source.read_sample(listed[0], ReadContext())
-    assert sample.image.shape == (4, 1, 960, 999)
+    assert sample.image.shape == (4, 1, 960, 999), "three colours, and an evenly lit channel"
     first = sample.readers[0] & 1 > 0
     second = sample.readers[0] & 2 > 0
     assert dice(first, second) == pytest.approx(0.8, abs=0.05)
@@ -89,23 +95,34 @@ def test_one_damaged_image_of_a_collection_is_dropped_with_its_reason(tmp_path, 
     assert pd.read_csv(tmp_path / "dropped.csv")["sample_id"].tolist() == ["00000002_000"]
 
 
-def test_a_published_split_that_leaks_patients_is_refused_with_their_names(tmp_path):
-    # An X-ray's name is <patient>_<number>. Patients 7 and 8 are the test set.
-    parts = {f"0000000{k}_000": "test" if k > 6 else "train" for k in range(9)}
-    write_x_rays(tmp_path / "sound", parts)
-    samples, _ = make_data_set(tmp_path, kind="chest_xray", root=str(tmp_path / "sound"))
+# An X-ray's name is <patient>_<number>. Of nine patients, 7 and 8 are the test set.
+X_RAY_PARTS = {f"0000000{k}_000": "test" if k > 6 else "train" for k in range(9)}
+
+
+def test_an_x_ray_can_have_several_findings(tmp_path):
+    """`write_x_rays` labels every image with Mass|Nodule."""
+    write_x_rays(tmp_path / "rays", X_RAY_PARTS)
+    samples, _ = make_data_set(tmp_path, kind="chest_xray", root=str(tmp_path / "rays"))
     findings = load_yaml(CONFIG / "experiments" / "findings.yaml")["task"]["label"]
     labels = read_labels(samples, findings).target
     assert [findings[k] for k in np.flatnonzero(labels[0])] == ["mass", "nodule"]
+
+
+def test_a_published_test_set_stays_the_test_set(tmp_path):
+    write_x_rays(tmp_path / "rays", X_RAY_PARTS)
+    make_data_set(tmp_path, kind="chest_xray", root=str(tmp_path / "rays"))
     part_of = split(tmp_path)
     assert sorted(part_of.index[part_of == "test"]) == ["00000007", "00000008"]
-    write_x_rays(tmp_path / "leaking", {**parts, "00000003_001": "test"})
+
+
+def test_a_published_split_that_leaks_a_patient_is_refused_unless_it_is_turned_off(tmp_path):
+    write_x_rays(tmp_path / "leaking", {**X_RAY_PARTS, "00000003_001": "test"})
     make_data_set(tmp_path, kind="chest_xray", root=str(tmp_path / "leaking"))
     with pytest.raises(InputError, match=r"1 of 9 patients .*: 00000003;"):
         split(tmp_path)
     leaking = {"kind": "chest_xray", "root": str(tmp_path / "leaking"), "published_split": False}
     make_data_set(tmp_path, **leaking)
-    assert len(split(tmp_path)) == 9
+    assert len(split(tmp_path)) == 9, "all patients are split anew"
 
 
 def test_the_test_set_of_ones_own_csv_stays_the_test_set(tmp_path):
@@ -120,7 +137,7 @@ def test_the_test_set_of_ones_own_csv_stays_the_test_set(tmp_path):
     assert sorted(part_of.index[part_of == "test"]) == ["p0", "p1"]
 
 
-def test_the_split_that_came_with_real_x_rays_leaks(real_data):
+def test_the_published_split_of_the_real_x_rays_has_patients_in_several_parts(real_data):
     source = ChestXRaySource(kind="chest_xray", root=str(real_data / "chestxray14"))
     listed = source.list_samples({})
     assert len(listed) == 1000
@@ -130,12 +147,16 @@ def test_the_split_that_came_with_real_x_rays_leaks(real_data):
     assert sum(count > 1 for count in parts_per_patient.values()) == 30
 
 
-def test_marks_are_hidden_and_tissue_stays(real_data):
+def test_the_real_ultrasound_images_are_listed_with_their_classes(real_data):
+    listed = listed_by_id(UltrasoundSource(kind="ultrasound", root=str(real_data / "busi")))
+    classes = Counter(sample.category for sample in listed.values())
+    assert classes == {"normal": 7, "benign": 7, "malignant": 7}
+
+
+def test_hiding_the_marks_of_a_real_ultrasound_image_leaves_its_tissue(real_data):
     hiding = UltrasoundSource(kind="ultrasound", root=str(real_data / "busi"))
     showing = hiding.replace(hides_marks=False)
     listed = listed_by_id(hiding)
-    classes = Counter(sample.category for sample in listed.values())
-    assert classes == {"normal": 7, "benign": 7, "malignant": 7}
     hidden = hiding.read_sample(listed["malignant_4"], ReadContext()).image[0, 0]
     shown = showing.read_sample(listed["malignant_4"], ReadContext()).image[0, 0]
     assert shown[:16, :12].min() < 20, "a letter with a black edge is drawn into the corner"
@@ -184,7 +205,7 @@ def learned_accuracy(shards) -> float:
 
 @pytest.mark.slow
 def test_a_network_that_reads_the_callipers_knows_nothing_once_they_are_hidden(tmp_path):
-    write_ultrasound(tmp_path / "generated", 40)
+    write_ultrasound(tmp_path / "generated", count=40)
     accuracy = {}
     for hides_marks in (False, True):
         folder = tmp_path / str(hides_marks)
@@ -199,6 +220,7 @@ def test_a_network_that_reads_the_callipers_knows_nothing_once_they_are_hidden(t
 def test_brain_tumours_have_four_channels_and_three_nested_regions(tmp_path):
     """Generated: each region has one value in the mask, each channel its own brightness."""
     labels = np.zeros((8, 12, 12), np.uint8)
+    # BraTS's labels, from the outside in: 2 is oedema, 1 necrosis, and 4 enhancing tumour.
     for value, margin in ((2, 2), (1, 3), (4, 4)):
         labels[margin // 2 : -margin // 2, margin:-margin, margin:-margin] = value
     arrays = {name: labels * (k + 1.0) for k, name in enumerate(("t1", "t1ce", "t2", "flair"))}
@@ -210,7 +232,7 @@ def test_brain_tumours_have_four_channels_and_three_nested_regions(tmp_path):
     (tmp_path / "generated" / "BraTS2021_00002" / "BraTS2021_00002_t2.nii.gz").unlink()
     samples, _ = make_data_set(tmp_path, kind="brain", root=str(tmp_path / "generated"))
     assert samples.sample_id.tolist() == ["BraTS2021_00000"], "the other one lacks a channel"
-    assert samples.arrays["image"][0] == 4
+    assert samples.arrays["image"][0] == 4, "the shape is (channel, z, y, x)"
     whole, core, enhancing = samples.readers(0) > 0
     assert whole.sum() > core.sum() > enhancing.sum() > 0
     assert (core <= whole).all()
@@ -235,14 +257,15 @@ def test_brain_tumours_come_as_dicom_with_a_series_per_channel(tmp_path):
         "no segm",
         "several series with the same contrast",
     ]
-    assert samples.arrays["image"][0] == 4
+    assert samples.arrays["image"][0] == 4, "the shape is (channel, z, y, x)"
     volumes = [(mask > 0).sum() for mask in samples.readers(0)]
     # `write_brain` draws 6 slices of 10 columns; the regions have 10, 5 and 3 rows.
     assert volumes == [600, 300, 180], "whole tumour, core, enhancing"
     image = samples.image(0)
     inside = samples.readers(0)[0] > 0
+    # The tumour is 500 brighter in every series, so it must be in the same place in all channels.
     for channel in image:
-        assert channel[inside].mean() > channel[~inside].mean() + 400, "all channels show it there"
+        assert channel[inside].mean() > channel[~inside].mean() + 400
 
 
 def test_only_the_tumour_is_taken_from_the_contours_of_a_chest(tmp_path):
@@ -251,9 +274,10 @@ def test_only_the_tumour_is_taken_from_the_contours_of_a_chest(tmp_path):
     corners = [(-15, -20), (-5, -20), (-5, -10), (-15, -10)]
     write_series(scans, [0, 3, 6, 9], FrameOfReferenceUID="1.2.4")
     for name, height in (("GTV-1", 3.0), ("Lung-Left", 6.0)):
-        contours = make_rtstruct("1.2.826.0.1.3680043.8.498.1", corners, height, name)
+        contours = make_rtstruct(SERIES_UID, corners, z_mm=height, roi_name=name)
         contours.save_as(scans / f"{name}.dcm", enforce_file_format=True)
     # What download_images leaves next to the images.
     (scans / "shard00.csv").write_text("series_uid,path\n")
-    samples = make_data_set(tmp_path, kind="lung_tumours", root=str(scans))[0]
-    assert samples.readers(0)[0].any(axis=(1, 2)).tolist() == [False, True, False, False]
+    samples, _ = make_data_set(tmp_path, kind="lung_tumours", root=str(scans))
+    is_slice_segmented = samples.readers(0)[0].any(axis=(1, 2))
+    assert is_slice_segmented.tolist() == [False, True, False, False], "only the one at 3 mm"

@@ -41,7 +41,7 @@ class FolderSamples(NamedTuple):
 
 
 @pytest.fixture(autouse=True)
-def keep_the_key_of_pseudonyms_apart(tmp_path, monkeypatch):
+def keep_the_pseudonym_key_out_of_the_repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
@@ -75,7 +75,8 @@ def describe(root: Path, **more):
 
 def make_folder_samples(root: Path, **source) -> FolderSamples:
     """Make a folder's samples, in the folder `out` beside it."""
-    samples, out = make_data_set(root.parent / "out", 2, kind="folder", root=root, **source)
+    out = root.parent / "out"
+    samples, _ = make_data_set(out, num_shards=2, kind="folder", root=root, **source)
     return FolderSamples(
         samples,
         table=read_table(out / "samples.csv", "samples"),
@@ -86,26 +87,32 @@ def make_folder_samples(root: Path, **source) -> FolderSamples:
     )
 
 
-def test_nnunets_raw_format_is_taken_as_it_is(nnunet):
-    samples, table, dropped, grid, agreement, _ = make_folder_samples(nnunet)
-    assert (
-        sorted(samples.sample_id) == sorted(table["sample_id"]) == [f"case_{k}" for k in range(6)]
-    )
-    assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [
+def test_nnunets_training_cases_become_samples_and_its_test_case_does_not(nnunet):
+    made = make_folder_samples(nnunet)
+    training_cases = [f"case_{k}" for k in range(6)]
+    assert sorted(made.samples.sample_id) == sorted(made.table["sample_id"]) == training_cases
+    assert made.dropped[["sample_id", "reason"]].to_numpy().tolist() == [
         ["case_9", "kept for prediction"]
     ]
-    # Thick slices stay thick, and HU are unchanged.
-    assert samples.spacing_zyx_mm == (3.0, 1.0, 1.0)
-    assert samples.image(0).min() < -50
+
+
+def test_nnunets_images_keep_their_thick_slices_and_their_hu(nnunet):
+    made = make_folder_samples(nnunet)
+    assert made.samples.spacing_zyx_mm == (3.0, 1.0, 1.0)
+    assert made.grid.set_index("property").loc["spacing_mm", "values"] == [3.0, 1.0, 1.0]
+    assert made.samples.image(0).min() < -50, "the background is noise around -50 HU"
+
+
+def test_nnunets_labels_become_nested_structures_of_their_drawn_size(nnunet):
+    made = make_folder_samples(nnunet)
+    samples = made.samples
     assert samples.structures == ["liver", "tumour"]
     liver, tumour = samples.readers(0)
     assert liver.sum() == 4 * 12 * 14
     assert tumour.sum() == 2 * 4 * 4
     assert (liver[tumour > 0] == 1).all()
     # Those 672 and 32 voxels have 3 mm³ each, in all six cases.
-    assert agreement["volume_all_mm3"].tolist() == [672 * 3.0, 32 * 3.0] * 6
-    spacing = grid.set_index("property").loc["spacing_mm"]
-    assert spacing["values"] == [3.0, 1.0, 1.0]
+    assert made.agreement["volume_all_mm3"].tolist() == [672 * 3.0, 32 * 3.0] * 6
 
 
 def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
@@ -126,16 +133,15 @@ def test_the_decathlons_format_has_all_channels_in_one_file(tmp_path):
     samples = make_folder_samples(root).samples
     assert samples.arrays["image"] == (4, *SHAPE)
     assert samples.structures == ["edema", "tumour"]
-    # Channels of MR have no unit: each is scaled separately.
+    # MR has no unit, so each channel is scaled separately: the factors 1 and 4 cancel out.
     image = samples.image(0)
     assert np.abs(image[0].astype(int) - image[3]).max() <= 1
 
 
-def test_images_of_other_spacing_are_put_on_the_median_with_their_masks(nnunet):
+def test_a_case_of_another_spacing_is_resampled_to_the_median_with_its_mask(nnunet):
     """One case has twice as many columns, half as wide. It gets the others' `SHAPE` back.
 
-    Its liver then has 4 x 12 x 14 voxels again. `write` takes the spacing as (x, y, z), and the
-    step as (z, y, x): pixels of 2 mm halve the rows and the columns.
+    Its liver then has 4 x 12 x 14 voxels again. `write` takes the spacing as (x, y, z).
     """
     image, mask = (np.repeat(array, 2, axis=2) for array in make_case(0))
     write(nnunet / "imagesTr/case_0_0000.nii.gz", image, (0.5, 1.0, 3.0))
@@ -144,11 +150,17 @@ def test_images_of_other_spacing_are_put_on_the_median_with_their_masks(nnunet):
     index = list(samples.sample_id).index("case_0")
     assert samples.shape_vox == SHAPE
     assert samples.readers(index)[0].sum() == 4 * 12 * 14
-    samples = make_folder_samples(nnunet, spacing_mm=(3, 2, 2)).samples
-    assert samples.shape_vox == (6, 10, 12)
+    # A given spacing (z, y, x) overrules the median: pixels of 2 mm halve the rows and columns.
+    coarser = make_folder_samples(nnunet, spacing_mm=(3, 2, 2)).samples
+    assert coarser.shape_vox == (6, 10, 12)
 
 
-def test_a_csv_names_readers_classes_boxes_and_more(tmp_path):
+@pytest.fixture
+def from_csv(tmp_path) -> FolderSamples:
+    """The samples of a CSV that lists four colour pictures of two patients, named 0 to 3.
+
+    Ann's masks are 10 pixels wide, and Bob's are their left half. Picture 3 has no mask by Ann.
+    """
     root = tmp_path / "data"
     rows = ["image,patient,mask_ann,mask_bob,class,boxes,age,sex"]
     for number in range(4):
@@ -158,29 +170,36 @@ def test_a_csv_names_readers_classes_boxes_and_more(tmp_path):
             mask = np.zeros((20, 30))
             mask[5:15, 5 : 5 + width] = 255
             write(root / f"{number}_{reader}.png", mask)
-        first = "" if number == 3 else f"{number}_ann.png"
-        rows.append(
-            f"{number}.png,p{number // 2},{first},{number}_bob.png,naevus,5 6 9 10,4{number},f"
-        )
+        anns = "" if number == 3 else f"{number}_ann.png"
+        bobs = f"{number}_bob.png"
+        rows.append(f"{number}.png,p{number // 2},{anns},{bobs},naevus,5 6 9 10,{40 + number},f")
     (root / "images.csv").write_text("\n".join(rows))
-    made = make_folder_samples(root)
-    samples = made.samples
-    assert made.table["patient_id"].nunique() == 2
+    return make_folder_samples(root)
+
+
+def test_each_mask_column_of_a_csv_is_one_reader(from_csv):
+    samples = from_csv.samples
     readers = dict(zip(samples.sample_id, samples.reader_bits.tolist(), strict=True))
-    # Ann is bit 1 and Bob bit 2. Image 3 has no mask by Ann.
-    assert readers == {"0": 3, "1": 3, "2": 3, "3": 2}, "Bob stays the second reader"
+    ann, bob = 0b01, 0b10
+    assert readers == {"0": ann | bob, "1": ann | bob, "2": ann | bob, "3": bob}
+    pairs_dice = from_csv.agreement.set_index("sample_id").loc["0", "pairs_dice"]
+    assert pairs_dice == pytest.approx(2 * 5 / (10 + 5))
+
+
+def test_a_csv_gives_each_sample_its_image_patient_box_and_labels(from_csv):
+    samples = from_csv.samples
+    assert from_csv.table["patient_id"].nunique() == 2
     first = list(samples.sample_id).index("0")
     assert samples.image(first).shape == (3, 1, 20, 30)
     # The CSV's x0 y0 x1 y1 becomes z0 y0 x0 z1 y1 x1.
     assert samples.columns["boxes"][first, 0].tolist() == [0, 6, 5, 1, 10, 9]
     assert samples.table().loc[first, ["class", "sex", "age"]].tolist() == ["naevus", "f", 40]
-    # Bob's mask is half of Ann's.
-    assert made.agreement.set_index("sample_id").loc["0", "pairs_dice"] == pytest.approx(2 / 3)
 
 
 def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
     root = tmp_path / "data"
-    uids = ["1.2.826.1", "1.2.826.2", "1.2.826.3"]
+    # Each series' UID is also its PatientID.
+    with_seg, with_rtstruct, without_mask = "1.2.826.1", "1.2.826.2", "1.2.826.3"
     series = [
         write_series(
             root / uid,
@@ -189,7 +208,7 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
             PatientID=uid,
             FrameOfReferenceUID="1.2.4",
         )
-        for uid in uids
+        for uid in (with_seg, with_rtstruct, without_mask)
     ]
     mask = np.zeros((4, ROWS, COLUMNS), np.uint8)
     mask[1:3, 10:20, 5:15] = 1
@@ -200,20 +219,22 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
     left, right = -20 + 0.7 * np.array([4.5, 14.5])
     top, bottom = -30 + 0.7 * np.array([9.5, 19.5])
     corners = [(left, top), (right, top), (right, bottom), (left, bottom)]
-    make_rtstruct(uids[1], corners, 3.0).save_as(root / "rt.dcm", enforce_file_format=True)
+    make_rtstruct(with_rtstruct, corners, z_mm=3.0).save_as(
+        root / "rt.dcm", enforce_file_format=True
+    )
     samples, table, dropped, *_, names = make_folder_samples(root)
     patient_of = names.set_index("sample_id")["original_patient_id"].to_dict()
-    assert sorted(map(patient_of.get, table["sample_id"])) == uids[:2]
-    assert [patient_of[name] for name in dropped["sample_id"]] == uids[2:]
+    assert sorted(map(patient_of.get, table["sample_id"])) == [with_seg, with_rtstruct]
+    assert [patient_of[name] for name in dropped["sample_id"]] == [without_mask]
     assert dropped["reason"].tolist() == ["no mask"]
     assert samples.spacing_zyx_mm == (3.0, 0.7, 0.7)
     masks = {patient_of[name]: samples.readers(k)[0] for k, name in enumerate(samples.sample_id)}
-    np.testing.assert_array_equal(masks[uids[0]], mask)
-    np.testing.assert_array_equal(masks[uids[1]][1], mask[1])
-    assert masks[uids[1]].sum() == mask[1].sum()
+    np.testing.assert_array_equal(masks[with_seg], mask)
+    np.testing.assert_array_equal(masks[with_rtstruct][1], mask[1])
+    assert masks[with_rtstruct].sum() == mask[1].sum()
 
 
-def test_only_one_table_knows_who_the_patients_of_dicom_files_are(tmp_path):
+def test_only_names_csv_identifies_the_patients_even_of_dropped_series(tmp_path):
     root = tmp_path / "data"
     mask = np.ones((4, ROWS, COLUMNS), np.uint8)
     names = ("Doe Jane", "Roe_Rick", "Poe (Ann)")
@@ -265,10 +286,10 @@ def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
     assert sorted((readers >> bit & 1).sum() for bit in range(3)) == [0, 100, 200]
 
 
-def test_a_folder_per_class_keeps_masks_beside_images(real_data):
+def test_real_images_in_a_folder_per_class_are_listed_with_their_masks(real_data):
     listed = FolderSource(kind="folder", root=str(real_data / "busi")).list_samples({})
     assert {sample.category for sample in listed} == {"benign", "malignant", "normal"}
-    assert len(listed) == 21
+    assert len(listed) == 3 * 7, "the folder has seven images of each class"
     assert all(len(sample.recipe_as(Case).mask_files) == 1 for sample in listed)
 
 
@@ -346,7 +367,7 @@ def test_one_bad_file_leaves_out_its_case_with_the_reason(nnunet, spoil, reason,
         (spoil_all, r"the folder .*data has no known layout"),
     ],
 )
-def test_a_wrong_folder_ends_in_one_line(nnunet, spoil, message):
+def test_an_unusable_folder_gives_a_one_line_error_and_no_shard(nnunet, spoil, message):
     spoil(nnunet)
     with pytest.raises(InputError, match=message) as error:
         make_folder_samples(nnunet)
@@ -354,10 +375,16 @@ def test_a_wrong_folder_ends_in_one_line(nnunet, spoil, message):
     assert not list((nnunet.parent / "out").glob("*.h5"))
 
 
-def test_the_folder_decides_where_results_go_and_what_is_trained(nnunet, tmp_path):
-    photographs = tmp_path / "my photos (2)"
+@pytest.fixture
+def photographs(tmp_path):
+    """A folder per class, with spaces and brackets in the names."""
+    root = tmp_path / "my photos (2)"
     for name in ("naevus/a (1).png", "naevus/b.png", "melanoma/c.png"):
-        write(photographs / name, np.zeros((4, 4)))
+        write(root / name, np.zeros((4, 4)))
+    return root
+
+
+def test_the_folder_decides_where_results_go_and_what_is_trained(nnunet, photographs):
     for folder, results, experiments in (
         (nnunet, "data", ("unet3d",)),
         (photographs, "my_photos_2", ("classes",)),
@@ -367,7 +394,10 @@ def test_the_folder_decides_where_results_go_and_what_is_trained(nnunet, tmp_pat
         config = call.load_study().config
         assert config.results == Path("results/studies", results)
         assert config.experiments == experiments
-        assert config.run_folds == (1,)
+        assert config.run_folds == (1,), "the command line's settings still count"
         assert "crop_vox" in config.train_model.auto
+
+
+def test_samples_are_named_after_their_files_without_spaces_and_brackets(photographs):
     listed = FolderSource(kind="folder", root=str(photographs)).list_samples({})
     assert [sample.sample_id for sample in listed] == ["c", "a_1", "b"]

@@ -55,7 +55,8 @@ def test_a_pixel_keeps_its_row_column_and_colour(tmp_path):
     path = tmp_path / "retinamnist.npz"
     with np.load(path) as archive:
         red = archive["val_images"][..., 0]
-    assert np.array_equal(read_part(path, SETS["retinamnist"], "val").images[:, 0, 0], red)
+    images = read_part(path, SETS["retinamnist"], "val").images  # (image, channel, z, y, x)
+    assert np.array_equal(images[:, 0, 0], red)
 
 
 def test_a_file_with_another_checksum_is_refused(tmp_path):

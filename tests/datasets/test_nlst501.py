@@ -15,13 +15,14 @@ from quorum.sources.idc_index import analysis_series_uids
 from quorum.steps.list_dataset import list_dataset
 
 PATIENT = 100206
-LOW = Ball((12, 14, 35), 5)
-HIGH = Ball((34, 35, 14), 4)
+# The scan's two nodules.
+LOWER = Ball(center_mm=(12, 14, 35), radius_mm=5)
+UPPER = Ball(center_mm=(34, 35, 14), radius_mm=4)
 
 
 def list_scan(folder, reads: list[list[Ball]]):
     """Write one scan with these reads; return its data set and the samples that it lists."""
-    slices = write_ct(folder, PATIENT, [LOW, HIGH])
+    slices = write_ct(folder, PATIENT, [LOWER, UPPER])
     for read, masks in enumerate(reads):
         write_read(slices, PATIENT, read, masks)
     source = DATASETS.parse({"kind": "nlst501", "root": str(folder)})
@@ -29,8 +30,8 @@ def list_scan(folder, reads: list[list[Ball]]):
 
 
 def test_each_reads_mask_joins_its_nodule_whatever_the_order_of_the_segments(tmp_path):
-    lows = [LOW._replace(radius_mm=radius_mm) for radius_mm in (4, 5, 6, 7)]
-    reads = [[lows[0], HIGH], [HIGH, lows[1]], [lows[2], HIGH], [HIGH, lows[3]]]
+    lows = [LOWER._replace(radius_mm=radius_mm) for radius_mm in (4, 5, 6, 7)]
+    reads = [[lows[0], UPPER], [UPPER, lows[1]], [lows[2], UPPER], [UPPER, lows[3]]]
     source, (low, high) = list_scan(tmp_path, reads)
     assert (low.dropped, high.dropped) == (None, None)
 
@@ -38,25 +39,25 @@ def test_each_reads_mask_joins_its_nodule_whatever_the_order_of_the_segments(tmp
     volumes_mm3 = [ball.mask().sum() * np.prod(SPACING_MM) for ball in lows]
     assert cube.labels["volume_native_mm3"][:4] == pytest.approx(volumes_mm3)
     voxels_on_grid = [(cube.readers >> read & 1).sum() for read in range(4)]
-    assert voxels_on_grid == pytest.approx(volumes_mm3, abs=1)
-    center_lps_mm = np.add(LOW.center_mm, ORIGIN_ZYX_MM)[::-1]
+    assert voxels_on_grid == pytest.approx(volumes_mm3, abs=1), "a cube's voxel has 1 mm³"
+    center_lps_mm = np.add(LOWER.center_mm, ORIGIN_ZYX_MM)[::-1]
     assert cube.labels["center_lps_mm"] == pytest.approx(center_lps_mm, abs=0.5)
     in_all_masks = cube.readers == 0b1111
-    assert cube.image[in_all_masks].mean() > -100
+    assert cube.image[in_all_masks].mean() > -100, "the masks lie on tissue, not on lung"
 
 
 def test_nodules_without_one_mask_per_read_are_dropped_with_their_reason(tmp_path):
-    # The last read has LOW in two pieces, which makes 3 + 2 segments. Two reads lack HIGH.
-    halves = [Ball((12, 14, 32), 2), Ball((12, 14, 38), 2)]
-    _, (low, high) = list_scan(tmp_path, [[LOW, HIGH], [LOW, HIGH], [LOW], halves])
+    # The last read has LOWER in two pieces, which makes 3 + 2 segments. Two reads lack UPPER.
+    halves = [Ball((12, 14, 32), radius_mm=2), Ball((12, 14, 38), radius_mm=2)]
+    _, (low, high) = list_scan(tmp_path, [[LOWER, UPPER], [LOWER, UPPER], [LOWER], halves])
     assert low.dropped == ("divided by a reader", "5 segments overlap")
     assert high.dropped == ("fewer than four readers", "segmented in 2 of the reads")
 
 
 @pytest.mark.parametrize(
-    ("reads", "reason"), [([[]] * 4, "no nodule"), ([[LOW]] * 3, "not four reads")]
+    ("reads", "reason"), [([[]] * 4, "no nodule"), ([[LOWER]] * 3, "not four reads")]
 )
-def test_a_scan_without_nodules_or_reads_is_dropped_itself(tmp_path, reads, reason):
+def test_a_scan_without_nodules_or_without_four_reads_is_dropped(tmp_path, reads, reason):
     _, (scan,) = list_scan(tmp_path, reads)
     assert scan.dropped.reason == reason
 
@@ -70,7 +71,7 @@ def test_a_listed_scan_is_accounted_for_only_by_its_own_nodules():
     assert checks["none appears"].detail.endswith(": c_nodule1")
 
 
-def test_masks_that_fit_several_series_are_refused(tmp_path):
+def test_a_seg_whose_description_matches_several_ct_series_is_refused(tmp_path):
     index = pd.DataFrame(
         {
             "SeriesInstanceUID": ["1.1", "1.2", "1.3"],
@@ -91,5 +92,6 @@ def test_the_pinned_index_has_one_scan_and_four_reads_of_each_patient(tmp_path):
     series = read_table(out_series, "dataset_series")
     counts = pd.crosstab(series["patient_id"], series["modality"])
     assert counts.value_counts(["CT", "SEG"]).to_dict() == {(1, 4): 501}
+    # These scans were corrected, and so have the DOI of the annotations instead of NLST's.
     corrected = series[(series["modality"] == "CT") & (series["doi"] == "10.7937/y2dx-e334")]
     assert len(corrected) == 24

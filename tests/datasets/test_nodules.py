@@ -45,12 +45,15 @@ def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction)
     image = cubes.image(0)[0]
     # Interpolation reproduces the linear field, except at the edge, where its kernel is cut off.
     box = cubes.coverage_box[0]
-    inner = np.zeros(covered.shape, bool)
-    inner[box[0] + 1 : box[3] - 1, box[1] + 1 : box[4] - 1, box[2] + 1 : box[5] - 1] = True
+    inner = box_mask([*(box[:3] + 1), *(box[3:] - 1)], covered.shape)
     assert (covered == box_mask(box, covered.shape)).all()
     assert np.abs(image - expected_hu)[inner].max() <= 1
+    assert_center_is_the_nodules(cubes.columns["center_lps_mm"][0], direction)
+
+
+def assert_center_is_the_nodules(center, direction):
+    """Check that a centre in LPS [mm] is at the pixel and slice where the readers drew."""
     sign_x, sign_y = direction
-    center = cubes.columns["center_lps_mm"][0]
     # Back to pixels of 0.5 mm. Every other reader drew one column further on.
     columns = (center[0] - ORIGIN[0]) / (0.5 * sign_x)
     rows = (center[1] - ORIGIN[1]) / (0.5 * sign_y)
@@ -73,7 +76,7 @@ def test_masks_lie_on_the_image_that_they_segment(tmp_path, direction):
     inside = np.zeros(hu.shape, bool)
     rows = ROW - ROW0
     columns = COLUMN - COLUMN0
-    slices = 20 - SLICE0
+    slices = 20 - SLICE0  # the middle of the block's slices, 17 to 23
     inside[slices - 3 : slices + 4, rows - 7 : rows + 8, columns - 5 : columns + 6] = True
     cubes = make_cubes(
         make_inputs(
@@ -108,6 +111,7 @@ def test_ratings_and_ids_travel_with_the_cube(tmp_path):
     cubes = make_cubes(make_inputs(tmp_path))
     assert cubes.columns["annotation_ids"][0] == "1 2 3 4"
     # Ratings are (sample, rating, reader): malignancy comes last, and 4 of 8 readers exist.
+    # All four drew the nodule (status 1), and gave it the default rating.
     assert cubes.columns["ratings"][0, -1].tolist()[:4] == [3.0] * 4
     assert np.isnan(cubes.columns["ratings"][0, -1, 4:]).all()
     assert cubes.columns["reader_status"][0].tolist() == [1, 1, 1, 1, 0, 0, 0, 0]
@@ -132,6 +136,7 @@ def test_no_nodule_vanishes_without_a_reason(tmp_path, findings, changes, reason
 
 
 def test_a_contour_without_a_voxel_is_dropped_with_its_reason(tmp_path):
+    # Two points enclose nothing.
     contours = [(Z_MM, np.array([ROW, ROW + 1]), np.array([COLUMN, COLUMN]))]
     inputs = make_inputs(tmp_path, annotations={"1": (UID, contours)})
     assert len(make_cubes(inputs)) == 0
@@ -162,7 +167,7 @@ def test_a_truncated_volume_stops_with_nothing_written(tmp_path):
 
 
 @pytest.mark.parametrize("table", ["assignment", "slices"])
-def test_a_file_that_is_no_table_is_named(tmp_path, table):
+def test_an_unreadable_input_table_is_named_in_the_error(tmp_path, table):
     inputs = make_inputs(tmp_path)
     inputs[table].write_bytes(b"nothing")
     with pytest.raises(InputError, match=inputs[table].name):
@@ -182,7 +187,7 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path, monkeypatch):
     assert no_output(inputs)
 
 
-def test_help_tells_what_is_read_and_written(capsys):
+def test_help_lists_the_flag_of_the_output_shard(capsys):
     with pytest.raises(SystemExit) as stop:
         call_with_flags(make_samples, ["--help"])
     assert stop.value.code == 0

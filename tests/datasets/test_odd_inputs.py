@@ -64,7 +64,7 @@ def write_patient(root, uid: str, z_mm=Z_MM, **changes):
     return paths, root / f"{uid}.seg"
 
 
-def is_whole(sample) -> bool:
+def has_whole_lesion(sample) -> bool:
     """Return whether a sample has the lesion of `write_patient` on all of its slices."""
     lesion = np.zeros((len(Z_MM), ROWS, COLUMNS), bool)
     lesion[BOX] = True
@@ -116,31 +116,36 @@ def list_sources_twice(paths):
     [
         (add_copies, "2 duplicate slices dropped"),
         (add_localizer, "such as a localizer"),
-        (drop_preambles, None),
-        (list_sources_twice, None),
     ],
 )
-def test_a_series_with_more_or_less_than_its_slices_is_read(tmp_path, change, repair):
+def test_surplus_images_of_a_series_are_left_out_with_a_note(tmp_path, change, repair):
     paths, _ = write_patient(tmp_path, "1.2.826.1")
     change(paths)
     (sample,) = read(tmp_path).values()
-    assert is_whole(sample), sample
-    assert sample.shape_vox == (8, ROWS, COLUMNS)
-    if repair:
-        assert repair in sample.repairs
-    else:
-        assert sample.repairs is None
+    assert has_whole_lesion(sample), sample
+    assert sample.shape_vox == (len(Z_MM), ROWS, COLUMNS)
+    assert repair in sample.repairs
+
+
+@pytest.mark.parametrize("change", [drop_preambles, list_sources_twice])
+def test_oddly_written_files_are_read_without_repairs(tmp_path, change):
+    paths, _ = write_patient(tmp_path, "1.2.826.1")
+    change(paths)
+    (sample,) = read(tmp_path).values()
+    assert has_whole_lesion(sample), sample
+    assert sample.shape_vox == (len(Z_MM), ROWS, COLUMNS)
+    assert sample.repairs is None
 
 
 def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tmp_path):
-    for number, lost in enumerate((3, 6)):
+    for number, lost in enumerate((3, 6)):  # the lesion is on slices 2 to 4
         paths, _ = write_patient(tmp_path, f"1.2.826.{number}")
         paths[lost].unlink()
     in_lesion, elsewhere = read(tmp_path).values()
     assert str(in_lesion) == (
         "contours without image: 1 of 3 segmented slices are missing in the series"
     )
-    assert is_whole(elsewhere)
+    assert has_whole_lesion(elsewhere)
     assert "1 gaps (3 mm) left uncovered" in elsewhere.repairs
     assert elsewhere.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False, True]
 
@@ -149,12 +154,12 @@ def test_an_enhanced_file_and_an_rtstruct_are_read(tmp_path):
     write_enhanced(tmp_path / "ct", Z_MM)
     corners = [(-10, -20), (0, -20), (0, -10), (-10, -10)]
     uid = pydicom.dcmread(tmp_path / "ct").SeriesInstanceUID
-    make_rtstruct(uid, corners, 6.0).save_as(tmp_path / "rt", enforce_file_format=True)
+    make_rtstruct(uid, corners, z_mm=Z_MM[2]).save_as(tmp_path / "rt", enforce_file_format=True)
     (sample,) = read(tmp_path).values()
     assert sample.readers[0].any(axis=(1, 2)).tolist() == [k == 2 for k in range(8)]
 
 
-def test_more_readers_than_bits_are_told_how_to_choose(tmp_path):
+def test_over_eight_readers_drop_the_case_unless_a_pattern_selects_fewer(tmp_path):
     """Nine files are too many readers. The pattern then finds two: "run 0" and "run 1"."""
     _, seg = write_patient(tmp_path, "1.2.826.1")
     for number in range(1, 9):
@@ -175,13 +180,13 @@ def test_readers_of_dicom_files_keep_their_number_where_another_drew_nothing(tmp
         _, seg = write_patient(tmp_path / f"P{number}", f"1.2.826.{number}")
         data = pydicom.dcmread(seg)
         for reader in readers:
-            data.SOPInstanceUID = f"1.2.7.{number}.{len(reader)}{ord(reader[0])}"
+            data.SOPInstanceUID = f"1.2.7.{number}.{ord(reader[0])}"  # unique to each file
             data.save_as(seg.with_name(f"{reader}.dcm"))
         seg.unlink()
     assert [sample.reader_bits for sample in read(tmp_path).values()] == [0b11, 0b10, 0b11]
 
 
-def test_names_that_differ_are_listed_and_can_be_matched(tmp_path):
+def test_differing_segment_names_are_refused_unless_a_pattern_unites_them(tmp_path):
     for number, name in enumerate(("GTV", "gtv 2020", "Tumor")):
         _, seg = write_patient(tmp_path, f"1.2.826.{number}")
         data = pydicom.dcmread(seg)
@@ -190,10 +195,12 @@ def test_names_that_differ_are_listed_and_can_be_matched(tmp_path):
     with pytest.raises(InputError, match=r"no structure in common: GTV, gtv 2020, Tumor"):
         read(tmp_path)
     samples = read(tmp_path, structures={"tumour": "gtv|tumou?r"}).values()
-    assert all(is_whole(sample) for sample in samples)
+    assert all(has_whole_lesion(sample) for sample in samples)
 
 
-def test_x_rays_in_a_folder_per_class_are_brighter_where_there_is_more(tmp_path):
+@pytest.fixture
+def x_rays(tmp_path):
+    """Four DICOM X-rays in a folder per class. Their values rise from the first pixel on."""
     for number in range(4):
         path = tmp_path / ("normal", "effusion")[number % 2] / f"{number}.dcm"
         path.parent.mkdir(exist_ok=True)
@@ -211,14 +218,23 @@ def test_x_rays_in_a_folder_per_class_are_brighter_where_there_is_more(tmp_path)
             ImagePositionPatient=None,
             ImageOrientationPatient=None,
         ).save_as(path)
-    (tmp_path / "effusion/0.dcm").write_bytes(b"")
-    samples = read(tmp_path)
+    return tmp_path
+
+
+def test_x_rays_get_their_folders_class_and_an_empty_file_is_dropped(x_rays):
+    (x_rays / "effusion/0.dcm").touch()
+    samples = read(x_rays)
     assert samples.pop("effusion_0.dcm").reason == "not DICOM"
     classes = sorted(sample.labels["class"] for sample in samples.values())
     assert classes == ["effusion"] * 2 + ["normal"] * 2
-    image = samples["normal_0"].image
-    assert image.shape == (1, 1, ROWS, COLUMNS)
-    assert image[0, 0, 0, 0] == image.max()
+    assert samples["normal_0"].image.shape == (1, 1, ROWS, COLUMNS)
+
+
+def test_monochrome1_x_rays_are_inverted(x_rays):
+    samples = read(x_rays)
+    assert len(samples) == 4
+    for sample in samples.values():
+        assert sample.image[0, 0, 0, 0] == sample.image.max(), "the lowest stored value is white"
 
 
 # Files.
@@ -267,7 +283,7 @@ def test_masks_of_several_labels_are_several_structures(tmp_path):
         assert [mask.sum() for mask in sample.readers] == [MASK.sum() / 2] * 2
 
 
-def test_a_patients_images_are_channels_and_a_lost_one_is_named(tmp_path):
+def test_a_patients_images_are_channels_and_a_missing_one_is_named(tmp_path):
     for name in ("P1", "P2", "P3"):
         for kind in ("flair", "t1", "t2"):
             write(tmp_path / name / f"{name}_{kind}.nii", VOLUME)
@@ -278,7 +294,7 @@ def test_a_patients_images_are_channels_and_a_lost_one_is_named(tmp_path):
     assert [sample.image.shape for sample in samples.values()] == [(3, *VOLUME.shape)] * 2
 
 
-def test_folders_with_one_image_each_are_no_classes(tmp_path):
+def test_folders_with_one_image_each_are_not_mistaken_for_classes(tmp_path):
     for name in ("P1", "P2", "P3"):
         write(tmp_path / name / "ct.nii.gz", VOLUME)
     with pytest.raises(InputError, match="3 folders hold one image each"):
@@ -286,7 +302,7 @@ def test_folders_with_one_image_each_are_no_classes(tmp_path):
 
 
 @pytest.mark.parametrize("ending", ["png", "jpg"])
-def test_masks_in_a_folder_of_another_name_are_no_class(tmp_path, ending):
+def test_masks_in_a_folder_of_an_unknown_name_are_not_mistaken_for_a_class(tmp_path, ending):
     rows, columns = np.mgrid[:96, :128]
     noise = np.random.default_rng(0).integers(0, 255, (96, 128))
     for number in range(3):
@@ -298,14 +314,15 @@ def test_masks_in_a_folder_of_another_name_are_no_class(tmp_path, ending):
         read(tmp_path)
 
 
-def test_a_folder_per_modality_is_no_class(tmp_path):
+def test_folders_of_modalities_are_not_mistaken_for_classes(tmp_path):
     for name in ("T1/P1", "T1/P2", "T2/P1", "T2/P2"):
         write(tmp_path / f"{name}.nii.gz", VOLUME)
     with pytest.raises(InputError, match="several folders hold a volume named P1"):
         read(tmp_path)
 
 
-def test_no_image_hides_another_and_no_mask_a_second_one(tmp_path):
+def test_images_of_the_same_name_are_all_listed_and_one_with_two_masks_is_dropped(tmp_path):
+    """Of five images, three are called a and two b. benign/a has two masks."""
     noise = np.random.default_rng(0).integers(0, 255, (2, 20, 30))
     for name in ("benign/a.png", "benign/b.png", "normal/a.png", "normal/b.png"):
         write(tmp_path / name, noise[0])
@@ -318,7 +335,7 @@ def test_no_image_hides_another_and_no_mask_a_second_one(tmp_path):
     assert samples["benign_a"].reason == "several masks"
 
 
-def test_nan_is_outside_the_image(tmp_path):
+def test_nan_voxels_are_uncovered_and_filled_from_the_rest(tmp_path):
     image = VOLUME.astype(np.float32)
     image[:, :5] = np.nan
     for name in ("a.nii.gz", "b.nrrd"):
@@ -330,19 +347,30 @@ def test_nan_is_outside_the_image(tmp_path):
         assert sample.image.min() == VOLUME[:, 5:].min()
 
 
-def test_an_image_without_values_decides_nothing_and_one_without_its_lesion_is_dropped(tmp_path):
-    """Whether a folder holds CTs is decided by its first image with values: here b, not a."""
+@pytest.fixture
+def not_finite(tmp_path):
+    """Four CTs as read: a is all NaN, b's lesion is NaN, c's first slice infinite, and d sound."""
     write_pairs(tmp_path, names="abcd")
     image = VOLUME.astype(np.float32)
     write(tmp_path / "images/a.nii.gz", image * np.nan)
     write(tmp_path / "images/b.nii.gz", np.where(MASK, np.nan, image))
     image[0] = np.inf
     write(tmp_path / "images/c.nii.gz", image)
-    samples = read(tmp_path)
-    assert samples["a"].reason == "empty image"
-    assert samples["b"].reason == "contours without image"
-    assert samples["c"].image.max() == samples["d"].image.max() == VOLUME.max(), "still in HU"
-    assert not samples["c"].coverage[0].any()
+    return read(tmp_path)
+
+
+def test_an_image_is_dropped_if_it_or_its_lesion_is_all_nan(not_finite):
+    assert not_finite["a"].reason == "empty image"
+    assert not_finite["b"].reason == "contours without image"
+
+
+def test_cts_stay_in_hu_although_the_first_image_is_all_nan(not_finite):
+    """Whether a folder holds CTs is decided by its first image with values: here b, not a."""
+    assert not_finite["c"].image.max() == not_finite["d"].image.max() == VOLUME.max()
+
+
+def test_an_infinite_slice_is_uncovered(not_finite):
+    assert not not_finite["c"].coverage[0].any()
 
 
 def test_labels_are_whole_numbers_despite_a_scale_factor(tmp_path):
@@ -353,9 +381,10 @@ def test_labels_are_whole_numbers_despite_a_scale_factor(tmp_path):
     assert [sample.readers.sum() for sample in read(tmp_path).values()] == [MASK.sum()] * 2
 
 
-def test_grey_edges_of_a_mask_end_at_half_and_grey_areas_are_refused(tmp_path):
+def test_a_jpeg_mask_is_thresholded_at_half_and_dropped_if_it_has_grey_areas(tmp_path):
     rows, columns = np.mgrid[:60, :80]
     for name, level in (("edges", 0), ("areas", 120)):
+        # A disc with a soft edge, which is half white at a radius of 15.
         mask = np.clip(255 * (15.5 - np.hypot(rows - 30, columns - 40)), 0, 255)
         mask[:10] = level
         write(tmp_path / f"images/{name}.png", rows + columns)
@@ -396,7 +425,9 @@ def test_an_image_in_two_rows_is_refused(tmp_path):
         read(tmp_path)
 
 
-def test_words_stay_text_and_readers_keep_their_number(tmp_path):
+@pytest.fixture
+def with_gaps(tmp_path):
+    """The samples of a table in which Ann has no mask of b, and her mask of c doesn't exist."""
     write_table(
         tmp_path,
         [
@@ -406,12 +437,21 @@ def test_words_stay_text_and_readers_keep_their_number(tmp_path):
             "scans/c.nii.gz,null,drawn/lost.nii.gz,drawn/c.nii.gz",
         ],
     )
-    samples = read(tmp_path)
-    assert [samples[name].labels["class"] for name in "ab"] == ["None", "NA"]
-    # Ann is bit 1 and Bob bit 2.
-    assert np.unique(samples["a"].readers).tolist() == [0, 3]
-    assert np.unique(samples["b"].readers).tolist() == [0, 2]
-    assert str(samples["c"]).startswith("missing file: line 4 names ")
+    return read(tmp_path)
+
+
+def test_classes_called_none_or_na_are_not_read_as_missing(with_gaps):
+    assert [with_gaps[name].labels["class"] for name in "ab"] == ["None", "NA"]
+
+
+def test_a_reader_keeps_the_same_bit_where_another_has_no_mask(with_gaps):
+    ann, bob = 0b01, 0b10
+    assert np.unique(with_gaps["a"].readers).tolist() == [0, ann | bob]
+    assert np.unique(with_gaps["b"].readers).tolist() == [0, bob]
+
+
+def test_a_row_that_names_a_missing_file_is_dropped_with_its_line(with_gaps):
+    assert str(with_gaps["c"]).startswith("missing file: line 4 names ")
 
 
 def test_names_of_any_language_stay_and_never_clash(tmp_path):
@@ -421,18 +461,19 @@ def test_names_of_any_language_stay_and_never_clash(tmp_path):
         write(tmp_path / f"imagesTr/{as_on_macos}.nii.gz", VOLUME)
         write(tmp_path / f"labelsTr/{name}.nii.gz", MASK)
     samples = read(tmp_path)
+    # The last two names both become a_1, so they are numbered.
     assert sorted(samples) == sorted([*names[:-2], "a_1_1", "a_1_2"])
     assert not any(isinstance(sample, Dropped) for sample in samples.values())
 
 
-def test_names_in_an_old_encoding_are_told(tmp_path):
+def test_a_file_name_that_is_not_unicode_is_refused(tmp_path):
     write_pairs(tmp_path, names=("a",))
     (tmp_path / "images/a.nii.gz").rename(tmp_path / "images" / os.fsdecode(b"M\xfcller.nii.gz"))
     with pytest.raises(InputError, match="isn't Unicode"):
         read(tmp_path)
 
 
-def test_linked_patients_are_read_and_circles_end(tmp_path):
+def test_a_linked_folder_is_read_once_despite_a_cycle_of_links(tmp_path):
     root = tmp_path / "data"
     store = tmp_path / "store"
     write_patient(store, "1.2.826.1")
@@ -440,7 +481,7 @@ def test_linked_patients_are_read_and_circles_end(tmp_path):
     (root / "P1").symlink_to(store)
     (store / "back").symlink_to(root)
     (sample,) = read(root).values()
-    assert is_whole(sample)
+    assert has_whole_lesion(sample)
 
 
 def test_a_change_behind_a_link_is_noticed(tmp_path):
@@ -460,7 +501,7 @@ def test_anonymous_patients_are_told_apart_by_their_folders(tmp_path):
             edit(path, PatientID="ANON")
     with pytest.raises(InputError, match=r"all 2 examinations in .* have the PatientID ANON"):
         read(tmp_path)
-    samples = read(tmp_path, patient="^[^/]+").values()
+    samples = read(tmp_path, patient="^[^/]+").values()  # the path's first folder
     assert sorted(sample.patient_id for sample in samples) == ["P0", "P1"]
 
 
@@ -486,28 +527,28 @@ def archive(real_data, tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    "name",
+    ("name", "reasons_for_dropping"),
     [
-        "01-copies/data",
-        "02-localizer/data",
-        "04-multiframe/data",
-        "06-not-orthonormal/data",
-        "07-nan/data",
-        "07-nan/one",
-        "09-no-dataset-json/data",
-        "14-links/data",
-        "20-no-preamble/data",
-        "26-fractional-seg/data",
-        "29-excel-csv/data",
-        "29-excel-csv/windows",
+        ("01-copies/data", set()),
+        ("02-localizer/data", set()),
+        ("04-multiframe/data", set()),
+        ("06-not-orthonormal/data", {"sheared"}),
+        ("07-nan/data", set()),
+        ("07-nan/one", set()),
+        ("09-no-dataset-json/data", set()),
+        ("14-links/data", set()),
+        ("20-no-preamble/data", set()),
+        ("26-fractional-seg/data", set()),
+        ("29-excel-csv/data", set()),
+        ("29-excel-csv/windows", set()),
     ],
 )
 @pytest.mark.slow
-def test_the_balls_of_the_archive_are_where_they_should_be(archive, name):
+def test_the_balls_of_the_archive_are_where_they_should_be(archive, name, reasons_for_dropping):
     num_right = 0
     for sample in read(archive / name).values():
         if isinstance(sample, Dropped):
-            assert (name[:2], sample.reason) == ("06", "sheared")
+            assert sample.reason in reasons_for_dropping
             continue
         ball = sample.readers[0] > 0
         places = np.array([sample.geometry.index_to_lps(voxel) for voxel in np.argwhere(ball)])
@@ -518,5 +559,5 @@ def test_the_balls_of_the_archive_are_where_they_should_be(archive, name):
             4 / 3 * np.pi * 6**3, rel=0.12
         )
         num_right += 1
-    # In folder 06, one of the four patients is sheared, and dropped.
-    assert num_right == (3 if name[:2] == "06" else 4)
+    # Each reason drops one patient.
+    assert num_right == len(BALLS) - len(reasons_for_dropping)

@@ -51,17 +51,24 @@ def names(groups) -> list:
     return sorted(groups.nodules)
 
 
-def test_a_block_has_its_voxels():
-    """A block is 9 x 9 pixels on 3 slices. Moved by 3 rows, it shares 6 of 12 rows with itself."""
-    assert len(mark_voxels(block("a", 1, 50), SLICES)) == 9 * 9 * 3
-    far = measure_overlap(*(mark_voxels(block("a", 1, row), SLICES) for row in (50, 80)))
+def block_voxels(row: int):
+    return mark_voxels(block("a", reader=1, row=row), SLICES)
+
+
+def test_a_block_has_nine_by_nine_pixels_on_three_slices():
+    assert len(block_voxels(row=50)) == 9 * 9 * 3
+
+
+def test_the_overlap_of_two_blocks_is_as_computed_by_hand():
+    """Blocks have 9 rows. If they are 3 rows apart, they share 6, and cover 12 together."""
+    far = measure_overlap(block_voxels(row=50), block_voxels(row=80))
     assert far == (0.0, 0.0)
-    half = measure_overlap(*(mark_voxels(block("a", 1, row), SLICES) for row in (50, 53)))
+    half = measure_overlap(block_voxels(row=50), block_voxels(row=53))
     assert half.iou == pytest.approx(6 / 12)
     assert half.share_of_first == pytest.approx(6 / 9)
 
 
-def test_four_readers_of_one_nodule():
+def test_overlapping_marks_of_four_readers_are_one_nodule():
     marks = [block(name, k, 50 + k) for k, name in enumerate("abcd", 1)]
     groups = group_readers(marks, SLICES)
     assert names(groups) == [["a", "b", "c", "d"]]
@@ -74,15 +81,18 @@ def test_two_nodules_far_apart_stay_two():
     assert names(group_readers(marks, SLICES)) == [["a1", "b1"], ["a2", "b2"]]
 
 
-def test_reach_is_one_slice_spacing_in_mm():
-    # Contours at rows 50 + 5 and row - 5: 2.0 mm are four pixels of 0.5 mm.
+def test_marks_are_linked_up_to_a_distance_of_one_slice_spacing():
+    # The contours face each other at rows 50 + 5 and row - 5. Slices are 2 mm, or 4 pixels, apart.
     for row, expected in ((64, [["a", "b"]]), (65, [["a"], ["b"]])):
         assert names(group_readers([block("a", 1, 50), block("b", 2, row)], SLICES)) == expected
 
 
-def test_neighbouring_slices_touch_and_others_dont():
+def test_marks_on_neighbouring_slices_are_linked_and_those_further_apart_are_not():
     for index, expected in ((21, [["a", "b"]]), (22, [["a"], ["b"]])):
-        marks = [block("a", 1, 50, num=1), block("b", 2, 50, slice_index=index, num=1)]
+        marks = [
+            block("a", 1, 50, slice_index=20, num=1),
+            block("b", 2, 50, slice_index=index, num=1),
+        ]
         assert names(group_readers(marks, SLICES)) == expected
 
 
@@ -91,7 +101,7 @@ def test_a_small_mark_inside_a_large_one_is_linked():
     assert names(group_readers(marks, SLICES)) == [["a", "b"]]
 
 
-def test_pieces_are_joined_when_the_others_see_one():
+def test_one_readers_two_marks_are_joined_when_the_others_see_one_nodule():
     whole = [block(name, k, 60, half=14) for k, name in enumerate("abc", 1)]
     groups = group_readers([*whole, block("d1", 4, 52), block("d2", 4, 68)], SLICES)
     assert names(groups) == [["a", "b", "c", "d1+d2"]]
@@ -106,7 +116,7 @@ def test_pieces_are_not_joined_when_most_others_see_two():
     assert names(groups) == [["a", "b1", "c1", "d1"], ["b2", "c2", "d2"]]
     refused = [d for d in groups.decisions if d.decision == "refused_link"]
     assert {tuple(d.annotation_ids) for d in refused} == {("a", f"{n}2") for n in "bcd"}
-    assert not any(d.is_open for d in refused)
+    assert not any(d.is_open for d in refused), "the large mark overlaps the first nodule more"
 
 
 def test_an_even_choice_is_left_open_and_an_override_settles_it():
@@ -139,7 +149,7 @@ def test_overrides_join_what_nothing_links():
     assert names(groups) == [["a1+a2", "b"]]
 
 
-def test_contradicting_overrides_are_one_sentence():
+def test_contradicting_overrides_are_refused():
     marks = [block("a", 1, 50), block("b", 2, 50), block("c", 3, 50)]
     rules = [
         Override("together", ["a", "b"]),
@@ -150,7 +160,7 @@ def test_contradicting_overrides_are_one_sentence():
         group_readers(marks, SLICES, rules)
 
 
-def test_nothing_gives_nothing():
+def test_no_marks_give_no_nodules():
     assert group_readers([], SLICES).nodules == []
 
 
@@ -169,21 +179,31 @@ def blocks(shapes) -> list:
     ]
 
 
-@settings(deadline=None, max_examples=80)
-@given(MARKS, st.randoms(use_true_random=False))
-def test_no_mark_is_lost_no_reader_twice_and_order_changes_nothing(shapes, random):
-    marks = blocks(shapes)
-    groups = group_readers(marks, SLICES)
-    session_of = {mark.annotation_id: mark.session for mark in marks}
+def assert_no_mark_is_lost(groups, marks):
+    """Check that each mark is in exactly one nodule, or was set aside as drawn twice."""
     pieces = [piece for nodule in groups.nodules for name in nodule for piece in pieces_of(name)]
     twice = [d.annotation_ids[1] for d in groups.decisions if d.decision == "drawn_twice"]
-    assert sorted(pieces + twice) == sorted(session_of)
+    assert sorted(pieces + twice) == sorted(mark.annotation_id for mark in marks)
+
+
+def assert_each_reader_once_and_in_order(groups, marks):
+    """Check this of every nodule, and that only pieces by the same reader were joined."""
+    session_of = {mark.annotation_id: mark.session for mark in marks}
     for nodule_names in groups.nodules:
         readers = [session_of[pieces_of(name)[0]] for name in nodule_names]
         assert len(set(readers)) == len(readers)
         assert readers == sorted(readers)
         for name in nodule_names:
             assert len({session_of[piece] for piece in pieces_of(name)}) == 1
+
+
+@settings(deadline=None, max_examples=80)
+@given(MARKS, st.randoms(use_true_random=False))
+def test_no_mark_is_lost_no_reader_twice_and_order_changes_nothing(shapes, random):
+    marks = blocks(shapes)
+    groups = group_readers(marks, SLICES)
+    assert_no_mark_is_lost(groups, marks)
+    assert_each_reader_once_and_in_order(groups, marks)
     shuffled = list(marks)
     random.shuffle(shuffled)
     assert names(group_readers(shuffled, SLICES)) == names(groups)
@@ -196,10 +216,13 @@ def write_overrides(folder, line: str):
     return path
 
 
-def test_overrides_are_checked(tmp_path):
+def test_overrides_are_read_from_an_optional_table(tmp_path):
     path = write_overrides(tmp_path, "together,a b,both show it,A. Reader,2024-01-01")
     assert read_overrides(path, ["a", "b"]) == [Override("together", ["a", "b"])]
     assert read_overrides(None, []) == []
+
+
+def test_a_faulty_override_is_refused_with_its_fault(tmp_path):
     for line, complaint in (
         ("merge,a b,why,who,2024-01-01", "merge"),
         ("together,a,why,who,2024-01-01", "two or more"),
@@ -217,16 +240,16 @@ def group_xml(folder, text: str):
     return read_table(folder / "nodules.csv", "nodules")
 
 
-def test_three_kinds_of_not_marked(tmp_path):
+def test_a_readers_status_tells_a_contour_from_a_point_and_from_no_mark(tmp_path):
     """A reader has a contour (status 1), a point on the nodule (3), or no mark on it (2).
 
     The third reader's point is far away, and the fourth marked nothing.
     """
     text = message(
         [
-            session([nodule("a", cube_contours(20, 100, 150, 4))]),
-            session([small_nodule("p", -60.0, 101, 151)]),
-            session([small_nodule("q", -60.0, 300, 300)]),
+            session([nodule("a", cube_contours(slice_index=20, row=100, column=150, half=4))]),
+            session([small_nodule("p", z_mm=-60.0, row=101, column=151)]),  # on slice 20
+            session([small_nodule("q", z_mm=-60.0, row=300, column=300)]),
             session(),
         ]
     )
@@ -237,7 +260,7 @@ def test_three_kinds_of_not_marked(tmp_path):
 
 
 def test_readers_of_a_nodule_come_first_in_the_order_of_their_bits(tmp_path):
-    contours = cube_contours(20, 100, 150, 4)
+    contours = cube_contours(slice_index=20, row=100, column=150, half=4)
     text = message([session(), session([nodule("b", contours)]), session([nodule("c", contours)])])
     nodules = group_xml(tmp_path, text)
     # Sessions 2 and 3 drew it (status 1); session 1 didn't mark it (status 2).
@@ -246,22 +269,23 @@ def test_readers_of_a_nodule_come_first_in_the_order_of_their_bits(tmp_path):
 
 
 def test_pieces_become_one_annotation_of_the_nodule(tmp_path):
-    whole = nodule("w", cube_contours(20, 100, 150, 14))
+    """The third reader drew two pieces. The others drew the whole, with the default ratings, 3."""
+    whole = nodule("w", cube_contours(slice_index=20, row=100, column=150, half=14))
     parts = [
-        nodule("x", cube_contours(20, 92, 150, 5), (1,) * 9),
-        nodule("y", cube_contours(20, 107, 150, 6), (2,) * 9),
+        nodule("x", cube_contours(slice_index=20, row=92, column=150, half=5), ratings=(1,) * 9),
+        nodule("y", cube_contours(slice_index=20, row=107, column=150, half=6), ratings=(2,) * 9),
     ]
     text = message([session([whole]), session([whole]), session(parts), session()])
     row = group_xml(tmp_path, text).iloc[0]
     assert row["num_annotations"] == 3
-    assert row["annotation_ids"][2].count("+") == 1
+    assert row["annotation_ids"][2].count("+") == 1, "the ids of the two pieces are joined by +"
     assert row["subtlety_values"] == [3.0, 3.0, 2.0]  # those of the larger piece
     annotations = read_table(tmp_path / "annotations.csv", "annotations")
     volumes = annotations.groupby("session")["volume_mm3"].sum()
     assert row["volume_mm3"] == pytest.approx(volumes.mean())
 
 
-def test_by_reader_needs_sessions(tmp_path):
+def test_grouping_by_reader_refuses_annotations_without_a_reading_session(tmp_path):
     paths = write_tables(tmp_path, make_annotations())
     config = GroupingConfig(method="by_reader")
     with pytest.raises(InputError, match="have no reading session"):
@@ -275,7 +299,7 @@ def real(real_data):
 
 
 @pytest.mark.slow
-def test_the_collection_by_reader(real):
+def test_lidc_idri_gives_the_known_counts_of_nodules_and_decisions(real):
     """The counts were measured on LIDC-IDRI's XML; they guard against unnoticed changes."""
     nodules = read_table(real["nodules"], "nodules")
     counts = nodules["num_annotations"].value_counts().to_dict()
@@ -288,17 +312,22 @@ def test_the_collection_by_reader(real):
         "joined_pieces": 11,
         "drawn_twice": 2,
     }
+
+
+@pytest.mark.slow
+def test_each_real_nodule_lists_its_readers_once_and_those_who_drew_it_first(real):
+    nodules = read_table(real["nodules"], "nodules")
     annotations = read_table(real["annotations"], "annotations")
     session_of = dict(zip(annotations["annotation_id"], annotations["session"], strict=True))
     for ids, readers in zip(nodules["annotation_ids"], nodules["reader_sessions"], strict=True):
         sessions = [int(session_of[pieces_of(name)[0]]) for name in ids]
         assert len(set(sessions)) == len(sessions)
         assert readers[: len(sessions)] == sessions
-    assert nodules["reader_status"].map(len).isin([3, 4]).all()
+    assert nodules["reader_status"].map(len).isin([3, 4]).all(), "scans have 3 or 4 sessions"
 
 
 @pytest.mark.slow
-def test_twelve_of_the_fourteen_unresolved_scans_are_resolved_and_two_are_named(real):
+def test_only_two_of_the_fourteen_scans_that_pylidc_cannot_group_stay_unresolved(real):
     pylidc = read_table(real_tables()["nodules"], "nodules")
     scans = set(pylidc.loc[pylidc["is_unresolved"], "series_uid"])
     assert len(scans) == 14

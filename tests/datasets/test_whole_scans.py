@@ -22,7 +22,10 @@ from quorum.samples.sample import ListedSample
 
 # The centre of annotation 84 in pylidc, the only nodule of LIDC-IDRI-0001.
 OWN_NODULE_LPS_MM = (55.5, 85.6, -116.25)
-VOXEL_MM3 = 8
+VOXEL_MM3 = 2**3
+SPOT_DIAMETER_MM = 6
+# The end of the SeriesInstanceUID of LIDC-IDRI-0001.
+SERIES_UID_END = "720603192"
 
 
 def data_set(kind, root, **settings):
@@ -48,7 +51,7 @@ def voxel_at(sample, lps_mm) -> tuple[int, ...]:
     return tuple(sample.geometry.lps_to_index(lps_mm).round().astype(int))
 
 
-def test_a_phantom_has_lungs_and_nodules_where_it_says():
+def test_a_phantom_has_plausible_lungs_with_a_dense_nodule_in_each_box():
     """The lungs hold 3 to 9 litres, and each nodule is over 150 HU denser than they are."""
     source = DATASETS.parse({"kind": "phantom_lungs", "num_scans": 1, "num_nodules": 4})
     (listed,) = source.list_samples({})
@@ -65,7 +68,7 @@ def test_a_phantom_has_lungs_and_nodules_where_it_says():
 
 @pytest.mark.slow
 def test_a_scan_of_lidc_that_can_not_be_used_is_dropped_with_its_reason(tmp_path):
-    write_series(tmp_path / "scan", [0.0, 1.0, 5.0, 6.0])
+    write_series(tmp_path / "scan", z_values=[0.0, 1.0, 5.0, 6.0])  # with a gap
     source = data_set("lidc_scans", tmp_path)
     (listed,) = source.list_samples({})
     with pytest.raises(Dropped, match="no usable scan"):
@@ -100,15 +103,21 @@ def test_a_whole_scan_of_lidc_has_luna16s_nodule(real_data):
     (listed,) = source.list_samples({})
     sample = read(source, listed)
     luna16 = pd.read_csv(real_data / "luna16" / "annotations.csv", index_col="seriesuid")
-    ((*expected_center, diameter_mm),) = luna16.filter(regex="720603192$", axis=0).to_numpy()
+    ((*expected_center, diameter_mm),) = luna16[
+        luna16.index.str.endswith(SERIES_UID_END)
+    ].to_numpy()
 
     (box,) = sample.labels["nodules"]
     center = sample.geometry.index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert np.abs(center - expected_center).max() < 0.5
     assert (box[3] - box[0]) * 2 == pytest.approx(diameter_mm, rel=0.02)
-    assert sample.labels["marked_by"].tolist() == [4]
-    assert sample.labels["texture"].tolist() == [4.75]
+    assert sample.labels["marked_by"].tolist() == [4], "all four readers"
+    assert sample.labels["texture"].tolist() == [4.75], "the mean of their ratings"
     assert sample.coverage[voxel_at(sample, center)]
+
+
+NODULES_CSV = "file,x_mm,y_mm,z_mm,diameter_mm\na.nii.gz,10,20,30,8\nb.nii.gz,0,0,0,4\n"
+GRID = Geometry.regular((40, 40, 40), (2.0, 2.0, 2.0))
 
 
 def test_scans_of_other_collections_bring_their_nodules_in_a_table(tmp_path):
@@ -118,50 +127,69 @@ def test_scans_of_other_collections_bring_their_nodules_in_a_table(tmp_path):
     """
     for name in "ab":
         (tmp_path / f"{name}.nii.gz").touch()
-    (tmp_path / "nodules.csv").write_text(
-        "file,x_mm,y_mm,z_mm,diameter_mm\na.nii.gz,10,20,30,8\nb.nii.gz,0,0,0,4\n"
-    )
-    grid = Geometry.regular((40, 40, 40), (2.0, 2.0, 2.0))
-    labels = listed_nodules(tmp_path / "a.nii.gz", grid)
+    (tmp_path / "nodules.csv").write_text(NODULES_CSV)
+    labels = listed_nodules(tmp_path / "a.nii.gz", GRID)
     assert labels.nodules.tolist() == [[13.5, 8.5, 3.5, 17.5, 12.5, 7.5]]
-    assert np.isnan(labels.marked_by).all()
-    assert not len(listed_nodules(tmp_path / "other" / "a.nii.gz", grid).nodules)
-    (tmp_path / "b.nii.gz").unlink()
+    assert np.isnan(labels.marked_by).all(), "the table names no readers"
+
+
+def test_a_scan_without_a_table_beside_it_has_no_nodules(tmp_path):
+    (tmp_path / "nodules.csv").write_text(NODULES_CSV)
+    assert not len(listed_nodules(tmp_path / "other" / "a.nii.gz", GRID).nodules)
+
+
+def test_a_table_of_nodules_that_lists_a_missing_scan_is_refused(tmp_path):
+    (tmp_path / "a.nii.gz").touch()
+    (tmp_path / "nodules.csv").write_text(NODULES_CSV)
     with pytest.raises(InputError, match=r"lists b.nii.gz, which isn't beside it"):
-        listed_nodules(tmp_path / "a.nii.gz", grid)
+        listed_nodules(tmp_path / "a.nii.gz", GRID)
 
 
-def test_real_nodules_are_pasted_into_real_lungs(real_data):
-    source = pasted_nodules(real_data, lungs="lidc-dicom/*")
-    listed_scan, listed_copy, *_ = source.list_samples({})
-    spot = (-70, 20, -150)
-    copy = read(source, listed_copy)
-    scan = read(source.replace(unsure={listed_scan.patient_id: [[*spot, 6]]}), listed_scan)
-    assert copy.coverage[voxel_at(scan, spot)]
-    assert not scan.coverage[voxel_at(scan, spot)], "an unsure spot isn't learned"
-    assert len(scan.labels["nodules"]) == 1, "a detection there is false"
-    assert source.measure(listed_copy) == (copy.shape_vox, copy.spacing_mm)
-    assert 3e6 < copy.readers.sum() * VOXEL_MM3 < 6e6
+def assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm):
+    """Check a scan that was read with the spot declared unsure against a copy read without."""
+    assert copy.coverage[voxel_at(scan, spot_lps_mm)]
+    assert not scan.coverage[voxel_at(scan, spot_lps_mm)], "an unsure spot isn't learned"
+    assert len(scan.labels["nodules"]) == 1, "only the scan's own nodule"
 
-    is_pasted = np.isnan(copy.labels["marked_by"])
+
+def assert_pasted_nodules_are_in_their_boxes(scan, copy, num_nodules: int):
+    is_pasted = np.isnan(copy.labels["marked_by"])  # no reader marked them in this scan
     # Some masses find no place.
-    assert source.num_nodules - 3 <= is_pasted.sum() <= source.num_nodules
-    assert is_pasted.tolist() == [True] * is_pasted.sum() + [False]
+    assert num_nodules - 3 <= is_pasted.sum() <= num_nodules
+    assert is_pasted.tolist() == [True] * is_pasted.sum() + [False], "its own nodule comes last"
     is_changed = copy.image[0] != scan.image[0]
     for box in copy.labels["nodules"][is_pasted]:
         assert is_changed[center_voxel(box)]
         assert copy.coverage[center_voxel(box)]
 
+
+def assert_own_nodule_is_uncovered_in_the_copy(scan, copy):
     own_nodule = voxel_at(copy, OWN_NODULE_LPS_MM)
-    assert scan.image[0][own_nodule] > -300
+    assert scan.image[0][own_nodule] > -300, "there is tissue, not lung"
     assert not copy.coverage[own_nodule]
 
 
-def test_an_unsure_spot_turns_with_its_lungs(real_data):
+def test_real_nodules_are_pasted_into_real_lungs(real_data):
+    source = pasted_nodules(real_data, lungs="lidc-dicom/*")
+    listed_scan, listed_copy, *_ = source.list_samples({})
+    spot_lps_mm = (-70, 20, -150)
+    unsure = {listed_scan.patient_id: [[*spot_lps_mm, SPOT_DIAMETER_MM]]}
+    copy = read(source, listed_copy)
+    scan = read(source.replace(unsure=unsure), listed_scan)
+
+    assert source.measure(listed_copy) == (copy.shape_vox, copy.spacing_mm)
+    assert 3e6 < copy.readers.sum() * VOXEL_MM3 < 6e6, "the lungs hold 3 to 6 litres"
+    assert_pasted_nodules_are_in_their_boxes(scan, copy, source.num_nodules)
+    assert_own_nodule_is_uncovered_in_the_copy(scan, copy)
+    assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm)
+
+
+def test_an_unsure_spot_moves_with_the_lungs_in_a_varied_copy(real_data):
     source = pasted_nodules(real_data, copies=0, varied=1, num_nodules=0)
     varied = source.list_samples({})[-1]
     plain = read(source, varied)
-    masked = read(source.replace(unsure={varied.patient_id: [[*OWN_NODULE_LPS_MM, 6]]}), varied)
+    unsure = {varied.patient_id: [[*OWN_NODULE_LPS_MM, SPOT_DIAMETER_MM]]}
+    masked = read(source.replace(unsure=unsure), varied)
     # The spot is put on the scan's only nodule, so it must still be there in the varied copy.
     center = masked.labels["nodules"].reshape(2, 3).mean(0)
     assert np.argwhere(plain.coverage & ~masked.coverage).mean(0) == pytest.approx(center, abs=2)
@@ -170,12 +198,14 @@ def test_an_unsure_spot_turns_with_its_lungs(real_data):
 @pytest.mark.parametrize("key", ["known", "unsure"])
 def test_spots_of_a_mistyped_patient_are_refused(tmp_path, key):
     (tmp_path / "patient1").mkdir()
-    source = data_set("pasted_nodules", tmp_path, **{key: {"patinet1": [[0, 0, 0, 6]]}})
+    spots = {"patinet1": [[0, 0, 0, SPOT_DIAMETER_MM]]}
+    source = data_set("pasted_nodules", tmp_path, **{key: spots})
     with pytest.raises(InputError, match="'patinet1' is unknown; expected 'patient1'"):
         source.list_samples({})
 
 
 def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(real_data, tmp_path):
+    """A real cut-out poses as a generated one, from a generator that knew only its patient."""
     known = min((real_data / "lidc-vois/images").glob("LIDC-IDRI-0013*"))
     for part in ("images", "masks"):
         (tmp_path / part).mkdir()
@@ -195,7 +225,8 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(r
     assert len(donor_files("all")) == source.num_nodules
     sample = read(source, copies["generated"])
     assert sample.labels["only_trained"]
-    assert np.isnan(sample.labels["marked_by"]).sum() == 2
+    num_pasted = np.isnan(sample.labels["marked_by"]).sum()
+    assert num_pasted == 2, "the known nodule and the generated one"
 
 
 @pytest.mark.parametrize(
@@ -215,6 +246,8 @@ def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, deco
     for listed in source.list_samples({}):
         sample = read(source, listed)
         assert sample.labels["only_trained"] == listed.recipe.is_varied
-        assert sample.image[0][center_voxel(sample.labels["nodules"][-1])] > -100
+        own_nodule = center_voxel(sample.labels["nodules"][-1])
+        assert sample.image[0][own_nodule] > -100, "there is tissue, not lung"
+    # The files in lidc-vois are the pasted nodules, not the scan.
     paths = [call.args[0] for call in spy.call_args_list if "lidc-vois" not in str(call.args[0])]
     assert len(paths) == len(set(paths)) == num_files

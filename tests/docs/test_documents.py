@@ -42,7 +42,7 @@ def test_the_site_has_the_public_names_with_their_docstrings(site):
     page = (site / "reference/api.html").read_text(encoding="utf-8")
     for name in ("read_scan", "load_model", "SampleDataset", "InputError"):
         assert re.search(rf'id="quorum[\w.]+\.{name}"', page), name
-    assert "No file is written" in page
+    assert "No file is written" in page  # from the docstring of read_scan
 
 
 def test_the_site_loads_nothing_from_a_network(site):
@@ -55,16 +55,18 @@ def test_the_commands_that_documents_name_exist():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     targets = set(re.findall(r"^([a-z-]+):", makefile, re.M))
     subcommands = {name.split()[0] for name in SUBCOMMANDS}
+    # A command starts a line, or follows a backtick, a prompt or a comment's indentation.
     start = r"(?:^|`|\$ |#   )"
     for path in DOCUMENTS:
         text = path.read_text(encoding="utf-8")
         assert set(re.findall(rf"{start}make ([a-z-]+)", text, re.M)) <= targets, path
         assert set(re.findall(rf"{start}quorum ([a-z]+)", text, re.M)) <= subcommands, path
+        # The guides create the studies clinic and boxes themselves.
         assert set(re.findall(r"--study ([a-z0-9_]+)", text)) <= {*study_paths(), "clinic", "boxes"}
 
 
 @pytest.mark.parametrize("path", OUTSIDE_THE_SITE)
-def test_links_lead_somewhere(path):
+def test_relative_links_point_to_existing_files(path):
     document = ROOT / path
     targets = re.findall(r"\]\(([^)#:]+)[)#]", document.read_text(encoding="utf-8"))
     assert targets
@@ -83,19 +85,21 @@ def test_files_that_a_document_names_exist(path):
 
 def test_the_architecture_lists_the_layers_in_their_order():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    layers = project["tool"]["importlinter"]["contracts"][0]["layers"]
+    layers_contract = project["tool"]["importlinter"]["contracts"][0]
+    lowest_first = layers_contract["layers"][::-1]
     page = (DOCS / "explanations/architecture.md").read_text(encoding="utf-8")
-    assert re.findall(r"^\| `(\w+)` \|", page, re.M) == layers[::-1]
+    assert re.findall(r"^\| `(\w+)` \|", page, re.M) == lowest_first
 
 
 def test_licence_and_citations_are_named():
+    # The licences of the code and of LIDC-IDRI, and the DOIs of LIDC-IDRI's paper and data.
     for phrase in ("Apache-2.0", "CC BY 3.0", "10.1118/1.3528204", "10.7937/k9/tcia.2015.lo9ql9sx"):
         assert phrase in README
     assert yaml.safe_load((ROOT / "CITATION.cff").read_text())["license"] == "Apache-2.0"
     assert (ROOT / "LICENSE").read_text().lstrip().startswith("Apache License")
 
 
-def test_test_data_has_its_provenance():
+def test_every_file_of_test_data_is_listed_in_its_readme():
     listed = (ROOT / "tests" / "data" / "README.md").read_text()
     for path in sorted((ROOT / "tests" / "data").rglob("*")):
         if path.is_file() and path.name != "README.md":

@@ -14,7 +14,7 @@ def first_steps(tmp_path, monkeypatch) -> str:
     shards = tmp_path / "results" / "make_samples"
     shards.mkdir(parents=True)
     for number in range(2):
-        make_shard(shards / f"shard0{number}.h5", 6, first=6 * number)
+        make_shard(shards / f"shard0{number}.h5", num_nodules=6, first=6 * number)
     folder = tmp_path / "workflow" / "notebooks"
     folder.mkdir(parents=True)
     monkeypatch.chdir(folder)
@@ -23,12 +23,14 @@ def first_steps(tmp_path, monkeypatch) -> str:
     return "\n".join("".join(cell["source"]) for cell in cells if cell["cell_type"] == "code")
 
 
-def test_first_steps_show_four_masks_and_train(first_steps):
+def test_the_notebook_draws_four_readers_in_four_colours_and_its_training_lowers_the_loss(
+    first_steps,
+):
     matplotlib.use("agg")
     variables = {}
     exec(first_steps, variables)
     colours = {tuple(contour.get_edgecolor()[0]) for contour in variables["axes"].collections}
     assert len(colours) == 4
     losses = variables["losses"]
-    assert len(losses) == 10
+    assert len(losses) == 10  # the notebook's number of steps
     assert losses[-1] < losses[0]

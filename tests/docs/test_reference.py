@@ -52,7 +52,7 @@ def test_every_setting_says_what_it_means():
     assert unexplained == []
 
 
-def test_a_unit_in_a_key_is_the_unit_in_its_meaning():
+def test_a_setting_with_a_unit_suffix_states_that_unit_in_its_description():
     wrong = [
         f"{owner}.{key}"
         for owner, key, setting in all_settings()
@@ -85,7 +85,8 @@ def test_the_page_describes_every_experiment():
     for name, path in experiment_paths().items():
         first_line = path.read_text(encoding="utf-8").splitlines()[0]
         assert first_line.startswith("# "), path
-        assert f"{name}.yaml) | {first_line[2:].rstrip(':.')}" in page
+        description = first_line.removeprefix("# ").rstrip(":.")
+        assert f"{name}.yaml) | {description}" in page
 
 
 def test_the_schema_accepts_every_study_and_experiment():
@@ -98,6 +99,7 @@ def test_the_schema_accepts_every_study_and_experiment():
 
 @pytest.mark.parametrize("key", AUTO_KEYS)
 def test_the_schema_allows_auto_where_the_settings_do(key):
+    # unet3d has no setting `grid`.
     network = "lenet" if key == "network.grid" else "unet3d"
     block = nest_dotted_keys({"network.name": network, key: "auto"})
     assert schema_errors({"train_model": block}) == []

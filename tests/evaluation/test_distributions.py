@@ -36,11 +36,21 @@ def test_the_band_holds_the_masks_and_5_mm_around_them():
         whole[window] = band
         row = whole[10, 10]
         assert np.flatnonzero(row).tolist() == list(range(10 - reach, 12 + reach))
+
+
+def test_the_band_has_only_covered_voxels():
+    readers = slab(10, 12).astype(np.uint8)
     covered = np.zeros(SHAPE, bool)
     covered[:, :, :11] = True
-    window, band = band_around(readers, covered, (1.0,) * 3)
-    assert band.sum() < whole.sum() * 8
-    assert band_around(np.zeros(SHAPE, np.uint8), covered, (1.0,) * 3)[1].sum() == 0
+    _, full_band = band_around(readers, np.ones(SHAPE, bool), spacing_mm=(1.0,) * 3)
+    window, band = band_around(readers, covered, spacing_mm=(1.0,) * 3)
+    assert np.array_equal(band, full_band & covered[window])
+    assert 0 < band.sum() < full_band.sum()
+
+
+def test_the_band_is_empty_without_masks():
+    _, band = band_around(np.zeros(SHAPE, np.uint8), np.ones(SHAPE, bool), spacing_mm=(1.0,) * 3)
+    assert band.sum() == 0
 
 
 def test_calibration_of_known_voxels():
@@ -56,7 +66,7 @@ def test_calibration_of_known_voxels():
 def test_voxels_are_counted_and_averaged_by_bin_of_probability():
     """Five voxels, given by probability and by share of readers, fall into ten bins of 0.1."""
     bins = count_bins(np.array([0.0, 0.05, 0.1, 0.95, 1.0]), np.array([0, 0.5, 0.25, 1, 0.5]))
-    assert bins[:, 0].tolist() == [2, 1, 0, 0, 0, 0, 0, 0, 0, 2]
+    assert bins[:, 0].tolist() == [2, 1, 0, 0, 0, 0, 0, 0, 0, 2]  # voxels per bin
     rows = bin_rows(bins)
     assert rows[0]["mean_probability"] == pytest.approx(0.025)
     assert rows[9]["mean_share"] == pytest.approx(0.75)
@@ -113,7 +123,7 @@ def test_energy_distance_of_known_masks():
     assert iou_distances(empty, readers).tolist() == [[1, 1], [1, 1]]
 
 
-def test_staple_beside_the_vote():
+def test_staple_is_compared_with_the_majority_vote_in_covered_voxels():
     """Two readers drew 10 columns of 100 voxels, and two only the first 4 of them.
 
     The vote has all 10 columns, as has the model. The given STAPLE has the 4.
@@ -125,6 +135,7 @@ def test_staple_beside_the_vote():
     assert result.model_dice_vote == 1  # 2 of 4 are at least half
     assert result.model_dice_staple == result.staple_dice_vote == pytest.approx(2 * 4 / 14)
     assert result.staple_voxels_different == 100 * 6
+    # If only the first 4 columns are covered, both agree.
     covered[:, :, 9:] = False
     result = compare_staple(slab(5, 15), readers, num_readers=4, staple=staple, coverage=covered)
     assert (result.staple_voxels_different, result.staple_dice_vote) == (0, 1)

@@ -34,7 +34,11 @@ def blobs(seed: int, shape=(9, 14, 13)) -> np.ndarray:
 
 def compare(a, b, spacing_mm=SPACING_MM, **options) -> dict[str, float]:
     """Return every measure of two masks."""
-    pair = MaskPair(GridMask(a, spacing_mm, **options), GridMask(b, spacing_mm, **options), 0.5)
+    pair = MaskPair(
+        GridMask(a, spacing_mm, **options),
+        GridMask(b, spacing_mm, **options),
+        readers_distance_mm=0.5,
+    )
     return {name: measure.value(pair) for name, measure in MEASURES.items()}
 
 
@@ -43,13 +47,23 @@ def test_a_measure_has_the_values_that_it_declares(measure):
     cube = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 9))), (1, 1, 1))
     half = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 6))), (1, 1, 1))
     nothing = GridMask(np.zeros((12, 12, 12), bool), (1, 1, 1))
-    assert measure.value(MaskPair(cube, half, 0.5)) == pytest.approx(measure.example)
-    is_same = measure.value(MaskPair(half, cube, 0.5)) == pytest.approx(measure.example)
+    assert measure.value(MaskPair(cube, half, readers_distance_mm=0.5)) == pytest.approx(
+        measure.example
+    )
+    is_same = measure.value(MaskPair(half, cube, readers_distance_mm=0.5)) == pytest.approx(
+        measure.example
+    )
     assert is_same == measure.is_symmetric
+    # With one empty mask, an overlap is 0 and a distance is the penalty; with two, undefined.
     if measure.is_overlap or measure.is_distance:
-        for pair in (MaskPair(cube, nothing, 0.5), MaskPair(nothing, cube, 0.5)):
+        for pair in (
+            MaskPair(cube, nothing, readers_distance_mm=0.5),
+            MaskPair(nothing, cube, readers_distance_mm=0.5),
+        ):
             assert measure.value(pair, penalty_mm=99) == (99 if measure.is_distance else 0)
-        assert np.isnan(measure.value(MaskPair(nothing, nothing, 0.5), penalty_mm=99))
+        assert np.isnan(
+            measure.value(MaskPair(nothing, nothing, readers_distance_mm=0.5), penalty_mm=99)
+        )
 
 
 def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
@@ -76,11 +90,14 @@ def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
 def test_every_measure_has_its_column():
     assert list(MEASURES) == load_yaml(SCHEMAS / "columns.yaml")["measures"]
     assert set(MEASURES) <= set(column_names("scores"))
+
+
+def test_a_measure_has_its_unit_and_definition():
     assert MEASURES["hd95_mm"].unit == "mm"
     assert MEASURES["center_distance_mm"].definition == "Distance between the centres of mass"
 
 
-def test_equal_masks_are_as_good_as_can_be():
+def test_equal_masks_get_each_measures_best_value():
     mask = blobs(0)
     scores = compare(mask, mask)
     # The best value is 1 where larger is better, and 0 otherwise.
@@ -89,10 +106,10 @@ def test_equal_masks_are_as_good_as_can_be():
     }
 
 
-def test_a_plate_moved_along_each_axis():
-    plate = block((12, 12, 12), ((5, 6), (5, 6), (5, 6)))
+def test_a_voxel_shifted_by_two_is_twice_the_axis_spacing_away():
+    voxel = block((12, 12, 12), ((5, 6), (5, 6), (5, 6)))
     for axis, spacing in enumerate(SPACING_MM):
-        scores = compare(plate, np.roll(plate, 2, axis=axis))
+        scores = compare(voxel, np.roll(voxel, 2, axis=axis))
         for name in ("hd95_mm", "assd_mm", "center_distance_mm"):
             assert scores[name] == pytest.approx(2 * spacing)
         assert scores["dice"] == 0
@@ -114,7 +131,7 @@ def test_distances_are_monais(seed):
 
 
 @pytest.mark.parametrize("tolerance_mm", [0.0, 0.6, 1.0, 2.5])
-def test_surface_dice_and_overlap_are_monais(tolerance_mm):
+def test_surface_dice_dice_and_iou_match_monai(tolerance_mm):
     from monai.metrics import compute_dice, compute_iou, compute_surface_dice
 
     for seed in range(8):
@@ -145,7 +162,7 @@ def test_pooled_and_directed_hd95_differ_as_their_definitions_say():
     )
 
 
-def test_surface_is_monais_edge():
+def test_the_surface_matches_monais_mask_edges():
     from monai.metrics.utils import get_mask_edges
 
     a = blobs(3)
@@ -198,7 +215,7 @@ def test_distances_follow_the_positions_of_uneven_slices():
     assert compare(a, b, slice_z_mm=2.5 * np.arange(4)) == compare(a, b)
 
 
-def test_masks_without_geometry_are_refused():
+def test_a_2d_mask_or_a_spacing_of_zero_is_refused():
     for mask, spacing_mm in ((blobs(1)[0], SPACING_MM), (blobs(1), (1.0, 0.0, 1.0))):
         with pytest.raises(ValueError, match=r"\(z, y, x\)"):
             GridMask(mask, spacing_mm)

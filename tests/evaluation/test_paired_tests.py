@@ -28,7 +28,7 @@ def sums_of(values, patients):
     return pd.Series(values).groupby(np.asarray(patients)).sum().to_numpy()
 
 
-def test_all_flips_are_scipys_exact_permutations():
+def test_the_exact_sign_flip_test_matches_scipys_permutation_test():
     generator = np.random.default_rng(0)
     patients = np.repeat(np.arange(9), 2)
     values = generator.normal(0.3, 1, (18, 3))
@@ -57,7 +57,7 @@ def test_random_flips_are_near_the_exact_ones():
     assert drawn[0] != exact[0]
 
 
-def test_a_patients_nodules_are_no_further_evidence():
+def test_copies_of_a_nodule_within_a_patient_do_not_lower_the_p_value():
     generator = np.random.default_rng(2)
     values = generator.normal(0.5, 1, 12)
     alone, _ = sign_flip_test(values[:, None], np.arange(12), max_flips=5000, seed=0)
@@ -65,13 +65,13 @@ def test_a_patients_nodules_are_no_further_evidence():
         np.repeat(values, 5)[:, None], np.repeat(np.arange(12), 5), max_flips=5000, seed=0
     )
     assert copied == alone
-    as_if_apart, _ = sign_flip_test(
+    as_separate_patients, _ = sign_flip_test(
         np.repeat(values, 5)[:, None], np.arange(60), max_flips=5000, seed=0
     )
-    assert as_if_apart < alone
+    assert as_separate_patients < alone
 
 
-def test_under_the_null_hypothesis_small_p_are_as_rare_as_they_say():
+def test_the_type_one_error_rate_is_near_five_percent():
     """400 tests without an effect, each on 30 patients with two correlated nodules."""
     generator = np.random.default_rng(3)
     patients = np.repeat(np.arange(30), 2)
@@ -80,7 +80,7 @@ def test_under_the_null_hypothesis_small_p_are_as_rare_as_they_say():
     assert 0.02 <= (p < 0.05).mean() <= 0.09
 
 
-def lifted(lifts, data_kind="scan", nodules=40):
+def values_with_lifts(lifts, data_kind="scan", nodules=40):
     """Return `sample_values` by experiment, from the invented scores of `make_scores`.
 
     `lifts` maps each experiment's name to how much its Dice exceeds the readers'.
@@ -94,11 +94,12 @@ def lifted(lifts, data_kind="scan", nodules=40):
 
 @pytest.mark.slow
 def test_all_pairs_and_measures_are_corrected_together():
-    values = lifted({"a": 0.1, "b": 0.0, "c": 0.0})
+    values = values_with_lifts({"a": 0.1, "b": 0.0, "c": 0.0})
     table = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
     others = table[(table["measure"] == "dice") & (table["reference"] == "others")]
     assert others["difference"].tolist() == pytest.approx([0.1, 0.1, 0])
     p = table["p_value"].to_numpy()
+    # Three experiments make three pairs.
     assert len(p) == 3 * len(COMPARED) == table["num_tests"].unique().item()
     # Holm by hand: smallest times the number of tests, next times one less, never decreasing.
     by_hand = np.minimum(1, np.maximum.accumulate(np.sort(p) * np.arange(len(p), 0, -1)))
@@ -110,11 +111,14 @@ def test_all_pairs_and_measures_are_corrected_together():
 @pytest.mark.parametrize("kind", ["phantom", "cut_out"])
 @pytest.mark.slow
 def test_phantoms_and_cut_outs_get_numbers_and_no_claim(kind):
-    values = lifted({"a": 0.1, "b": 0.0}, kind)
+    values = values_with_lifts({"a": 0.1, "b": 0.0}, kind)
     table = compare_pairs(values, data_kind=kind, plan=PLAN, bootstrap=BOOTSTRAP)
     assert table["p_value"].notna().all()
     assert table["is_different"].isna().all()
     assert table["no_claim_reason"].notna().all()
+
+
+def test_which_measures_are_quotable_depends_on_the_data_kind_and_on_truncation():
     assert not is_quotable("dice", "whole", "phantom")
     assert is_quotable("dice", "whole", "cut_out")
     assert not is_quotable("hd95_mm", "whole", "cut_out")
@@ -125,27 +129,31 @@ def test_phantoms_and_cut_outs_get_numbers_and_no_claim(kind):
 
 
 def test_one_experiment_has_no_pair_and_the_first_rank():
-    values = lifted({"a": 0.1})
+    values = values_with_lifts({"a": 0.1})
     assert compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP).empty
     (row,) = rank_rows(values, DICE, BOOTSTRAP)
     assert (row["rank"], row["share_first"]) == (1, 1)
     assert np.isnan(row["kendall_tau"])
 
 
-def test_ranks_follow_the_measures_direction_and_say_how_stable_they_are():
-    values = lifted({"worse": 0.0, "better": 0.1, "equal": 0.1})
+def test_the_highest_dice_ranks_first_and_ties_share_their_rank():
+    values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
     rows = {row["experiment"]: row for row in rank_rows(values, DICE, BOOTSTRAP)}
     assert [rows[name]["rank"] for name in ("worse", "better", "equal")] == [3, 1.5, 1.5]
     assert rows["better"]["share_first"] == pytest.approx(0.5)
     assert (rows["worse"]["rank_low"], rows["worse"]["rank_high"]) == (3, 3)
     assert rows["worse"]["kendall_tau"] == pytest.approx(1)
+
+
+def test_the_lowest_brier_score_ranks_first():
+    values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
     for name, brier in (("worse", 0.05), ("better", 0.01), ("equal", 0.02)):
         values[name]["brier_band", "readers"]["value"] = brier
     rows = rank_rows(values, MeasureKey("brier_band", "readers"), BOOTSTRAP)
     assert [row["experiment"] for row in rows] == ["better", "equal", "worse"]
 
 
-def test_tau_is_scipys():
+def test_the_mean_kendall_tau_matches_scipy():
     generator = np.random.default_rng(4)
     ranks = stats.rankdata(generator.integers(0, 4, 7))
     drawn = stats.rankdata(generator.integers(0, 5, (20, 7)), axis=1)
@@ -173,7 +181,7 @@ def test_spread_over_folds_and_seeds():
     assert table.loc[("dice", "others", "runs"), "num_values"] == 4
 
 
-def test_volumes_of_bland_and_altman():
+def test_bland_altman_bias_limits_and_slope_of_known_volumes():
     scores = make_scores(nodules=4)
     is_model = (scores["subject"] == "model") & (scores["reference"] == "consensus")
     errors = np.array([-20.0, 0, 10, 30])

@@ -44,9 +44,10 @@ RATED = st.lists(
 
 @settings(deadline=None, max_examples=100)
 @given(RATED, st.sampled_from(["nominal", "ordinal"]))
-def test_alpha_is_the_librarys(values, level):
+def test_alpha_matches_the_krippendorff_package(values, level):
     counts = value_counts(values, SCALE)
     used = counts[counts.sum(axis=1) > 1]
+    # Alpha is undefined unless at least two different values occur.
     if (used.sum(axis=0) > 0).sum() < 2:
         return
     expected = krippendorff.alpha(
@@ -62,7 +63,7 @@ def pingouin_icc(values: list[list[float]]) -> float:
     return float(table["ICC"].iloc[0])
 
 
-def test_icc_is_shrout_and_fleiss_and_pingouins():
+def test_the_icc_matches_shrout_and_fleiss_and_pingouin():
     # Shrout and Fleiss 1979, table 2: six targets, four judges; ICC(1,1) is 0.17.
     table = [[9, 2, 5, 8], [6, 1, 3, 2], [8, 4, 6, 8], [7, 1, 2, 6], [10, 5, 6, 9], [6, 2, 4, 7]]
     ours = intraclass_correlation(icc_terms(table).sum(axis=0))
@@ -74,18 +75,23 @@ def test_icc_is_shrout_and_fleiss_and_pingouins():
     )
 
 
-def test_readers_that_agree_wholly_and_nodules_of_one_reader():
-    """Equal values give a correlation of 1. With fewer than two values, all six terms are 0."""
+def test_readers_who_agree_completely_have_an_icc_of_one():
     assert intraclass_correlation(icc_terms([[3, 3], [5, 5, 5], [9]]).sum(axis=0)) == pytest.approx(
         1.0
     )
+
+
+def test_nodules_with_fewer_than_two_values_add_nothing_to_the_iccs_six_terms():
     assert icc_terms([[4.0], [NAN, 2.0], []]).tolist() == [[0] * 6] * 3
 
 
-def test_both_saw_a_nodule_means_both():
+def test_pairs_of_readers_are_counted_by_whether_both_or_either_marked_a_nodule():
     # Of four readers, 4, 2 and 1 marked a nodule. Each row counts, among their six pairs, those in
     # which both marked it, and those in which at least one did.
     assert marking_pairs([4, 2, 1], [4, 4, 4]).tolist() == [[6, 6], [1, 5], [0, 3]]
+
+
+def test_the_share_of_pairs_in_which_both_marked_a_nodule_in_lidc_idri():
     # LIDC-IDRI's nodules, by the number of annotations. Specific agreement would be 0.722.
     marked = np.repeat([1, 2, 3, 4], [771, 488, 481, 911])
     sums = marking_pairs(marked, np.full(len(marked), 4)).sum(axis=0)

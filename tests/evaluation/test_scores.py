@@ -6,7 +6,7 @@ import pytest
 from quorum.evaluation.scores import reader_comparisons, reference_masks, score_structure
 
 SHAPE = (20, 30, 30)
-GRID = (1, 1, 1)
+SPACING_MM = (1, 1, 1)
 
 
 def block(z, y, x, side=6):
@@ -30,19 +30,21 @@ def rows_by_pair(rows):
 def scored():
     """Three readers agree; the fourth and the model are shifted by two voxels in x."""
     readers = as_bits([block(5, 10, 10)] * 3 + [block(5, 10, 12)])
-    references = reference_masks(readers, 4, latent=block(5, 10, 11))
+    references = reference_masks(readers, num_readers=4, latent=block(5, 10, 11))
     predicted = {0.0: block(5, 10, 12), 4.0: np.zeros(SHAPE, bool)}
-    rows = score_structure(predicted, references, coverage=np.ones(SHAPE, bool), spacing_mm=GRID)
+    rows = score_structure(
+        predicted, references, coverage=np.ones(SHAPE, bool), spacing_mm=SPACING_MM
+    )
     return rows_by_pair(rows)
 
 
-def test_known_answers(scored):
+def test_shifted_cubes_have_the_scores_computed_by_hand(scored):
     """Masks are cubes of 6 voxels. A shift by 2 leaves 4 of their 6 columns in common."""
     row = scored[0.0, "model", "consensus"]
     assert row["dice"] == pytest.approx(4 / 6)
     assert row["iou"] == pytest.approx(4 / 8)
     assert row["hd95_mm"] == pytest.approx(2)
-    assert row["volume_mm3"] == 216
+    assert row["volume_mm3"] == 6**3
     assert row["volume_error_mm3"] == 0
     assert scored[0.0, "model", "reader4"]["dice"] == 1
     assert scored[0.0, "model", "reader4"]["assd_mm"] == 0
@@ -61,7 +63,7 @@ def ball(radius, center_x=24.0):
 
 def score_pair(predicted, reference, spacing_mm=1.0, distance_mm=None):
     """Return the model's row of `scores` if four readers all drew `reference` (z, y, x)."""
-    references = reference_masks(as_bits([reference] * 4), 4)
+    references = reference_masks(as_bits([reference] * 4), num_readers=4)
     coverage = np.ones(reference.shape, bool)
     rows = score_structure(
         {0.0: predicted},
@@ -73,7 +75,7 @@ def score_pair(predicted, reference, spacing_mm=1.0, distance_mm=None):
     return rows_by_pair(rows)[0.0, "model", "consensus"]
 
 
-def test_balls_inside_each_other():
+def test_concentric_balls_have_their_analytic_scores():
     row = score_pair(ball(12), ball(8), distance_mm=4.5)
     volumes = [4 / 3 * np.pi * radius**3 for radius in (8, 12)]
     assert row["dice"] == pytest.approx(2 * volumes[0] / sum(volumes), rel=0.02)
@@ -89,8 +91,8 @@ def test_balls_inside_each_other():
 
 
 def test_distances_are_in_mm():
-    coarse = score_pair(ball(8, 27), ball(8), spacing_mm=1.0)
-    fine = score_pair(ball(8, 27), ball(8), spacing_mm=0.5)
+    coarse = score_pair(ball(8, center_x=27), ball(8), spacing_mm=1.0)
+    fine = score_pair(ball(8, center_x=27), ball(8), spacing_mm=0.5)
     assert coarse["center_distance_mm"] == pytest.approx(3)
     for name in ("hd95_mm", "hd95_pooled_mm", "assd_mm", "center_distance_mm"):
         assert fine[name] == pytest.approx(coarse[name] / 2)
@@ -98,10 +100,9 @@ def test_distances_are_in_mm():
     assert fine["surface_dice_1mm"] > coarse["surface_dice_1mm"]
 
 
-def test_a_hit_needs_a_tenth():
-    """A hit is an IoU of at least 0.1, or two empty masks."""
-    assert not score_pair(ball(8, 24 + 14), ball(8))["is_hit"]  # IoU 0.01
-    assert score_pair(ball(8, 24 + 9), ball(8))["is_hit"]  # IoU 0.16
+def test_a_hit_needs_an_iou_of_a_tenth_or_two_empty_masks():
+    assert not score_pair(ball(8, center_x=24 + 14), ball(8))["is_hit"]  # IoU 0.01
+    assert score_pair(ball(8, center_x=24 + 9), ball(8))["is_hit"]  # IoU 0.16
     nothing = np.zeros((48, 48, 48), bool)
     both_empty = score_pair(nothing, nothing)
     assert both_empty["is_hit"]
@@ -119,7 +120,7 @@ def test_an_empty_mask_costs_the_cubes_diagonal():
 
 
 def test_every_pair_is_there_once(scored):
-    """A key is (click's offset [mm], subject, reference). A single reader has no comparison."""
+    """A key is (click's offset [mm], subject, reference)."""
     names = [f"reader{k}" for k in range(1, 5)]
     others = [f"others{k}" for k in range(1, 5)]
     model = {(0.0, "model", name) for name in ["consensus", "latent", *names, *others]}
@@ -127,12 +128,15 @@ def test_every_pair_is_there_once(scored):
     alone |= {(0.0, name, "consensus") for name in names}
     pairs = {(0.0, a, b) for a in names for b in names if a < b}
     assert set(scored) == model | alone | pairs | {(4.0, "model", "consensus")}
-    assert reader_comparisons(reference_masks(as_bits([block(5, 10, 11)]), 1)) == []
+
+
+def test_a_single_reader_has_no_comparison():
+    assert reader_comparisons(reference_masks(as_bits([block(5, 10, 11)]), num_readers=1)) == []
 
 
 def test_readers_keep_their_number_if_another_left_a_sample_out():
     readers = as_bits([block(5, 10, 11), block(5, 10, 12), block(5, 10, 13)]) & 0b110
-    references = reference_masks(readers, 2, reader_indices=[1, 2])
+    references = reference_masks(readers, num_readers=2, reader_indices=[1, 2])
     assert list(references) == ["consensus", "reader2", "reader3", "others2", "others3"]
     assert np.array_equal(references["others2"], references["reader3"])
     assert reader_comparisons(references)[-1] == ("reader2", "reader3")
@@ -141,7 +145,7 @@ def test_readers_keep_their_number_if_another_left_a_sample_out():
 def test_an_empty_mask_is_dice_0_and_counted(scored):
     row = scored[4.0, "model", "consensus"]
     assert (row["dice"], row["iou"], row["is_empty"], row["is_hit"]) == (0, 0, True, False)
-    assert row["volume_error_mm3"] == -216
+    assert row["volume_error_mm3"] == -(6**3)
     assert np.isnan(row["hd95_mm"])  # away from the centre, distances aren't measured
 
 
@@ -150,16 +154,16 @@ def test_only_covered_voxels_count_for_model_and_readers_and_their_border_is_no_
     coverage = np.zeros(SHAPE, bool)
     coverage[2:, :, :13] = True
     outside = block(0, 10, 10) | block(12, 20, 20)  # the second block is not covered
-    references = reference_masks(readers, 4)
+    references = reference_masks(readers, num_readers=4)
     row = rows_by_pair(
-        score_structure({0.0: outside}, references, coverage=coverage, spacing_mm=GRID)
+        score_structure({0.0: outside}, references, coverage=coverage, spacing_mm=SPACING_MM)
     )
     assert row[0.0, "model", "consensus"]["dice"] == 1
     # Of the block's 6 x 6 x 6 voxels, 4 slices and 3 columns are covered.
     assert row[0.0, "model", "consensus"]["volume_mm3"] == 4 * 6 * 3
     smaller = block(0, 10, 10) & (np.arange(30) < 12)
     cut = rows_by_pair(
-        score_structure({0.0: smaller}, references, coverage=coverage, spacing_mm=GRID)
+        score_structure({0.0: smaller}, references, coverage=coverage, spacing_mm=SPACING_MM)
     )
     # The model's edge at x = 12 is a real surface; the reference continues beyond the covered
     # region and has no surface there, so the distance is large.
@@ -171,8 +175,10 @@ def test_scores_do_not_depend_on_where_the_nodule_lies():
     for shift in (0, 7):
         readers = as_bits([block(5, 3 + shift, 10, side) for side in (5, 6, 7, 8)])
         predicted = {0.0: block(4, 3 + shift, 10, 7)}
-        references = reference_masks(readers, 4)
+        references = reference_masks(readers, num_readers=4)
         rows_by_shift.append(
-            score_structure(predicted, references, coverage=np.ones(SHAPE, bool), spacing_mm=GRID)
+            score_structure(
+                predicted, references, coverage=np.ones(SHAPE, bool), spacing_mm=SPACING_MM
+            )
         )
     assert rows_by_shift[0] == rows_by_shift[1]

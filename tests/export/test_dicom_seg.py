@@ -29,7 +29,8 @@ def nodule_in(scan: Scan, name: str = "finding-1") -> NoduleMasks:
     for index in np.ndindex(mask.shape):
         point_lps_mm = scan.geometry.index_to_lps(start + index)
         mask[index] = np.linalg.norm(point_lps_mm - NODULE_LPS_MM) < NODULE_RADIUS_MM
-    return NoduleMasks(name, scan, mask[None], tuple(start), [MaskSize(11500.0, 28.0)])
+    size = MaskSize(volume_mm3=11500.0, long_axis_mm=28.0)
+    return NoduleMasks(name, scan, mask[None], tuple(start), [size])
 
 
 def write_nodule(series: Path, out_folder: Path) -> pydicom.Dataset:
@@ -42,7 +43,7 @@ def write_nodule(series: Path, out_folder: Path) -> pydicom.Dataset:
 
 
 @pytest.mark.parametrize(("kind", "meaning"), [("mass", "Mass"), ("solid tissue", "Lesion")])
-def test_what_is_no_nodule_is_not_coded_as_one(tmp_path, kind, meaning):
+def test_a_mass_or_solid_tissue_has_its_own_code_and_not_that_of_a_nodule(tmp_path, kind, meaning):
     scan = open_series(EXPORTS["prone_and_feet_first"].write(tmp_path / "series"))
     out_folder = tmp_path / "out"
     out_folder.mkdir()
@@ -118,8 +119,8 @@ def test_a_series_without_its_study_has_no_seg(tmp_path):
 def test_a_file_that_cannot_be_made_leaves_the_others(tmp_path):
     write_slices(tmp_path / "series", heights_mm=range(-20, 61, 5))
     scan = open_series(tmp_path / "series")
-    too_long = "finding-" + "9" * 64
+    too_long = "finding-" + "9" * 64  # DICOM's long strings have at most 64 characters
     nodules = [nodule_in(scan, too_long), nodule_in(scan, "finding-2")]
     (failure,) = write_dicom(scan_headers(scan), SUBJECTS, nodules, tmp_path)
     assert failure.startswith(f"{too_long}.seg.dcm can't be made")
-    check_valid(tmp_path, num_files=2)
+    check_valid(tmp_path, num_files=2)  # the other nodule's SEG, and the SR

@@ -54,12 +54,12 @@ def export_and_check(name, folder) -> OnnxComparison | OnnxFailure:
     return result
 
 
-def test_networks_go_to_onnx_or_say_why_not(tmp_path):
+def test_one_network_is_exported_and_one_with_adaptive_pooling_fails_with_the_reason(tmp_path):
     assert isinstance(export_and_check("fcn", tmp_path), OnnxComparison)
     assert isinstance(export_and_check("pspnet", tmp_path), OnnxFailure)
 
 
-def test_the_whole_catalogue_goes_to_onnx_or_says_why_not(tmp_path):
+def test_every_network_is_exported_or_fails_for_a_known_reason(tmp_path):
     names = [*names_of_kind("segmenter"), *names_of_kind("classifier")]
     results = [export_and_check(name, tmp_path) for name in names]
     # Two programs were really compared, though classifiers can agree to the last digit.

@@ -11,6 +11,8 @@ from quorum.core.errors import InputError
 
 UID = "1.2.826.0.1.3680043.8.498.8"
 NUM_FILES = 3
+ALWAYS = 10_000  # more responses than any test asks for
+MIB = 1 << 20
 
 
 @pytest.fixture
@@ -71,61 +73,66 @@ TEMPORARY = {
 
 
 @pytest.mark.parametrize("name", TEMPORARY)
-def test_a_temporary_fault_of_the_archive_ends_with_all_files(server, shard, name):
+def test_after_a_temporary_fault_of_the_archive_all_files_are_downloaded(server, shard, name):
     server.spoil(TEMPORARY[name])
     run_download(shard)
     assert count_files(shard) == NUM_FILES
 
 
 def test_a_stalled_archive_is_asked_again(server, shard):
+    # The server pauses in mid-response for longer than the client waits.
     server.spoil(lambda body, uid: body, stall_s=5.0)
     run_download(shard, stall_s=0.5)
     assert count_files(shard) == NUM_FILES
 
 
-def test_the_archives_md5_is_held_against_every_file(server, shard):
+@pytest.mark.parametrize("file_index", range(NUM_FILES))
+def test_a_wrong_md5_of_any_one_file_fails_the_download(server, shard, file_index):
+    """The download fails if the zip lists a wrong MD5 for just one file, whichever it is."""
     files = server.series[UID]
-    server.spoil(lambda body, uid: make_zip(files, hashes=dict.fromkeys(files, "0" * 32)), 9)
-    with pytest.raises(InputError, match="different MD5"):
+    name = list(files)[file_index]
+    with_wrong_md5 = make_zip(files, hashes={name: "0" * 32})
+    server.spoil(lambda body, uid: with_wrong_md5, times=ALWAYS)
+    with pytest.raises(InputError, match=f"{name} has a different MD5"):
         run_download(shard, attempts=1)
 
 
 def test_a_member_that_leaves_the_folder_is_refused(server, shard, tmp_path):
     first = next(iter(server.series[UID].values()))
-    server.spoil(lambda body, uid: make_zip({"../../escape.dcm": first}), 9)
+    server.spoil(lambda body, uid: make_zip({"../../escape.dcm": first}), times=ALWAYS)
     with pytest.raises(InputError, match=r"contains the file name '\.\./\.\./escape\.dcm'"):
         run_download(shard)
     assert not list(tmp_path.rglob("escape.dcm"))
 
 
-def test_a_zip_that_grows_without_end_is_refused(server, shard, tmp_path):
-    bomb = make_zip({"1-001.dcm": bytes(200 << 20)}, compression=zipfile.ZIP_DEFLATED)
-    assert len(bomb) < 1 << 20
-    server.spoil(lambda body, uid: bomb, 9)
+def test_a_zip_bomb_is_refused_before_it_is_unpacked(server, shard, tmp_path):
+    bomb = make_zip({"1-001.dcm": bytes(200 * MIB)}, compression=zipfile.ZIP_DEFLATED)
+    assert len(bomb) < MIB
+    server.spoil(lambda body, uid: bomb, times=ALWAYS)
     with pytest.raises(InputError, match="unpacks to more than"):
         run_download(shard, attempts=1)
-    assert sum(path.stat().st_size for path in (tmp_path / "work").rglob("*.dcm")) < 1 << 20
+    assert sum(path.stat().st_size for path in (tmp_path / "work").rglob("*.dcm")) < MIB
 
 
-def test_an_answer_larger_than_the_series_is_ended(server, shard):
-    server.spoil(lambda body, uid: body + bytes(40 << 20), 9)
+def test_a_response_much_larger_than_the_series_is_refused(server, shard):
+    server.spoil(lambda body, uid: body + bytes(40 * MIB), times=ALWAYS)
     with pytest.raises(InputError, match="sends more than"):
         run_download(shard, attempts=1)
 
 
-def test_a_series_that_the_archive_lacks_is_told(server, shard):
+def test_a_series_that_the_archive_lacks_is_an_error(server, shard):
     server.series = {}
     with pytest.raises(InputError, match="lists no images"):
         run_download(shard, attempts=1)
 
 
-def test_a_series_with_fewer_images_than_the_index_is_told(server, shard):
+def test_a_series_with_fewer_images_than_in_the_index_is_an_error(server, shard):
     server.series[UID].popitem()
     with pytest.raises(InputError, match="lists 2 images of the series, but the index 3"):
         run_download(shard, attempts=1)
 
 
-def test_a_series_with_other_bytes_than_the_index_is_told(shard):
+def test_a_series_of_another_size_than_in_the_index_is_an_error(shard):
     shard.rows[0]["num_bytes"] += 1
     with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
         run_download(shard, attempts=1)

@@ -27,8 +27,8 @@ from pydicom.sequence import Sequence
 from quorum.images.dicom_files import read_headers, read_identity
 from quorum.images.limits import BadFile
 
-EVEN = [2.0 * index for index in range(12)]
-GOOD = f"{SERIES_UID}.5"
+EVEN = [2.0 * index for index in range(12)]  # evenly spaced slice positions [mm]
+GOOD = f"{SERIES_UID}.5"  # the UID of a second series, which no fault touches
 BAD_SLICE = 3  # the one that faults spoil; any in the middle would do
 MEMORY_BYTES = 2 << 30  # of address space, with libraries; the sizes claimed below are far larger
 
@@ -68,7 +68,7 @@ def error_line(process) -> str:
 
 @pytest.mark.parametrize("content", ["nothing", "text", "volumes without a list", "phantom"])
 @pytest.mark.slow
-def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, content):
+def test_a_folder_without_usable_dicom_is_a_one_line_error(tmp_path, content):
     images = tmp_path / "images"
     images.mkdir()
     if content == "text":
@@ -82,7 +82,7 @@ def test_a_folder_without_usable_dicom_ends_the_run_in_one_sentence(tmp_path, co
     assert not (tmp_path / "o").exists()
 
 
-def test_a_list_that_names_a_missing_file_ends_the_run_in_one_sentence(tmp_path):
+def test_a_list_that_names_a_missing_file_is_a_one_line_error(tmp_path):
     images = tmp_path / "images"
     images.mkdir()
     (images / "v.csv").write_text(f"file,series_uid\ngone.nii.gz,{SERIES_UID}\n")
@@ -181,6 +181,7 @@ def test_a_bad_file_excludes_its_series_and_no_other(tmp_path, name):
     write_series(tmp_path / "images" / "good", EVEN, SeriesInstanceUID=GOOD)
     for index, path in enumerate(sorted((tmp_path / "images" / "good").iterdir())):
         edit(path, SOPInstanceUID=f"{GOOD}.{index + 1}")
+    # The files are listed before the fault, as if it happened after find_images.
     files = [
         {
             "images_uid": series,
@@ -193,7 +194,10 @@ def test_a_bad_file_excludes_its_series_and_no_other(tmp_path, name):
         for path in sorted((tmp_path / "images" / folder).iterdir())
     ]
     fault(bad)
-    nodules = [listed_nodule("a", 4.0, 8.0), listed_nodule("b", 4.0, 8.0, GOOD)]
+    nodules = [
+        listed_nodule("a", low_z_mm=4.0, high_z_mm=8.0),
+        listed_nodule("b", low_z_mm=4.0, high_z_mm=8.0, series_uid=GOOD),
+    ]
     findings, slices = run_check(
         tmp_path / "t",
         tmp_path / "images",
@@ -210,9 +214,9 @@ def test_a_shard_whose_series_are_all_bad_still_has_both_tables(tmp_path):
     paths = write_series(tmp_path / "images", EVEN)
     for path in paths:
         edit(path, RescaleSlope=None)
-    run_check(
-        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [listed_nodule("n", 4.0, 8.0)]
-    )
+    nodule = listed_nodule("n", low_z_mm=4.0, high_z_mm=8.0)
+    # This call only serves to write the input tables of the script below.
+    run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [nodule])
     folder = tmp_path / "t"
     flags = {
         "--assignment": folder / "assignment.parquet",
@@ -241,20 +245,20 @@ def refusal_reason(path) -> str:
 
 
 def test_a_header_that_claims_65535_x_65535_x_10000_is_refused(tmp_path):
-    path = write_series(tmp_path, [0.0])[0]
+    (path,) = write_series(tmp_path, z_values=[0.0])
     edit(path, Rows=65535, Columns=65535, NumberOfFrames=10000)
     assert refusal_reason(path) == "size beyond bounds"
 
 
 def test_compressed_pixels_that_claim_too_much_are_refused(tmp_path):
-    path = write_series(tmp_path, [0.0])[0]
+    (path,) = write_series(tmp_path, z_values=[0.0])
     recode(path, uid.RLELossless)
     edit(path, Rows=65535, Columns=65535)
     assert refusal_reason(path) == "size beyond bounds"
 
 
 def test_pixels_longer_than_the_file_are_refused(tmp_path):
-    path = write_series(tmp_path, [0.0])[0]
+    (path,) = write_series(tmp_path, z_values=[0.0])
     content = bytearray(path.read_bytes())
     # PixelData's tag, VR and two reserved bytes; then comes its length, which is set to 4 GB.
     offset = content.rindex(b"\xe0\x7f\x10\x00OW\0\0") + 8
@@ -264,12 +268,13 @@ def test_pixels_longer_than_the_file_are_refused(tmp_path):
 
 
 @pytest.mark.parametrize("preamble", [132, 0])
-def test_a_deflated_file_that_grows_without_end_is_refused(tmp_path, monkeypatch, preamble):
+def test_a_deflate_bomb_is_refused_without_filling_the_memory(tmp_path, monkeypatch, preamble):
+    """With the 132 bytes of DICOM's preamble and "DICM", and without them."""
     monkeypatch.setattr("quorum.images.limits._MAX_INFLATED_BYTES", 128 << 20)
-    path = write_series(tmp_path, [0.0])[0]
+    (path,) = write_series(tmp_path, z_values=[0.0])
     recode(path, uid.DeflatedExplicitVRLittleEndian)
     meta = path.read_bytes()[:preamble] + meta_bytes(path)
-    deflater = zlib.compressobj(9, zlib.DEFLATED, -zlib.MAX_WBITS)
+    deflater = zlib.compressobj(level=9, wbits=-zlib.MAX_WBITS)  # no zlib header, as in DICOM
     with open(path, "wb") as stream:
         stream.write(meta)
         # 160 MiB of zeros, beyond the limit of 128 MiB.
@@ -289,14 +294,17 @@ def meta_bytes(path) -> bytes:
     with open(path, "rb") as stream:
         stream.seek(132)
         pydicom.filereader.read_dataset(
-            stream, False, True, stop_when=lambda tag, vr, length: tag.group != 2
+            stream,
+            is_implicit_VR=False,
+            is_little_endian=True,
+            stop_when=lambda tag, vr, length: tag.group != 2,
         )
         end = stream.tell()
     return path.read_bytes()[132:end]
 
 
 def test_a_deflated_file_cut_short_is_refused(tmp_path):
-    path = write_series(tmp_path, [0.0])[0]
+    (path,) = write_series(tmp_path, z_values=[0.0])
     recode(path, uid.DeflatedExplicitVRLittleEndian)
     path.write_bytes(path.read_bytes()[:-40])
     assert refusal_reason(path) == "truncated"
@@ -304,24 +312,28 @@ def test_a_deflated_file_cut_short_is_refused(tmp_path):
 
 def test_an_enhanced_file_with_fewer_frames_than_positions_is_refused(tmp_path):
     path = write_enhanced(tmp_path / "all.dcm", EVEN)
-    edit(path, NumberOfFrames=5)
+    edit(path, NumberOfFrames=5)  # of 12
     assert refusal_reason(path) == "unreadable"
-    data = pydicom.dcmread(write_enhanced(path, EVEN))
+
+
+def test_an_enhanced_file_with_fewer_positions_than_frames_is_refused(tmp_path):
+    path = write_enhanced(tmp_path / "all.dcm", EVEN)
+    data = pydicom.dcmread(path)
     data.PerFrameFunctionalGroupsSequence = Sequence(data.PerFrameFunctionalGroupsSequence[:-1])
     data.save_as(path)
     assert refusal_reason(path) == "unreadable"
 
 
-def test_an_enhanced_file_without_groups_is_excluded(tmp_path):
+def test_an_enhanced_file_without_per_frame_functional_groups_is_excluded(tmp_path):
     path = write_enhanced(tmp_path / "images" / "all.dcm", EVEN)
     edit(path, PerFrameFunctionalGroupsSequence=None)
-    findings, _ = run_check(
-        tmp_path / "t", path.parent, {SERIES_UID: EVEN}, [listed_nodule("n", 4.0, 8.0)]
-    )
+    nodule = listed_nodule("n", low_z_mm=4.0, high_z_mm=8.0)
+    findings, _ = run_check(tmp_path / "t", path.parent, {SERIES_UID: EVEN}, [nodule])
     assert findings.decision.iloc[0] == "excluded"
 
 
-def test_a_volume_of_a_size_beyond_bounds_takes_no_memory(tmp_path):
+def test_a_volume_that_claims_a_huge_size_is_listed_as_unused_without_being_loaded(tmp_path):
+    """Loading it would exceed the script's `MEMORY_BYTES`. A good series keeps the run going."""
     images = tmp_path / "images"
     write_series(images / "d", EVEN, SeriesInstanceUID=GOOD)
     path = write_volume(images / f"{SERIES_UID}.mhd", np.zeros((3, ROWS, COLUMNS), np.int16))

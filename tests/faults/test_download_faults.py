@@ -137,7 +137,9 @@ PERMANENT = {
 @pytest.mark.parametrize(
     "name", quick_only(TEMPORARY, "reset in the middle of a file", "body with one byte changed")
 )
-def test_a_temporary_fault_ends_with_the_same_content(network, tmp_path, name):
+def test_after_a_temporary_fault_the_files_equal_those_of_a_run_without_faults(
+    network, tmp_path, name
+):
     proxy, address, sound, expected = network
     shard = through_endpoint(sound, tmp_path, address)
     fault, times, listing = TEMPORARY[name]
@@ -145,7 +147,7 @@ def test_a_temporary_fault_ends_with_the_same_content(network, tmp_path, name):
     result = run_download(shard, attempts=8, stall_s=STALL_S if "stall" in name else LONG_STALL_S)
     num_hits = proxy.num_hits
     assert num_hits, "the fault was never met"
-    proxy.spoil(None, times=0)
+    proxy.spoil(None, times=0)  # the network works again
     assert result.returncode == 0, result.stderr
     assert shard.digests() == expected
     assert shard.stray_files() == []
@@ -161,13 +163,15 @@ def logged_reasons(result) -> str:
 
 @pytest.mark.parametrize("name", quick_only(PERMANENT, "404"))
 @pytest.mark.slow
-def test_a_permanent_fault_ends_in_one_sentence_and_mends(network, tmp_path, name):
+def test_a_permanent_fault_is_a_one_line_error_and_a_later_run_completes_the_files(
+    network, tmp_path, name
+):
     proxy, address, sound, expected = network
     shard = through_endpoint(sound, tmp_path, address)
     fault, listing, message = PERMANENT[name]
     proxy.spoil(fault, times=ALWAYS, listing=listing)
     result = run_download(shard, attempts=1)
-    proxy.spoil(None, times=0)
+    proxy.spoil(None, times=0)  # the network works again
     assert_one_line_error(result, message)
     reasons = logged_reasons(result)
     assert not (tmp_path / "results" / "shard00").exists()
@@ -191,33 +195,35 @@ def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
     """An earlier attempt left files 0 and 2 intact, 1 damaged, 3 half written, and a stray one."""
     proxy, address, sound, expected = network
     shard = through_endpoint(sound, tmp_path, address)
-    proxy.spoil(None, times=0)
-    half = tmp_path / "results" / ".partial" / "shard00" / UIDS[0]
-    half.mkdir(parents=True)
+    proxy.spoil(None, times=0)  # no fault, and an empty log of requests
+    partial = tmp_path / "results" / ".partial" / "shard00" / UIDS[0]
+    partial.mkdir(parents=True)
     files = sorted((sound.results / "shard00" / UIDS[0]).glob("*.dcm"))
     for path in files[:3]:
-        (half / path.name).write_bytes(path.read_bytes())
-    (half / files[1].name).write_bytes(invert_middle_byte(files[1].read_bytes()))
-    (half / f"{files[3].name}1234").write_bytes(b"half")
-    (half / "stray.dcm").write_bytes(b"stray")
+        (partial / path.name).write_bytes(path.read_bytes())
+    (partial / files[1].name).write_bytes(invert_middle_byte(files[1].read_bytes()))
+    (partial / f"{files[3].name}1234").write_bytes(b"half")
+    (partial / "stray.dcm").write_bytes(b"stray")
     result = run_download(shard)
     assert result.returncode == 0, result.stderr
     assert shard.digests() == expected
     assert shard.stray_files() == []
     assert not list((tmp_path / "results" / "shard00").rglob("stray.dcm"))
     key = shard.rows[0]["crdc_series_uuid"]
+    # The requests for the first series' files, whose names start with "1-".
     objects = [path.rsplit("/", 1)[1] for path in proxy.log if f"/{key}/1-" in path]
     assert set(objects) == {files[1].name, files[3].name}
 
 
-def test_a_server_that_is_not_there_ends_in_one_sentence(network, tmp_path):
+def test_a_refused_connection_is_a_one_line_error(network, tmp_path):
     _, _, served_shard, _ = network
+    # Nothing listens on port 9.
     shard = through_endpoint(served_shard, tmp_path, "http://127.0.0.1:9")
     assert_one_line_error(run_download(shard, attempts=1), "Connection refused")
 
 
 @pytest.mark.slow
-def test_a_host_that_nobody_knows_ends_in_one_sentence(network, tmp_path):
+def test_an_unknown_host_is_a_one_line_error(network, tmp_path):
     _, _, served_shard, _ = network
     shard = through_endpoint(served_shard, tmp_path, "http://no-such-host.invalid")
     assert_one_line_error(run_download(shard, attempts=1), "no-such-host.invalid")
@@ -230,10 +236,10 @@ def test_a_server_that_restarts_is_waited_for(network, tmp_path):
     # This proxy only reserves a port. It is closed again before the download starts.
     with faults.proxy(endpoint) as (first, address):
         port = first.server_address[1]
-        first.spoil(faults.throttle(20_000), times=ALWAYS)
     shard = through_endpoint(sound, tmp_path, address)
     command = shard.command(stall_s=LONG_STALL_S, attempts=12)
     process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
+    # Once the download has failed and announced a retry, the server comes back.
     for line in process.stderr:
         if "again in" in line:
             break
@@ -244,11 +250,12 @@ def test_a_server_that_restarts_is_waited_for(network, tmp_path):
 
 
 @pytest.mark.slow
-def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
+def test_a_file_of_another_series_is_an_error_until_the_bucket_is_repaired(network, tmp_path):
     """The bucket serves a file of the second series as one of the first, until it is restored."""
     proxy, _, sound, expected = network
     row = sound.rows[0]
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"
+    # The first file of series 0, and that of series 1.
     files = {
         number: sorted((sound.results / "shard00" / uid).glob("*.dcm"))[0]
         for number, uid in enumerate(UIDS)
@@ -264,11 +271,11 @@ def test_an_object_of_another_series_is_told_and_mends(network, tmp_path):
 
 
 @pytest.mark.slow
-def test_two_files_of_one_instance_are_told(network, tmp_path):
+def test_two_files_with_the_same_sop_instance_uid_are_an_error(network, tmp_path):
     proxy, *_ = network
     endpoint = f"http://{proxy.upstream[0]}:{proxy.upstream[1]}"
     shard = RemoteShard(tmp_path, endpoint)
-    uid = f"{UIDS[0]}9"
+    uid = f"{UIDS[0]}9"  # a series that the server doesn't have yet
     folder = write_files(tmp_path / "doubled", uid)
     paths = sorted(folder.glob("*.dcm"))
     paths[1].write_bytes(paths[0].read_bytes())

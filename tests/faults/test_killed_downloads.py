@@ -150,6 +150,7 @@ def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
         if name := kill_something(process, generator):
             killed.append(name)
         process.communicate(timeout=600)
+        # Without a name, nothing was left to kill.
         if not name or len(killed) % 3 == 0 or len(killed) == num_kills:
             output = finish(copy)
             assert names_in(copy) == finished.names, f"{killed}\n{output[-4000:]}"
@@ -174,14 +175,14 @@ def test_random_kills_end_with_the_same_cubes(finished, tmp_path):
 
 
 @pytest.mark.slow
-def test_the_images_are_gone_and_the_bound_was_kept(finished):
+def test_only_one_shards_images_are_on_the_disk_at_a_time_and_none_at_the_end(finished):
     assert not list((finished.project / "results").rglob("*.dcm"))
     assert max(finished.shards_on_disk) == 1
 
 
 @pytest.mark.slow
-def test_a_new_estimate_for_the_same_shards_fetches_none_of_them(finished, tmp_path):
-    """Peak disk space is an input of every download, but doesn't trigger one."""
+def test_planning_the_same_shards_again_downloads_none_of_them(finished, tmp_path):
+    """shards.csv, with the estimated disk space, is an input of downloads but triggers none."""
     shutil.copytree(finished.project, tmp_path / "project", symlinks=True)
     estimate = tmp_path / "project" / "results" / "plan_shards" / "shards.csv"
     before = estimate.stat().st_mtime_ns

@@ -133,7 +133,7 @@ def _split_rows(cubes: SampleSet) -> list[Row]:
 
 
 def _finding_rows(cubes: SampleSet) -> list[Row]:
-    """Return rows of `findings`: the first series was repaired. The vendor tests the escaping."""
+    """Return rows of `findings`: the first series was repaired."""
     uids = list(dict.fromkeys(cubes.columns["series_uid"]))
     return [
         {
@@ -141,7 +141,7 @@ def _finding_rows(cubes: SampleSet) -> list[Row]:
             "series_uid": uid,
             "data_kind": cubes.data_kind,
             "decision": "repaired" if uid == uids[0] else "accepted",
-            "manufacturer": "GE <script>1|2",
+            "manufacturer": "GE <script>1|2",  # must be escaped in HTML and in Markdown tables
             "slice_spacing_mm": 2.5,
             "pixel_spacing_mm": 0.7,
         }

@@ -117,7 +117,7 @@ def make_inputs(
     }
     write_filled(folder / "findings.csv", "findings", [finding])
 
-    annotations = annotations or make_annotations(sizes=((4,),))
+    annotations = annotations or make_annotations(sizes=((4,),))  # one nodule, four readers
     contours = annotation_factory.write_tables(folder / "annotations", annotations)["contours"]
     nodules = _as_one_nodule(annotations)
     write_table(nodules, folder / "nodules.csv", "nodules")

@@ -60,7 +60,7 @@ class RemoteShard:
     def write_inputs(self) -> dict[str, Path]:
         """Write the tables; return the paths that download_images takes, by parameter."""
         nodules = [
-            listed_nodule(f"n{index}", 0.0, 2.0, row["series_uid"])
+            listed_nodule(f"n{index}", low_z_mm=0.0, high_z_mm=2.0, series_uid=row["series_uid"])
             for index, row in enumerate(self.rows)
         ]
         write_listing(nodules, self.folder / "assignment.parquet")

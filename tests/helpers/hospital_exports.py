@@ -28,6 +28,7 @@ NODULE_RADIUS_MM = 14.0
 LUNG_HU = -850
 TISSUE_HU = 40
 
+# Unit vectors in LPS.
 LEFT, BACK, HEAD = np.eye(3)
 PIXEL_MM = 5.0
 SLICE_PIXELS = 64
@@ -99,9 +100,10 @@ def chest_hu(points_lps_mm: FloatArray) -> Array:
     x, y, z = np.moveaxis(points_lps_mm, -1, 0)
     hu = np.full(x.shape, -1000.0)
     hu[np.hypot(x / 145, y / 105) < 1] = TISSUE_HU
-    hu[np.hypot(x, y - 45) < 18] = 700
+    hu[np.hypot(x, y - 45) < 18] = 700  # the spine
     hu[((np.abs(x) - 70) / 50) ** 2 + (y / 75) ** 2 + (z / 90) ** 2 < 1] = LUNG_HU
     depth_mm = NODULE_RADIUS_MM - np.linalg.norm(points_lps_mm - NODULE_LPS_MM, axis=-1)
+    # The nodule has a soft edge, as if by partial volume.
     hu += (TISSUE_HU - LUNG_HU) * np.clip(0.5 + depth_mm / _EDGE_MM, 0, 1)
     return np.rint(hu).astype(np.int16)
 
@@ -262,7 +264,7 @@ def patient_cd(folder):
         disc.add(path)
     disc.write(folder)
     shutil.rmtree(loose)
-    (folder / "VIEWER.EXE").write_bytes(b"MZ" + bytes(1000))
+    (folder / "VIEWER.EXE").write_bytes(b"MZ" + bytes(1000))  # a Windows program
     (folder / "empty").touch()
 
 
@@ -277,6 +279,7 @@ def zip_from_macos(folder):
     with zipfile.ZipFile(folder / "CT Thorax.zip", "w", zipfile.ZIP_DEFLATED) as archive:
         for path in write_slices(folder / "CT"):
             archive.write(path, f"CT/{path.name}")
+            # macOS adds such an AppleDouble file, with this signature, for each file.
             archive.writestr(f"__MACOSX/CT/._{path.name}", b"\0\5\26\7" + bytes(200))
     return folder / "CT Thorax.zip"
 
@@ -319,7 +322,7 @@ def volume_in_a_zip_with_its_mask(folder):
 
 @read("only 40 of its 41 slices found", "Damaged files were passed over: 1")
 def truncated_slice(folder):
-    path = write_slices(folder)[5]
+    path = write_slices(folder)[5]  # any slice but the first or the last
     path.write_bytes(path.read_bytes()[:-100])
 
 
@@ -600,6 +603,13 @@ def normalized(folder):
 @refused("without air near -1000")
 def intercept_lost(folder):
     write_slices(folder, change=lambda hu: hu - _INTERCEPT_HU, RescaleIntercept=None)
+
+
+@refused("without soft tissue near 0")
+def stored_values_whose_padding_looks_like_air(folder):
+    stored = chest_volume() - _INTERCEPT_HU
+    stored[:, :4] = -1024
+    return save(nifti(stored), folder)
 
 
 @refused("without soft tissue near 0")

@@ -202,7 +202,9 @@ def make_cohort(folder: Path, **shard_options) -> Cohort:
     """
     options = {"shape": SHAPE, "seed": 1, **shard_options}
     shards = [
-        Path(make_shard(folder / f"shard0{number}.h5", 12, first=12 * number, **options))
+        Path(
+            make_shard(folder / f"shard0{number}.h5", num_nodules=12, first=12 * number, **options)
+        )
         for number in (0, 1)
     ]
     patients = [f"TEST-{number:04d}" for number in range(12)]
@@ -276,6 +278,7 @@ def _liver_and_tumour(shape: Sequence[int], number: int) -> np.ndarray:
     second_reader = 0b10
     readers = np.zeros((2, *shape), np.uint8)
     middle = [slice(side // 4, side - side // 4) for side in shape]
+    # These are views, so writing to them fills `readers`.
     liver, tumour = readers[:, *middle]
     liver |= first_reader
     liver[:, 4:] |= second_reader

@@ -6,7 +6,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Page(BaseHTTPRequestHandler):
-    """Responds to every GET and HEAD with 200 and HTML."""
+    """Responds to every GET with 200 and HTML."""
 
     def do_GET(self):
         body = b"<html><body>Please log in</body></html>"

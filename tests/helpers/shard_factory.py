@@ -79,6 +79,7 @@ def make_shard(
         radii_mm: One per nodule, instead of 3 to 8 mm at random.
     """
     spec = CubeSpec(seed, tuple(shape), num_readers, data_kind, uncovered_slices)
+    # A radius of None is drawn at random.
     radii_mm = [None] * num_nodules if radii_mm is None else list(radii_mm)[:num_nodules]
     Path(path).write_bytes(_shard_bytes(spec, first, tuple(radii_mm)))
     return path

@@ -51,6 +51,7 @@ def write_slabs(folder: Path, series: pd.DataFrame, tables: dict[str, Path]) -> 
             PatientID=row.patient_id,
             PixelSpacing=[row.pixel_spacing_mm] * 2,
         )
+        # Each slice's UID ends in the number in its file's name, such as 7 for 1-007.dcm.
         for path in series_folder.glob("*.dcm"):
             number = int(path.stem.rpartition("-")[2])
             edit(path, SOPInstanceUID=f"{ROOT_UID}.{row.pylidc_scan_id}.{number}")

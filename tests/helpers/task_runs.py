@@ -28,6 +28,7 @@ from quorum.training.run_spec import RunSpec
 from quorum.training.store import MemoryStore, Store, Stores, StreamedStore, load_store
 from quorum.training.task import AnyTask
 
+# By task: the experiment whose settings it gets.
 EXPERIMENTS = {
     "segmentation": "unet3d",
     "classification": "suspicion",
@@ -44,7 +45,11 @@ EXPERIMENTS = {
 WHOLE_SCAN_TASKS = ("detection", "restoration")
 # For `train_resume_score`: one step before the interruption, and one after it.
 SHORT = {"max_steps": 2, "checkpoint_every_steps": 1, "validate_every_steps": 2, "batch_size": 2}
-PLAIN = {"start_from": {"weights": None}, "batch_size": 4, "speed": {"is_compiled": False}}
+
+# Tests train on small batches, without an earlier run's weights, and without waiting to compile.
+_TEST_DEFAULTS = {"start_from": {"weights": None}, "batch_size": 4, "speed": {"is_compiled": False}}
+# The task "features" tests its features by predicting a label; nodules lack its default one.
+_FEATURES_LABEL = {"task": {"label": "median_without_3"}}
 
 _SCAN_SIDE = 40
 _NODULE_HU = 30
@@ -181,13 +186,10 @@ def train_resume_score(
 
 
 def _create_task(name: str, changes: dict[str, object]) -> AnyTask:
-    """Return a task with the settings of its experiment, then `PLAIN`, then `changes`."""
-    changes = merge(PLAIN, changes)
-    if name == "features":
-        # Without a label, nothing is probed.
-        changes = merge(changes, {"task": {"label": "median_without_3"}})
+    """Return a task with its experiment's settings, overridden by test defaults, then `changes`."""
+    defaults = merge(_TEST_DEFAULTS, _FEATURES_LABEL) if name == "features" else _TEST_DEFAULTS
     experiment = StudyConfig().experiment(EXPERIMENTS[name])
-    settings = experiment.settings.with_changes(changes, "the test's changes")
+    settings = experiment.settings.with_changes(merge(defaults, changes), "the test's changes")
     run = RunSpec(experiment=complete_experiment(experiment.replace(settings=settings)))
     return run.settings.task.create(run)
 
@@ -195,7 +197,7 @@ def _create_task(name: str, changes: dict[str, object]) -> AnyTask:
 def _scans_for(task: AnyTask, is_streamed: bool) -> Store:
     """Return eight scans for a task on whole scans, in memory or as if streamed from shards."""
     store = make_scans(8)
-    # Unlike the image, so that restoring it has a loss.
+    # The low-dose image is shifted by one voxel, so that restoration has something to correct.
     store.arrays["low_dose"] = store.arrays["image"][:, 0].roll(1, -1)
     if not is_streamed:
         return store

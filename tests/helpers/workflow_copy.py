@@ -31,6 +31,7 @@ compare_experiments: {bootstrap_resamples: 100}
 experiments: [ball, unet3d]
 """
 
+# TINY's short training, for any network.
 FEW_STEPS = yaml.safe_load(TINY)["train_model"]
 del FEW_STEPS["network"]
 

@@ -40,7 +40,7 @@ def square(half, is_inclusion=True, z_mm=0.0) -> Contour:
     return Contour(z_mm, is_inclusion, *ring(10, 10, half))
 
 
-def test_points_lie_outside():
+def test_a_contours_own_points_are_outside_its_mask():
     mask = single_mask([square(3)], (0, 20), (0, 20))
     expected = np.zeros((20, 20), bool)
     # The contour runs along the rows and columns 7 and 13.
@@ -48,7 +48,7 @@ def test_points_lie_outside():
     np.testing.assert_array_equal(mask, expected)
 
 
-def test_exclusion_takes_off_its_inside_and_its_points():
+def test_an_exclusion_removes_its_inside_and_its_own_points():
     """The inclusion encloses 9 x 9 pixels. The exclusion covers 5 x 5, with its own line."""
     mask = single_mask([square(2, is_inclusion=False), square(5)], (0, 20), (0, 20))
     assert mask.sum() == 9 * 9 - 5 * 5
@@ -59,20 +59,22 @@ def test_rows_and_columns_are_not_exchanged():
     rows = np.array([2, 2, 8, 8])
     columns = np.array([3, 6, 6, 3])
     mask = single_mask([Contour(0.0, True, rows, columns)], (0, 10), (0, 10))
-    inside = np.argwhere(mask)
-    assert inside[:, 0].max() > 6 >= inside[:, 1].max()
+    inside_rows, inside_columns = np.nonzero(mask)
+    # The rectangle reaches to row 8, but only to column 6.
+    assert inside_rows.max() > 6 >= inside_columns.max()
 
 
 @settings(max_examples=400, deadline=None)
 @given(POINTS)
-def test_even_odd_rule_is_matplotlibs(points):
+def test_any_polygon_is_filled_as_by_matplotlib(points):
     from matplotlib.path import Path
 
     closed = np.array([*points, points[0]])
     grid = np.argwhere(np.ones((12, 12), bool))
     expected = Path(closed, closed=True).contains_points(grid).reshape(12, 12)
-    filled = fill_contours([square(3), polygon(points), square(2)], (0, 12), (0, 12))
-    np.testing.assert_array_equal(filled[1], expected)
+    # Contours are filled all at once, so the squares beside it must not affect the polygon.
+    _, filled, _ = fill_contours([square(3), polygon(points), square(2)], (0, 12), (0, 12))
+    np.testing.assert_array_equal(filled, expected)
 
 
 @given(POINTS, st.integers(-40, 40), st.integers(-40, 40))
@@ -88,11 +90,12 @@ def test_a_moved_contour_gives_a_moved_mask(points, down, right):
 def test_a_smaller_range_is_a_crop(points, first, stop):
     whole = single_mask([polygon(points)], (-4, 16), (-4, 16))
     part = single_mask([polygon(points)], (first, stop), (first, stop))
+    # The whole starts at -4.
     np.testing.assert_array_equal(part, whole[first + 4 : stop + 4, first + 4 : stop + 4])
 
 
 @given(POINTS)
-def test_closed_or_open_is_the_same(points):
+def test_repeating_the_first_point_at_the_end_changes_nothing(points):
     np.testing.assert_array_equal(
         single_mask([polygon(points)], (0, 12), (0, 12)),
         single_mask([polygon([*points, points[0]])], (0, 12), (0, 12)),
@@ -119,9 +122,9 @@ def test_annotation_mask_places_slices_and_clips():
     contours = [square(3, z_mm=2.0), square(2, z_mm=4.0)]
     mask = annotation_mask(contours, z_mm, ((-1, 5), (10, 30), (0, 30)))
     assert mask.shape == (6, 20, 30)
-    assert [int(part.sum()) for part in mask] == [0, 0, 15, 6, 0, 0]
+    assert [int(part.sum()) for part in mask] == [0, 0, 3 * 5, 2 * 3, 0, 0]
     # A series that starts at 4 mm has only the smaller square.
-    assert annotation_mask(contours, z_mm[2:], ((0, 3), (0, 30), (0, 30))).sum() == 9
+    assert annotation_mask(contours, z_mm[2:], ((0, 3), (0, 30), (0, 30))).sum() == 3 * 3
 
 
 def test_a_contour_between_slices_is_refused():
@@ -132,12 +135,12 @@ def test_a_contour_between_slices_is_refused():
 
 
 @given(st.lists(st.integers(-500, 500), min_size=1, max_size=30, unique=True), st.floats(-60, 60))
-def test_nearest_slice_is_the_first_smallest_distance(tenths, z_mm):
+def test_the_nearest_slice_is_found_and_a_tie_goes_to_the_first(tenths, z_mm):
     slice_z_mm = np.sort(np.array(tenths) / 10)
     assert int(nearest_index(z_mm, slice_z_mm)) == np.abs(slice_z_mm - z_mm).argmin()
 
 
-def test_a_lacking_annotation_is_named():
+def test_a_missing_annotation_is_named_in_the_error():
     contours = make_contours({"7": ("1.2.3", [(0.0, *ring(5, 5, 2))])})
     with pytest.raises(InputError, match="8"):
         contours_by_annotation(contours, ["7", "8"])
@@ -164,7 +167,7 @@ def test_masks_equal_pylidcs_boolean_mask():
         num_exclusions += any(not part.is_inclusion for part in ours)
     # Every 17th of 6859.
     assert len(annotations) == 404
-    assert num_exclusions > 5
+    assert num_exclusions > 5, "contours that exclude a hole were compared too"
 
 
 @pytest.mark.slow

@@ -33,15 +33,16 @@ def test_index_to_lps_and_back(index, direction):
     assert geometry.lps_to_index(geometry.index_to_lps(index)) == pytest.approx(index, abs=1e-9)
 
 
-def test_uneven_slices_go_both_ways():
+def test_uneven_slices_are_interpolated_from_index_to_lps_and_back():
     axis = Axis.uneven([0.0, 2.0, 3.0, 5.5])
     geometry = Geometry((axis, Axis.regular(4, 1.0), Axis.regular(4, 1.0)), np.zeros(3), np.eye(3))
+    # Indices are (z, y, x), and positions in LPS (x, y, z).
     assert geometry.index_to_lps((2, 0, 0))[2] == 3.0
     assert geometry.index_to_lps((1.5, 0, 0))[2] == 2.5
     assert geometry.lps_to_index((0, 0, 4.25)) == pytest.approx([2.5, 0, 0])
 
 
-def test_a_slice_reaches_half_way_and_never_into_a_hole():
+def test_a_slice_reaches_half_its_spacing_to_each_side_even_beside_a_gap():
     axis = Axis.uneven([0.0, 2.0, 4.0, 12.0, 14.0])
     assert axis.spacing_mm == 2.0
     assert axis.lower_mm.tolist() == [-1, 1, 3, 11, 13]
@@ -77,7 +78,7 @@ def test_flipping_keeps_every_voxel_where_it_is():
         assert turned[tuple(new_index)] == array[index]
 
 
-def test_flipping_twice_is_nothing():
+def test_flipping_twice_restores_the_geometry():
     geometry = make_geometry(direction=FLIPPED)
     again = geometry.flipped((True, True, False)).flipped((True, True, False))
     assert again.origin_lps_mm == pytest.approx(geometry.origin_lps_mm)
@@ -104,12 +105,12 @@ def test_a_cube_is_centred_and_canonical(direction, shape):
 def test_positions_of_a_grid_are_where_its_voxels_are():
     series = make_geometry(direction=FLIPPED).canonical()
     cube = cube_geometry(series, [5.0, -25.0, 35.0], shape=(3, 3, 3), spacing_mm=1.0)
-    positions = series.positions_of(cube)
-    lps = series.to_lps_mm([positions[0][2], positions[1][0], positions[2][1]])
+    z_mm, y_mm, x_mm = series.positions_of(cube)
+    lps = series.to_lps_mm([z_mm[2], y_mm[0], x_mm[1]])
     assert lps == pytest.approx(cube.index_to_lps((2, 0, 1)))
 
 
-def test_a_grid_of_other_axes_is_refused():
+def test_a_grid_that_is_not_parallel_is_refused():
     tilted = np.array([[0.8, 0.6, 0], [-0.6, 0.8, 0], [0, 0, 1.0]])
     with pytest.raises(InputError, match="parallel"):
         make_geometry().positions_of(make_geometry(direction=tilted))

@@ -49,15 +49,16 @@ def test_a_header_tells_the_size_of_the_image(tmp_path, name):
     second = Image.fromarray(255 - COLOUR)
     first.save(tmp_path / name, save_all=True, append_images=[second])
     num_channels, geometry = read_header(tmp_path / name)
-    assert (num_channels, *geometry.shape) == read_image(tmp_path / name)[0].shape
+    array, _ = read_image(tmp_path / name)
+    assert (num_channels, *geometry.shape) == array.shape
 
 
-def test_a_volume_of_one_slice_is_no_scan(tmp_path):
+def test_a_volume_of_one_slice_is_refused_as_a_scan(tmp_path):
     with pytest.raises(InputError, match="a single slice"):
         open_series(write(tmp_path / "a.nrrd", VOLUME[:1]))
 
 
-def test_sixteen_grey_bits_and_pages_are_kept(tmp_path):
+def test_16_bit_grey_values_are_kept_and_a_tiffs_pages_become_slices(tmp_path):
     grey = RANDOM.integers(0, 60_000, (3, 6, 9), np.uint16)
     pages = [Image.fromarray(page) for page in grey]
     pages[0].save(tmp_path / "a.tif", save_all=True, append_images=pages[1:])
@@ -84,7 +85,10 @@ def test_channels_come_first_however_a_file_stores_them(tmp_path):
         array, geometry = read_image(path)
         assert np.array_equal(array, four)
         assert geometry.shape == VOLUME.shape
-    flat = read_image(write(tmp_path / "flat.nii", VOLUME[0]))[0]
+
+
+def test_a_2d_nifti_is_one_channel_with_one_slice(tmp_path):
+    flat, _ = read_image(write(tmp_path / "flat.nii", VOLUME[0]))
     assert np.array_equal(flat, VOLUME[None, :1])
 
 
@@ -138,10 +142,13 @@ def test_a_header_that_names_two_files_is_refused(tmp_path):
         read_image(path)
 
 
-def test_16_bit_colour_and_other_files_are_refused(tmp_path):
+def test_16_bit_colour_is_refused(tmp_path):
     write(tmp_path / "a.png", COLOUR.astype(np.uint16), is_vector=True)
     with pytest.raises(InputError, match="16-bit colour"):
         read_image(tmp_path / "a.png")
+
+
+def test_a_file_that_is_missing_or_no_image_is_refused_by_name(tmp_path):
     (tmp_path / "notes.txt").write_text("no image")
     (tmp_path / "b.png").write_text("no image")
     for name in ("notes.txt", "b.png", "missing.nii"):

@@ -41,7 +41,9 @@ _jpeg = partial(imagecodecs.jpeg8_encode, level=100)
         (uid.JPEGLSNearLossless, partial(imagecodecs.jpegls_encode, level=2), RAMP * 1000, 16, 2),
     ],
 )
-def test_pixels_come_back(syntax, encode, pixels, bits, tolerance):
+def test_each_jpeg_syntax_is_decoded_by_imagecodecs_within_its_tolerance(
+    syntax, encode, pixels, bits, tolerance
+):
     assert missing_decoder(syntax) is None
     assert get_decoder(syntax).available_plugins == ("imagecodecs",)
     decoded = _decode(encode(pixels), syntax, pixels, bits)
@@ -52,15 +54,16 @@ def test_pixels_come_back(syntax, encode, pixels, bits, tolerance):
 @pytest.mark.parametrize("bits", [12, 16])
 def test_negative_values_keep_their_sign(bits):
     pixels = RAMP.astype(np.int16) * 30 - 1024
+    # JPEG has no sign: it stores the lowest bits of the two's complement.
     frame = jpeg_lossless(pixels.view(np.uint16) & (2**bits - 1))
     assert np.array_equal(_decode(frame, uid.JPEGLosslessSV1, pixels, bits), pixels)
 
 
 def test_a_frame_that_is_cut_short_is_refused():
     with pytest.raises(RuntimeError, match="cut short"):
-        _decode(jpeg_lossless(RAMP)[:400], uid.JPEGLosslessSV1, RAMP, 16)
+        _decode(jpeg_lossless(RAMP)[:400], uid.JPEGLosslessSV1, RAMP, bits=16)
 
 
 def test_a_frame_of_another_shape_is_refused():
     with pytest.raises(RuntimeError, match="the header says"):
-        _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, 16)
+        _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, bits=16)

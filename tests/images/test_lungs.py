@@ -35,10 +35,10 @@ def test_lungs_are_found_behind_an_open_airway(opening: int) -> None:
 
 
 def test_a_lung_that_the_field_of_view_cuts_is_found() -> None:
-    image = _body()[:, :, :70]
+    image = _body()[:, :, :70]  # the second lung reaches to column 78
     lungs = find_lungs(image, _SPACING_MM)
     assert lungs[image == _LUNG_HU].all()
-    assert not lungs[:, :4].any()
+    assert not lungs[:, :4].any(), "the air in front of the body"
 
 
 @pytest.mark.parametrize("content_hu", [-1000, -800], ids=["gas", "faeces"])
@@ -55,7 +55,7 @@ def test_gas_that_seems_to_touch_a_lung_is_not_lung() -> None:
     image[38:40, 26:28, 62:64] = -600
     lungs = find_lungs(image, _SPACING_MM)
     assert lungs[image == _LUNG_HU].all()
-    assert not lungs[:36].any()
+    assert not lungs[:36].any(), "the bubble"
 
 
 def test_a_hollow_under_the_chin_is_not_lung() -> None:

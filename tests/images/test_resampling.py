@@ -33,7 +33,7 @@ def no_padding(hu):
     st.lists(st.floats(-20, 80), min_size=1, max_size=9),
     st.floats(0.4, 3),
 )
-def test_weights_are_positive_and_add_up_to_one(steps, positions, spacing_mm):
+def test_weights_are_never_negative_and_add_up_to_one(steps, positions, spacing_mm):
     axis = Axis.uneven(np.cumsum([0.0, *steps]))
     weights = axis_weights(axis, positions, spacing_mm)
     assert (weights >= 0).all()
@@ -42,24 +42,26 @@ def test_weights_are_positive_and_add_up_to_one(steps, positions, spacing_mm):
 
 def test_known_weights_of_thick_slices_are_linear():
     """Rows are the four new positions [mm], and columns the slices at 0, 2.5 and 5 mm."""
-    weights = axis_weights(Axis.regular(3, 2.5), [0.0, 1.0, 2.5, 4.5], 1.0)
+    weights = axis_weights(Axis.regular(3, 2.5), positions_mm=[0.0, 1.0, 2.5, 4.5], spacing_mm=1.0)
     assert weights == pytest.approx(np.array([[1, 0, 0], [0.6, 0.4, 0], [0, 1, 0], [0, 0.2, 0.8]]))
 
 
 def test_known_weights_of_fine_pixels_are_a_tent():
     """A voxel of 1 mm at 1 mm takes pixels of 0.5 mm by weights that fall to 0 at 1 mm from it."""
-    weights = axis_weights(Axis.regular(5, 0.5), [1.0], 1.0)
+    weights = axis_weights(Axis.regular(5, 0.5), positions_mm=[1.0], spacing_mm=1.0)
     assert weights == pytest.approx(np.array([[0, 0.25, 0.5, 0.25, 0]]))
 
 
 def test_uneven_slices_count_at_their_true_positions():
     axis = Axis.uneven([0.0, 2.0, 5.0, 7.0])
-    assert axis_weights(axis, [3.0], 1.0) == pytest.approx(np.array([[0, 2 / 3, 1 / 3, 0]]))
+    # The position is 1 mm from the second slice, and 2 mm from the third.
+    weights = axis_weights(axis, positions_mm=[3.0], spacing_mm=1.0)
+    assert weights == pytest.approx(np.array([[0, 2 / 3, 1 / 3, 0]]))
 
 
 def test_nothing_is_blended_across_a_hole():
     axis = Axis.uneven([0.0, 2.0, 4.0, 42.0, 44.0])
-    weights = axis_weights(axis, [4.9, 41.5], 1.0)
+    weights = axis_weights(axis, positions_mm=[4.9, 41.5], spacing_mm=1.0)
     assert np.array_equal(weights, [[0, 0, 1, 0, 0], [0, 0, 0, 1, 0]])
 
 
@@ -72,17 +74,18 @@ def test_a_constant_stays_constant(value, spacing):
     assert (image == value).all()
 
 
-def test_coinciding_points_are_the_source_itself():
+def test_resampling_onto_the_same_voxels_changes_nothing():
     generator = np.random.default_rng(0)
     hu = generator.integers(-1000, 3000, (8, 9, 10)).astype(np.float32)
     geometry = box_geometry(hu.shape, (1.0, 1.0, 1.0))
-    grid = cube_geometry(geometry, (4.5, 4.0, 3.5), shape=hu.shape, spacing_mm=1.0)
+    middle_lps_mm = (4.5, 4.0, 3.5)
+    grid = cube_geometry(geometry, middle_lps_mm, shape=hu.shape, spacing_mm=1.0)
     image, coverage = resample_image(hu, no_padding(hu), geometry, grid)
     assert np.array_equal(image, hu)
     assert coverage.all()
 
 
-def test_every_other_point_of_a_coarser_series_is_the_source_itself():
+def test_upsampling_by_two_keeps_the_source_in_every_other_voxel():
     hu = np.random.default_rng(1).integers(-1000, 3000, (4, 5, 6)).astype(float)
     geometry = box_geometry(hu.shape, (2.0, 2.0, 2.0))
     grid = box_geometry((7, 9, 11), (1.0, 1.0, 1.0))
@@ -95,7 +98,7 @@ def test_downsampling_does_not_alias():
     geometry = box_geometry(stripes.shape, (1.0, 1.0, 0.5))
     grid = box_geometry((8, 8, 14), (1.0, 1.0, 1.0), first=(0, 0, 0.75))
     image, _ = resample_image(stripes, no_padding(stripes), geometry, grid)
-    assert np.abs(image).max() <= 1
+    assert np.abs(image).max() <= 1, "the stripes average to 0"
 
 
 def test_padding_never_blends_into_its_neighbours():
@@ -116,6 +119,7 @@ def test_uncovered_voxels_hold_the_nearest_covered_value():
     geometry = box_geometry(hu.shape, (1.0, 1.0, 1.0))
     grid = box_geometry((8, 3, 3), (1.0, 1.0, 1.0), first=(-2, 0, 0))
     image, coverage = resample_image(hu, no_padding(hu), geometry, grid)
+    # The grid reaches two slices beyond the image at either end.
     assert coverage[:, 0, 0].tolist() == [0, 0, 1, 1, 1, 1, 0, 0]
     assert np.array_equal(image[:3], hu[[0, 0, 0]])
     assert np.array_equal(image[5:], hu[[3, 3, 3]])
@@ -157,10 +161,9 @@ def test_a_mask_keeps_its_volume(spacing, radius_mm, phase):
     lengths = [int(axis.centers_mm[-1]) for axis in geometry.axes]
     grid = box_geometry(lengths, (1.0, 1.0, 1.0), first=phase)
     num_voxels = resample_mask(mask, geometry, grid).sum()
+    volume_mm3 = mask.sum() * spacing_z * spacing_xy**2
     # Within half a voxel of 1 mm³.
-    assert abs(num_voxels - mask.sum() * spacing_z * spacing_xy**2) <= max(
-        0.5 + 1e-6, 1 - num_voxels
-    )
+    assert abs(num_voxels - volume_mm3) <= 0.5 + 1e-6
 
 
 def test_a_sphere_stays_a_sphere():
@@ -172,7 +175,7 @@ def test_a_sphere_stays_a_sphere():
     assert resampled.sum() == pytest.approx(4 / 3 * np.pi * 10**3, rel=0.01)
     center_mm = 14.75  # half-way between the first and the last of the 60 fine voxels
     positions = np.argwhere(resampled) - center_mm
-    assert np.linalg.norm(positions, axis=1).max() <= 10.6
+    assert np.linalg.norm(positions, axis=1).max() <= 10.6, "the radius, and about half a voxel"
 
 
 def test_one_voxel_never_vanishes():
@@ -192,7 +195,11 @@ def test_ties_are_broken_by_distance_then_by_index():
     share = np.zeros((1, 3, 3))
     share[0] = [[0.5, 0.5, 0.5], [0.5, 1.0, 0.5], [0.5, 0.5, 0.5]]
     # The four at distance 1 come before the corners, ordered by index.
-    assert highest_voxels(share, 3)[0].astype(int).tolist() == [[0, 1, 0], [1, 1, 0], [0, 0, 0]]
+    assert highest_voxels(share, count=3)[0].astype(int).tolist() == [
+        [0, 1, 0],
+        [1, 1, 0],
+        [0, 0, 0],
+    ]
 
 
 def grid_bias() -> pd.DataFrame:
@@ -233,7 +240,7 @@ def grid_bias() -> pd.DataFrame:
         for reader, native_mm3 in enumerate(native.volumes_mm3()):
             grid_mm3 = (readers >> reader & 1).sum()
             rows.append((*nodule_columns, f"reader{reader + 1}", native_mm3, grid_mm3))
-        grid_mm3 = level_mask(readers, 4, 0.5).sum()
+        grid_mm3 = level_mask(readers, num_readers=4, level=0.5).sum()
         rows.append((*nodule_columns, "consensus", native.consensus_mm3(), grid_mm3))
     names = ["sample_id", "diameter_mm", "subject", "native_mm3", "grid_mm3"]
     return pd.DataFrame(rows, columns=names)
@@ -257,5 +264,5 @@ def assert_bias_within_bounds(volumes: pd.DataFrame):
 
 
 @pytest.mark.slow
-def test_readers_and_consensus_keep_their_volume_over_the_897():
+def test_masks_of_all_real_nodules_with_four_readers_keep_their_volume():
     assert_bias_within_bounds(grid_bias())

@@ -19,6 +19,7 @@ from quorum.sources.local_files import read_index
 
 CENTER = np.array([3.0, -12.0, 25.0])
 RADIUS_MM = 8.0
+BALL_HU = 100
 SPACING = (0.9, 0.7)
 ROWS = 48
 COLUMNS = 56
@@ -52,7 +53,7 @@ def write_ball(folder, orientation=AXIAL, step=(0, 0, 1.5), num_slices=31, **cha
     paths = write_series(
         folder,
         np.arange(num_slices),
-        [(mask * 100).astype(np.int16) for mask in masks],
+        [(mask * BALL_HU).astype(np.int16) for mask in masks],
         SeriesInstanceUID=UID,
         FrameOfReferenceUID="1.2.4",
         PixelSpacing=list(SPACING),
@@ -80,7 +81,7 @@ def check_ball(mask, geometry):
     assert (np.abs(points.mean(axis=0) - CENTER) < voxel / 2).all()
     volume = 4 / 3 * np.pi * RADIUS_MM**3
     assert len(points) * voxel.prod() == pytest.approx(volume, rel=0.04)
-    # A ball's standard deviation is the same in every direction.
+    # A ball's standard deviation is its radius over √5, in every direction.
     assert np.sqrt(np.linalg.eigvalsh(np.cov(points.T))) == pytest.approx(
         RADIUS_MM / np.sqrt(5), rel=0.05
     )
@@ -106,10 +107,10 @@ def test_a_ball_stays_round_and_in_its_place_with_its_masks(tmp_path, orientatio
     make_seg(paths, masks.astype(np.uint8)).save_as(tmp_path / "ball.seg")
     scan = open_images(tmp_path).scan(UID)
     values, coverage, geometry = read_series(scan)
-    check_ball((values >= 50) & coverage, geometry)
-    # The segment becomes structure 0 of the reader with index 2, whose bit has the value 4.
-    (readers,) = read_masks(scan, [MaskSource(tmp_path / "ball.seg", "lesion", 0, 2)], 1)
-    assert set(np.unique(readers)) == {0, 4}
+    check_ball((values >= BALL_HU / 2) & coverage, geometry)
+    source = MaskSource(tmp_path / "ball.seg", name="lesion", structure=0, bit=2)
+    (readers,) = read_masks(scan, [source], num_structures=1)
+    assert set(np.unique(readers)) == {0, 1 << 2}
     check_ball(readers > 0, geometry)
 
 
@@ -117,8 +118,9 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
     _, masks = write_ball(tmp_path, tilted(20), StudyInstanceUID="1.2.3")
     scan = open_images(tmp_path).scan(UID)
     values, coverage, _ = read_series(scan)
+    # As a nodule's mask does, this one covers only a part of the scan, around the ball.
     box = (slice(8, 24), slice(2, None), slice(3, None))
-    mask = ((values >= 50) & coverage)[box][None]
+    mask = ((values >= BALL_HU / 2) & coverage)[box][None]
     headers = series_headers(header_table(scan.rows, scan.root), UID)[box[0]]
     ranges = [side.indices(length)[:2] for side, length in zip(box, values.shape, strict=True)]
     geometry = scan.geometry.part(ranges)
@@ -133,7 +135,8 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
         number=1,
     )
     seg.save_as(tmp_path / "ball.seg")
-    (readers,) = read_masks(scan, [MaskSource(tmp_path / "ball.seg", "a", 0, 0)], 1)
+    source = MaskSource(tmp_path / "ball.seg", name="a", structure=0, bit=0)
+    (readers,) = read_masks(scan, [source], num_structures=1)
     check_ball(readers > 0, even_geometry(scan))
 
 
@@ -144,6 +147,7 @@ def test_contours_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):
     contours = []
     for mask, position in zip(masks, scan.rows["position_lps_mm"], strict=True):
         if mask.any():
+            # At a level near 0, the line runs along the first pixels outside the mask.
             (line,) = find_contours(np.pad(mask, 1).astype(float), 0.01)
             rows, columns = np.rint(line[:-1].T - 1).astype(int)
             contours.append(Contour(position[2], True, rows, columns))

@@ -79,8 +79,8 @@ def test_jobs_are_counted_from_a_dry_run(dry_run):
     assert count_jobs(NO_FLAGS) == Counter()
 
 
-def test_a_dry_run_that_fails_is_one_sentence(dry_run):
-    dry_run("Building DAG of jobs...\nerror: no such key\n", 1)
+def test_a_failed_dry_run_exits_with_only_its_error_line(dry_run):
+    dry_run("Building DAG of jobs...\nerror: no such key\n", exit_status=1)
     with pytest.raises(SystemExit, match=r"^error: no such key$"):
         count_jobs(NO_FLAGS)
 
@@ -94,6 +94,7 @@ def test_an_item_costs_the_most_that_was_measured():
     ]
     columns = ["rule", "item", "data_kind", "cpu_s_per_item", "wall_s_per_item"]
     costs = pd.DataFrame(rows, columns=columns)
+    # The larger of CPU and wall time counts. A training's item is a step, not a job.
     assert seconds_per_item("train_model", costs) == 0.3
     assert seconds_per_item("make_samples", costs) == 0.2
     assert seconds_per_item("write_report", costs) == 0.0
@@ -112,7 +113,7 @@ def estimate_of(*settings) -> Estimate:
     return estimate_run(SnakemakeCall(("--config", *settings)), COSTS, line_mbit=100)
 
 
-def test_a_run_like_the_measured_one_costs_what_that_one_did_if_it_isnt_timed(dry_run, monkeypatch):
+def test_an_untimed_training_uses_the_step_time_from_the_table_of_costs(dry_run, monkeypatch):
     dry_run(JOB_TABLE)
     monkeypatch.setattr(estimate, "time_steps", lambda study: StepTimes())
     step_s = seconds_per_item("train_model", read_table(COSTS, "costs"))
@@ -141,11 +142,12 @@ def test_gpu_hours_are_only_given_if_every_training_was_timed_on_a_gpu(dry_run):
     assert "not timed        rating: its task needs real samples" in "\n".join(untimed.lines())
 
 
-def test_the_whole_collection():
+def test_the_workload_and_peak_disk_of_all_of_lidc_idri():
     """897 nodules in 559 of 1018 series, which have 128.4 GB; 2 of 32 shards at once."""
     study = load(study="lidc")
     workload = measure_workload(study, Counter(predict_samples=5))
     assert workload.items_per_job["make_samples"] * 32 == pytest.approx(897)
+    # Each of the 5 jobs predicts a fifth of the nodules.
     assert workload.items_per_job["predict_samples"] * 5 == pytest.approx(897)
     num_clicks = len(study.config.predict_samples.click_offsets_mm)
     samples_gb = 897 * (CUBE_MB + num_clicks * PREDICTION_MB) / 1e3
@@ -161,7 +163,7 @@ def test_phantoms_take_disk_space_and_local_files_are_already_there(tmp_path):
     assert phantoms_gb - local_gb == pytest.approx(num_patients * PHANTOM_SERIES_MB / 1e3)
 
 
-def test_a_download_that_was_never_listed():
+def test_an_unlisted_download_is_estimated_from_the_catalogue():
     """The catalogue knows the number of series; half of them are masks."""
     study = load(study="lung_tumours")
     workload = measure_workload(study, Counter())
@@ -186,7 +188,7 @@ def test_a_users_images_count_by_their_size(tmp_path, shape, suffix, cubes):
     assert items["make_samples"] * study.config.plan_shards.num_shards == pytest.approx(6 * cubes)
 
 
-def test_the_list_of_samples_counts_if_there_is_one():
+def test_an_existing_list_of_samples_determines_the_workload():
     """Ten samples of one series are spread over the study's 32 shards."""
     study = load(study="lidc")
     samples = [ListedSample(f"s{number}", "p", series_uids=("1.2",)) for number in range(10)]
@@ -216,10 +218,10 @@ def test_the_printed_estimate():
 def test_no_number_of_nodes_shortens_the_longest_training():
     num_jobs = Counter(train_model=3)
     run = Estimate(num_jobs, {"train_model": 3600.0}, longest_training_s=3 * 3600, peak_disk_gb=0)
-    assert run.total_hours(100) == 3
+    assert run.total_hours(num_nodes=100) == 3
 
 
-def test_whole_scans_are_downloaded_over_one_line_and_scored(capsys, dry_run):
+def test_the_plan_for_whole_scans_adds_the_download_time_to_the_scoring_time(capsys, dry_run):
     """128.4 GB take 28.5 hours at 10 Mbit/s, on any number of nodes."""
     dry_run("Job stats:\ndownload_images 32\nscore_experiment 1\n")
     plan(study="lidc_scans", line_mbit=10)
@@ -244,4 +246,6 @@ def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
 
 
 def test_a_run_with_nothing_to_do_takes_no_time():
-    assert Estimate(Counter(), {}, longest_training_s=0, peak_disk_gb=0).total_hours(1) == 0
+    assert (
+        Estimate(Counter(), {}, longest_training_s=0, peak_disk_gb=0).total_hours(num_nodes=1) == 0
+    )

@@ -44,13 +44,13 @@ def test_a_live_run_is_refused_with_its_process(folder):
     locks.refuse_live_run(folder)
 
 
-def test_a_dry_run_and_a_run_elsewhere_are_none_of_ours(folder, tmp_path_factory):
+def test_dry_runs_and_runs_in_other_folders_do_not_count_as_live(folder, tmp_path_factory):
     with process(folder, "snakemake", "-n"), process(folder, "snakemake", "--cores", "2"):
-        assert len(locks.live_processes(folder)[0]) == 1
+        assert len(locks.live_processes(folder).runs) == 1
         assert locks.live_processes(tmp_path_factory.mktemp("other")) == ([], [])
 
 
-def test_a_job_left_behind_is_known_by_its_run(folder):
+def test_a_leftover_job_is_recognised_by_its_environment_variable(folder):
     variables = {RUN_FOLDER_VARIABLE: str(folder)}
     with process(folder, "other.py", **variables) as job, process(folder, "other.py"):
         runs, jobs = locks.live_processes(folder)
@@ -61,12 +61,17 @@ def test_a_lock_of_another_machine_is_refused(folder):
     (folder / locks.SNAKEMAKE_LOCKS).mkdir(parents=True)
     lock = folder / locks.SNAKEMAKE_LOCKS / "0.output.lock"
     lock.write_text("results/a\n")
-    locks.refuse_live_run(folder)
-    for host in (socket.gethostname(), "not-this-one"):
+
+    def record_start_on(host):
         started = RunStarted(time_s=1.0, host=host, pid=1, descriptions={})
         (folder / EVENTS_FILE).write_text(started.model_dump_json() + "\n")
-        if host != "not-this-one":
-            locks.refuse_live_run(folder)
+
+    # A lock of an unknown machine, or of this one, is stale and raises nothing.
+    locks.refuse_live_run(folder)
+    record_start_on(socket.gethostname())
+    locks.refuse_live_run(folder)
+
+    record_start_on("not-this-one")
     with pytest.raises(InputError, match="not-this-one"):
         locks.refuse_live_run(folder)
     lock.unlink()

@@ -25,7 +25,7 @@ SHARED = SharedFSUsage.all()
     ("gres", "count"),
     [("gpu:2", 2), ("gpu:a100:4", 4), ("gpu", 1), ("", 0), ("shard:3", 0), ("gpu:1g.5gb:2", 2)],
 )
-def test_gpus_by_gres(gres, count):
+def test_gpus_are_counted_from_gres_unless_the_resource_gpu_is_set(gres, count):
     assert slurm.requested_gpus({"gres": gres}) == count
     assert slurm.requested_gpus({"gres": gres, "gpu": 8}) == 8
 
@@ -34,7 +34,7 @@ def workflow_of(executor: str, shared=SHARED):
     """Return what the checks read from Snakemake's workflow before the first submission."""
     return types.SimpleNamespace(
         executor_plugin=types.SimpleNamespace(name=executor),
-        dag=types.SimpleNamespace(needrun_jobs=list),
+        dag=types.SimpleNamespace(needrun_jobs=lambda: []),
         storage_settings=types.SimpleNamespace(shared_fs_usage=shared),
     )
 
@@ -51,12 +51,14 @@ def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
 def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
     from snakemake.cli import parse_set_resources
 
-    flags = ["--workflow-profile", str(SLURM_PROFILE), "--set-resources", "train_model:gpu=4"]
+    profile_flags = ["--workflow-profile", str(SLURM_PROFILE)]
+    flags = [*profile_flags, "--set-resources", "train_model:gpu=4"]
+    # The merged entries follow the first three words, which end with --set-resources.
     resources = parse_set_resources(list(SnakemakeCall.build(flags).flags[3:]))
     assert resources["train_model"]["gpu"].raw == 4
     assert resources["train_model"]["slurm_partition"].raw == "gpu"
     assert resources["predict_samples"]["gpu"].raw == 1
-    assert SnakemakeCall.build(flags[:2]).flags == tuple(flags[:2])
+    assert SnakemakeCall.build(profile_flags).flags == tuple(profile_flags)
 
 
 def test_weights_are_fetched_before_a_training_is_submitted(tmp_path, monkeypatch):

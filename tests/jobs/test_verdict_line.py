@@ -11,7 +11,7 @@ from quorum.jobs.console import outcome_lines
 from quorum.jobs.launch import SnakemakeCall
 from quorum.jobs.study import ANALYSIS_PLAN, find_config_file
 
-FOLDS = {
+CROSS_VALIDATION_ROW = {
     "experiment": "unet3d",
     "part": "cross_validation",
     "data_kind": "scan",
@@ -38,12 +38,9 @@ def last_line(tmp_path):
 
 
 def test_the_advice_opens_the_test_set_of_the_full_study(last_line):
-    flags = shlex.split(last_line(FOLDS).partition("run again with: ")[2])
-    assert (
-        SnakemakeCall.build(flags, study="lidc")
-        .load_study()
-        .config.compare_with_readers.opens_test_set
-    )
+    flags = shlex.split(last_line(CROSS_VALIDATION_ROW).partition("run again with: ")[2])
+    study = SnakemakeCall.build(flags, study="lidc").load_study()
+    assert study.config.compare_with_readers.opens_test_set
 
 
 @pytest.mark.parametrize(
@@ -55,13 +52,17 @@ def test_the_advice_opens_the_test_set_of_the_full_study(last_line):
     ],
 )
 def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):
-    test = FOLDS | {"part": "test", "verdict": verdict, "no_verdict_reason": "a second access"}
+    test = CROSS_VALIDATION_ROW | {
+        "part": "test",
+        "verdict": verdict,
+        "no_verdict_reason": "a second access",
+    }
     other = test | {"experiment": "vnet", "no_verdict_reason": "exploratory", "verdict": "none"}
-    assert last_line(FOLDS, test, other).startswith(start)
+    assert last_line(CROSS_VALIDATION_ROW, test, other).startswith(start)
 
 
 @pytest.mark.parametrize(
     "change", [{"data_kind": "phantom"}, {"num_seeds": 1}, {"experiment": "vnet"}]
 )
 def test_a_study_that_can_get_no_verdict_is_not_told_to_open_its_test_set(last_line, change):
-    assert last_line(FOLDS | change).startswith("report: ")
+    assert last_line(CROSS_VALIDATION_ROW | change).startswith("report: ")

@@ -72,6 +72,17 @@ IN_2D = [(name, SLICE) for name in SEGMENTERS if supports_2d(name)]
 IN_3D = [(name, VOLUME) for name in SEGMENTERS]
 
 
+def assert_only_declared_parameters_lack_a_gradient(name, network):
+    """Fail unless they are exactly those that match the network's `unused_parameters`."""
+    unused = without_gradient(network)
+    declared = set()
+    for pattern in NETWORKS.get(name).unused_parameters:
+        matches = fnmatch.filter(unused, pattern)
+        assert matches, f"{pattern} names nothing unused"
+        declared.update(matches)
+    assert set(unused) == declared
+
+
 @pytest.mark.parametrize(("name", "crop_vox"), quick_only(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D))
 def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, crop_vox):
     """With one channel in 3D; in 2D for colour images and two classes."""
@@ -86,17 +97,12 @@ def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, 
     assert logits.shape == target.shape
     assert torch.isfinite(logits).all()
 
+    # Random weights keep the gradients from cancelling.
     loss = (logits * torch.randn_like(logits)).sum()
     if isinstance(network, HasSegmentationLoss):
         loss = loss + training_loss(network, image, target)
     loss.backward()
-    unused = without_gradient(network)
-    declared = set()
-    for pattern in NETWORKS.get(name).unused_parameters:
-        matches = fnmatch.filter(unused, pattern)
-        assert matches, f"{pattern} names nothing unused"
-        declared.update(matches)
-    assert set(unused) == declared
+    assert_only_declared_parameters_lack_a_gradient(name, network)
 
 
 @pytest.mark.slow
@@ -123,14 +129,17 @@ def test_a_classifier_returns_its_logits_and_every_parameter_has_a_gradient(
     (logits * torch.randn_like(logits)).sum().backward()
     assert without_gradient(network) == []
     if isinstance(network, HasClassMap):
+        # A class map has the size of the crop, and its mean is the logit.
         maps = network.class_map(image)
         assert maps.shape == (*logits.shape, *crop_vox)
         assert torch.allclose(maps.mean((2, 3, 4)), logits, atol=1e-4)
 
 
 @torch.no_grad()
-def test_googlenet_takes_its_usual_size_and_noise_is_for_training_alone():
-    network = build("googlenet", 3, 5, dimensions=2, activation="noisy").eval()
+def test_googlenet_takes_299_pixels_and_adds_no_noise_in_evaluation():
+    network = build(
+        "googlenet", num_inputs=3, num_outputs=5, dimensions=2, activation="noisy"
+    ).eval()
     image = torch.randn(1, 3, 1, 299, 299)
     logits = network(image)
     assert logits.shape == (1, 5)
@@ -138,9 +147,14 @@ def test_googlenet_takes_its_usual_size_and_noise_is_for_training_alone():
 
 
 @pytest.mark.parametrize("name", NETWORKS.all())
-def test_a_network_says_where_it_was_published_and_what_divides_its_crops(name):
+def test_a_network_cites_a_source_with_a_year_or_number(name):
     config = NETWORKS.parse({"name": name})
     assert any(character.isdigit() for character in config.source)
+
+
+@pytest.mark.parametrize("name", NETWORKS.all())
+def test_a_networks_crop_divisors_divide_the_usual_crop(name):
+    config = NETWORKS.parse({"name": name})
     for side, divisor in zip(VOLUME, config.crop_divisors(), strict=True):
         assert side % divisor == 0
 
@@ -148,7 +162,8 @@ def test_a_network_says_where_it_was_published_and_what_divides_its_crops(name):
 @pytest.mark.parametrize("name", [*SEGMENTERS, *names_of_kind("detector")])
 def test_a_network_has_an_experiment_of_its_own_name(name):
     text = experiment_paths()[name].read_text()
-    assert text.startswith("# ")
+    assert text.startswith("# "), "the file starts with a description"
+    # An experiment that names no network has the default, unet3d.
     assert yaml.safe_load(text).get("network", {"name": "unet3d"})["name"] == name
 
 
@@ -178,7 +193,7 @@ def test_samples_of_a_probabilistic_network_differ_and_are_seeded():
         return network.eval().sample(image, torch.Generator().manual_seed(seed))
 
     logits = sample(0)
-    assert logits.shape == (16, 1, 16, 32, 32)
+    assert logits.shape == (16, *image.shape[1:]), "16 samples by default"
     assert torch.equal(logits, sample(0))
     assert not torch.equal(logits, sample(1))
     assert logits.std(dim=0).max() > 0

@@ -66,6 +66,7 @@ def test_gradients_in_bf16_are_those_of_fp32_but_for_rounding(name, is_channels_
 
     exact = gradients(network, image, direction, in_bf16=False)
     largest = max(float(gradient.abs().max()) for gradient in exact.values())
+    # The bound is loose: it catches garbage from uninitialised memory, which may differ by call.
     for _ in range(2):
         rounded = gradients(network, image, direction, in_bf16=True)
         for key, gradient in exact.items():
@@ -74,7 +75,7 @@ def test_gradients_in_bf16_are_those_of_fp32_but_for_rounding(name, is_channels_
 
 
 @pytest.mark.parametrize(("side", "dtype"), [(4, torch.float32), (5, torch.bfloat16)])
-def test_only_a_kernel_longer_than_its_input_leaves_bf16(side, dtype):
+def test_only_a_kernel_longer_than_its_input_falls_back_to_fp32(side, dtype):
     """With a dilation of 2, a kernel of 3 spans 5 voxels."""
     convolution = torch.nn.Conv3d(1, 1, 3, padding=2, dilation=2)
     Speed("cpu", "bf16", is_channels_last=True, is_compiled=False).guard_long_kernels(convolution)

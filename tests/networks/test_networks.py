@@ -77,19 +77,19 @@ def test_strides_are_compared_with_channels_only_once_the_crop_is_known():
         config.check_crop((32, 64, 64))
 
 
-def test_crops_that_cannot_be_halved():
-    unet().check_crop((8, 16, 24))
+def test_a_crop_that_cannot_be_halved_three_times_is_refused():
+    unet().check_crop((8, 16, 24))  # multiples of 8 are accepted
     for crop_vox in ((12, 64, 64), (32, 60, 64), (32, 64, 4)):
         with pytest.raises(InputError, match="can't be halved"):
             unet().check_crop(crop_vox)
 
 
-def test_the_default_has_the_stated_number_of_parameters():
+def test_the_default_unet_has_297122_parameters():
     assert sum(weight.numel() for weight in build("unet3d").parameters()) == 297122
 
 
 @pytest.mark.parametrize(("name", "expected"), WEIGHT_DIGESTS.items())
-def test_a_seed_draws_the_same_weights_as_ever(name, expected):
+def test_a_seed_gives_the_recorded_initial_weights(name, expected):
     torch.manual_seed(0)
     digest = hashlib.sha256()
     for key, weight in build(name).state_dict().items():
@@ -130,6 +130,7 @@ def test_segnet_unpools_as_torch_does_and_deterministically():
         expected = torch.nn.MaxUnpool3d(2)(maxima, indices)
         torch.use_deterministic_algorithms(True)
         assert torch.equal(unpool(maxima, indices), expected)
+        # In this mode, torch raises an error at any operation that isn't deterministic.
         build("segnet", channels=[2, 4])(maps[:, :1, :, :4]).sum().backward()
     finally:
         torch.use_deterministic_algorithms(was_deterministic)

@@ -90,7 +90,7 @@ def test_a_training_continues_on_a_gpu_from_its_state():
     assert predicted == pytest.approx(on_cpu.predict(on_cpu.network, TINY_IMAGES.images), abs=0.01)
 
 
-def test_scores_are_means_over_runs_beside_the_best_run():
+def test_scores_are_averaged_over_runs_and_the_best_run_is_reported_too():
     is_positive = np.arange(40) % 2 == 1
     perfect = is_positive.astype(float)
     random = np.random.default_rng(0).random(len(is_positive))
@@ -107,7 +107,7 @@ def test_scores_are_means_over_runs_beside_the_best_run():
     assert scores["last_epoch.accuracy"].value == 0
 
 
-def test_the_baselines_know_the_larger_class_and_the_brighter_one(tmp_path):
+def test_the_baselines_predict_by_majority_class_and_by_brightness(tmp_path):
     # Of five images, three are of class 0.
     write_medmnist(tmp_path, "nodulemnist3d", images_per_part=5)
     images = read_part(tmp_path / "nodulemnist3d.npz", SETS["nodulemnist3d"], "test")

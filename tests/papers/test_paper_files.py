@@ -56,6 +56,7 @@ def contents_of(folder) -> dict[str, bytes]:
 def test_downloads_are_unpacked_into_one_folder_and_nowhere_else(url, tmp_path):
     fetch_paper_files(files=files_at(url), out_folder=tmp_path / "deep" / "out")
     assert contents_of(tmp_path / "deep" / "out") == CONTENTS
+    # In the zip, this file's path leads out of the folder: ../../eye2.png.
     assert list(tmp_path.rglob("eye2.png")) == [tmp_path / "deep" / "out" / "eye2.png"]
 
 
@@ -66,7 +67,7 @@ def test_a_copy_needs_no_network_whether_it_is_packed_or_not(published, tmp_path
     assert contents_of(tmp_path / "again") == CONTENTS
 
 
-def test_a_browser_may_have_unpacked_a_file_and_kept_its_name(published, tmp_path):
+def test_an_unpacked_file_that_is_still_named_gz_is_accepted(published, tmp_path):
     (published / "digits.gz").write_bytes(CONTENTS["digits"])
     fetch_paper_files(files=files_at("http://none"), copy=published, out_folder=tmp_path / "out")
     assert contents_of(tmp_path / "out") == CONTENTS
@@ -82,7 +83,9 @@ def test_a_browser_may_have_unpacked_a_file_and_kept_its_name(published, tmp_pat
     ],
     ids=["changed", "truncated", "no zip"],
 )
-def test_other_files_leave_no_output(url, published, tmp_path, is_copy, name, content, message):
+def test_a_changed_or_damaged_file_is_refused_and_leaves_no_output(
+    url, published, tmp_path, is_copy, name, content, message
+):
     (published / name).write_bytes(content)
     copy = published if is_copy else None
     with pytest.raises(InputError, match=message):
@@ -98,6 +101,6 @@ def test_a_missing_file_names_the_remedy(url, published, tmp_path):
         fetch_paper_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")
 
 
-def test_a_login_page_is_no_data(tmp_path):
+def test_a_login_page_in_place_of_a_file_fails_the_checksum(tmp_path):
     with page_server() as url, pytest.raises(InputError, match="have the SHA-256"):
         fetch_paper_files(files=files_at(url), out_folder=tmp_path / "out")

@@ -44,7 +44,7 @@ def test_each_image_gets_its_four_masks_in_order(files):
     assert np.array_equal(crops.masks[-1], [disc(radius_px) for radius_px in LESION_RADII_PX])
 
 
-def test_sixteen_bits_also_run_from_0_to_1(tmp_path):
+def test_a_16_bit_image_is_scaled_to_between_0_and_1(tmp_path):
     pictures = kohl_pictures("test", num_patients=1)
     pictures[FIRST_IMAGE] = np.uint16(65535) * disc(radius_px=5)
     write_png_archive(tmp_path / "test.tar", pictures)
@@ -59,13 +59,13 @@ def test_a_missing_mask_is_named(tmp_path):
         read_crops(tmp_path / "test.tar")
 
 
-def test_the_test_crop_is_the_notebooks(files):
+def test_the_test_crop_is_the_centre_of_the_image(files):
     """The middle 128 of 180 pixels leave 26 on each side."""
     crops = read_crops(files / "test.tar")
     assert np.array_equal(middle_of(crops, PAPER.crop_px).masks, crops.masks[..., 26:-26, 26:-26])
 
 
-def test_the_unet_has_the_weights_of_its_description():
+def test_the_unet_has_the_papers_number_of_weights():
     with torch.device("meta"):
         network = KohlUNet(PAPER.channels, PAPER.num_latents)
 
@@ -80,7 +80,7 @@ def test_the_unet_has_the_weights_of_its_description():
 
 def test_the_learning_rate_falls_a_hundredfold_in_five_steps():
     rates = [learning_rate(PAPER, step) for step in range(0, PAPER.num_steps, 1000)]
-    assert len(set(rates)) == 6
+    assert len(set(rates)) == 1 + 5  # the first rate, and one after each step
     assert (rates[0], learning_rate(PAPER, PAPER.num_steps - 1)) == (1e-4, 1e-6)
 
 
@@ -91,7 +91,7 @@ def test_a_mask_is_deformed_like_its_image():
     assert masks.unique().tolist() == [0, 1]
     assert masks[images > 0.99].all()
     assert not masks[images < 0.01].any()
-    assert len(masks.sum(dim=(1, 2, 3)).unique()) > 1
+    assert len(masks.sum(dim=(1, 2, 3)).unique()) > 1, "the crops are deformed differently"
 
 
 def test_without_deformation_a_crop_keeps_the_size_of_a_lesion():

@@ -35,7 +35,9 @@ def square(start: int, side: int, *, is_inclusion: bool = True) -> Contour:
 
 
 def test_an_exclusion_is_subtracted_from_the_polygons():
-    assert polygon_area_px([square(0, 10), square(2, 3, is_inclusion=False)]) == 100 - 9
+    assert (
+        polygon_area_px([square(0, side=10), square(2, side=3, is_inclusion=False)]) == 10**2 - 3**2
+    )
 
 
 def test_the_auc_is_exact_for_probabilities_between_the_thresholds():
@@ -55,6 +57,7 @@ def test_the_upper_bound_counts_only_errors_that_conflicting_labels_force():
     labels = np.array([1, 1, 0, 1, 1, 1, 1, 0], bool)
     is_wrong = np.array([1, 0, 1, 1, 1, 0], bool)
     bound = upper_bound(vectors, labels, np.arange(2), np.arange(2, 8), is_wrong)
+    # Two test errors are forced: one on vector 0, and the minority label of vector 2.
     assert bound == pytest.approx(1 - 2 / 6)
 
 
@@ -70,13 +73,14 @@ def test_no_patient_is_on_both_sides_of_a_split_by_patient():
 
 def test_dropping_the_first_release_gives_hancocks_cohort():
     marks = read_marks()
+    # The paper also drops the indeterminate malignancy, 3. It has 2817 marks in 530 series.
     kept = marks[~marks["series_uid"].isin(read_first_release()) & (marks["malignancy"] != 3)]
     assert (len(kept), kept["series_uid"].nunique()) == (2817, 530)
 
 
 def test_a_nodules_overlap_is_the_mean_over_its_pairs():
     # The contours enclose 4 x 4, 4 x 4 and 2 x 2 pixels.
-    readers = [[square(10, 5)], [square(10, 5)], [square(10, 3)]]
+    readers = [[square(10, side=5)], [square(10, side=5)], [square(10, side=3)]]
     nodule = DrawnNodule("a", readers, np.array([0.0, 1.0]), (1.0, 1.0, 1.0))
     assert mean_over_pairs(nodule, "iou") == pytest.approx((1 + 0.25 + 0.25) / 3)
 
@@ -85,20 +89,22 @@ def test_the_field_of_view_has_neither_holes_nor_specks():
     red = np.full((9, 9), 10)
     red[2:7, 2:7] = 200
     expected = red > 10
+    # A dark hole inside the field, and a bright speck outside.
     red[4, 4] = 0
     red[0, 0] = 200
     assert np.array_equal(field_of_view(red, 10), expected)
 
 
-def test_scores_of_pixels():
+def test_pixel_scores_of_a_known_confusion_matrix():
     """1 true and 2 false positives, 1 false and 2 true negatives."""
     scores = score_pixels(np.array([1, 1, 1, 0, 0, 0], bool), np.array([1, 0, 0, 1, 0, 0], bool))
     # Sensitivity, specificity, precision and F1.
     assert scores == pytest.approx((1 / 2, 2 / 4, 1 / 3, 2 / 5))
 
 
-def test_numbered_series_are_translated_line_by_line(tmp_path):
+def test_a_submission_with_series_numbers_is_mapped_to_uids_and_scored(tmp_path):
     header = "seriesuid,coordX,coordY,coordZ,diameter_mm\n"
+    # The two files correspond line by line: series 1.1 has the number 20, and 1.2 has 3.
     (tmp_path / "seriesuids.csv").write_text("1.1\n1.2\n")
     (tmp_path / "newseriesuids.csv").write_text("00020\n00003\n")
     (tmp_path / "annotations.csv").write_text(f"{header}1.1,0,0,0,10\n1.2,50,0,0,10\n")
@@ -111,7 +117,7 @@ def test_numbered_series_are_translated_line_by_line(tmp_path):
     measurements = protocol.measure(PaperInputs(files=tmp_path))
     # The strongest candidate lies on an excluded finding, and the other two on the nodules.
     assert measurements["cpm"].value == 1
-    # One false positive in two scans comes first, so nothing is found at 1/8 and 1/4.
+    # One false positive in two scans comes first, so two of the seven rates find nothing.
     assert measurements["cpm_without_exclusions"].value == pytest.approx(5 / 7)
 
     (tmp_path / "dpn26bs32.csv").write_text(f"{submission}4\t0\t0\t0\t0.1\n")

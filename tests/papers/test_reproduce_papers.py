@@ -61,7 +61,7 @@ def reproduce(folder, paper):
         ({"published": 1000, "unit": "count"}, (995, 1005), (994, 1006)),
     ],
 )
-def test_one_rule_gives_every_tolerance(figure, within, beyond):
+def test_a_figure_is_reproduced_only_within_its_tolerance(figure, within, beyond):
     """The tolerance is the published spread; without one, 0.01, or 0.5 % of a count."""
     published = Figure(name="a", measurement="a", **figure)
     assert {Verdict(published, Measurement(ours)).status for ours in within} == {"reproduced"}
@@ -76,7 +76,7 @@ def test_a_file_can_neither_set_a_tolerance_nor_give_a_percentage():
         Figure(name="a", measurement="a", published=85.74)
 
 
-def test_a_figure_appears_once():
+def test_a_duplicate_figure_is_refused():
     with pytest.raises(InputError, match="only once"):
         Paper.parse(PAPER | {"figures": PAPER["figures"][:1] * 2}, origin="a test")
 
@@ -90,6 +90,10 @@ def test_only_what_was_measured_has_a_verdict(tmp_path):
     far = results.iloc[1]
     assert (far["ours"], far["low"], far["high"]) == (0.605, 0.58, 0.63)
     assert (far["guessed"], far["note"]) == (["cohort"], "Other readers.")
+
+
+def test_the_table_of_caveats_has_a_row_for_each_measured_variant(tmp_path):
+    reproduce(tmp_path, PAPER)
     caveats = read_table(tmp_path / "caveats.csv", "paper_caveats")
     assert caveats[["paper", "variant", "ours"]].to_numpy().tolist() == [
         ["ran", "as is", 0.605],
@@ -130,11 +134,14 @@ def test_a_chart_is_scaled_by_the_tolerance_and_keeps_far_values_in_sight():
     axis = Axis.around(Figure(name="a", measurement="a", published=0.5))
     positions = [axis.position(value) for value in (0.1, 0.5, 0.51, 0.9)]
     assert positions == ["0.0%", "50.0%", "62.5%", "100.0%"]
+
+
+def test_an_axis_over_equal_values_puts_them_in_the_middle():
     assert Axis.spanning([Measurement(3), Measurement(3)]).position(3) == "50.0%"
 
 
 @pytest.mark.parametrize("name", paper_paths())
-def test_each_paper_is_valid_and_has_something_to_read(name):
+def test_each_paper_is_valid_and_has_a_source_of_data(name):
     paper = find_paper(name)
     assert paper.files or paper.study or paper.protocol.needs_annotations
 

@@ -25,6 +25,7 @@ def test_half_of_the_candidates_with_a_probability_of_one_half_are_nodules():
     """
     generator = np.random.default_rng(0)
     is_hit = np.tile(np.arange(NUM_CANDIDATES) < NUM_NODULES, NUM_SCANS)
+    # Each candidate's probability by the first and by the second stage: (2, candidates).
     stages = expit(generator.normal(np.where(is_hit, 1.5, -1.5), 1.5, (2, len(is_hit))))
     places = pd.DataFrame(
         {
@@ -47,7 +48,7 @@ def test_half_of_the_candidates_with_a_probability_of_one_half_are_nodules():
     assert num_hits / (num_hits + num_false) == pytest.approx(0.5, abs=0.1)
 
 
-def test_a_stage_that_misleads_leaves_the_other_one_calibrated():
+def test_a_misleading_stage_gets_no_weight_and_the_other_its_true_one():
     """The true log-odds are -0.1 * first + 1 * second - 2. A negative weight is set to 0."""
     generator = np.random.default_rng(0)
     logits = generator.normal(0, 2, (20_000, 2))
@@ -64,8 +65,9 @@ def test_candidates_on_unsure_spots_count_as_false_or_not_at_all():
             "is_hit": [True, False, False, False],
         }
     ).assign(coordY=0.0, coordZ=0.0, probability=0.5, weight=1.0)
-    (with_spot,) = reliability(candidates, {"a": [[51, 0, 0, 6]]})
+    spot = [51, 0, 0, 6]  # x, y, z and diameter [mm]
+    (with_spot,) = reliability(candidates, unsure_spots={"a": [spot]})
     assert with_spot.hit_share == pytest.approx(1 / 4)
     assert with_spot.hit_share_without_unsure == pytest.approx(1 / 3)
-    (without_spot,) = reliability(candidates, {})
+    (without_spot,) = reliability(candidates, unsure_spots={})
     assert without_spot.hit_share == without_spot.hit_share_without_unsure == 1 / 4

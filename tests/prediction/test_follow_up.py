@@ -40,23 +40,28 @@ NODULE_RADIUS_MM = 14
 
 
 def test_a_volume_that_doubles_twice_has_half_the_time_to_double():
+    """Growth is the relative change: 1 is twice the volume, and 3 four times."""
     assert doubling_time_days(growth=1, days=90) == pytest.approx(90)
     assert doubling_time_days(growth=3, days=90) == pytest.approx(45)
 
 
-def test_the_limit_of_error_depends_on_size_texture_and_both_reconstructions():
-    """Limits are relative changes of volume, for diameters of 6 and 12 mm.
-
-    Between unlike scans, QIBA's limit holds: 2.77 times its coefficient of variation, 0.11.
-    """
-    large_solid = error_limit(12, "solid", THIN, THIN)
-    assert large_solid == pytest.approx(0.171, abs=0.001)
+def test_the_limit_of_error_is_wider_for_small_nodules_and_for_ground_glass():
+    """Limits are relative changes of volume, for diameters of 6 and 12 mm."""
+    assert error_limit(12, "solid", THIN, THIN) == pytest.approx(0.171, abs=0.001)
     assert error_limit(6, "solid", THIN, THIN) == pytest.approx(0.256, abs=0.002)
     assert error_limit(12, "ground glass", THIN, THIN) == pytest.approx(0.354, abs=0.001)
+
+
+def test_between_unlike_reconstructions_the_limit_of_error_is_qibas():
+    """That is 2.77 times its coefficient of variation, which is 0.11 for 12 mm."""
     for unlike in (THIN.replace(kernel="soft"), THIN.replace(has_contrast_agent=True)):
         assert error_limit(12, "solid", unlike, THIN) == pytest.approx(2.77 * 0.11, abs=0.001)
+
+
+def test_thick_slices_widen_the_limit_of_error_most_if_only_one_scan_has_them():
+    both_thin = error_limit(12, "solid", THIN, THIN)
     both_thick = error_limit(12, "solid", THICK, THICK)
-    assert large_solid < both_thick < error_limit(12, "solid", THIN, THICK)
+    assert both_thin < both_thick < error_limit(12, "solid", THIN, THICK)
     assert error_limit(12, "solid", THIN, THICK) == error_limit(12, "solid", THICK, THIN)
 
 
@@ -70,11 +75,13 @@ def test_the_limit_for_thick_slices_is_that_of_simulated_balls():
     heights_mm = np.arange(-20, 20, thickness_mm)[:, None] + offsets_mm
     areas_mm2 = np.pi * (radii_mm**2 - heights_mm**2).clip(min=0)
     volume_ratios = areas_mm2.sum(axis=0) * thickness_mm / (4 / 3 * np.pi * radii_mm**3)
+    # 95 % of the differences between two measurements are below this.
     simulated_limit = 1.96 * np.sqrt(2) * volume_ratios.std()
 
     thick = THIN.replace(slice_thickness_mm=thickness_mm)
     thick_limit = error_limit(16, "solid", thick, thick)
     thin_limit = error_limit(16, "solid", THIN, THIN)
+    # Independent errors add in squares, so this is the part that thick slices add.
     assert np.sqrt(thick_limit**2 - thin_limit**2) == pytest.approx(simulated_limit, rel=0.05)
 
 
@@ -82,7 +89,7 @@ def test_a_template_is_found_although_it_reaches_beyond_the_image():
     noise = np.random.default_rng(0).normal(0, 1000, (30, 20, 20))
     whole = ndimage.gaussian_filter(noise, 1)
     template = whole[4:20, 3:15, 2:14].copy()
-    template[:, :4] = np.nan
+    template[:, :4] = np.nan  # a part without data
     # The template starts at (4, 3, 2) of the whole, and the image at slice 10: 4 - 10 = -6.
     match = best_match(template, whole[10:], offsets=[range(-15, 20), range(10), range(10)])
     assert match.offset_vox == pytest.approx([-6, 3, 2], abs=0.1)
@@ -133,17 +140,18 @@ def scaled(present: ScanReading, volume_ratio: float):
 
 @pytest.mark.slow
 def test_a_nodule_is_unchanged_in_an_earlier_scan_of_the_upper_chest(present, change_since):
-    change = change_since(only_slices(present.scan, 73, 133))
+    change = change_since(only_slices(present.scan, start=73, stop=133))
     assert change.growth == pytest.approx(0, abs=0.03)
 
 
 @pytest.mark.slow
 def test_a_nodule_above_an_earlier_scan_of_the_lower_chest_is_not_new(present, change_since):
-    assert change_since(only_slices(present.scan, 0, 70)) == Change("outside the scan", 365)
+    lower_chest = only_slices(present.scan, start=0, stop=70)
+    assert change_since(lower_chest) == Change("outside the scan", interval_days=365)
 
 
 @pytest.mark.slow
-def test_thick_slices_are_no_growth(present, change_since):
+def test_thicker_slices_in_the_earlier_scan_are_not_mistaken_for_growth(present, change_since):
     change = change_since(with_thick_slices(present.scan, num_averaged=3))
     # Three slices of 2.5 mm.
     assert change.compared_slices_mm == 7.5
@@ -168,16 +176,20 @@ def test_masks_from_unequal_crops_are_compared_in_equal_ones(present, change_sin
         return before.measurements.tight_volume_mm3, after.measurements.tight_volume_mm3
 
     monkeypatch.setattr("quorum.prediction.follow_up.growth._volumes_mm3", record_voxels)
-    assert change_since(scaled(present, 1 / 2.5)).growth == pytest.approx(1.5, rel=0.2)
+    assert change_since(scaled(present, 1 / 2.5)).growth == pytest.approx(2.5 - 1, rel=0.2)
     before_mm, after_mm = compared_voxels_mm
-    assert before_mm == after_mm > 1
+    assert before_mm == after_mm > 1, "both have the larger crop's coarser voxels"
 
 
 @pytest.mark.slow
-def test_a_listed_nodule_is_never_gone(present, change_since, monkeypatch):
-    gone = Change("segmented", 365, previous_volume_mm3=100, compared_volume_mm3=0, growth=-1)
+def test_a_listed_nodule_that_measures_as_gone_is_reported_as_unclear(
+    present, change_since, monkeypatch
+):
+    gone = Change(
+        "segmented", interval_days=365, previous_volume_mm3=100, compared_volume_mm3=0, growth=-1
+    )
     monkeypatch.setattr(NoduleComparer, "compare", lambda *_: gone)
-    assert change_since(present.scan) == Change("unclear", 365)
+    assert change_since(present.scan) == Change("unclear", interval_days=365)
 
 
 @pytest.mark.slow
@@ -193,7 +205,7 @@ def test_solid_tissue_is_not_measured_by_the_network_for_nodules(present, segmen
 @pytest.mark.slow
 def test_a_nodule_in_the_place_of_plain_lung_is_new(present, change_since):
     healthy = without_nodule(present.scan, NODULE_LPS_MM, radius_mm=NODULE_RADIUS_MM + 6)
-    assert change_since(healthy) == Change("absent", 365)
+    assert change_since(healthy) == Change("absent", interval_days=365)
 
 
 @pytest.mark.slow
@@ -216,7 +228,10 @@ def test_other_lungs_under_the_same_id_are_refused(present, record, segmenter, r
 
 @pytest.mark.slow
 def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, segmenter, tmp_path):
-    """The nodule doubles each year. The middle scan doesn't list it, so it is measured at 2 mm."""
+    """The nodule doubles each year. The middle scan doesn't list it, so it has no rank there.
+
+    In that scan, it is measured in the record's overview, with voxels of 2 mm.
+    """
     place_before = tuple(np.add(NODULE_LPS_MM, TABLE_SHIFT_MM))
     first = reader.read(years_earlier(scaled(present, 1 / 4), 2), points_lps_mm=[place_before])
     records = {
@@ -231,7 +246,7 @@ def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, s
 
     write_table(timeline_rows(loaded, segmenter), tmp_path / "timeline.csv", "nodule_timeline")
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
-    assert timeline["nodule"].tolist() == [1, 1, 1]
+    assert timeline["nodule"].tolist() == [1, 1, 1], "the same nodule on all three dates"
     assert datetime.date.fromisoformat(timeline["date"][2]) == record.examination.date
     assert timeline["rank"].isna().tolist() == [False, True, False]
     assert timeline["doubling_time_days"].tolist()[1:] == pytest.approx([365, 365], rel=0.25)
@@ -268,5 +283,5 @@ def test_a_real_scan_warped_by_up_to_20_mm_is_registered_within_2_mm(record):
     points = [record.lungs.geometry.index_to_lps(voxel).tolist() for voxel in voxels]
     expected = np.array([warp.TransformPoint(point) for point in points])
     registered = np.array([registration.estimate(point) for point in points])
-    assert np.linalg.norm(points - expected, axis=1).mean() > 4
+    assert np.linalg.norm(points - expected, axis=1).mean() > 4, "the error without registration"
     assert np.linalg.norm(registered - expected, axis=1).mean() < 2

@@ -22,7 +22,10 @@ BIAS = -3.0
 
 
 class Smoother(torch.nn.Module):
-    """Halves its input and has a plain head, so its logit is its smoothed input plus `BIAS`."""
+    """Halves its input and ends in a 1 x 1 x 1 convolution, which is a "plain head".
+
+    Its logit is its smoothed input plus `BIAS`.
+    """
 
     def __init__(self):
         super().__init__()
@@ -58,10 +61,14 @@ def test_every_map_is_highest_on_the_spot_that_makes_the_logit():
         assert heat_map[5:7, 5:7, 9:11].min() > 0.5 * heat_map.max(), method
 
 
-def test_the_plain_heads_map_is_the_logit_without_its_bias():
+def test_the_coarsest_layer_is_the_one_that_halves_the_input():
+    inputs, _ = bright_spot()
+    assert coarsest_layer(Smoother(), inputs) == "down"
+
+
+def test_the_class_activation_map_is_the_logit_without_its_bias():
     inputs, _ = bright_spot()
     network = Smoother()
-    assert coarsest_layer(network, inputs) == "down"
     with torch.no_grad():
         logits = network(inputs)[0, 0].numpy()
     assert np.allclose(cam(network, inputs), np.maximum(logits - BIAS, 0), atol=1e-5)
@@ -69,7 +76,7 @@ def test_the_plain_heads_map_is_the_logit_without_its_bias():
 
 def test_a_network_in_2d_is_explained_too():
     torch.manual_seed(0)
-    network = build("octave_unet", 3, 1, dimensions=2).eval()
+    network = build("octave_unet", num_inputs=3, num_outputs=1, dimensions=2).eval()
     mask = np.zeros((1, 32, 32), bool)
     mask[:, 8:16, 8:16] = True
     inputs = torch.randn(1, 3, 1, 32, 32)
@@ -94,8 +101,8 @@ def test_occlusion_tells_by_how_much_the_logit_falls():
     # mean logit over the spot is 1 above the bias, and a patch removes less than that.
     assert 0.05 < heat_map.max() < 1.0
     box = occlusion_box(mask, PATCH_VOX)
-    assert box == np.s_[2:10, 2:10, 6:14]
-    assert heat_map.sum() == pytest.approx(heat_map[box].sum())
+    assert box == np.s_[2:10, 2:10, 6:14], "the spot, with half a patch around it"
+    assert heat_map.sum() == pytest.approx(heat_map[box].sum()), "the map is 0 elsewhere"
 
 
 def test_explaining_leaves_the_network_as_it_was():
@@ -118,11 +125,12 @@ def test_weights_are_randomised_from_the_output_backwards():
     untrained = Smoother()
     torch.nn.init.constant_(untrained.head.weight, 5.0)
     torch.nn.init.constant_(untrained.down.weight, 5.0)
-    half = randomised(network, untrained, 0.5)
+    half = randomised(network, untrained, share=0.5)
     assert half.head.weight.item() == 5.0
     assert torch.equal(half.down.weight, network.down.weight)
-    assert torch.equal(randomised(network, untrained, 1.0).down.weight, untrained.down.weight)
-    assert network.head.weight.item() == 1.0
+    whole = randomised(network, untrained, share=1.0)
+    assert torch.equal(whole.down.weight, untrained.down.weight)
+    assert network.head.weight.item() == 1.0, "the original is unchanged"
 
 
 def test_rank_correlation_of_equal_opposite_and_flat_maps():

@@ -30,6 +30,7 @@ def stated_volume_ml(warning):
 def test_whole_lungs_get_no_warning_and_bound_the_masks(path):
     lungs, warnings = read(write_chest(path))
     assert warnings == []
+    # `reach` is where masks may lie: in all of the lungs, but in little of the whole scan.
     assert lungs.reach[lungs.mask].all()
     assert lungs.reach.mean() < 0.25
 
@@ -37,7 +38,7 @@ def test_whole_lungs_get_no_warning_and_bound_the_masks(path):
 @pytest.mark.parametrize(
     ("scale", "phrase"), [(0.6, "ml of lung were found: a child"), (1.6, "Implausible lungs")]
 )
-def test_lungs_of_an_implausible_volume_are_doubted(path, scale, phrase):
+def test_lungs_of_an_implausible_volume_get_a_warning_with_that_volume(path, scale, phrase):
     lungs, (warning,) = read(write_chest(path, scale=scale))
     assert phrase in warning
     # Two ellipsoids with semi-axes of 50, 75 and 90 mm hold 2827 ml.
@@ -49,7 +50,7 @@ def test_lungs_of_an_implausible_volume_are_doubted(path, scale, phrase):
 def test_a_side_without_lung_is_named(path, present, missing):
     lungs, (warning,) = read(write_chest(path, lungs=[present]))
     assert warning.startswith(f"Little or no aerated lung was found on the {missing}:")
-    assert lungs.reach.all()
+    assert lungs.reach.all(), "doubtful lungs must not cut masks"
 
 
 @pytest.mark.parametrize(

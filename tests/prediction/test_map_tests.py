@@ -61,7 +61,7 @@ def classifier_of(cause):
 def test_a_map_of_the_cause_beats_every_control_and_its_opposite_none():
     images, _, causes = plant_spots(12)
     rows = []
-    for image, cause in zip(images[6:], causes[6:], strict=True):
+    for image, cause in zip(images[6:], causes[6:], strict=True):  # the positive half
         smooth = ndimage.gaussian_filter(cause.astype(float), 0.5)
         maps = {"cause": smooth, "opposite": smooth.max() - smooth, "nothing": np.zeros(SHAPE)}
         rows += measure_maps(classifier_of(cause), image[None], maps, cause, seed=0)
@@ -70,7 +70,13 @@ def test_a_map_of_the_cause_beats_every_control_and_its_opposite_none():
     assert gains["cause"].min() > 0
     assert gains["opposite"].max() <= 0
     assert gains["nothing"].max() <= 0
-    assert measure_maps(None, images[:1], maps, np.zeros(SHAPE, bool), seed=0) == []
+
+
+def test_maps_are_not_measured_if_the_mask_of_the_cause_is_empty():
+    images, _, _ = plant_spots(1)
+    maps = {"noise": np.random.default_rng(0).random(SHAPE)}
+    classifier = None  # it must not be called
+    assert measure_maps(classifier, images, maps, np.zeros(SHAPE, bool), seed=0) == []
 
 
 def test_boxes_overlap_as_computed_by_hand():
@@ -85,7 +91,7 @@ def test_boxes_overlap_as_computed_by_hand():
 def train_classifier():
     """Return a small 2D network that has learned to detect the bright spot of `plant_spots`."""
     torch.manual_seed(0)
-    network = build("class_map", 1, 1, channels=[8, 16], strides=[2, 2], dimensions=2).train()
+    network = build("class_map", channels=[8, 16], strides=[2, 2], dimensions=2).train()
     images, labels, _ = plant_spots(64)
     optimizer = torch.optim.AdamW(network.parameters(), lr=0.01)
     for step in range(80):
@@ -100,12 +106,12 @@ def train_classifier():
 def test_the_maps_of_a_trained_classifier_find_the_planted_cause(monkeypatch):
     """The classifier learns where to look from labels alone, without any mask or box."""
     monkeypatch.setattr("quorum.prediction.map_tests.NUM_STEPS", 10)
-    class_map = ClassMap(train_classifier(), 0)
+    class_map = ClassMap(train_classifier(), output=0)
     everywhere = np.ones(SHAPE, bool)
     methods = ("cam", "grad_cam")
     images, _, causes = plant_spots(12, seed=1)
     rows = []
-    for crop, cause in zip(images[6:, None], causes[6:], strict=True):
+    for crop, cause in zip(images[6:, None], causes[6:], strict=True):  # the positive half
         maps = explain_crop(class_map, crop, everywhere, methods=methods, patch_vox=(1, 8, 8))
         rows += measure_maps(PooledLogit(class_map, everywhere), crop, maps, cause, seed=0)
     gains = mean_gains(rows)

@@ -33,10 +33,10 @@ def test_an_ellipsoid_has_its_axes_volume_and_solid_part():
     assert measured.short_axis_mm == pytest.approx(16, rel=0.03)
     assert measured.solid_diameter_mm == pytest.approx(9, rel=0.05)
     assert measured.volume_mm3 == pytest.approx(np.pi / 6 * 16 * 16 * 20, rel=0.03)
-    assert measured.center_lps_mm == (12, 12, 12)
+    assert measured.center_lps_mm == (12, 12, 12), "the middle of 25 voxels"
 
 
-def test_two_specks_apart_are_no_large_solid_part():
+def test_two_separate_solid_specks_are_not_measured_as_one_solid_part():
     """Each has 3 mm; from one's far end to the other's it is 18 mm."""
     image_hu = np.full((9, 30, 30), -600, np.int16)
     image_hu[3:6, 14:17, 5:8] = 0
@@ -48,7 +48,7 @@ def test_two_specks_apart_are_no_large_solid_part():
     category = recommend(
         "lung_rads", "part-solid", measured.diameter_mm, measured.solid_diameter_mm
     )
-    assert category.answer == "3"
+    assert category.answer == "3", "a solid part of 18 mm would make it 4B"
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,9 @@ def test_two_specks_apart_are_no_large_solid_part():
         ("ground glass", 5, 0, False, "2", "CT at 3 to 6 months; if stable"),
     ],
 )
-def test_guidelines_as_published(texture, diameter_mm, solid_mm, is_single, category, follow_up):
+def test_lung_rads_and_fleischner_advise_as_published(
+    texture, diameter_mm, solid_mm, is_single, category, follow_up
+):
     lung_rads = recommend("lung_rads", texture, diameter_mm, solid_mm, is_single=is_single)
     fleischner = recommend("fleischner", texture, diameter_mm, solid_mm, is_single=is_single)
     assert lung_rads.answer == category
@@ -78,6 +80,7 @@ def test_guidelines_as_published(texture, diameter_mm, solid_mm, is_single, cate
     assert fleischner.answer.startswith(follow_up)
 
 
+# An interval's numbers are its days, the change of the diameter, and that of the solid part [mm].
 NEW = [Interval(365, is_new=True)]
 
 
@@ -118,10 +121,9 @@ NEW = [Interval(365, is_new=True)]
         ("solid", 7, 7, [*NEW, Interval(30)], "4A"),
         ("solid", 16, 16, [Interval(365)], "4B"),
         ("ground glass", 35, 0, [Interval(365)], "2"),
-        # With a volume that grew beyond the error, it gets its size's category, or keeps a higher.
-        ("solid", 10, 10, [Interval(365, 1.2, has_volume_grown=True)], "4A"),
-        ("solid", 7, 7, [Interval(185), Interval(365, 0.9, has_volume_grown=True)], "3"),
-        ("solid", 7, 7, [*NEW, Interval(95, 0.9, has_volume_grown=True)], "4A"),
+        # A solid part that is new, or grows slowly, is never stable.
+        ("part-solid", 14, 3, [Interval(730, 0, 3)], "4A"),
+        ("part-solid", 14, 5.9, [Interval(730, 0, 2.9)], "3"),
         # It reaches the next size without growing.
         ("solid", 6.2, 6, [Interval(365, 0.7)], "3"),
         (None, 7, 0, [Interval(365, 2)], "2 or 3 or 4A"),

@@ -11,7 +11,7 @@ from quorum.tasks.segmentation.calibration import OperatingPoint
 from quorum.training.model_files import TrainedModel
 
 
-def test_an_ensemble_has_its_members_mean_threshold_and_their_majoritys_steps():
+def test_an_ensemble_takes_the_mean_threshold_and_the_postprocessing_of_the_majority():
     points = [
         OperatingPoint(threshold=0.4, postprocess="component+holes"),
         OperatingPoint(threshold=0.5, postprocess="component"),
@@ -26,6 +26,7 @@ def test_an_ensemble_has_its_members_mean_threshold_and_their_majoritys_steps():
 def test_only_a_probabilistic_network_samples_masks():
     network = {"name": "prob_unet", "channels": [4, 8], "latent_channels": [4], "num_samples": 3}
     assert num_sampled_masks(TrainedModel(tiny_run_spec())) == 0
+    # The baseline `ball` uses no network, whatever the settings name.
     assert num_sampled_masks(TrainedModel(tiny_run_spec(network=network, method="ball"))) == 0
     assert num_sampled_masks(TrainedModel(tiny_run_spec(network=network))) == 3
 
@@ -40,7 +41,7 @@ def test_files_that_are_no_predictions_are_refused(tmp_path):
         open_predictions(path)
 
 
-def test_without_all_attributes_there_is_no_file(tmp_path):
+def test_the_writer_refuses_missing_attributes_and_leaves_no_file(tmp_path):
     with pytest.raises(ValueError, match="attributes"):
         PredictionsWriter(tmp_path / "predictions.h5", {}, sample_id=[], cube_vox=(2, 2, 2))
     assert not any(tmp_path.iterdir())

@@ -28,7 +28,7 @@ from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained
 from quorum.training.transfer import check_unseen, inspect_start, load_pretrained
 
 CARD = (PRETRAINED / "card.md").read_text("utf-8")
-START = {"weights": "pretrained"}
+FROM_PRETRAINED = {"weights": "pretrained"}
 
 
 @pytest.fixture(scope="module")
@@ -41,17 +41,20 @@ def segmenter():
     return load_model(pretrained_path("segmentation"))
 
 
-def test_they_are_small_and_complete(patients):
+def test_each_model_matches_its_checksum_in_the_card_and_its_list_of_patients(patients):
     assert set(patients["part"]) == set(PRETRAINED_TASKS)
     for task in PRETRAINED_TASKS:
         model = load_model(pretrained_path(task), task)
         assert sha256_file(pretrained_path(task)) in CARD
         assert model.run.fold == model.run.num_folds, "it learned from all patients"
         assert len(model.patients) == (patients["part"] == task).sum()
+
+
+def test_the_models_take_at_most_ten_megabytes_together():
     assert sum(pretrained_path(task).stat().st_size for task in PRETRAINED_TASKS) <= 10e6
 
 
-def test_the_card_leads_with_real_tumours_measured_with_these_weights():
+def test_the_model_card_begins_with_the_results_of_these_weights_on_real_tumours():
     section = (CARD_TEMPLATES / "pretrained_tumours.md").read_text("utf-8")
     assert CARD[CARD.index("## ") :].startswith(section)
     assert sha256_file(pretrained_path("detection")) in section
@@ -71,18 +74,22 @@ def test_a_tumour_that_the_detector_misses_is_listed_whole_first_and_once(real_d
     series_uid = "1.3.6.1.4.1.14519.5.2.1.6655.2359.207154000096236603057216610983"
     reading = quorum.read_scan(real_data / "lung-pet-ct-dx" / "A0002.tar.xz", series_uid=series_uid)
     tumour, *others = reading.findings
-    assert math.dist(tumour.center_lps_mm, [-52.5, -100.0, 212.0]) < 81 / 2
+    boxes_center_lps_mm = [-52.5, -100.0, 212.0]
+    assert math.dist(tumour.center_lps_mm, boxes_center_lps_mm) < 81 / 2
     assert tumour.segmentation.measurements.long_axis_mm == pytest.approx(81, rel=0.25)
     assert not any(tumour.contains(other.center_lps_mm) for other in others)
 
 
-def test_a_network_starts_from_them_but_not_to_be_scored_on_their_patients(segmenter, patients):
-    settings = segmenter.settings.replace(start_from=START)
-    network = settings.network.build(1, 1)
+def test_a_network_can_start_from_the_pretrained_weights(segmenter):
+    settings = segmenter.settings.replace(start_from=FROM_PRETRAINED)
+    network = settings.network.build(1, 1)  # one input channel, and one output
     load_pretrained(network, settings)
     name, weight = next(iter(network.state_dict().items()))
     assert torch.equal(weight, segmenter.weights[name])
 
+
+def test_held_out_patients_that_the_pretrained_model_learned_from_are_refused(segmenter, patients):
+    settings = segmenter.settings.replace(start_from=FROM_PRETRAINED)
     seen = inspect_start(settings).patients
     check_unseen(["somebody else"], seen)
     trained_patient = patients.query("part == 'segmentation'")["patient_id"].iloc[0]
@@ -93,15 +100,18 @@ def test_a_network_starts_from_them_but_not_to_be_scored_on_their_patients(segme
 @pytest.mark.parametrize(
     ("task_name", "network_name"), [("segmentation", "fcn"), ("rating", "class_map")]
 )
-def test_any_other_network_gets_the_segmenters_features(segmenter, task_name, network_name):
+def test_another_architecture_gets_the_segmenters_encoder_and_can_train_it(
+    segmenter, task_name, network_name
+):
     run = segmenter.run.with_settings(
-        start_from=START, task={"name": task_name}, network={"name": network_name}
+        start_from=FROM_PRETRAINED, task={"name": task_name}, network={"name": network_name}
     )
     run = run.replace(encoder=inspect_start(run.settings).encoder)
     task = run.settings.task.create(run)
     network = task.build_network(0)
-    load_pretrained(network, run.settings, 1)
+    load_pretrained(network, run.settings, num_image_channels=1)
 
+    # The encoder's first layer. The new network holds that encoder as its module `beside`.
     name = "features.0.0.0.weight"
     weight = network.get_parameter(f"beside.{name}")
     assert torch.equal(weight, segmenter.weights[name])
@@ -118,11 +128,19 @@ def test_a_real_scan_is_read_with_one_command_and_few_imports(real_data, tmp_pat
         command, cwd=tmp_path, env=env, capture_output=True, text=True, check=False
     )
     assert process.returncode == 0, process.stderr[-2000:]
-    imported = {line.rpartition("|")[2].strip() for line in process.stderr.splitlines()}
-    assert "torch" in imported
+    assert_no_needless_imports(process.stderr)
+    assert_the_nodule_is_reported(tmp_path / "results" / "read_scan" / "LIDC-IDRI-0001")
+
+
+def assert_no_needless_imports(import_times: str):
+    """Check the output of `-X importtime`, whose lines end with "| module"."""
+    imported = {line.rpartition("|")[2].strip() for line in import_times.splitlines()}
+    assert "torch" in imported, "the output was understood"
     assert not imported & {"monai", "snakemake", "lightning"}
 
-    out = tmp_path / "results" / "read_scan" / "LIDC-IDRI-0001"
+
+def assert_the_nodule_is_reported(out):
+    """Check the table, the SEG and the SR of the only nodule of LIDC-IDRI-0001."""
     findings = read_table(out / "findings.csv", "scan_findings")
     assert findings["is_segmented"].tolist() == [True]
     assert findings["center_lps_mm"][0] == pytest.approx([57.9, 85.3, -115.0], abs=3)
@@ -180,5 +198,6 @@ def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
     size = sum(plane.sum() for plane in tight.values())
     majority_size = sum(plane.sum() for plane in majority.values())
     overlap = sum((plane & majority.get(z_mm, False)).sum() for z_mm, plane in tight.items())
-    assert 2 * overlap / (size + majority_size) >= 0.85
+    dice = 2 * overlap / (size + majority_size)
+    assert dice >= 0.85
     assert size / majority_size == pytest.approx(1, abs=0.15)

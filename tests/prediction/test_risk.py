@@ -43,9 +43,11 @@ def test_what_is_unknown_gives_the_range_from_the_best_to_the_worst_case():
 
 
 def test_the_header_fills_in_only_what_the_user_left_open():
-    assert RiskFactors().completed(70, "female") == RiskFactors(age_years=70, sex="female")
-    assert WOMAN_OF_65.completed(40, "male") == WOMAN_OF_65
-    assert RiskFactors().completed(None, "other") == RiskFactors()
+    assert RiskFactors().completed(age_years=70, sex="female") == RiskFactors(
+        age_years=70, sex="female"
+    )
+    assert WOMAN_OF_65.completed(age_years=40, sex="male") == WOMAN_OF_65
+    assert RiskFactors().completed(age_years=None, sex="other") == RiskFactors()
 
 
 def test_spiculation_is_unknown_where_radiologists_would_disagree():

@@ -11,6 +11,7 @@ from quorum.report.sections.pretraining import compare
 def test_images_without_a_lesion_count_for_both_networks_or_for_none():
     """Both segment lesions equally well; one also errs on half of the healthy images."""
     generator = np.random.default_rng(0)
+    # 40 images with a lesion, and 20 healthy ones, whose Dice is undefined.
     dice = np.append(generator.uniform(0.5, 0.9, 40), np.full(20, np.nan))
     rows = pd.DataFrame({"sample_id": range(60), "patient_id": range(60), "structure": "lesion"})
     rows = rows.assign(part="cross_validation", consensus_dice=dice, experiment="scratch")
@@ -24,7 +25,7 @@ def test_images_without_a_lesion_count_for_both_networks_or_for_none():
     assert comparison.gain.low == comparison.gain.high == 0, "both have the same resamples"
 
 
-def test_of_many_networks_without_a_gain_none_is_clearly_better():
+def test_only_the_real_gain_stays_significant_after_correcting_for_multiple_tests():
     """Forty differences are pure noise, and one is real.
 
     Without a correction for multiple tests, some of the forty would seem significant.
@@ -36,4 +37,7 @@ def test_of_many_networks_without_a_gain_none_is_clearly_better():
     ]
     assert any(noise.low > 0 or noise.high < 0 for noise in differences[:-1])
     assert significant_signs(differences) == [0] * 40 + [1]
+
+
+def test_a_difference_without_an_interval_has_no_sign():
     assert significant_signs([Difference(1.0, np.nan, np.nan, np.nan)]) == [None]

@@ -60,17 +60,20 @@ def test_a_contour_encloses_the_masks_area():
     assert (y.min(), y.max()) == (30 - low_y, 50 - low_y)
 
 
-def test_head_is_up_and_the_patients_right_is_left():
+def test_pictures_have_the_head_at_the_top_and_the_patients_left_on_the_right():
     volume = np.zeros((40, 80, 80), np.int16)
     volume[26, 40, 40] = 1
     volume[20, 40, 46] = 2
     # A view of 36 voxels through (20, 40, 40). From that point, the 1 lies towards the head,
     # and the 2 towards the patient's left.
-    view = pictures.View((20, 40, 40), (2, 22, 22), 36)
+    view = pictures.View(slices_zyx=(20, 40, 40), start_zyx=(2, 22, 22), side_vox=36)
     axial, coronal, _ = pictures.cut_planes(volume, view)
-    assert np.argwhere(coronal == 1)[0][0] < np.argwhere(coronal == 2)[0][0]
+    row_of_1, _ = np.argwhere(coronal == 1)[0]
+    row_of_2, _ = np.argwhere(coronal == 2)[0]
+    assert row_of_1 < row_of_2
     # x increases to the patient's left, which is on the right of the picture.
-    assert np.argwhere(axial == 2)[0][1] > 18
+    _, column_of_2 = np.argwhere(axial == 2)[0]
+    assert column_of_2 > view.side_vox / 2
 
 
 def test_what_is_not_covered_is_dark():
@@ -102,14 +105,15 @@ def test_a_chart_has_only_colours_of_the_theme_and_is_the_same_each_time():
 @given(st.lists(st.floats(-5, 5), min_size=1, max_size=900))
 def test_binning_keeps_the_range(values):
     means = bin_means(values)
-    assert len(means) == min(len(values), 240)
+    max_points_drawn = 240
+    assert len(means) == min(len(values), max_points_drawn)
     assert min(values) - 1e-9 <= means.min()
     assert means.max() <= max(values) + 1e-9
 
 
 @settings(max_examples=15, deadline=None)
 @given(st.text("aÄ<>&\"'$\\{}#肺", min_size=1, max_size=40))
-def test_any_text_comes_back_whole_from_a_figure(text):
+def test_special_characters_survive_in_a_figures_svg(text):
     with figures.open_canvas("f") as canvas:
         canvas.figure.text(0, 0, text)
         figure = canvas.finish(text, text)
@@ -117,13 +121,16 @@ def test_any_text_comes_back_whole_from_a_figure(text):
     assert [root.find(f".//{SVG}{tag}").text for tag in ("title", "desc", "text")] == [text] * 3
 
 
-def test_a_table_prints_words_and_keeps_digits_in_its_file():
+def test_a_table_shows_labels_and_rounded_values_but_its_csv_keeps_raw_ones():
     rows = [{"measure": "hd95_mm", "value": 1 / 3, "low": 0.1, "high": 0.5}]
     headings = [Heading("measure", "measure"), Heading("value", "value", interval=("low", "high"))]
     table = make_table("t", "caption", rows, headings)
     assert [table.text(rows[0], c) for c in table.columns] == ["HD95, mm", "0.333 (0.100 to 0.500)"]
     lines = list(csv.reader(io.StringIO(table.csv_text("scan"))))
     assert lines[1] == ["hd95_mm", str(1 / 3), "0.1", "0.5", "scan"]
+
+
+def test_a_value_without_an_interval_is_formatted_alone():
     assert format_interval(0.5, None, None) == "0.500"
 
 
@@ -132,10 +139,8 @@ def test_assumptions_are_found_with_their_lines(tmp_path):
     script.parent.mkdir(parents=True)
     script.write_text("x = 1\n# ASSUME: readers are alike (nobody)\n# and stay so.\ny = 2\n")
     (assumption,) = find_assumptions(script, tmp_path)
-    assert (assumption["line"], assumption["choice"]) == (
-        2,
-        "readers are alike (nobody) and stay so.",
-    )
+    assert assumption["line"] == 2
+    assert assumption["choice"] == "readers are alike (nobody) and stay so."
 
 
 def test_benchmarks_are_summed_by_rule(tmp_path):

@@ -101,7 +101,7 @@ def gates() -> dict[str, pd.DataFrame]:
         (gates(), "A perceptron learns **1 of 2** logic gates, but not XOR", {"AND": 4, "XOR": 2}),
     ],
 )
-def test_the_number_that_counts_stands_beside_what_it_has_to_beat(tables, sentence, values):
+def test_a_summary_states_the_main_result_with_its_baselines(tables, sentence, values):
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
     assert answer.result.answer.replace("\N{NO-BREAK SPACE}", " ") == sentence
     assert {row["name"]: row["value"] for row in answer.table.rows} == pytest.approx(values)
@@ -113,8 +113,8 @@ def test_a_froc_curve_has_luna16s_rates_on_its_axis():
     assert positions == sorted(positions)
 
 
-def test_the_summary_is_about_the_last_network_and_its_control_has_to_be_beaten():
-    """The summary skips the best network, the points of a sweep, and one that sees no image."""
+def test_the_summary_is_about_the_last_network_that_is_neither_a_control_nor_in_a_sweep():
+    """The network "blind" is a control, which sees no image; "few~labels=1" is part of a sweep."""
     names = ["first", "main", "blind", "few~labels=1"]
     diffs = ["{}", "{}", '{"inputs": "coverage"}', "{}"]
     runs = pd.DataFrame({"experiment": names, "method": "network", "diff": diffs})

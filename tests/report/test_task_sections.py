@@ -24,7 +24,10 @@ def test_ratings_are_shown_with_the_known_diagnoses(tmp_path):
     diagnoses = pd.DataFrame({"patient_id": tables["rating_scores"]["patient_id"].unique()})
     diagnoses["diagnosis"] = ["benign", "malignant, primary", "malignant, metastatic", "unknown"]
     section = Ratings(ReportInputs(tables=tables | {"diagnoses": diagnoses})).build()
-    assert [len(table.rows) for table in section.tables] == [42, 18, 6]
+    aurocs, characteristics, by_diagnosis = section.tables
+    assert len(aurocs.rows) == 42
+    assert len(characteristics.rows) == 2 * 9  # sources of masks, ratings
+    assert len(by_diagnosis.rows) == 6
 
 
 @pytest.mark.parametrize(("data_kind", "num_figures"), [("scan", 2), ("pasted", 1)])
@@ -80,6 +83,7 @@ def test_pretrained_networks_are_compared_with_their_counterpart_from_scratch():
         samples.assign(experiment=name, probability=is_true + spread * generator.normal(size=60))
         for name, spread in noise.items()
     )
+    # Only "scratch" has the batch size of "started", so it is the counterpart.
     changes = {
         "scratch": {"batch_size": 2},
         "other": {"batch_size": 3},

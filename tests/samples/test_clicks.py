@@ -20,13 +20,15 @@ def one_nodule(readers, sample_id="a"):
 
 
 @given(st.integers(0, 10**6), st.text(min_size=1, max_size=9), st.integers(1, 15))
-def test_a_click_is_at_its_distance_and_the_nodules_own(seed, sample_id, bits):
+def test_clicks_are_reproducible_and_at_their_offsets_from_the_nodules_centre(
+    seed, sample_id, bits
+):
     readers = np.zeros((21, 41, 41), np.uint8)
     readers[8:13, 18:23, 18:23] = bits
     nodule = one_nodule(readers, sample_id)
     points = click_points(nodule, 0, offsets_mm=[0, 2, 4], seed=seed)
     assert np.array_equal(points, click_points(nodule, 0, offsets_mm=[0, 2, 4], seed=seed))
-    assert np.allclose(points[0], [10, 20, 20])
+    assert np.allclose(points[0], [10, 20, 20]), "the middle of the mask"
     assert np.allclose(np.linalg.norm(points - points[0], axis=1), [0, 2, 4])
 
 

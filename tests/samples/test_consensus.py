@@ -21,7 +21,7 @@ VOTES = np.bitwise_count(ALL_PATTERNS)
 SHAPE = (36, 36, 36)
 
 
-def test_share_counts_the_readers():
+def test_a_voxels_share_is_its_votes_over_the_number_of_readers():
     assert share_of_readers(ALL_PATTERNS, 4).tolist() == (VOTES / 4).tolist()
 
 
@@ -41,7 +41,7 @@ def test_two_of_three_are_a_majority_and_one_is_not():
     )
 
 
-def test_one_of_two_is_inside():
+def test_one_of_two_readers_counts_as_a_majority():
     """The patterns of two readers' bits are: neither, the first, the second, both."""
     assert consensus_mask(ALL_PATTERNS[:4], 2, None, "majority").tolist() == [
         False,
@@ -53,7 +53,7 @@ def test_one_of_two_is_inside():
 
 @settings(deadline=None)
 @given(st.integers(1, 8), st.integers(1, 8))
-def test_levels_are_whole_readers_whatever_the_rounding(num_readers, fewest):
+def test_a_level_of_k_in_n_needs_exactly_k_readers_despite_rounding_errors(num_readers, fewest):
     fewest = min(fewest, num_readers)
     bits = (1 << np.arange(num_readers + 1)) - 1  # 0, 1, 2, .. readers
     mask = level_mask(bits.astype(np.uint8), num_readers, fewest / num_readers)
@@ -61,20 +61,20 @@ def test_levels_are_whole_readers_whatever_the_rounding(num_readers, fewest):
 
 
 def test_a_single_reader_is_its_bit():
-    assert consensus_mask(ALL_PATTERNS, 4, None, "reader3").tolist() == [
-        bool(bits & 4) for bits in range(16)
-    ]
-    assert reader_mask(ALL_PATTERNS, 4, 2).tolist() == [bool(bits & 4) for bits in range(16)]
+    """The setting counts readers from 1, and `reader_mask` from 0."""
+    has_third_bit = [bool(bits & 0b0100) for bits in range(16)]
+    assert consensus_mask(ALL_PATTERNS, 4, None, "reader3").tolist() == has_third_bit
+    assert reader_mask(ALL_PATTERNS, num_readers=4, reader=2).tolist() == has_third_bit
 
 
-def test_staple_is_cut_at_one_half():
+def test_staple_is_thresholded_at_one_half():
     probability = np.array([0.0, 0.4999, 0.5, 1.0], np.float32)
     assert consensus_mask(ALL_PATTERNS[:4], 4, probability, "staple").tolist() == [0, 0, 1, 1]
 
 
 def test_the_majority_of_the_others_leaves_the_reader_out():
     others = [(bits & 0b1101).bit_count() >= 2 for bits in range(16)]
-    assert leave_one_out_mask(ALL_PATTERNS, 4, 1).tolist() == others
+    assert leave_one_out_mask(ALL_PATTERNS, num_readers=4, left_out=1).tolist() == others
 
 
 @settings(deadline=None)
@@ -102,7 +102,7 @@ def test_staple_has_the_size_of_the_vote_when_readers_nearly_agree():
     radii = (9.0, 9.5, 10.0, 10.5)
     readers = readers_of(*[ball(SHAPE, (17.5,) * 3, radius) for radius in radii])
     inside = staple_probability(readers, 4) >= 0.5
-    assert inside.sum() == pytest.approx(level_mask(readers, 4, 0.5).sum(), rel=0.1)
+    assert inside.sum() == pytest.approx(level_mask(readers, 4, level=0.5).sum(), rel=0.1)
 
 
 def test_staple_of_equal_readers_is_their_mask():
@@ -123,7 +123,7 @@ def test_staple_of_one_reader_is_that_reader():
     assert np.array_equal(probability, mask)
 
 
-def test_staple_of_nobody_is_zero():
+def test_staple_of_empty_masks_is_zero():
     assert not staple_probability(np.zeros((4, 4, 4), np.uint8), 4).any()
 
 

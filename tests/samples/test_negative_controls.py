@@ -89,7 +89,7 @@ def failed(arrays, masks) -> set[str]:
 
 
 def test_every_nodule_became_a_cube(cubes):
-    assert len(cubes) == 12
+    assert len(cubes) == 4 * len(PLACES), "four scans"
     assert cubes.data_kind == "phantom"
 
 
@@ -121,6 +121,7 @@ def test_masks_of_other_nodules_fail(arrays, subject):
 @pytest.mark.parametrize("subject", ["consensus", "latent"])
 @pytest.mark.parametrize("sign", [-1, 1])
 def test_half_a_slice_of_offset_fails(cubes, arrays, subject, sign):
+    # Half of each series' slice spacing, in the cube's voxels.
     halves = sign * cubes.columns["native_spacing_mm"][:, 0] / 2 / cubes.spacing_mm
     masks = [
         ndimage.shift(mask.astype(np.float32), (half, 0, 0), order=1) >= 0.5
@@ -139,15 +140,15 @@ def test_agreement_with_the_true_surface_falls_with_every_control(arrays):
     in_place = agreement(masks)
     assert in_place > 0.8
     for axis in range(3):
-        assert agreement([shifted(mask, axis, 1) for mask in masks]) < in_place - 0.02
+        assert agreement([shifted(mask, axis, shift_vox=1) for mask in masks]) < in_place - 0.02
         assert agreement([np.flip(mask, axis) for mask in masks]) < in_place - 0.02
     assert agreement(masks[1:] + masks[:1]) < in_place - 0.2
 
 
-def test_readers_left_and_right_of_the_patient_are_told_apart(cubes, arrays):
+def test_masks_of_a_series_with_reversed_axes_fit_better_than_their_mirror_images(cubes, arrays):
     # Patient 0291's rows and columns are reversed: without flipping, its masks would be mirrored.
     turned = np.flatnonzero(cubes.patient_id == "LIDC-IDRI-0291")
-    assert len(turned) == 3
+    assert len(turned) == len(PLACES)
     for index in turned:
         image = arrays["images"][index]
         mask = arrays["consensus"][index]
@@ -161,13 +162,13 @@ def test_too_few_nodules_are_not_judged(arrays):
     assert all(check.is_passed and np.isnan(check.value) for check in checks)
 
 
-def test_contrast_of_a_known_box():
+def test_the_alignment_score_is_the_masks_contrast_and_nan_without_voxels():
     image = np.full((9, 9, 9), -800, np.int16)
     mask = np.zeros(image.shape, bool)
     mask[3:6, 3:6, 3:6] = True
     image[mask] = 0
     assert alignment_score(image, mask) == 800.0
-    assert alignment_score(image, shifted(mask, 2, 1)) < 800.0
+    assert alignment_score(image, shifted(mask, axis=2, shift_vox=1)) < 800.0
     assert np.isnan(alignment_score(image, np.zeros_like(mask)))
     assert np.isnan(alignment_score(image, mask, coverage=np.zeros_like(mask)))
 

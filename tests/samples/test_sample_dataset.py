@@ -38,15 +38,15 @@ def test_a_crop_is_the_middle_of_the_samples_and_the_label_the_readers_vote(path
     assert item["diameter_mm"] == samples.columns["diameter_mm"][4]
 
 
-def test_every_opinion_can_be_learned(paths):
+def test_the_soft_target_is_the_share_of_the_readers_bits(paths):
     soft = quorum.SampleDataset(paths, target="soft")[0]["label"]
     bits = quorum.SampleDataset(paths, target="readers")[0]["label"]
     shares = sum((bits >> reader & 1).float() for reader in range(4)) / 4
     assert torch.equal(soft, shares)
-    assert len(shares.unique()) > 2
+    assert len(shares.unique()) > 2, "the readers disagree somewhere"
 
 
-def test_workers_and_processes_share_the_samples(paths):
+def test_distributed_loaders_with_workers_and_transforms_see_every_sample(paths):
     augment = Compose(
         [
             RandSpatialCropd(["image", "label"], (4, 8, 8), random_size=False),
@@ -54,7 +54,7 @@ def test_workers_and_processes_share_the_samples(paths):
         ]
     )
     data = quorum.SampleDataset(paths, transform=augment)
-    data[0]  # each worker reopens a file that is already open
+    data[0]  # opens a shard in this process, so that each worker must reopen it
     seen = []
     for rank in range(2):
         sampler = DistributedSampler(data, num_replicas=2, rank=rank)

@@ -16,9 +16,10 @@ from shard_factory import CubeSpec, cube_fields, make_cube, make_shard
 
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole
+from quorum.datasets.lidc.ratings import RATINGS
 from quorum.images.geometry import Geometry, flip_array
 from quorum.samples.fields import BOXES, COMMON_FIELDS, GRID, TEXT, SampleField
-from quorum.samples.sample import Sample
+from quorum.samples.sample import MAX_READERS, Sample
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
 
@@ -97,7 +98,7 @@ def assert_same_arrays(stored, index, sample):
     assert stored.readers(index).sum(dtype=int) == sample.readers.sum(dtype=int)
 
 
-def assert_boxes_stay_in_the_patient(stored, index, sample):
+def assert_boxes_keep_their_place_in_lps(stored, index, sample):
     """Check that a sample's stored boxes have the same place in LPS as those that it was given."""
     assert np.array_equal(stored.direction[index].reshape(3, 3), np.eye(3))
     boxes = stored.columns["boxes"][index]
@@ -114,7 +115,7 @@ def assert_boxes_stay_in_the_patient(stored, index, sample):
 @settings(deadline=None, max_examples=40)
 @given(samples=sample_lists(), is_size_given=st.booleans(), num_first=st.integers(0, 4))
 @pytest.mark.slow
-def test_samples_of_any_kind_and_size_come_back(
+def test_samples_of_any_kind_and_size_are_read_as_they_were_written(
     tmp_path_factory, samples, is_size_given, num_first
 ):
     largest = tuple(np.max([sample.shape_vox for sample in samples] or [(1, 1, 1)], axis=0))
@@ -130,7 +131,7 @@ def test_samples_of_any_kind_and_size_come_back(
         assert_same_arrays(stored, index, sample)
         assert stored.columns["class"][index] == sample.labels["class"]
         assert np.array_equal(stored.columns["age"][index], sample.labels["age"], equal_nan=True)
-        assert_boxes_stay_in_the_patient(stored, index, sample)
+        assert_boxes_keep_their_place_in_lps(stored, index, sample)
 
 
 def checksum(cubes, index):
@@ -178,12 +179,14 @@ def test_an_empty_shard_is_valid(tmp_path):
     assert len(cubes) == 0
     assert cubes.data_kind == "empty"
     assert len(cubes.table()) == 0
-    # Samples, ratings, and the most readers that a sample can have.
-    assert cubes.columns["ratings"].shape == (0, 9, 8)
+    assert cubes.columns["ratings"].shape == (0, len(RATINGS), MAX_READERS)
 
 
 def bright_sample(name, shape):
-    """Return a sample with an image of 1 to 99, in a grid of 1 mm that begins at 0."""
+    """Return a sample with an image of 1 to 99, in a grid of 1 mm that begins at 0.
+
+    Its label `places` is a box around its first voxel.
+    """
     image = np.random.default_rng(len(name)).integers(1, 100, (1, *shape)).astype(np.int16)
     geometry = Geometry.regular(shape, (1, 1, 1))
     places = np.array([[0, 0, 0, 1, 1, 1.0]])
@@ -206,13 +209,18 @@ def uneven(tmp_path_factory):
     return [large, small, flat], list(shards)
 
 
-def test_plain_h5py_reads_samples_of_any_size_which_take_no_more_space(uneven):
-    """Each sample has only the chunks that cover it: 70 x 90 x 100 and 30 x 40 x 50 voxels."""
+def test_plain_h5py_reads_samples_of_any_size(uneven):
     samples, paths = uneven
     with h5py.File(paths[0]) as shard:
         for row, sample in enumerate(samples[:2]):
             z, y, x = shard["size_vox"][row]
             assert np.array_equal(shard["image"][row, :, :z, :y, :x], sample.image)
+
+
+def test_a_sample_takes_only_the_chunks_that_cover_it(uneven):
+    """The first shard's samples have 70 x 90 x 100 and 30 x 40 x 50 voxels."""
+    _, paths = uneven
+    with h5py.File(paths[0]) as shard:
         storage = shard["image"].id
         chunks = map(storage.get_chunk_info, range(storage.get_num_chunks()))
         chunks_per_row = Counter(chunk.chunk_offset[0] for chunk in chunks)
@@ -240,12 +248,18 @@ def test_a_crop_is_that_part_of_the_whole_and_repeats_its_edges(uneven, index):
         box = list(map(slice, np.add(start, margin), np.add(stop, margin)))
         assert np.array_equal(stored.crop("image", index, start, stop), image[:, *box])
         assert np.array_equal(stored.crop("coverage", index, start, stop), coverage[*box])
-    # The sample's first voxel is marked, and lies at 0 mm.
-    marked_xyz = stored.columns["places"][index][0, 2::-1]
-    assert stored.origin_lps_mm[index] + marked_xyz == pytest.approx(0)
 
 
-def test_plain_h5py_reads_it_one_chunk_a_nodule(tmp_path):
+@pytest.mark.parametrize("index", range(3))
+def test_centring_a_sample_keeps_its_box_at_the_same_place_in_lps(uneven, index):
+    """Each sample's box starts at its first voxel, which lies at 0 mm. Voxels have 1 mm."""
+    _, paths = uneven
+    stored = open_shards(paths)
+    z, y, x = stored.columns["places"][index][0, :3]
+    assert stored.origin_lps_mm[index] + (x, y, z) == pytest.approx(0)
+
+
+def test_plain_h5py_finds_every_field_and_one_compressed_chunk_per_nodule(tmp_path):
     with h5py.File(make_small(tmp_path / "a.h5", 2)) as shard:
         assert set(shard) == set(PHANTOM_FIELDS)
         for name in (name for name, field in PHANTOM_FIELDS.items() if field.is_array):
@@ -263,7 +277,7 @@ def test_real_images_have_no_latent_surface(tmp_path):
         cubes.array("latent", 0)
 
 
-def test_it_travels_to_another_process_without_open_files(tmp_path):
+def test_opened_shards_can_be_pickled_and_read_in_other_processes(tmp_path):
     cubes = open_shards(make_small(tmp_path / "a.h5", 2))
     expected = checksum(cubes, 1)
     assert checksum(pickle.loads(pickle.dumps(cubes)), 1) == expected
@@ -272,7 +286,7 @@ def test_it_travels_to_another_process_without_open_files(tmp_path):
             assert pool.starmap(checksum, [(cubes, 1)] * 4) == [expected] * 4
 
 
-def test_it_reopens_after_close(tmp_path):
+def test_closed_shards_reopen_when_they_are_read(tmp_path):
     cubes = open_shards(make_small(tmp_path / "a.h5", 1))
     expected = checksum(cubes, 0)
     cubes.close()
@@ -368,7 +382,7 @@ def name_a_parent_folder(file):
         name_a_parent_folder,
     ],
 )
-def test_a_strangers_shard_reads_no_other_file_and_no_endless_data(tmp_path, change):
+def test_a_malicious_or_inconsistent_shard_is_refused(tmp_path, change):
     path = make_small(tmp_path / "a.h5", 2)
     with h5py.File(path, "a") as file:
         change(file)
@@ -391,7 +405,7 @@ def test_phantoms_beside_real_images_are_refused(tmp_path):
         open_shards(paths)
 
 
-def test_a_cut_out_among_scans_makes_the_set_cut_out(tmp_path):
+def test_shards_of_scans_and_of_cut_outs_together_count_as_cut_outs(tmp_path):
     paths = [
         make_small(tmp_path / "a.h5", 1, data_kind="scan"),
         make_small(tmp_path / "b.h5", 1, data_kind="cut_out", first=1),
@@ -433,7 +447,7 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-def test_the_page_of_the_schema_tells_every_dataset(root):
+def test_the_documentation_lists_every_field_of_a_shard(root):
     page = (root / "docs" / "explanations" / "shards.md").read_text(encoding="utf-8")
     for name in PHANTOM_FIELDS:
         assert f"| `{name}` |" in page

@@ -4,6 +4,7 @@ import re
 import shutil
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 from needs import quick_only
@@ -19,6 +20,7 @@ from quorum.jobs.launch import SnakemakeCall
 def read_local_rules() -> set[str]:
     """Return the rules that run on a cluster's head node."""
     text = "\n".join(path.read_text() for path in (ROOT / "workflow" / "rules").glob("*.smk"))
+    # After the text before the first rule, names and bodies alternate.
     blocks = re.split(r"^(?:rule|checkpoint) (\w+):", text, flags=re.M)[1:]
     bodies = zip(blocks[::2], blocks[1::2], strict=True)
     return {name for name, body in bodies if "localrule:" in body}
@@ -46,7 +48,7 @@ def test_a_shards_rules_are_one_group_except_the_download():
     assert "download_images" in read_local_rules() - set(groups)
 
 
-def test_only_networks_ask_for_gpus_and_get_the_sites_memory_and_time(project):
+def test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_request(project):
     site = ["gres=gpu:a100:1", "mem_mb=9000*attempt", "runtime=min(600*attempt,480)"]
     flags = ["-n", "-p", "--workflow-profile", PROFILE, "--configfile", "config/lidc.yaml"]
     flags += ["--config", "seeds=[0]", "run_folds=[0]", "experiments=[ball, unet3d]"]
@@ -67,6 +69,7 @@ def test_only_networks_ask_for_gpus_and_get_the_sites_memory_and_time(project):
         assert "slurm_partition=cpu" in job(rule, "ball")
         for part in ("gpu=", "gres", "QUORUM_DEVICE"):
             assert part not in job(rule, "ball")
+    # The values of `site` at the first attempt.
     for part in ("gres=gpu:a100:1", "mem_mb=9000", "runtime=480"):
         assert part in job("train_model", "unet3d")
 
@@ -76,31 +79,35 @@ def test_no_rule_overrides_a_profiles_retries():
     assert not [path for path in paths if re.search(r"^ +retries:", path.read_text(), re.M)]
 
 
-@pytest.mark.parametrize(
-    ("flags", "expected"),
-    quick_only(
-        [
-            (["train_model:gpu=4"], "--devices 4 --nodes 1"),
-            (["train_model:gpu=0", "train_model:gres=gpu:a100:2"], "--devices 2 --nodes 1"),
-            (
-                ["train_model:mpi=srun", "train_model:nodes=2", "train_model:tasks=8"],
-                "--devices 4 --nodes 2",
-            ),
-            (["train_model:gpu=0"], "--devices 1 --nodes 1"),
-        ],
-        (["train_model:gpu=4"], "--devices 4 --nodes 1"),
-    ),
-)
-def test_training_sees_the_gpus_that_its_job_asks_for(project, flags, expected):
+class Request(NamedTuple):
+    """The resources of a training's job, and what its command should have because of them."""
+
+    asked: str
+    flags: str
+    demands_gpu: bool
+    uses_srun: bool = False
+
+
+REQUESTS = [
+    Request("gpu=4", "--devices 4 --nodes 1", demands_gpu=True),
+    Request("gpu=0 gres=gpu:a100:2", "--devices 2 --nodes 1", demands_gpu=True),
+    Request("mpi=srun nodes=2 tasks=8", "--devices 4 --nodes 2", demands_gpu=False, uses_srun=True),
+    Request("gpu=0", "--devices 1 --nodes 1", demands_gpu=False),
+]
+
+
+@pytest.mark.parametrize(Request._fields, quick_only(REQUESTS, REQUESTS[0]))
+def test_training_sees_the_gpus_that_its_job_asks_for(
+    project, asked, flags, demands_gpu, uses_srun
+):
     target = "results/train_model/unet3d/fold0_seed0/model.pt"
     base = ("-n", "--printshellcmds", "--workflow-profile", PROFILE, target)
-    result = snakemake(project, *base, "--set-resources", *flags)
+    entries = [f"train_model:{entry}" for entry in asked.split()]
+    result = snakemake(project, *base, "--set-resources", *entries)
     assert result.returncode == 0, result.stdout
-    assert expected in result.stdout
-    demands_gpu = "QUORUM_DEVICE=cuda" in result.stdout
-    assert demands_gpu == flags[-1].endswith(("gpu=4", "gpu:a100:2"))
-    is_spread = "srun --nodes=2 --ntasks-per-node=4" in result.stdout
-    assert is_spread == ("mpi" in flags[0])
+    assert flags in result.stdout
+    assert ("QUORUM_DEVICE=cuda" in result.stdout) == demands_gpu
+    assert ("srun --nodes=2 --ntasks-per-node=4" in result.stdout) == uses_srun
 
 
 @pytest.fixture(scope="module")
@@ -112,19 +119,26 @@ def resources() -> dict[str, dict[str, int]]:
     return {rule: {name: int(value) for name, value in asked} for rule, asked in pairs.items()}
 
 
-def test_the_profiles_name_the_rules_that_can_use_a_gpu(resources):
-    """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
+def resources_in_profile(name: str):
+    """Return the resources that a profile sets, by rule."""
+    return load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
+
+
+@pytest.mark.parametrize("profile", ["slurm", "kubernetes"])
+def test_a_profile_names_the_rules_that_can_use_a_gpu(resources, profile):
     gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
     assert "train_model" in gpu_rules
-    for name in ("slurm", "kubernetes"):
-        named = load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
-        assert gpu_rules <= set(named)
-        assert name == "slurm" or all(
-            named[rule]["gpu_manufacturer"] == "nvidia" for rule in gpu_rules
-        )
+    assert gpu_rules <= set(resources_in_profile(profile))
 
 
-def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):
+def test_the_kubernetes_profile_gives_each_gpu_rule_a_manufacturer(resources):
+    """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
+    gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
+    by_rule = resources_in_profile("kubernetes")
+    assert {by_rule[rule]["gpu_manufacturer"] for rule in gpu_rules} == {"nvidia"}
+
+
+def test_rules_request_their_measured_memory_and_time_plus_a_margin(resources):
     """Memory 1.5 times, plus 400 MB for Snakemake's processes in a job; time ten times."""
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
     largest = measured.groupby("rule")[["max_wall_s", "max_memory_mb"]].max()
@@ -133,6 +147,7 @@ def test_what_rules_ask_for_is_what_was_measured_and_a_margin(resources):
     for rule in sorted(submitted):
         asked = resources[rule]
         assert asked["mem_mb"] >= 1.5 * largest.loc[rule, "max_memory_mb"] + 400, rule
+        # Snakemake's runtime is in minutes.
         assert asked["runtime"] * 60 >= 10 * largest.loc[rule, "max_wall_s"], rule
 
 
@@ -140,12 +155,13 @@ def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
     """Otherwise, `make plan` would count 0 s for it."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
-    assert set(count_jobs(SnakemakeCall(()))) <= set(measured["rule"])
+    assert set(count_jobs(SnakemakeCall(flags=()))) <= set(measured["rule"])
 
 
 @pytest.mark.slow
-def test_without_slurm_one_sentence_says_so(tmp_path):
+def test_without_slurm_the_error_says_that_sbatch_is_missing(tmp_path):
     folder = fresh_project(tmp_path / "project")
+    # A PATH with what Snakemake needs, but without SLURM's commands.
     programs = tmp_path / "bin"
     programs.mkdir()
     for name in ("bash", "sh", "env", "uname", "which"):

@@ -19,12 +19,15 @@ def accounting(tmp_path_factory):
         yield running
 
 
-def test_jobs_are_looked_after_by_sacct(accounting, tiny_copy):
+def test_with_sacct_a_failed_job_is_retried_and_both_are_charged_to_the_account(
+    accounting, tiny_copy
+):
     """A failed job is submitted again, and the end of the second one is detected."""
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
     with submitting(tiny_copy, ACCEPTED, *TOO_LITTLE_MEMORY, has_accounting=True) as process:
         wait_for_success(process, tiny_copy)
+    # One line per job, without a header: its id, state and account, separated by |.
     argv = ("sacct", "-n", "-X", "-P", "-o", "JobID,State,Account", "-j")
     lines = accounting.run(*argv, ",".join(submissions(tiny_copy))).stdout.splitlines()
     rows = [line.split("|") for line in lines]

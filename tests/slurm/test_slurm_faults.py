@@ -44,7 +44,7 @@ def untrained(tiny_copy):
     return tiny_copy
 
 
-def test_a_cancelled_job_starts_again_and_daemons_may_go_and_come(
+def test_a_cancelled_job_is_resubmitted_and_survives_a_restart_of_slurms_daemons(
     cluster,
     unchecked,
 ):
@@ -75,7 +75,7 @@ def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("how", ["requeued", "preempted"])
-def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):
+def test_a_requeued_or_preempted_training_resumes_in_the_same_job(cluster, untrained, how):
     with submitting(untrained, TRAINED, *training_flags(120)) as process:
         job = wait_for_state(cluster, "RUNNING")
         assert "TresPerJob=gres:gpu:1" in cluster.run("scontrol", "show", "job", job).stdout
@@ -83,6 +83,7 @@ def test_a_training_that_slurm_queues_again_goes_on(cluster, untrained, how):
         if how == "requeued":
             cluster.run("scontrol", "requeue", job)
         else:
+            # A job of higher priority that needs all of the node's memory preempts the training.
             cluster.run("sbatch", "-p", "urgent", f"--mem={MEMORY_MB}", "--wrap=true", "-D", "/")
         wait_for_success(process, untrained)
     assert has_resumed(untrained)
@@ -98,7 +99,8 @@ def has_resumed(folder) -> bool:
 
 
 @pytest.mark.slow
-def test_a_training_over_its_time_goes_on_in_a_longer_job(cluster, untrained):
+def test_a_training_that_times_out_resumes_in_a_job_with_twice_the_time(cluster, untrained):
+    """The training has too many steps to finish, and its job's limit is cut to one minute."""
     with submitting(untrained, TRAINED, *training_flags(1000000)) as process:
         job = wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
@@ -123,10 +125,11 @@ def test_jobs_of_one_rule_may_be_an_array(cluster, tiny_copy):
     assert all((tiny_copy / path).is_file() for path in scores)
     text = (tiny_copy / "submit.txt").read_text()
     assert "Submitted array job with Snakemake IDs" in text
+    # `submissions` lists only the jobs that were submitted one by one.
     assert submissions(tiny_copy) == []
 
 
-def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
+def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_after_ctrl_c(
     cluster,
     untrained,
 ):
@@ -134,6 +137,7 @@ def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
         wait_for_state(cluster, "RUNNING")
         wait_for_checkpoint(untrained)
         status = quorum(untrained, "status").stdout
+        # The job of fold 0 and seed 0 is running, so none is waiting in the queue.
         assert "(train_model unet3d_0_0)\n" in status
         assert "in SLURM's queue: 0 of 1 submitted jobs\n" in status
         assert "failed" not in status
@@ -142,12 +146,12 @@ def test_a_second_start_is_refused_and_a_cancelled_run_leaves_no_job(
         assert second.returncode != 0
         assert f"another run is active in {untrained} (process {process.pid})" in second.stdout
         interrupt(process)
-        wait_until_idle(cluster)
+        wait_until_idle(cluster)  # fails if a job is left
     assert process.returncode != 0
     assert not (untrained / TRAINED).is_file()
 
 
-def test_a_job_that_a_dead_head_left_is_refused_until_it_has_ended(
+def test_a_new_run_is_refused_while_a_killed_snakemakes_job_is_still_running(
     cluster,
     untrained,
 ):
@@ -155,6 +159,7 @@ def test_a_job_that_a_dead_head_left_is_refused_until_it_has_ended(
         job = wait_for_state(cluster, "RUNNING")
         process.kill()
         process.wait()
+    # Without Snakemake's own lock, only the leftover job can be the reason for a refusal.
     shutil.rmtree(untrained / ".snakemake" / "locks", ignore_errors=True)
     result = submit(untrained, TRAINED)
     assert result.returncode != 0
@@ -178,6 +183,7 @@ def test_what_slurm_can_never_run_is_refused_before_the_first_job(
     reason,
 ):
     folder = fresh_project(tmp_path / "project")
+    # The flags of the command line, without the program's name.
     result = quorum(folder, "train", *submit_argv()[1:], *flags)
     assert result.returncode != 0
     last = result.stdout.splitlines()[-1]

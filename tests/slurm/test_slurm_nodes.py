@@ -39,12 +39,12 @@ def test_a_training_spans_two_nodes(two_nodes, tiny_copy):
     (job,) = submissions(tiny_copy)
     for node in two_nodes.nodes:
         assert f"launch task StepId={job}.0" in two_nodes.log_of(node)
-    # Both nodes belong to one run: only the first process writes its model.
+    # Both nodes belong to one run: the first process writes the model, and the second says this.
     assert (tiny_copy / TRAINING_LOG).read_text().count("nothing to write") == 1
     assert (tiny_copy / TRAINED).is_file()
 
 
-def test_a_job_of_a_dead_node_goes_to_another(two_nodes, tiny_copy):
+def test_a_job_on_a_crashed_node_is_run_again_on_the_other_node(two_nodes, tiny_copy):
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
     with submitting(tiny_copy, ACCEPTED) as process:

@@ -57,7 +57,9 @@ def shards_on_disk(project) -> set[str]:
 
 
 @pytest.mark.parametrize("flags", [(), ON_TRANSFER_NODE], ids=["head", "transfer"])
-def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp_path, flags):
+def test_shards_are_downloaded_one_at_a_time_on_the_head_node_or_a_transfer_node(
+    cluster, tmp_path, flags
+):
     """While a run gets its images from a local bucket, the shards on the disk are counted."""
     tables = real_tables()
     series = read_table(tables["series"], "series")
@@ -83,6 +85,7 @@ def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp
             wait_for_success(process, project)
 
     output = (project / "submit.txt").read_text()
+    # Without flags, the download is a local rule: it runs on the head node.
     assert ("localrule download_images:" in output) == (not flags)
     assert "localrule make_samples" not in output
     assert max(shard_counts) == 1
@@ -90,16 +93,17 @@ def test_one_shard_at_a_time_is_downloaded_beside_the_compute_nodes(cluster, tmp
     assert not shards_on_disk(project)
 
 
-def test_a_baseline_is_submitted_without_a_gpu(cluster, tmp_path):
+def test_a_baseline_is_submitted_without_a_gpu_and_a_network_with_one(cluster, tmp_path):
     project = fresh_project(tmp_path / "project")
     assert tiny(project, ACCEPTED).returncode == 0
     with submitting(project, TRAINED, TRAINED.replace("unet3d", "ball")) as process:
         wait_for_success(process, project)
     jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]
+    # Per job: is it the baseline `ball`, is it in the partition gpu, and does it ask for a GPU?
     placements = {("/ball_" in job, "Partition=gpu" in job, "gres:gpu" in job) for job in jobs}
     assert placements == {(True, False, False), (False, True, True)}, jobs
 
 
-def test_the_doctor_reads_a_real_sinfo(cluster):
+def test_quorum_doctor_finds_the_profiles_partitions_on_a_real_cluster(cluster):
     (check,) = check_partitions(Profile.find(SLURM_PROFILE), is_used=True)
     assert check.level == Level.OK, check

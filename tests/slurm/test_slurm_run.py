@@ -22,7 +22,7 @@ def test_the_pipeline_runs_to_its_report(slurm_run):
     assert (slurm_run / "results" / "write_report" / "index.html").is_file()
 
 
-def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):
+def test_the_tables_equal_those_of_the_local_run_except_for_times_and_memory(slurm_run, tiny_run):
     names = tables(tiny_run)
     assert names == tables(slurm_run)
     assert len(names) > 20
@@ -45,12 +45,13 @@ def test_its_tables_are_those_of_the_local_run(slurm_run, tiny_run):
             )
         kept = [column for column in on_slurm.columns if column not in COST_COLUMNS]
         pd.testing.assert_frame_equal(on_slurm[kept], local[kept], check_exact=True, obj=name)
+    # Only a few tables have costs; all others are the same byte for byte.
     assert num_equal >= len(names) - 10
 
 
-def test_its_shards_and_predictions_hold_what_the_local_runs_hold(slurm_run, tiny_run):
+def test_the_shards_and_predictions_equal_those_of_the_local_run(slurm_run, tiny_run):
     names = sorted(p.relative_to(tiny_run) for p in (tiny_run / "results").rglob("*.h5"))
-    assert len(names) >= 4
+    assert len(names) >= 4  # two shards, and the predictions of two experiments
     for name in names:
         with h5py.File(slurm_run / name) as on_slurm, h5py.File(tiny_run / name) as local:
             assert sorted(on_slurm) == sorted(local)

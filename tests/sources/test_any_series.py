@@ -44,18 +44,22 @@ def measure_nodule(scan: Scan) -> tuple[FloatArray, float]:
 def test_an_export_is_read_with_the_nodule_at_its_place(tmp_path, name):
     export = EXPORTS[name]
     scan = open_series(export.write(tmp_path / name))
-
-    said = " ".join([*scan.remarks, scan.repairs or ""]).strip()
-    assert [phrase for phrase in export.says if phrase not in said] == [], said
-    assert bool(said) == bool(export.says), said
-    # Only the remark about an unknown side has that word, apart from "set aside".
-    assert scan.is_side_known == ("side" not in said.replace("aside", ""))
+    assert_remarks_are_as_expected(scan, export)
     is_top_down, _, _ = scan.geometry.canonical_flips()
     assert not is_top_down
     if export.is_geometry_true:
         center_lps_mm, volume_mm3 = measure_nodule(scan)
         assert center_lps_mm == pytest.approx(NODULE_LPS_MM, abs=0.3)
         assert volume_mm3 == pytest.approx(NODULE_MM3, rel=0.06)
+
+
+def assert_remarks_are_as_expected(scan: Scan, export):
+    """Check that a scan's remarks have all phrases of `export.says`, and are empty without any."""
+    said = " ".join([*scan.remarks, scan.repairs or ""]).strip()
+    assert [phrase for phrase in export.says if phrase not in said] == [], said
+    assert bool(said) == bool(export.says), said
+    # Only the remark about an unknown side has that word, apart from "set aside".
+    assert scan.is_side_known == ("side" not in said.replace("aside", ""))
 
 
 @pytest.mark.parametrize("name", REFUSED)
@@ -65,7 +69,7 @@ def test_an_export_that_cannot_be_measured_is_refused_with_the_reason(tmp_path, 
         open_series(export.write(tmp_path / name))
 
 
-def test_a_survey_gives_every_series_of_a_cd_its_reason(tmp_path):
+def test_a_survey_of_a_cd_says_why_each_series_is_chosen_or_not(tmp_path):
     surveyed = survey(EXPORTS["patient_cd"].write(tmp_path / "cd") / "DICOMDIR")
     reasons = {series.info.description: series.reason for series in surveyed.series}
     assert reasons == {
@@ -82,6 +86,7 @@ def test_a_survey_gives_every_series_of_a_cd_its_reason(tmp_path):
 
 
 def test_a_survey_describes_patient_and_study(tmp_path):
+    """The patient's ID, the study's date and the slices' thickness are `write_slices`' defaults."""
     tags = {"PatientBirthDate": "19500101", "PatientSex": "F", "ConvolutionKernel": ["Br60", "3"]}
     write_slices(tmp_path, heights_mm=[0, 4], **tags)
     (series,) = survey(tmp_path).series
@@ -96,9 +101,10 @@ def test_a_survey_describes_patient_and_study(tmp_path):
 
 
 def test_another_series_can_be_chosen_but_no_projection(tmp_path):
-    write_slices(tmp_path, 1)
-    write_slices(tmp_path, 2)
-    write_slices(tmp_path, 3, SeriesDescription="MIP")
+    """A series' UID ends with its number."""
+    write_slices(tmp_path, number=1)
+    write_slices(tmp_path, number=2)
+    write_slices(tmp_path, number=3, SeriesDescription="MIP")
     assert open_series(tmp_path).series_uid == "1.2.3.1"
     assert open_series(tmp_path, "1.2.3.2").series_uid == "1.2.3.2"
     with pytest.raises(InputError, match="can't be measured: it is a projection"):
@@ -107,7 +113,7 @@ def test_another_series_can_be_chosen_but_no_projection(tmp_path):
 
 def test_a_damaged_archive_in_a_folder_is_passed_over(tmp_path):
     write_slices(tmp_path, heights_mm=[0, 4])
-    (tmp_path / "broken.zip").write_bytes(b"PK")
+    (tmp_path / "broken.zip").write_bytes(b"PK")  # a zip's first two bytes
     surveyed = survey(tmp_path)
     assert len(surveyed.series) == 1
     assert [(file.path, file.reason) for file in surveyed.unused] == [("broken.zip", "unreadable")]

@@ -37,34 +37,34 @@ def estimate_for(sizes_gb, concurrent=2, present_gb=0.0) -> DiskEstimate:
     return estimate_disk(shard_table(sizes_gb), concurrent=concurrent, present_gb=present_gb)
 
 
-def test_the_peak_is_the_largest_shards_at_once():
-    estimate = estimate_for([1.0, 5.0, 2.0, 4.0])
-    assert estimate.peak_gb == pytest.approx(9.0)
+def test_the_peak_is_the_sum_of_the_two_largest_shards_if_two_are_fetched_at_once():
+    estimate = estimate_for([1.0, 5.0, 2.0, 4.0], concurrent=2)
+    assert estimate.peak_gb == pytest.approx(5.0 + 4.0)
     assert estimate.fetched_gb == pytest.approx(12.0)
     assert estimate.largest_shard_gb == pytest.approx(5.0)
 
 
-def test_all_that_is_kept_counts():
+def test_the_peak_is_the_sum_if_all_shards_are_fetched_at_once():
     assert estimate_for([1.0, 5.0, 2.0], concurrent=99).peak_gb == pytest.approx(8.0)
 
 
-def test_cubes_of_all_shards_count_and_those_that_are_made_need_nothing_more():
+def test_all_cubes_count_towards_the_peak_but_finished_shards_need_no_more_space():
     """One shard's images take 1 GB, and each of the three shards' 100 cubes 0.1 GB."""
-    shards = shard_table([1.0, 1.0, 1.0], 100)
+    shards = shard_table([1.0, 1.0, 1.0], num_nodules=100)
     estimate = estimate_disk(shards, concurrent=1)
     assert (estimate.peak_gb, estimate.needed_gb) == pytest.approx((1.3, 1.3))
     estimate = estimate_disk(shards, concurrent=1, done=["shard00", "shard02"])
     assert (estimate.peak_gb, estimate.needed_gb) == pytest.approx((1.3, 1.1))
 
 
-def test_images_that_are_there_need_not_fit_again():
+def test_images_already_on_the_disk_reduce_the_needed_space():
     """Two shards at once take at most 5 + 4 GB, of which 3 GB are on the disk already."""
     assert estimate_for([1.0, 5.0, 2.0, 4.0], present_gb=3.0).needed_gb == pytest.approx(6.0)
     assert estimate_for([1.0], present_gb=3.0).needed_gb == 0.0
 
 
 @given(st.lists(st.floats(0.0, 50.0), min_size=1, max_size=20), st.integers(1, 25))
-def test_more_at_once_never_takes_less_and_never_more_than_all(sizes_gb, concurrent):
+def test_the_peak_rises_with_concurrent_shards_up_to_the_size_of_all(sizes_gb, concurrent):
     fewer = estimate_for(sizes_gb, concurrent=concurrent).peak_gb
     more = estimate_for(sizes_gb, concurrent=concurrent + 1).peak_gb
     assert fewer <= more + 1e-6
@@ -76,7 +76,7 @@ def test_more_at_once_never_takes_less_and_never_more_than_all(sizes_gb, concurr
     [(8.0, 100.0, "source.disk_budget_gb is 8.0 GB"), (None, 8.5, "8.5 GB are free")],
 )
 def test_a_run_that_cannot_fit_says_so(budget_gb, free_gb, message):
-    estimate = estimate_for([1.0, 5.0, 4.0])
+    estimate = estimate_for([1.0, 5.0, 4.0], concurrent=2)
     with pytest.raises(InputError, match=r"9\.0 GB at their peak") as error:
         refuse_overflow(estimate, budget_gb=budget_gb, free_gb=free_gb)
     assert message in str(error.value)
@@ -86,13 +86,22 @@ def test_a_run_that_fits_passes():
     refuse_overflow(estimate_for([1.0, 5.0, 4.0]), budget_gb=9.5, free_gb=9.5)
 
 
-def test_what_is_on_the_disk_is_counted(tmp_path):
+def test_a_folders_size_includes_unfinished_downloads(tmp_path):
     for name in ("shard00/a.dcm", ".partial/b.dcm"):
         (tmp_path / name).parent.mkdir()
         (tmp_path / name).write_bytes(bytes(1000))
     assert folder_size(tmp_path) == 2000
+
+
+def test_a_download_beyond_the_budget_is_refused_and_passes_without_one(tmp_path):
+    for name in (".partial", "shard00"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "a.dcm").write_bytes(bytes(1000))
     paths = ShardPaths(
-        tmp_path / ".partial", tmp_path / "shard00", tmp_path / "shard00.csv", tmp_path / "m.csv"
+        partial=tmp_path / ".partial",
+        folder=tmp_path / "shard00",
+        files=tmp_path / "shard00.csv",
+        manifest=tmp_path / "m.csv",
     )
     with pytest.raises(InputError, match="disk_budget_gb"):
         check_disk(shard_table([0.001, 0.003]), paths, concurrent_shards=1, budget_gb=0.001)
@@ -101,12 +110,17 @@ def test_what_is_on_the_disk_is_counted(tmp_path):
 
 def test_the_images_of_failed_shards_stop_further_downloads_at_the_budget(tmp_path):
     shards = shard_table([0.4, 0.4, 0.4])
-    paths = ShardPaths(tmp_path, tmp_path / "shard02", tmp_path / "shard02.csv", tmp_path / "m.csv")
+    paths = ShardPaths(
+        partial=tmp_path,
+        folder=tmp_path / "shard02",
+        files=tmp_path / "shard02.csv",
+        manifest=tmp_path / "m.csv",
+    )
     for name in ("shard00", "shard01"):
         check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
         (tmp_path / name).mkdir()
         with open(tmp_path / name / "sparse.dcm", "wb") as stream:
-            stream.truncate(400_000_000)
+            stream.truncate(400_000_000)  # a file of 0.4 GB that takes no real space
     with pytest.raises(InputError, match=r"0\.8 GB of other shards' images are still in"):
         check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
 
@@ -128,33 +142,35 @@ def peak_of_a_run(sizes_gb: list[float], durations_s: list[float], concurrent: i
 
 
 @pytest.fixture(scope="module")
-def four_readers():
+def cohort_shards_gb():
     """Sizes of 32 shards with all series that have nodules with four annotations, GB."""
     tables = real_tables()
     nodules = read_table(tables["nodules"], "nodules")
     series = read_table(tables["series"], "series")
     wanted = set(nodules.loc[nodules["num_annotations"] == 4, "series_uid"])
     series = series[series["series_uid"].isin(wanted)]
-    shard = series["series_uid"].map(lambda uid: shard_of(uid, 32))
+    shard = series["series_uid"].map(lambda uid: shard_of(uid, num_shards=32))
     assert len(series) == 559
     return (series.groupby(shard)["num_bytes"].sum().astype(float) / GB).tolist()
 
 
-def test_the_whole_cohort_needs_what_the_readme_says(four_readers):
+def test_the_whole_cohort_needs_what_the_readme_says(cohort_shards_gb):
     """The 897 nodules with four readers lie in 32 shards, so each has about 28."""
-    assert sum(four_readers) == pytest.approx(71.1, abs=0.1)
-    estimate = estimate_disk(shard_table(four_readers, num_nodules=28), concurrent=2)
+    assert sum(cohort_shards_gb) == pytest.approx(71.1, abs=0.1)
+    estimate = estimate_disk(shard_table(cohort_shards_gb, num_nodules=28), concurrent=2)
     assert estimate.peak_gb == pytest.approx(7.3, abs=0.1)
     refuse_overflow(estimate, budget_gb=20.0, free_gb=20.0)
 
 
 @pytest.mark.parametrize("concurrent", [1, 2, 3, 6])
-def test_a_simulated_run_of_the_whole_cohort_never_exceeds_its_estimate(four_readers, concurrent):
+def test_a_simulated_run_of_the_whole_cohort_never_exceeds_its_estimate(
+    cohort_shards_gb, concurrent
+):
     generator = random.Random(concurrent)
-    estimated_gb = estimate_for(four_readers, concurrent=concurrent).peak_gb
+    estimated_gb = estimate_for(cohort_shards_gb, concurrent=concurrent).peak_gb
     peaks = []
     for _ in range(200):
-        durations = [generator.uniform(1.0, 100.0) for _ in four_readers]
-        peaks.append(peak_of_a_run(four_readers, durations, concurrent))
+        durations = [generator.uniform(1.0, 100.0) for _ in cohort_shards_gb]
+        peaks.append(peak_of_a_run(cohort_shards_gb, durations, concurrent))
     assert max(peaks) <= estimated_gb + 1e-6
-    assert max(peaks) >= max(four_readers)
+    assert max(peaks) >= max(cohort_shards_gb)

@@ -24,13 +24,13 @@ def accept(folder):
     accept_samples(checks=folder / "checks.csv", out_accepted=folder / "accepted.csv")
 
 
-def test_when_all_passed_the_rows_go_on(tmp_path):
+def test_all_checks_are_copied_to_the_output_if_all_passed(tmp_path):
     write_checks(tmp_path, [True, True])
     accept(tmp_path)
     assert len(read_table(tmp_path / "accepted.csv", "checks")) == 2
 
 
-def test_failed_checks_are_named_with_the_place_of_the_findings(tmp_path):
+def test_the_error_names_the_failed_checks_and_their_table(tmp_path):
     path = write_checks(tmp_path, [True, False, False, False, False])
     with pytest.raises(InputError) as error:
         accept(tmp_path)
@@ -42,13 +42,13 @@ def test_failed_checks_are_named_with_the_place_of_the_findings(tmp_path):
     assert path.exists()
 
 
-def test_no_check_at_all_is_no_acceptance(tmp_path):
+def test_an_empty_table_of_checks_is_refused(tmp_path):
     write_checks(tmp_path, [])
     with pytest.raises(InputError, match="0 of 0"):
         accept(tmp_path)
 
 
-def test_from_a_shell_it_ends_with_one_sentence(tmp_path, root):
+def test_the_script_exits_with_status_1_and_a_one_line_error(tmp_path, root):
     checks = write_checks(tmp_path, [False])
     flags = ["--checks", checks, "--out-accepted", tmp_path / "accepted.csv"]
     command = [sys.executable, str(root / "scripts" / "accept_samples.py"), *flags]

@@ -25,6 +25,8 @@ SHAPE = (20, 24, 28)
 NUM_TRAINING = 2
 # Two per patient, and a verdict needs 20 patients.
 NUM_TEST = 40
+# Between the synthetic nodules and the lung around them.
+THRESHOLD_HU = -450
 READERS_TABLE = LIDC_BENCHMARK.with_name("lidc_v1_readers.csv")
 GUIDE = (PROJECT / "docs/guides/benchmark.md").read_text(encoding="utf-8")
 
@@ -47,7 +49,7 @@ def entry(tmp_path):
     (tmp_path / "tiny.yaml").write_text(yaml.safe_dump(settings))
     (tmp_path / "seen.csv").write_text("patient_id\nTEST-0000\n")
     export_benchmark(shards=[shard], out_folder=tmp_path / "raw", benchmark=tmp_path / "tiny.yaml")
-    segment(tmp_path, lambda image: image > -450)
+    segment(tmp_path, lambda image: image > THRESHOLD_HU)
     return tmp_path
 
 
@@ -77,7 +79,16 @@ def score(folder) -> pd.DataFrame:
 def test_entrants_get_no_mask_of_a_test_nodule(entry):
     dataset = entry / "raw" / DATASET_NAME
     counts = {path.name: len(list(path.iterdir())) for path in dataset.iterdir() if path.is_dir()}
-    assert counts == {"imagesTr": 2, "labelsTr": 2, "readersTr": 2, "imagesTs": NUM_TEST}
+    assert counts == {
+        "imagesTr": NUM_TRAINING,
+        "labelsTr": NUM_TRAINING,
+        "readersTr": NUM_TRAINING,
+        "imagesTs": NUM_TEST,
+    }
+
+
+def test_entrants_get_the_readers_masks_of_a_training_nodule(entry):
+    dataset = entry / "raw" / DATASET_NAME
     samples = open_shards([entry / "shard.h5"])
     readers = sitk.ReadImage(dataset / "readersTr" / f"{samples.sample_id[0]}.nii.gz")
     assert np.array_equal(sitk.GetArrayFromImage(readers), samples.readers(0)[0])
@@ -89,16 +100,17 @@ def test_nnunet_gets_the_benchmarks_folds(entry):
     assert splits == [{"train": [second], "val": [first]}, {"train": [first], "val": [second]}]
 
 
-def test_true_masks_are_not_inferior_and_empty_ones_are(entry):
+def test_non_inferiority_is_shown_for_good_masks_but_not_for_empty_ones(entry):
     verdict = score(entry)
     assert set(verdict["verdict"]) == {"not_inferior"}
     assert set(verdict["num_nodules"]) == {NUM_TEST}
     summary = read_table(entry / "out/summary.csv", "benchmark_summary")
     dice = summary.set_index(["measure", "reference", "side"]).sort_index().loc["dice", "others"]
+    # The summary's Dice against the other readers agrees with the verdict's.
     assert dice.loc["reader", "value"] == pytest.approx(verdict.loc["others", "reader"])
     assert dice.loc["model", "low"] < verdict.loc["others", "model"] < dice.loc["model", "high"]
 
-    segment(entry, lambda image: image > 3000)
+    segment(entry, lambda image: image > 3000)  # no voxel is that dense
     empty = score(entry)
     assert set(empty["verdict"]) == {"not_shown"}
     assert empty.loc["others", "model"] == 0
@@ -107,14 +119,14 @@ def test_true_masks_are_not_inferior_and_empty_ones_are(entry):
 
 def test_masks_may_be_stored_with_flipped_axes(entry):
     expected = score(entry)
-    segment(entry, lambda image: sitk.DICOMOrient(image > -450, "RAS"))
+    segment(entry, lambda image: sitk.DICOMOrient(image > THRESHOLD_HU, "RAS"))
     pd.testing.assert_frame_equal(score(entry), expected)
 
 
 def test_masks_may_be_uncompressed(entry):
     expected = score(entry)
     path = next((entry / "masks").iterdir())
-    sitk.WriteImage(sitk.ReadImage(path), path.with_suffix(""))
+    sitk.WriteImage(sitk.ReadImage(path), path.with_suffix(""))  # .nii.gz becomes .nii
     path.unlink()
     pd.testing.assert_frame_equal(score(entry), expected)
 
@@ -130,12 +142,17 @@ def test_lidcs_patients_are_recognised_under_the_names_of_its_copies(tmp_path):
         "LIDC-IDRI-0012",
         "100206",
     }
+
+
+def test_a_patient_id_that_might_be_one_of_lidcs_is_refused(tmp_path):
+    path = tmp_path / "patients.csv"
     path.write_text("patient_id\n0001\n")
     with pytest.raises(InputError, match="may or may not be one of LIDC-IDRI's"):
         read_patient_ids(path)
 
 
 def test_a_model_that_saw_a_test_patient_is_flagged(entry):
+    # TEST-0000 is the training patient. TEST-0003 is a test patient, and counts only once.
     (entry / "seen.csv").write_text("patient_id\nTEST-0000\nTEST-0003\nTEST-0003\n")
     verdict = score(entry).loc["others"]
     assert (verdict["verdict"], verdict["num_seen_patients"]) == ("none", 1)
@@ -143,9 +160,13 @@ def test_a_model_that_saw_a_test_patient_is_flagged(entry):
 
 
 @pytest.mark.parametrize(
-    ("num_nodules", "data_kind", "reason"), [(41, "scan", "lack 1"), (42, "phantom", "phantom")]
+    ("num_nodules", "data_kind", "reason"),
+    [
+        (NUM_TRAINING + NUM_TEST - 1, "scan", "lack 1"),
+        (NUM_TRAINING + NUM_TEST, "phantom", "phantom"),
+    ],
 )
-def test_other_samples_get_no_verdict(entry, num_nodules, data_kind, reason):
+def test_incomplete_or_phantom_samples_get_no_verdict(entry, num_nodules, data_kind, reason):
     make_shard(entry / "shard.h5", num_nodules, shape=SHAPE, data_kind=data_kind)
     verdict = score(entry).loc["others"]
     assert verdict["verdict"] == "none"
@@ -155,7 +176,7 @@ def test_other_samples_get_no_verdict(entry, num_nodules, data_kind, reason):
 def test_wrong_masks_and_grids_are_refused(entry):
     def shifted(image):
         image.SetOrigin(np.add(image.GetOrigin(), (0, 0, 1)))
-        return image > -450
+        return image > THRESHOLD_HU
 
     segment(entry, shifted)
     with pytest.raises(InputError, match="has another grid"):
@@ -163,11 +184,11 @@ def test_wrong_masks_and_grids_are_refused(entry):
     segment(entry, lambda image: image)
     with pytest.raises(InputError, match="other values than 0 and 1"):
         score(entry)
-    segment(entry, lambda image: image > -450)
+    segment(entry, lambda image: image > THRESHOLD_HU)
     next((entry / "masks").iterdir()).unlink()
     with pytest.raises(InputError, match="is missing"):
         score(entry)
-    make_shard(entry / "shard.h5", 2, shape=(20, 20, 20))
+    make_shard(entry / "shard.h5", num_nodules=2, shape=(20, 20, 20))
     with pytest.raises(InputError, match="as in the benchmark tiny"):
         score(entry)
     assert not (entry / "out").exists()
@@ -180,12 +201,19 @@ def test_a_changed_split_is_refused(entry):
         score(entry)
 
 
-def test_the_split_is_by_patient_and_the_guide_describes_it():
-    benchmark = Benchmark.read(LIDC_BENCHMARK)
-    nodules = benchmark.nodules
+def test_the_split_lists_each_nodule_once_and_each_patient_in_one_part():
+    nodules = Benchmark.read(LIDC_BENCHMARK).nodules
+    # LIDC-IDRI has 897 nodules with four readers.
     assert len(nodules) == nodules["sample_id"].nunique() == 897
     assert nodules.groupby("patient_id")["part"].nunique().max() == 1
-    assert benchmark.settings.shape_vox == SamplesConfig().shape_vox
+
+
+def test_the_benchmark_has_the_default_shape_of_samples():
+    assert Benchmark.read(LIDC_BENCHMARK).settings.shape_vox == SamplesConfig().shape_vox
+
+
+def test_the_guide_states_the_test_sets_size_and_its_overlap_with_pretraining():
+    nodules = Benchmark.read(LIDC_BENCHMARK).nodules
     test = nodules[nodules["part"] == "test"]
     assert f"{len(test)} nodules of {test['patient_id'].nunique()} patients" in GUIDE
     seen = set(pd.read_csv(PRETRAINED / "patients.csv")["patient_id"]) & set(test["patient_id"])

@@ -9,14 +9,15 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.steps.check_dataset import check_dataset
 
-HOLDS = {"training/images/*.tif": 2, "training/1st_manual/*.gif": 2, "labels.csv": 1}
+NUM_FILES = {"training/images/*.tif": 2, "training/1st_manual/*.gif": 2, "labels.csv": 1}
 
 
 @pytest.fixture
 def eyes(tmp_path):
     """A catalogue with one collection, and the complete collection."""
     texts = dict.fromkeys(("title", "source", "licence", "citation", "purpose"), "eyes")
-    entry = {**texts, "ask_at": "https://example.org", "doi": None, "size_gb": None, "holds": HOLDS}
+    entry = {**texts, "ask_at": "https://example.org", "doi": None, "size_gb": None}
+    entry["holds"] = NUM_FILES
     (tmp_path / "datasets.yaml").write_text(yaml.safe_dump({"eyes": entry}))
     root = tmp_path / "download" / "Eyes" / "training"
     for folder, ending in (("images", "tif"), ("1st_manual", "gif")):
@@ -42,7 +43,7 @@ def run(root):
 
 
 def test_a_whole_collection_is_listed(eyes):
-    assert len(run(eyes)) == 5
+    assert len(run(eyes)) == sum(NUM_FILES.values())
 
 
 def test_a_missing_and_a_truncated_file_are_named(eyes):
@@ -55,6 +56,6 @@ def test_a_missing_and_a_truncated_file_are_named(eyes):
         run(eyes)
 
 
-def test_a_collection_that_is_fetched_needs_no_check(tmp_path):
+def test_checking_a_collection_that_quorum_downloads_itself_is_refused(tmp_path):
     with pytest.raises(InputError, match="train on it"):
         check_dataset(dataset="nlst", root=tmp_path, out_files=tmp_path / "files.csv")

@@ -44,8 +44,8 @@ from quorum.images.volume_files import read_volume_header, read_volume_hu
 from quorum.sources.any_series import open_series
 from quorum.steps.check_images import check_images
 
-EVEN = [2.0 * index for index in range(20)]
-WHOLE = {"row_range": (0, ROWS), "column_range": (0, COLUMNS)}
+EVEN_Z_MM = [2.0 * index for index in range(20)]
+WHOLE_SLICE = {"row_range": (0, ROWS), "column_range": (0, COLUMNS)}
 
 
 def check(tmp_path, z_values, nodules=None, expected=None, **changes):
@@ -67,38 +67,39 @@ def z_of(slices):
 
 
 def test_an_even_series_is_accepted_with_its_real_spacing(tmp_path):
-    finding, slices = check(tmp_path, EVEN)
+    finding, slices = check(tmp_path, EVEN_Z_MM)
     assert (finding.decision, finding.slice_spacing_mm, finding.num_slices) == ("accepted", 2.0, 20)
     assert finding.slice_thickness_mm == 5.0  # the header's, which is never used
-    assert z_of(slices) == EVEN
+    assert z_of(slices) == EVEN_Z_MM
     assert list(slices.slice_index) == list(range(20))
+    # Each slice extends half of the spacing to either side.
     assert (slices.slice_lower_mm == 1.0).all()
     assert (slices.slice_upper_mm == 1.0).all()
     assert finding.uncovered_nodules == []
 
 
-def test_results_may_lie_outside_the_clone(tmp_path):
+def test_files_with_absolute_paths_are_accepted(tmp_path):
     """With `pathvars: {results: /scratch/x}`, phantoms and downloads have absolute paths."""
     files = [
         {"images_uid": SERIES_UID, "series_uid": SERIES_UID, "path": path, "kind": "dicom"}
         | {"sop_instance_uid": path.name, "data_kind": "scan"}
-        for path in write_series(tmp_path / "images", EVEN)
+        for path in write_series(tmp_path / "images", EVEN_Z_MM)
     ]
     nodules = [listed_nodule("n", 10.0, 14.0)]
-    findings, slices = run_check(tmp_path / "t", None, {SERIES_UID: EVEN}, nodules, files)
+    findings, slices = run_check(tmp_path / "t", None, {SERIES_UID: EVEN_Z_MM}, nodules, files)
     assert (findings.decision.iloc[0], len(slices)) == ("accepted", 20)
 
 
 def test_names_and_instance_numbers_do_not_order_the_slices(tmp_path):
-    shuffled = [EVEN[(7 * index) % 20] for index in range(20)]
+    shuffled = [EVEN_Z_MM[(7 * index) % 20] for index in range(20)]
     finding, slices = check(tmp_path, shuffled)
     assert finding.decision == "accepted"
-    assert z_of(slices) == EVEN
+    assert z_of(slices) == EVEN_Z_MM
 
 
-def test_rows_against_x_and_y_are_carried(tmp_path):
+def test_an_orientation_turned_by_180_degrees_is_accepted_and_kept(tmp_path):
     turned = [-1.0, 0.0, 0.0, 0.0, -1.0, 0.0]
-    finding, slices = check(tmp_path, EVEN, ImageOrientationPatient=turned)
+    finding, slices = check(tmp_path, EVEN_Z_MM, ImageOrientationPatient=turned)
     assert finding.decision == "accepted"
     assert slices.orientation.iloc[0].tolist() == turned
     assert np.allclose(slices.slice_direction.iloc[0], [0, 0, 1])
@@ -106,17 +107,19 @@ def test_rows_against_x_and_y_are_carried(tmp_path):
 
 def test_slices_seen_from_above_are_stacked_towards_the_head(tmp_path):
     """Their normal, rows x columns, points down; the slices still ascend."""
-    finding, slices = check(tmp_path, EVEN, ImageOrientationPatient=[-1.0, 0, 0, 0, 1.0, 0])
+    finding, slices = check(tmp_path, EVEN_Z_MM, ImageOrientationPatient=[-1.0, 0, 0, 0, 1.0, 0])
     assert finding.decision == "accepted"
     assert np.allclose(slices.slice_direction.iloc[0], [0, 0, 1])
-    assert z_of(slices) == EVEN
+    assert z_of(slices) == EVEN_Z_MM
 
 
-def test_an_oblique_stack_along_its_own_normal_is_carried(tmp_path):
+def test_an_oblique_stack_along_its_own_normal_is_accepted_without_gantry_tilt(tmp_path):
     tilt = np.radians(10)
     orientation = [1.0, 0.0, 0.0, 0.0, np.cos(tilt), np.sin(tilt)]
     normal = slice_direction(orientation)
-    write_series(tmp_path / "i", EVEN, ImageOrientationPatient=[round(v, 12) for v in orientation])
+    write_series(
+        tmp_path / "i", EVEN_Z_MM, ImageOrientationPatient=[round(v, 12) for v in orientation]
+    )
     z_values = []
     for index, path in enumerate(sorted((tmp_path / "i").iterdir())):
         position = 2.0 * index * normal
@@ -132,7 +135,7 @@ def test_an_oblique_stack_along_its_own_normal_is_carried(tmp_path):
     assert len(slices) == 20
 
 
-# The faults of the nine series that have some, on the same geometry.
+# Nine of LIDC-IDRI's series have faults, which these tests rebuild with synthetic pixels.
 
 
 # By patient: slices duplicated, missing and uneven, longest step [mm], decision, part of reason.
@@ -151,7 +154,7 @@ FAULTY_SERIES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("patient", FAULTY_SERIES)
-def test_each_named_series_has_its_stated_rule_and_outcome(tmp_path, patient):
+def test_each_faulty_lidc_series_gets_the_decision_that_the_step_documents(tmp_path, patient):
     """With its real positions and nodules; series without nodules get one in the middle."""
     num_doubled, num_missing, num_uneven, longest_mm, decision, reason = FAULTY_SERIES[patient]
     series = read_table(real_tables()["series"], "series").set_index("patient_id")
@@ -174,6 +177,7 @@ def test_each_named_series_has_its_stated_rule_and_outcome(tmp_path, patient):
     assert (finding.decision, finding.uncovered_nodules) == (decision, [])
     assert reason in finding.reason
     assert z_of(kept) == z_mm
+    # The step's docstring has a line for this patient, which ends with the decision.
     assert re.search(rf"^ +{patient}  .*  {decision}$", check_images.__doc__, re.M)
 
 
@@ -181,28 +185,30 @@ def test_a_38_mm_gap_away_from_nodules_is_accepted_and_left_uncovered(tmp_path):
     z_values = [2.0 * i for i in range(30)] + [96.0 + 2.0 * i for i in range(20)]
     finding, slices = check(tmp_path, z_values)  # nodule at 12; the gap from 58 to 96
     assert finding.decision == "accepted"
+    # A step of 38 mm skips 18 slices of 2 mm, which leaves 36 mm uncovered.
     assert (finding.num_missing, finding.max_gap_mm) == (18, 38.0)
     assert "36 mm) away from nodules" in finding.reason
+    # Slices 29 and 30 border the gap, and extend only half of the usual spacing into it.
     assert slices.slice_upper_mm.iloc[29] == 1.0
     assert slices.slice_lower_mm.iloc[30] == 1.0
 
 
-def test_a_38_mm_gap_within_reach_is_repaired_by_leaving_it_uncovered(tmp_path):
+def test_a_38_mm_gap_near_a_nodule_is_repaired_by_leaving_it_uncovered(tmp_path):
     z_values = [2.0 * i for i in range(30)] + [96.0 + 2.0 * i for i in range(20)]
     finding, slices = check(tmp_path, z_values, [listed_nodule("near", 50.0, 54.0)])
     assert (finding.decision, finding.uncovered_nodules) == ("repaired", [])
     assert "near a nodule, left uncovered" in finding.reason
-    assert len(slices) == 50
+    assert len(slices) == len(z_values)
 
 
-def test_three_single_missing_slices_at_0625_mm(tmp_path):
+def test_single_missing_slices_away_from_the_nodule_are_counted_and_accepted(tmp_path):
     z_values = [0.625 * i for i in range(80) if i not in (60, 65, 70)]
     finding, _ = check(tmp_path, z_values, [listed_nodule("n", 0.625, 2.5)])
     assert (finding.decision, finding.num_missing, finding.max_gap_mm) == ("accepted", 3, 1.25)
     assert finding.slice_spacing_mm == 0.625
 
 
-def test_a_half_millimetre_step_is_carried_exactly(tmp_path):
+def test_slices_keep_their_exact_positions_at_an_uneven_step(tmp_path):
     """Slices are 2.5 mm apart, but 9 and 10 only 0.5 mm: each reaches half-way to the other."""
     z_values = [*(2.5 * i for i in range(10)), *(23.0 + 2.5 * i for i in range(10))]
     finding, slices = check(tmp_path, z_values, [listed_nodule("n", 20.0, 25.5)])
@@ -213,48 +219,53 @@ def test_a_half_millimetre_step_is_carried_exactly(tmp_path):
 
 
 def test_a_gap_inside_a_nodule_leaves_that_nodule_out_and_keeps_the_others(tmp_path):
-    z_values = [z for z in EVEN if z not in (20.0, 22.0)]
+    z_values = [z for z in EVEN_Z_MM if z not in (20.0, 22.0)]
     nodules = [listed_nodule("cut", 16.0, 26.0), listed_nodule("whole", 4.0, 8.0)]
     finding, slices = check(tmp_path, z_values, nodules)
     assert (finding.decision, finding.uncovered_nodules) == ("repaired", ["cut"])
-    assert len(slices) == 18
+    assert len(slices) == len(z_values)
     assert "1 of 2 nodules lie outside the slices" in finding.reason
 
 
 def test_a_series_whose_only_nodule_lies_in_a_gap_is_excluded(tmp_path):
-    z_values = [z for z in EVEN if z not in (20.0, 22.0)]
+    z_values = [z for z in EVEN_Z_MM if z not in (20.0, 22.0)]
     finding, slices = check(tmp_path, z_values, [listed_nodule("cut", 16.0, 26.0)])
     assert (finding.decision, finding.uncovered_nodules, len(slices)) == ("excluded", ["cut"], 0)
 
 
 def test_a_series_cut_short_misses_the_nodule_beyond_its_end(tmp_path):
     nodules = [listed_nodule("inside", 4.0, 8.0), listed_nodule("beyond", 16.0, 24.0)]
-    finding, _ = check(tmp_path, EVEN[:10], nodules, expected=EVEN)
+    finding, _ = check(tmp_path, EVEN_Z_MM[:10], nodules, expected=EVEN_Z_MM)
     assert (finding.decision, finding.uncovered_nodules) == ("partial", ["beyond"])
     assert finding.reason.startswith("only 10 of its 20 slices found")
 
 
 def test_a_series_that_lacks_slices_is_partial_though_its_nodule_is_whole(tmp_path):
-    finding, slices = check(tmp_path, EVEN[2:13], expected=EVEN)
+    finding, slices = check(tmp_path, EVEN_Z_MM[2:13], expected=EVEN_Z_MM)
     assert (finding.decision, finding.uncovered_nodules) == ("partial", [])
     assert finding.reason == "only 11 of its 20 slices found"
     assert len(slices) == 11
-    for path in sorted((tmp_path / "images").iterdir()):  # of a series that isn't in the index
-        edit(path, InstanceNumber=int(path.stem[2:]) + 2)
+
+
+def test_a_series_outside_the_index_is_partial_if_its_first_instance_numbers_are_missing(tmp_path):
+    paths = write_series(tmp_path / "images", EVEN_Z_MM[2:13])
+    for number, path in enumerate(sorted(paths), start=3):
+        edit(path, InstanceNumber=number)
     assert open_series(tmp_path / "images").decision == "partial"
 
 
 def test_contours_half_a_slice_beside_the_images_are_not_covered(tmp_path):
-    finding, _ = check(tmp_path, EVEN, [listed_nodule("n", 11.0, 15.0)])
+    # The slices lie at even z, and the contours at odd z.
+    finding, _ = check(tmp_path, EVEN_Z_MM, [listed_nodule("n", 11.0, 15.0)])
     assert (finding.decision, finding.uncovered_nodules) == ("excluded", ["n"])
 
 
 def test_the_same_slice_twice_is_kept_once(tmp_path):
     pixels = [stored_values(i) for i in range(20)] + [stored_values(5)]
-    finding, slices = check(tmp_path, [*EVEN, EVEN[5]], pixels=pixels)
+    finding, slices = check(tmp_path, [*EVEN_Z_MM, EVEN_Z_MM[5]], pixels=pixels)
     assert finding.decision == "repaired"
     assert (finding.num_doubled, finding.num_doubled_different) == (1, 0)
-    assert z_of(slices) == EVEN
+    assert z_of(slices) == EVEN_Z_MM
     assert "1 duplicate slices dropped" in finding.reason
 
 
@@ -265,7 +276,7 @@ def test_of_two_different_slices_the_one_that_fits_its_neighbours_is_kept(tmp_pa
     for path, number in zip(paths, [11, 12, 13, 14, 15, 16, 1], strict=True):
         edit(path, InstanceNumber=number)
     finding, slices = run_check(
-        tmp_path / "t", folder, {SERIES_UID: EVEN[:5]}, [listed_nodule("n", 2.0, 4.0)]
+        tmp_path / "t", folder, {SERIES_UID: EVEN_Z_MM[:5]}, [listed_nodule("n", 2.0, 4.0)]
     )
     assert finding.decision.iloc[0] == "repaired"
     assert finding.num_doubled_different.iloc[0] == 1
@@ -274,25 +285,29 @@ def test_of_two_different_slices_the_one_that_fits_its_neighbours_is_kept(tmp_pa
 
 def test_of_two_different_slices_that_both_fit_the_lower_number_is_kept(tmp_path):
     folder = tmp_path / "images"
+    # InstanceNumber rises in this order, so of the two files at 4 mm, paths[2] has the lower one.
     paths = write_series(folder, [0.0, 2.0, 4.0, 4.0, 6.0, 8.0])
     findings, slices = run_check(
-        tmp_path / "t", folder, {SERIES_UID: EVEN[:5]}, [listed_nodule("n", 2.0, 4.0)]
+        tmp_path / "t", folder, {SERIES_UID: EVEN_Z_MM[:5]}, [listed_nodule("n", 2.0, 4.0)]
     )
     assert findings.decision.iloc[0] == "repaired"
     assert slices.path.tolist() == [paths[i].name for i in (0, 1, 2, 4, 5)]
 
 
 def test_two_whole_stacks_in_one_series_give_the_one_of_lower_numbers(tmp_path):
-    paths = write_series(tmp_path / "images", EVEN + EVEN)
+    paths = write_series(tmp_path / "images", EVEN_Z_MM + EVEN_Z_MM)
     findings, slices = run_check(
-        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [listed_nodule("n", 10.0, 14.0)]
+        tmp_path / "t",
+        tmp_path / "images",
+        {SERIES_UID: EVEN_Z_MM},
+        [listed_nodule("n", 10.0, 14.0)],
     )
     assert findings.num_doubled_different.iloc[0] == 20
     assert slices.path.tolist() == [path.name for path in paths[:20]]
 
 
 def test_different_slices_that_nothing_tells_apart_exclude_the_series(tmp_path):
-    finding, _ = check(tmp_path, [*EVEN, EVEN[5]], InstanceNumber=7)
+    finding, _ = check(tmp_path, [*EVEN_Z_MM, EVEN_Z_MM[5]], InstanceNumber=7)
     assert finding.decision == "excluded"
     assert "InstanceNumber doesn't distinguish them" in finding.reason
 
@@ -305,20 +320,23 @@ def test_uneven_slices_throughout_exclude_the_series(tmp_path):
 
 
 @pytest.mark.parametrize(("angle_deg", "decision"), [(0.3, "accepted"), (3.0, "repaired")])
-def test_a_gantry_tilt_shears_the_stack(tmp_path, angle_deg, decision):
-    paths = write_series(tmp_path / "images", EVEN)
-    for z_mm, path in zip(EVEN, paths, strict=True):
+def test_a_gantry_tilt_is_measured_and_repaired_unless_it_is_slight(tmp_path, angle_deg, decision):
+    paths = write_series(tmp_path / "images", EVEN_Z_MM)
+    for z_mm, path in zip(EVEN_Z_MM, paths, strict=True):
         y = -30 + z_mm * np.tan(np.radians(angle_deg))
         edit(path, ImagePositionPatient=[-20.0, round(y, 6), z_mm])
     findings, _ = run_check(
-        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [listed_nodule("n", 10.0, 14.0)]
+        tmp_path / "t",
+        tmp_path / "images",
+        {SERIES_UID: EVEN_Z_MM},
+        [listed_nodule("n", 10.0, 14.0)],
     )
     assert findings.decision.iloc[0] == decision
     assert findings.tilt_deg.iloc[0] == pytest.approx(angle_deg, abs=1e-3)
 
 
 def test_a_tilted_series_is_repaired_even_with_a_gap_away_from_nodules(tmp_path):
-    z_values = [*EVEN, 80.0, 82.0]
+    z_values = [*EVEN_Z_MM, 80.0, 82.0]
     for z_mm, path in zip(z_values, write_series(tmp_path / "images", z_values), strict=True):
         edit(path, ImagePositionPatient=[-20.0, round(-30 + 0.05 * z_mm, 6), z_mm])
     findings, _ = run_check(
@@ -328,12 +346,12 @@ def test_a_tilted_series_is_repaired_even_with_a_gap_away_from_nodules(tmp_path)
     assert re.search("shifted upright.*away from nodules", findings.reason.iloc[0])
 
 
-def test_a_series_without_files_has_its_row(tmp_path):
+def test_a_series_without_files_is_listed_as_excluded(tmp_path):
     other = f"{SERIES_UID}.77"
-    write_series(tmp_path / "images", EVEN)
+    write_series(tmp_path / "images", EVEN_Z_MM)
     nodules = [listed_nodule("n", 10.0, 14.0), listed_nodule("m", 10.0, 14.0, other)]
     findings, slices = run_check(
-        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN, other: EVEN}, nodules
+        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN_Z_MM, other: EVEN_Z_MM}, nodules
     )
     assert findings.decision.to_dict() == {SERIES_UID: "accepted", other: "excluded"}
     assert "no file found" in findings.reason[other]
@@ -341,8 +359,8 @@ def test_a_series_without_files_has_its_row(tmp_path):
 
 
 def test_an_empty_shard_gives_empty_valid_tables(tmp_path):
-    write_series(tmp_path / "images", EVEN)
-    findings, slices = run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [])
+    write_series(tmp_path / "images", EVEN_Z_MM)
+    findings, slices = run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN_Z_MM}, [])
     assert (len(findings), len(slices)) == (0, 0)
 
 
@@ -353,42 +371,45 @@ def test_an_empty_shard_gives_empty_valid_tables(tmp_path):
 def test_slices_never_overlap_and_never_reach_over_half_a_gap(steps):
     steps = np.array(steps)
     spacing = float(np.median(steps))
-    lower, upper = half_extents(steps, spacing, 0.1)
-    touching = upper[:-1] + lower[1:]
+    lower, upper = half_extents(steps, spacing, gap_share=0.1)
+    # How much of each step the slices at its two ends cover.
+    covered = upper[:-1] + lower[1:]
     is_gap = steps > spacing * 1.1
-    assert np.allclose(touching[~is_gap], steps[~is_gap])
-    assert np.allclose(touching[is_gap], spacing)
-    assert (touching <= steps + 1e-9).all()
+    assert np.allclose(covered[~is_gap], steps[~is_gap])
+    assert np.allclose(covered[is_gap], spacing)
+    assert (covered <= steps + 1e-9).all()
 
 
 @given(st.integers(2, 60), st.sets(st.integers(1, 58)), st.floats(0.4, 5.0))
 def test_missing_slices_are_counted(num_slices, holes, spacing):
     indices = [i for i in range(num_slices) if i not in holes or i in (0, num_slices - 1)]
     ratios = np.diff(np.array(indices) * spacing) / spacing
-    assert count_steps(ratios, 0.02) == (num_slices - len(indices), 0)
+    num_missing, num_uneven = count_steps(ratios, max_deviation=0.02)
+    assert (num_missing, num_uneven) == (num_slices - len(indices), 0)
 
 
-def test_the_tilt_of_a_known_stack():
+def test_tilt_is_the_angle_of_the_stack_and_drift_a_slices_distance_from_its_line():
     tilt = np.radians(2.0)
     positions = np.array([[0.0, np.tan(tilt) * z, z] for z in range(10)])
     angle, drift = tilt_and_drift(positions, np.array([0.0, 0.0, 1.0]))
     assert angle == pytest.approx(2.0)
     assert drift == pytest.approx(0, abs=1e-9)
-    positions[4, 0] += 3.0
-    assert tilt_and_drift(positions, np.array([0.0, 0.0, 1.0]))[1] > 2.0
+    positions[4, 0] += 3.0  # moves one slice along x; the fitted line follows it a little
+    _, drift = tilt_and_drift(positions, np.array([0.0, 0.0, 1.0]))
+    assert drift > 2.0
 
 
-def test_covered_intervals_part_at_gaps_only():
+def test_covered_intervals_are_split_only_at_gaps():
     """Each slice extends 1 mm to either side, and the usual step is 2 mm."""
     z_mm = np.array([0.0, 2.0, 4.0, 10.0])
-    covered = covered_z(z_mm, np.full(4, 1.0), np.full(4, 1.0), 2.0)
+    covered = covered_z(z_mm, lower_mm=np.full(4, 1.0), upper_mm=np.full(4, 1.0), spacing_mm=2.0)
     assert covered.tolist() == [[-1.0, 5.0], [9.0, 11.0]]
 
 
 @given(st.permutations(range(8)))
 def test_the_order_of_files_never_matters(order):
     headers = [header_of(index, 1.5 * index) for index in order]
-    stack = make_stack(headers, lambda first, second: False, 0.02)
+    stack = make_stack(headers, same_pixels=lambda first, second: False, max_deviation=0.02)
     assert stack.distances_mm.tolist() == [1.5 * index for index in range(8)]
     assert stack.spacing_mm == 1.5
 
@@ -421,7 +442,7 @@ def test_padding_has_the_pixels_signedness(value, allocated, stored, is_signed, 
 def read_all(paths):
     """Return the HU and padding of complete files."""
     rows = [vars(header) for path in paths for header in read_headers(path, path.name)]
-    return read_slices_hu(pd.DataFrame(rows), **WHOLE, root=paths[0].parent)
+    return read_slices_hu(pd.DataFrame(rows), **WHOLE_SLICE, root=paths[0].parent)
 
 
 def test_each_slice_has_its_own_rescale_and_only_the_box_is_returned(tmp_path):
@@ -430,13 +451,18 @@ def test_each_slice_has_its_own_rescale_and_only_the_box_is_returned(tmp_path):
     rows = pd.DataFrame([vars(read_headers(path, path.name)[0]) for path in paths])
     hu, _ = read_slices_hu(rows, row_range=(2, 5), column_range=(1, 4), root=tmp_path)
     assert hu.dtype == np.float32
-    assert np.array_equal(hu[0], stored_values(0)[2:5, 1:4] - 24)
+    assert np.array_equal(hu[0], stored_values(0)[2:5, 1:4] - 24)  # the factory's intercept
     assert np.array_equal(hu[1], 2 * stored_values(1)[2:5, 1:4] + 100)
+
+
+def test_a_box_that_exceeds_the_slice_is_refused(tmp_path):
+    (path,) = write_series(tmp_path, [0.0])
+    rows = pd.DataFrame([vars(header) for header in read_headers(path, path.name)])
     with pytest.raises(ValueError, match="exceed"):
         read_slices_hu(rows, row_range=(0, ROWS + 1), column_range=(0, 2), root=tmp_path)
 
 
-def test_padding_is_masked_by_value_range_and_floor(tmp_path):
+def test_padding_is_what_lies_in_the_declared_range_or_below_the_hu_limit(tmp_path):
     pixels = stored_values()
     pixels[0, :4] = [-2000, -1950, -1900, -1600]
     paths = write_series(tmp_path, [0.0], pixels=[pixels], RescaleIntercept=500)
@@ -477,40 +503,48 @@ SYNTAXES = {
 @pytest.mark.parametrize("name", SYNTAXES)
 @pytest.mark.slow
 def test_every_transfer_syntax_gives_the_same_hu(tmp_path, name):
-    paths = write_series(tmp_path / "images", EVEN)
+    paths = write_series(tmp_path / "images", EVEN_Z_MM)
     before, _ = read_all(paths)
     for path in paths:
         recode(path, SYNTAXES[name])
     after, _ = read_all(paths)
     assert np.array_equal(before, after)
     findings, slices = run_check(
-        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, [listed_nodule("n", 10.0, 14.0)]
+        tmp_path / "t",
+        tmp_path / "images",
+        {SERIES_UID: EVEN_Z_MM},
+        [listed_nodule("n", 10.0, 14.0)],
     )
     assert findings.decision.iloc[0] == "accepted"
     assert findings.transfer_syntax.iloc[0] == SYNTAXES[name]
     assert len(slices) == 20
 
 
-def test_an_enhanced_multi_frame_file_is_one_slice_a_frame(tmp_path):
+def test_an_enhanced_multi_frame_file_gives_one_slice_per_frame(tmp_path):
     """Each frame has its own rescale intercept: -24, minus its index."""
-    path = write_enhanced(tmp_path / "images" / "all.dcm", EVEN)
+    path = write_enhanced(tmp_path / "images" / "all.dcm", EVEN_Z_MM)
     findings, slices = run_check(
-        tmp_path / "t", path.parent, {SERIES_UID: EVEN}, [listed_nodule("n", 10.0, 14.0)]
+        tmp_path / "t", path.parent, {SERIES_UID: EVEN_Z_MM}, [listed_nodule("n", 10.0, 14.0)]
     )
     assert findings.decision.iloc[0] == "accepted"
     assert findings.num_slices.iloc[0] == 20
     assert slices.frame_index.tolist() == list(range(20))
-    hu, _ = read_slices_hu(slices.iloc[[3, 8]], **WHOLE, root=path.parent)
-    assert np.array_equal(hu[0], stored_values(3) - 27)
-    assert np.array_equal(hu[1], stored_values(8) - 32)
+    hu, _ = read_slices_hu(slices.iloc[[3, 8]], **WHOLE_SLICE, root=path.parent)
+    assert np.array_equal(hu[0], stored_values(3) - 24 - 3)
+    assert np.array_equal(hu[1], stored_values(8) - 24 - 8)
 
 
-def test_a_file_that_changed_since_is_refused(tmp_path):
+def test_a_file_that_changed_after_its_header_was_read_is_refused(tmp_path):
     paths = write_series(tmp_path, [0.0])
     rows = pd.DataFrame([vars(read_headers(paths[0], paths[0].name)[0])])
-    ct_dataset(0, 0.0, stored_values()[:-1]).save_as(paths[0])
+    ct_dataset(0, 0.0, stored_values()[:-1]).save_as(paths[0])  # one row fewer
     with pytest.raises(InputError, match="changed"):
         read_slices_hu(rows, row_range=(0, 2), column_range=(0, 2), root=tmp_path)
+
+
+def test_a_path_outside_the_root_is_refused(tmp_path):
+    (path,) = write_series(tmp_path, [0.0])
+    rows = pd.DataFrame([vars(header) for header in read_headers(path, path.name)])
     rows["path"] = "../escape.dcm"
     with pytest.raises(InputError, match="inside"):
         read_slices_hu(rows, row_range=(0, 2), column_range=(0, 2), root=tmp_path)
@@ -528,7 +562,7 @@ def volume_case(tmp_path, direction=(1, 1, 1), suffix=".nii.gz", **changes):
     origin = (
         ORIGIN[0] + 1 * 0.7 * direction[0, 0],
         ORIGIN[1] + 2 * 0.7 * direction[1, 1],
-        EVEN[4] if direction[2, 2] > 0 else EVEN[9],
+        EVEN_Z_MM[4] if direction[2, 2] > 0 else EVEN_Z_MM[9],
     )
     path = write_volume(
         tmp_path / "images" / f"v{suffix}",
@@ -557,7 +591,7 @@ def volume_case(tmp_path, direction=(1, 1, 1), suffix=".nii.gz", **changes):
     findings, slices = run_check(
         tmp_path / "t",
         tmp_path / "images",
-        {SERIES_UID: EVEN},
+        {SERIES_UID: EVEN_Z_MM},
         [listed_nodule("n", 10.0, 14.0)],
         files=[row],
     )
@@ -566,13 +600,14 @@ def volume_case(tmp_path, direction=(1, 1, 1), suffix=".nii.gz", **changes):
 
 @pytest.mark.parametrize("suffix", [".nii.gz", ".nii", ".nrrd", ".mhd"])
 @pytest.mark.parametrize("direction", [(1, 1, 1), (-1, -1, 1), (1, 1, -1)])
-def test_a_cut_out_that_lies_where_it_says_is_accepted(tmp_path, direction, suffix):
+def test_a_cut_out_at_its_stated_position_is_accepted_and_read_back(tmp_path, direction, suffix):
     finding, slices, _ = volume_case(tmp_path, direction, suffix)
     assert (finding.decision, finding.data_kind) == ("accepted", "cut_out"), finding.reason
     row = slices.iloc[0]
     assert np.allclose(row.orientation, [direction[0], 0, 0, 0, direction[1], 0])
     assert np.allclose(row.slice_direction, [0, 0, direction[2]])
     hu, is_padding = read_volume_hu(row, [(1, 4), (2, 5), (3, 9)], tmp_path / "images")
+    # The same box of the array that `volume_case` wrote.
     expected = (np.arange(6 * 7 * 9).reshape(6, 7, 9) - 500)[1:4, 2:5, 3:9]
     assert np.array_equal(hu, expected)
     assert not is_padding.any()
@@ -592,16 +627,20 @@ def test_a_cut_out_that_lies_where_it_says_is_accepted(tmp_path, direction, suff
         ({"direction": (-1, 1, 1)}, "mirrored:"),
     ],
 )
-def test_a_volume_that_contradicts_its_place_is_excluded_with_numbers(tmp_path, changes, reason):
+def test_a_volume_that_contradicts_its_stated_position_is_excluded_with_the_reason(
+    tmp_path, changes, reason
+):
     finding, slices, _ = volume_case(tmp_path, **changes)
     assert finding.decision == "excluded"
     assert reason in finding.reason
     assert len(slices) == 0
 
 
-def test_a_sagittal_volume_is_excluded():
-    assert why_not_axial((0, 1, 0, 0, 0, -1)).startswith("not axial")
-    assert why_not_axial((1, 0, 0, 1, 0, 0)).startswith("bad orientation")
+def test_orientations_other_than_axial_are_faults():
+    sagittal = (0, 1, 0, 0, 0, -1)
+    rows_parallel_to_columns = (1, 0, 0, 1, 0, 0)
+    assert why_not_axial(sagittal).startswith("not axial")
+    assert why_not_axial(rows_parallel_to_columns).startswith("bad orientation")
     assert why_not_axial(AXIAL) is None
 
 
@@ -633,17 +672,20 @@ def check_cut_out_again(tmp_path, nodule=None):
     """Check the volume of `volume_case` as it is now; return its finding."""
     files = read_table(tmp_path / "t" / "files.csv", "files").to_dict("records")
     nodules = [nodule or listed_nodule("n", 10.0, 14.0)]
-    findings, _ = run_check(tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN}, nodules, files)
+    findings, _ = run_check(
+        tmp_path / "t", tmp_path / "images", {SERIES_UID: EVEN_Z_MM}, nodules, files
+    )
     return findings.iloc[0]
 
 
 # Real images.
 
 
-def test_the_real_series_is_accepted_with_its_padding(real_data):
+def test_a_real_series_has_its_known_geometry_and_padding(real_data):
+    """LIDC-IDRI-0001 has 133 slices of 512 x 512 pixels, from z = -340 to -10 mm."""
     folder = real_data / "lidc-dicom" / "LIDC-IDRI-0001"
     headers = [read_headers(p, p.name)[0] for p in sorted(folder.iterdir()) if p.suffix == ".dcm"]
-    stack = make_stack(headers, lambda first, second: False, 0.02)
+    stack = make_stack(headers, same_pixels=lambda first, second: False, max_deviation=0.02)
     assert len(stack.headers) == 133
     assert stack.spacing_mm == 2.5
     assert (stack.num_missing, stack.num_uneven, stack.num_same) == (0, 0, 0)
@@ -651,6 +693,7 @@ def test_the_real_series_is_accepted_with_its_padding(real_data):
     assert {h.padding_value for h in headers} == {-2000}
     rows = pd.DataFrame([vars(h) for h in stack.headers[60:62]])
     hu, is_padding = read_slices_hu(rows, row_range=(0, 512), column_range=(0, 512), root=folder)
+    # Only the padding, such as the corner of a slice, lies below air.
     assert hu.min() == -2048
     assert hu[~is_padding].min() >= -1024
     assert is_padding[0, 0, 0]
@@ -678,23 +721,24 @@ def test_all_706_real_volumes_lie_where_their_table_says(real_data):
             is_cut_out=True,
         )
         geometry = read_volume_header(real_data / "lidc-vois" / "images" / row.file)
-        num_turned += geometry.orientation[0] < 0
+        num_turned += geometry.orientation[0] < 0  # turned by 180 degrees
         spacing_mm = series.pixel_spacing_mm[row.series_uid]
         z_mm = np.sort(z_by_series.get_group(row.series_uid).to_numpy(float))
         assert why_volume_misplaced(file, geometry, spacing_mm, z_mm) is None, row.file
-    # The data's README counts 22, including two of patient 0796, whose files are not among the 706.
+    # The data's README counts 22 turned ones, but two of patient 0796 are not among the 706.
     assert (len(table), num_turned) == (706, 20)
 
 
-def test_headers_stay_and_read_back_with_their_geometry(tmp_path):
+def test_a_stored_header_reads_back_with_its_geometry_and_without_pixels(tmp_path):
     path = write_series(tmp_path, [3.0])[0]
     row = {"kind": "dicom", "path": path.name, "slice_index": 0, "sop_instance_uid": "1.2"}
     row |= {"images_uid": SERIES_UID, "series_uid": SERIES_UID}
     headers = header_table(pd.DataFrame([row, row, {**row, "kind": "volume"}]), tmp_path)
+    # The repeated row and the volume add no header.
     assert len(headers) == 1
     header = pydicom.Dataset.from_json(headers["header"][0])
     assert header.ImagePositionPatient[2] == 3.0
     assert header.SeriesInstanceUID == SERIES_UID
-    assert (header.Rows, header.Columns) == (40, 36)
+    assert (header.Rows, header.Columns) == (ROWS, COLUMNS)
     assert "PixelData" not in header
     assert header.TransferSyntaxUID == pydicom.uid.ExplicitVRLittleEndian

@@ -75,12 +75,15 @@ def failed(checks) -> set[str]:
     return {name.split(",")[0] for name in names}
 
 
-def test_sound_cubes_pass(tmp_path):
-    files = make_inputs(tmp_path)
-    checks = run_check_samples(files)
-    assert failed(checks) == set()
+def test_valid_samples_pass_all_checks(tmp_path):
+    assert failed(run_check_samples(make_inputs(tmp_path))) == set()
+
+
+def test_volumes_are_listed_for_each_reader_and_the_consensus(tmp_path):
+    files = make_inputs(tmp_path, shards=(7, 6))
+    run_check_samples(files)
     volumes = read_table(files["out_volumes"], "volumes")
-    assert len(volumes) == 13 * 5  # nodules, each with four readers and their consensus
+    assert len(volumes) == (7 + 6) * 5  # nodules, each with four readers and their consensus
     assert set(volumes["subject"]) == {"consensus", "reader1", "reader2", "reader3", "reader4"}
     assert (volumes["volume_grid_mm3"] == volumes["volume_native_mm3"]).all()
 
@@ -93,13 +96,13 @@ def test_an_empty_shard_passes_but_not_a_run_without_samples(tmp_path):
     }
 
 
-def test_dropped_samples_are_told_with_their_reason(tmp_path):
+def test_dropped_samples_are_counted_with_their_reason(tmp_path):
     checks = run_check_samples(make_inputs(tmp_path, dropped=["x-1", "x-2"])).set_index("check")
     assert checks["is_passed"].all()
     assert checks.loc["some are usable", "detail"] == "2 no images"
 
 
-def test_a_nodule_that_vanished_fails(tmp_path):
+def test_a_listed_nodule_that_is_neither_in_a_shard_nor_dropped_fails(tmp_path):
     files = make_inputs(tmp_path, dropped=["x-1"])
     empty = fill_rows("dropped_samples", [])
     write_table(empty, files["dropped"][0], "dropped_samples")
@@ -181,34 +184,44 @@ def test_each_damage_fails_its_own_check(tmp_path, damage, checks):
     files = make_inputs(tmp_path)
     with h5py.File(files["shards"][0], "a") as shard:
         damage(shard)
-    assert checks <= failed(run_check_samples(files)) <= checks | {"volume", "alignment"}
+    failed_checks = failed(run_check_samples(files))
+    assert checks <= failed_checks
+    # A damage may also shift the masks' volume or alignment, but must fail nothing else.
+    assert failed_checks - checks <= {"volume", "alignment"}
 
 
-def test_bounds_on_bias_are_those_of_many_nodules_and_wider_for_few():
-    """An error of 1.1 % fails the signed check's 1 %, and passes the absolute one.
-
-    Nine nodules are allowed three standard errors more: 3 * 0.05 / sqrt(9).
-    """
-    many = bias_checks("x", "large", np.full(100, 0.011))
-    assert [check.is_passed for check in many] == [False, True]
-    few = bias_checks("x", "large", np.full(9, 0.011))
-    assert [check.is_passed for check in few] == [True, True]
-    assert few[0].limit == pytest.approx(0.01 + 0.05)
-    assert not bias_checks("x", "small", np.full(200, -0.021))[0].is_passed
+def test_a_volume_bias_over_1_percent_fails_the_signed_check_of_large_nodules():
+    signed, absolute = bias_checks(scope="x", size="large", errors=np.full(100, 0.011))
+    assert not signed.is_passed
+    assert absolute.is_passed
 
 
-def test_a_nodule_both_cube_and_dropped_fails():
+def test_the_limit_on_volume_bias_is_wider_for_few_nodules():
+    signed, absolute = bias_checks(scope="x", size="large", errors=np.full(9, 0.011))
+    assert signed.is_passed
+    assert absolute.is_passed
+    # The usual 1 %, plus three standard errors for a standard deviation of 0.05.
+    assert signed.limit == pytest.approx(0.01 + 3 * 0.05 / np.sqrt(9))
+
+
+def test_a_volume_loss_over_2_percent_fails_the_signed_check_of_small_nodules():
+    signed, *_ = bias_checks(scope="x", size="small", errors=np.full(200, -0.021))
+    assert not signed.is_passed
+
+
+def test_a_nodule_that_is_both_in_a_shard_and_dropped_fails():
     nodules = pd.DataFrame({"sample_id": ["a", "b"]})
     dropped = pd.DataFrame({"sample_id": ["b"], "reason": ["no images"]})
     checks = check_counts(nodules, ["a", "b"], dropped)
     assert [check.check for check in checks if not check.is_passed] == ["none twice"]
 
 
-def test_a_class_of_one_patient_is_named_and_stops_nothing_unless_it_leaves_one_class():
+def test_a_class_in_only_one_fold_is_named_and_fails_only_if_one_usable_class_is_left():
     samples = pd.DataFrame({"patient_id": list("abcde"), "class": ["x", "x", "y", "y", "rare"]})
     splits = pd.DataFrame({"patient_id": list("abcde"), "part": ["f0", "f1", "f0", "f1", "f0"]})
     (check,) = check_classes(splits, samples)
     assert check.is_passed
     assert "rare" in check.detail
+    # Without y, only x occurs in both folds.
     (check,) = check_classes(splits, samples.query("`class` != 'y'"))
     assert not check.is_passed

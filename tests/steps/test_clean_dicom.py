@@ -23,7 +23,7 @@ IDENTITY = {
     "PatientID": "4711-A",
     "StudyDescription": "CT of Jane Doe",
     "Manufacturer": "ACME",
-    "ManufacturerModelName": "One, paid by DOE",  # the profile keeps it
+    "ManufacturerModelName": "One, paid by DOE",  # DICOM's de-identification profile keeps it
     "StudyDate": "20200102",
 }
 
@@ -46,7 +46,7 @@ def with_text(image, text: str, size: int = 16) -> np.ndarray:
     return np.where(np.array(picture) > 100, image.max() + 1, image).astype(image.dtype)
 
 
-def test_nothing_in_the_files_names_the_patient(tmp_path):
+def test_a_series_is_pseudonymised_and_the_changes_are_listed(tmp_path):
     item = pydicom.Dataset()
     item.FrameAcquisitionDateTime = "20200102101112"
     item.OperatorsName = "Doe^Jim"
@@ -55,6 +55,7 @@ def test_nothing_in_the_files_names_the_patient(tmp_path):
     assert held_back.empty
     paths = sorted((tmp_path / "clean").rglob("*.dcm"))
     assert len(paths) == 3
+    # The files still form one series.
     assert len({pydicom.dcmread(path).SeriesInstanceUID for path in paths}) == 1
     for path in paths:
         content = path.read_bytes().lower()
@@ -75,26 +76,29 @@ def test_a_file_without_preamble_is_cleaned_too(tmp_path):
     data.save_as(path)
     content = path.read_bytes()
     sop_class_uid_tag = b"\x08\x00\x16\x00"
+    # Cut off the preamble and the file meta information.
     path.write_bytes(content[content.index(sop_class_uid_tag) :])
-    assert run_clean_dicom(tmp_path / "in", tmp_path)[1].empty
+    _, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
+    assert held_back.empty
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     assert pydicom.dcmread(path).PatientName == "P0001"
     assert not [word for word in (b"doe", b"jane", b"4711-a") if word in path.read_bytes().lower()]
 
 
-def test_short_names_and_numbers_with_signs_are_found(tmp_path):
+def test_elements_that_quote_a_short_name_or_an_id_with_punctuation_are_removed(tmp_path):
     identity = {"PatientName": "Li^Wu", "PatientID": "2019/123", "AccessionNumber": "AB:77812"}
-    kept = {
+    free_text = {
         "ManufacturerModelName": "One of Wu",
         "SoftwareVersions": "1_AB:77812_x",
         "Manufacturer": "Wulf, 2019",
     }
-    write_series(tmp_path / "in", [0.0], **identity, **kept)
+    write_series(tmp_path / "in", [0.0], **identity, **free_text)
     run_clean_dicom(tmp_path / "in", tmp_path)
     (path,) = (tmp_path / "clean").rglob("*.dcm")
     cleaned = pydicom.dcmread(path)
     assert "ManufacturerModelName" not in cleaned
     assert "SoftwareVersions" not in cleaned
+    # "Wulf" only starts like the name, and 2019 is only a part of the ID.
     assert cleaned.Manufacturer == "Wulf, 2019"
 
 
@@ -110,7 +114,7 @@ def test_short_names_and_numbers_with_signs_are_found(tmp_path):
         ("김^희중", "김희중의 검사"),
     ],
 )
-def test_a_name_is_found_in_any_script(tmp_path, name, text):
+def test_an_element_that_quotes_the_name_is_removed_in_any_writing_system(tmp_path, name, text):
     identity = {"SpecificCharacterSet": "ISO_IR 192", "PatientName": name}
     identity |= {"ManufacturerModelName": text, "Manufacturer": "機器 Прибор"}
     write_series(tmp_path / "in", [0.0], **identity)
@@ -123,9 +127,9 @@ def test_a_name_is_found_in_any_script(tmp_path, name, text):
 
 @pytest.mark.parametrize("syntax", [ExplicitVRLittleEndian, ExplicitVRBigEndian, RLELossless])
 @pytest.mark.parametrize("is_signed", [0, 1])
-def test_nothing_drawn_beside_the_pixels_survives(tmp_path, syntax, is_signed):
+def test_a_name_hidden_outside_the_pixel_values_is_removed(tmp_path, syntax, is_signed):
     """A name hides in the bit above the 12 stored ones, after the pixels, and in other elements."""
-    drawn = with_text(np.zeros((64, 200), np.uint8), "DOE, JANE", 30) > 0
+    drawn = with_text(np.zeros((64, 200), np.uint8), "DOE, JANE", size=30) > 0
     pixels = (
         np.random.default_rng(0).integers(-2048 * is_signed, 2047, drawn.shape).astype(np.int16)
     )
@@ -137,6 +141,7 @@ def test_nothing_drawn_beside_the_pixels_survives(tmp_path, syntax, is_signed):
     data = pydicom.dcmread(path)
     for keyword, value in bits.items():
         setattr(data, keyword, value)
+    # Only uncompressed pixel data can have trailing bytes.
     if syntax != RLELossless:
         data.PixelData += b"Doe^Jane"
     data.add_new((0x6000, 0x0010), "US", drawn.shape[0])  # OverlayRows
@@ -156,7 +161,7 @@ def test_nothing_drawn_beside_the_pixels_survives(tmp_path, syntax, is_signed):
     assert b"Jane" not in path.read_bytes()
 
 
-def test_images_with_text_and_files_without_an_image_stay(tmp_path):
+def test_images_with_text_and_unusable_files_are_held_back(tmp_path):
     random = np.random.default_rng(0)
     pixels = random.normal(0, 30, (2, 256, 256)).astype(np.int16)
     pixels[1] = with_text(pixels[1], "DOE, JANE 4711")
@@ -181,7 +186,7 @@ def test_text_is_found_in_colour_and_in_later_frames():
 
 
 @pytest.mark.parametrize("size", [12, 16, 30])
-def test_text_is_found_in_a_real_slice_and_only_there(real_data, size):
+def test_text_is_found_in_real_slices_only_after_it_is_drawn_on_them(real_data, size):
     paths = sorted((real_data / "lidc-dicom").glob("*1"))
     require(bool(paths), "QUORUM_REAL_DATA has no DICOM series")
     slices = [pydicom.dcmread(path).pixel_array for path in sorted(paths[0].rglob("*.dcm"))[::10]]

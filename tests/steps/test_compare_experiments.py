@@ -32,14 +32,15 @@ def by_measure(scores):
     return summary[summary["subset"] == "whole"].set_index(["measure", "reference"])
 
 
-def test_known_means_and_the_paired_difference():
-    """The Dice values follow from those of `make_scores`, whose base is 0.73 on average.
+@pytest.fixture(scope="module")
+def summary():
+    """The summary of 20 nodules of 10 patients. Their base Dice in `make_scores` averages 0.73."""
+    return by_measure(make_scores(nodules=20))
 
-    Against the others, the four readers add 0.025 on average, and the model 0.1 more. Against
-    single readers, the model has the base, and pairs of readers 0.05 less.
-    """
-    table = by_measure(make_scores(nodules=20))
-    others = table.xs("others", level="reference")
+
+def test_dice_against_the_other_readers_and_its_paired_difference(summary):
+    """In `make_scores`, the readers add 0.025 to the base on average, and the model 0.1 more."""
+    others = summary.xs("others", level="reference")
     assert others.loc["dice", "value"] == pytest.approx(0.73 + 0.1 + 0.025)
     assert others.loc["reader_dice", "value"] == pytest.approx(0.73 + 0.025)
     difference = others.loc["dice_difference"]
@@ -48,18 +49,30 @@ def test_known_means_and_the_paired_difference():
     assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
     assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
     assert (difference["num_nodules"], difference["num_patients"]) == (20, 10)
-    # Every measure is paired with a reader's, against the same others.
+
+
+def test_every_measure_against_the_other_readers_is_paired_with_a_readers(summary):
+    others = summary.xs("others", level="reference")
     for measure in MEASURES:
         model = others.loc[measure, "value"]
         reader = others.loc[f"reader_{measure}", "value"]
         assert others.loc[f"{measure}_difference", "value"] == pytest.approx(model - reader)
+    # Both are constants in `make_scores`.
     assert others.loc["reader_hd95_mm", "value"] == 1.5
     assert others.loc["absolute_volume_error_mm3", "value"] == 10
-    readers = table.xs("readers", level="reference")
+
+
+def test_against_single_readers_only_dice_is_paired(summary):
+    """In `make_scores`, the model has the base Dice, and pairs of readers 0.05 less."""
+    readers = summary.xs("readers", level="reference")
     assert {name for name in readers.index if name.startswith("reader_")} == {"reader_dice"}
     assert readers.loc["dice_difference", "value"] == pytest.approx(0.05)
-    assert table.loc[("absolute_volume_error_mm3", "consensus"), "value"] == 10
-    assert table.loc[("dice", "consensus"), "value"] == pytest.approx(0.73 + 0.15)
+
+
+def test_the_means_against_the_consensus_are_those_of_the_scores(summary):
+    """In `make_scores`, every volume is off by 10 mm³, and the model adds 0.15 to the base."""
+    assert summary.loc[("absolute_volume_error_mm3", "consensus"), "value"] == 10
+    assert summary.loc[("dice", "consensus"), "value"] == pytest.approx(0.73 + 0.15)
 
 
 @pytest.mark.slow
@@ -74,10 +87,11 @@ def test_seeds_are_averaged_within_nodules_and_folds_pooled():
 
 
 @pytest.mark.slow
-def test_a_reader_left_out_without_dice_is_left_out_on_both_sides():
+def test_a_comparison_without_the_models_dice_is_dropped_for_the_reader_too():
     scores = make_scores()
     lost = (scores["sample_id"] == "nodule00") & (scores["reference"] == "others4")
     scores.loc[lost & (scores["subject"] == "model"), "dice"] = np.nan
+    # If this Dice counted, the difference would exceed the 0.1 of `make_scores`.
     scores.loc[lost & (scores["subject"] == "reader4"), "dice"] = 0.0
     row = by_measure(scores).loc[("dice_difference", "others")]
     assert row["value"] == pytest.approx(0.1)
@@ -85,7 +99,7 @@ def test_a_reader_left_out_without_dice_is_left_out_on_both_sides():
 
 
 @pytest.mark.slow
-def test_a_missing_mask_is_a_penalty_that_is_counted_on_its_side():
+def test_the_penalty_for_a_readers_empty_mask_counts_only_for_the_readers():
     scores = make_scores()
     lost = (scores["sample_id"] == "nodule01") & (scores["reference"] == "others2")
     scores.loc[lost & (scores["subject"] == "reader2"), ["is_penalized", "hd95_mm"]] = True, 97.5
@@ -93,8 +107,8 @@ def test_a_missing_mask_is_a_penalty_that_is_counted_on_its_side():
     assert others.loc["hd95_mm", "num_penalized"] == 0
     assert others.loc["reader_hd95_mm", "num_penalized"] == 1
     assert others.loc["hd95_mm_difference", "num_penalized"] == 1
-    # One of sixteen left-out readers has 96 mm more.
-    assert others.loc["hd95_mm_difference", "value"] == pytest.approx(-96 / 16)
+    # One of 4 nodules x 4 left-out readers has 97.5 mm instead of the usual 1.5 mm.
+    assert others.loc["hd95_mm_difference", "value"] == pytest.approx((1.5 - 97.5) / 16)
     # If a distance is missing on one side because both masks are empty, both sides are left out.
     scores.loc[lost & (scores["subject"] == "model"), "hd95_mm"] = np.nan
     others = by_measure(scores).xs("others", level="reference")
@@ -122,7 +136,7 @@ def compare(folder, runs):
     return {name: read_table(folder / f"{name}.csv", name) for name in TABLES}
 
 
-def test_two_equal_experiments(tmp_path):
+def test_two_experiments_with_equal_scores_are_equal_in_every_table(tmp_path):
     tables = compare(tmp_path, [make_scores("unet3d"), make_scores("ball")])
     summary = tables["summary"]
     assert summary["experiment"].unique().tolist() == ["unet3d", "ball"]
@@ -136,13 +150,13 @@ def test_two_equal_experiments(tmp_path):
     # Two identical experiments never differ, and two patients can't show a difference.
     assert (tables["pairs"]["difference"] == 0).all()
     assert tables["pairs"]["p_value"].isna().all()
-    assert tables["ranks"]["rank"].eq(1.5).all()
+    assert tables["ranks"]["rank"].eq(1.5).all()  # a tie for ranks 1 and 2
     pooled = tables["calibration"]
     # `make_calibration` fills five bins with ten voxels each.
     assert pooled.groupby("experiment")["num_voxels"].sum().tolist() == [50, 50]
 
 
-def test_scores_that_do_not_belong_together(tmp_path):
+def test_scores_that_cannot_be_compared_are_refused(tmp_path):
     scores = make_scores()
     runs = [scores, make_scores("ball", nodules=3), make_scores("ball").assign(data_kind="phantom")]
     usual, fewer, phantom = write_runs(tmp_path, "scores", runs)

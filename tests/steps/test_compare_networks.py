@@ -15,7 +15,7 @@ CROP_VOX = (16, 32, 32)
 
 def test_one_convolution_counted_by_hand():
     """A kernel of 3 x 3 x 3 weights and a bias is applied at each voxel of the crop."""
-    size = measure_network(nn.Conv3d(1, 1, 3, padding=1), 1, CROP_VOX)
+    size = measure_network(nn.Conv3d(1, 1, 3, padding=1), num_inputs=1, crop_vox=CROP_VOX)
     assert size.num_parameters == 27 + 1
     assert size.multiply_adds_g == pytest.approx(27 * 16 * 32 * 32 / 1e9)
 
@@ -26,7 +26,7 @@ def test_a_product_of_matrices_counts_too():
             matrix = image.reshape(512, 32)
             return matrix @ matrix.T
 
-    size = measure_network(Product(), 1, CROP_VOX)
+    size = measure_network(Product(), num_inputs=1, crop_vox=CROP_VOX)
     assert size.num_parameters == 0
     assert size.multiply_adds_g == pytest.approx(512 * 32 * 512 / 1e9)
 
@@ -42,7 +42,7 @@ def test_every_network_of_the_catalogue_has_a_row(tmp_path):
     assert (table["multiply_adds_g"] > 0).all()
 
 
-def test_the_table_lists_networks_alone_with_their_sources(tmp_path):
+def test_the_table_describes_each_network_and_omits_baselines(tmp_path):
     path = tmp_path / "networks.csv"
     names = ("unet3d", "position_unet", "prob_unet", "threshold")
     experiments = [experiment_paths()[name] for name in names]

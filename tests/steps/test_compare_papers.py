@@ -44,15 +44,23 @@ def compare(folder, runs, **measured):
     return read_table(folder / "papers.csv", "papers")
 
 
-def test_each_published_number_is_there_with_ours_in_its_metric(tmp_path):
-    table = compare(tmp_path, [make_scores("unet3d", nodules=20)])
+@pytest.fixture(scope="module")
+def papers(tmp_path_factory):
+    """The step's table for one run of unet3d on 20 nodules of 10 patients."""
+    return compare(tmp_path_factory.mktemp("papers"), [make_scores("unet3d", nodules=20)])
+
+
+def test_each_published_result_has_a_row(papers):
     files = [read_published_file(path) for path in PUBLISHED]
     rows = [row for file in files if file.topic != "counts" for row in file.rows]
-    assert len(table) == len(rows)
-    assert sorted(table["method"]) == sorted(row.method for row in rows)
-    ours = table[table["topic"] == "segmentation"].set_index(["method", "metric"])
+    assert len(papers) == len(rows)
+    assert sorted(papers["method"]) == sorted(row.method for row in rows)
+
+
+def test_our_result_is_given_in_the_papers_metric(papers):
+    ours = papers[papers["topic"] == "segmentation"].set_index(["method", "metric"])
     dice = ours.loc[("Ni 2022", "Dice")]
-    assert dice["value"] == 0.8304
+    assert dice["value"] == 0.8304  # as published
     # In `make_scores`, the base is 0.73 on average, and the model adds 0.15 against the consensus.
     assert dice["our_value"] == pytest.approx(0.73 + 0.15)
     assert dice["our_low"] < dice["our_value"] < dice["our_high"]
@@ -62,34 +70,43 @@ def test_each_published_number_is_there_with_ours_in_its_metric(tmp_path):
     dices = [0.7 + 0.02 * k + 0.15 for k in range(4)]
     assert iou == pytest.approx(sum(d / (2 - d) for d in dices) / 4)
 
-    # Our readers agree by 0.68 in pairs, and by 0.755 with the others. The definition that is shown
-    # is the one nearest to the paper's own readers, who reach 0.8225.
+
+def test_our_readers_agreement_is_shown_by_the_definition_nearest_to_the_papers(papers):
+    """Our readers reach 0.68 in pairs and 0.755 against the others; the paper's reach 0.8225."""
+    ours = papers[papers["topic"] == "segmentation"].set_index(["method", "metric"])
     row = ours.loc[("DB-ResNet (Cao 2019)", "Dice")]
     assert (row["our_reader_definition"], row["our_reader_value"]) == ("others", 0.755)
 
-    # For the other topics we have no run, so each row has a reason in place of our value.
-    rest = table[table["topic"] != "segmentation"]
+
+def test_a_topic_without_a_run_of_ours_has_a_reason_in_place_of_our_value(papers):
+    rest = papers[papers["topic"] != "segmentation"]
     assert rest["our_value"].isna().all()
     tasks = rest[rest["topic"] != "distribution"]
     reasons = tasks.groupby("topic")["no_value_reason"].unique().explode()
     assert reasons.to_dict() == OTHER_TASKS
-    drawn = rest[rest["topic"] == "distribution"]
-    assert len(drawn) == 10
-    assert drawn["no_value_reason"].str.contains("no run of prob_unet").all()
-    # No paper states the number of nodules, the readers or the split.
-    assert (drawn[["nodules", "readers", "split", "source"]] == "unknown").all(axis=None)
+    distributions = rest[rest["topic"] == "distribution"]
+    assert distributions["no_value_reason"].str.contains("no run of prob_unet").all()
 
 
-def test_energy_distances_stand_beside_ours_of_the_same_estimator_and_our_readers(tmp_path):
-    frames = [make_scores(name) for name in ("unet3d", "prob_unet")]
-    frames[1].loc[frames[1]["sample_id"] == "nodule00", "is_truncated"] = True
+def test_published_energy_distances_name_their_crops_where_these_are_known(papers):
+    distributions = papers[papers["topic"] == "distribution"].set_index("method")
+    assert len(distributions) == 10
+    assert distributions.loc["HPU-Net", "split"] == "Kohl's fixed split"
+    assert distributions.loc["SSN", "split"] == "by series, without a seed"
+    assert distributions.loc["CAR", "split"] == "unknown"
+
+
+def test_a_published_energy_distance_is_compared_with_prob_unet_and_dice_with_unet3d(tmp_path):
+    prob_unet = make_scores("prob_unet")
+    prob_unet.loc[prob_unet["sample_id"] == "nodule00", "is_truncated"] = True
+    frames = [make_scores("unet3d"), prob_unet]
     table = compare(tmp_path, frames, ged_squared=0.31, num_samples=16, sample_source="samples")
     row = table.set_index("method").loc["Probabilistic U-Net"]
-    assert (row["metric"], row["value"], row["our_value"]) == ("GED²", 0.324, 0.31)
+    assert (row["metric"], row["value"], row["our_value"]) == ("GED²", 0.32, 0.31)
     assert (row["our_experiment"], row["our_reference"]) == ("prob_unet", "readers")
-    assert row["our_num_nodules"] == 3
+    assert row["our_num_nodules"] == 3  # of four, without the truncated one
     assert row["our_reader_definition"] == "diversity"
-    assert row["our_reader_value"] == pytest.approx(0.35)
+    assert row["our_reader_value"] == pytest.approx(0.35)  # set by `make_distributions`
     for phrase in (
         "estimator: unknown; ours 16 samples per nodule, all ordered pairs (V-statistic)",
         "input: 2D crops; ours 3D cubes around the nodule's centre, given",
@@ -116,20 +133,22 @@ def test_unknown_stays_unknown_and_differences_are_spelled_out(tmp_path):
     assert pd.isna(table.loc[("Ni 2022", "Dice"), "no_value_reason"])
 
 
-def test_the_nearest_protocol_that_was_run_stands_beside_a_number(tmp_path):
+def test_each_paper_is_compared_with_our_most_similar_experiment(tmp_path):
     frames = [make_scores(name) for name in ("unet3d", "vnet")]
     table = compare(tmp_path, frames).set_index(["method", "metric"])
     assert table.loc[("SCA-VNet (2024)", "Dice"), "our_experiment"] == "vnet"
     assert table.loc[("Ni 2022", "Dice"), "our_experiment"] == "unet3d"
 
 
-def test_a_phantoms_number_and_a_missing_experiment_stand_beside_no_paper(tmp_path):
+def test_results_on_phantoms_are_compared_with_no_paper(tmp_path):
     table = compare(tmp_path, [make_scores("unet3d").assign(data_kind="phantom")])
     assert table["our_value"].isna().all()
     segmentation = table[table["topic"] == "segmentation"]
     assert segmentation["no_value_reason"].str.contains("phantom").all()
-    (tmp_path / "other").mkdir()
-    table = compare(tmp_path / "other", [make_scores("ball")])
+
+
+def test_an_experiment_that_resembles_no_paper_is_compared_with_none(tmp_path):
+    table = compare(tmp_path, [make_scores("ball")])
     assert table["our_value"].isna().all()
     lacking = table[~table["topic"].isin(OTHER_TASKS)]
     assert lacking["no_value_reason"].str.contains("no run of").all()
@@ -141,12 +160,15 @@ def test_experiments_that_papers_name_exist():
     assert {"unet3d", "prob_unet"} <= names <= set(experiment_paths())
 
 
-def test_the_definition_of_readers_that_a_paper_meant():
+def test_the_definition_of_agreement_nearest_to_the_papers_value_is_chosen():
     ours = {"pairs": 0.77, "others": 0.81, "all": 0.87}
     assert nearest_definition([0.80, 0.84], ours) == ("others", 0.81)
     assert nearest_definition([0.76], ours) == ("pairs", 0.77)
     assert nearest_definition([], ours).definition is None
     assert nearest_definition([0.5], {}).definition is None
+
+
+def test_an_unknown_protocol_is_mentioned_even_without_a_run_of_ours():
     assert "unknown" in describe_differences({"split": "unknown"}, {"split": "ours"}, OurResult())
 
 

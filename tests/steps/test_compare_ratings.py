@@ -26,14 +26,20 @@ def test_early_cases_are_the_first_399():
 
 
 def test_frequencies_sum_to_one_given_malignancy():
-    frequencies = joint_frequencies(np.array([0, 0, 4]), np.array([0, 1, 4]), np.array([0, 0, 2]))
+    frequencies = joint_frequencies(
+        lobulation=np.array([0, 0, 4]),
+        spiculation=np.array([0, 1, 4]),
+        malignancy=np.array([0, 0, 2]),
+    )
     assert frequencies.sum(axis=(1, 2)) == pytest.approx(np.ones(5))
+    # The axes are malignancy, lobulation and spiculation. Only the first combination was seen.
     assert frequencies[0, 0, 0] > frequencies[0, 4, 4]
 
 
-def test_the_share_of_a_mixture():
+def test_the_inverted_share_is_estimated_from_the_excess_of_fives():
     # Of 100 later ratings, 70 are ones and 5 are fives. If a fifth of 100 early ratings are
     # inverted, 0.8 * 5 + 0.2 * 70 = 18 of them are fives.
+    # The counts are: early, early fives, later, later ones, later fives.
     assert inverted_share(np.array([100, 18, 100, 70, 5.0])) == pytest.approx(0.2)
     assert inverted_share(np.array([100, 5, 100, 70, 5.0])) == pytest.approx(0.0)
 
@@ -56,7 +62,7 @@ def simulated_ratings(share_inverted: float) -> tuple[pd.DataFrame, pd.DataFrame
 
 
 def test_inverted_cases_are_found():
-    annotations, nodules = simulated_ratings(0.25)
+    annotations, nodules = simulated_ratings(share_inverted=0.25)
     cases = inverted_cases(nodules)
     # A quarter of the 399 early cases.
     is_inverted = cases["patient_id"] <= "LIDC-IDRI-0099"
@@ -67,8 +73,8 @@ def test_inverted_cases_are_found():
     assert shares["value"].tolist() == pytest.approx([0.25, 0.25], abs=0.05)
 
 
-def test_none_are_found_where_none_are():
-    annotations, nodules = simulated_ratings(0.0)
+def test_the_interval_of_the_inverted_share_is_near_zero_if_no_case_is_inverted():
+    annotations, nodules = simulated_ratings(share_inverted=0.0)
     summary = inverted_summary(annotations, inverted_cases(nodules), BOOTSTRAP)
     shares = summary[summary["statistic"] == "inverted_share_of_early"]
     assert (shares["high"] < 0.08).all()
@@ -88,17 +94,17 @@ def run_compare_ratings(tables, folder) -> tuple[pd.DataFrame, pd.DataFrame]:
     return cases, read_table(folder / "summary.csv", "inverted_summary")
 
 
-def test_a_tiny_cohort(tmp_path):
+def test_no_case_of_a_tiny_cohort_is_suspect(tmp_path):
     cases, _ = run_compare_ratings(make_tables(tmp_path), tmp_path)
-    assert len(cases) == 3
+    assert len(cases) == 3  # the series of `make_tables`
     assert not cases["is_suspect"].any()
 
 
-def test_the_collection_has_no_hundred_inverted_cases(real_data, tmp_path):
+def test_lidc_has_far_fewer_inverted_cases_than_the_100_that_tcia_reports(real_data, tmp_path):
     cases, summary = run_compare_ratings(real_tables(), tmp_path)
     shares = summary[summary["statistic"] == "inverted_share_of_early"].set_index("rating")
     assert (shares["high"] < 0.07).all()  # TCIA's 100 of 399 would be 0.25
-    later = cases[~cases["is_early"]]["is_suspect"].mean()
-    assert cases[cases["is_early"]]["is_suspect"].mean() < later + 0.02
+    later_suspect_share = cases[~cases["is_early"]]["is_suspect"].mean()
+    assert cases[cases["is_early"]]["is_suspect"].mean() < later_suspect_share + 0.02
     correlations = summary[summary["statistic"].str.startswith("correlation")]["value"]
     assert (correlations > 0.3).all()

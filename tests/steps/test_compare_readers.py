@@ -31,10 +31,10 @@ def run_compare_readers(tables, nodules, out, threads=1):
 
 def test_masks_share_one_box():
     """The readers' masks are 7 x 7 and 3 x 3 pixels; the box includes the larger one's contour."""
-    masks, z_mm = nodule(reader(100, 4), reader(101, 2)).rasterize()
-    assert masks.shape == (2, 3, 9, 9)
+    masks, z_mm = nodule(reader(row=100, half=4), reader(row=101, half=2)).rasterize()
+    assert masks.shape == (2, 3, 9, 9)  # readers, z, y, x
     assert [int(mask.sum()) for mask in masks] == [3 * 49, 3 * 9]
-    np.testing.assert_array_equal(z_mm, [-62, -60, -58])
+    np.testing.assert_array_equal(z_mm, Z_MM[19:22])  # the three slices around slice 20
 
 
 def test_majority_of_others_is_half_or_more():
@@ -46,29 +46,32 @@ def test_majority_of_others_is_half_or_more():
     assert majority_of_others(masks[:3], 0).ravel().tolist() == [True, True, False, False]
 
 
-def test_blocks_of_three_readers():
+def test_three_readers_are_compared_in_pairs_and_each_against_the_others():
     """Two readers drew the same 7 x 7 pixels of 0.5 mm, and the third 5 x 5 inside them."""
-    rows = overlap_rows(nodule(reader(100, 4), reader(100, 4), reader(100, 3)))
+    rows = overlap_rows(
+        nodule(reader(row=100, half=4), reader(row=100, half=4), reader(row=100, half=3))
+    )
     kinds = [(row["kind"], row["reader_a"], row["reader_b"]) for row in rows]
     assert kinds == [("pair", 1, 2), ("pair", 1, 3), ("pair", 2, 3)] + [
         ("against_others", k, None) for k in (1, 2, 3)
     ]
-    assert rows[0]["dice"] == 1
-    assert rows[1]["iou"] == pytest.approx(25 / 49)
-    assert rows[1]["hd95_mm"] <= np.hypot(0.5, 0.5)
+    equal_pair, nested_pair, *_ = rows
+    assert equal_pair["dice"] == 1
+    assert nested_pair["iou"] == pytest.approx(25 / 49)
+    assert nested_pair["hd95_mm"] <= np.hypot(0.5, 0.5)  # one pixel's diagonal
 
 
-def test_one_empty_mask_is_zero_and_counted():
-    # This contour encloses no pixel. Row 0 pairs it with a mask, and row 2 with itself.
+def test_dice_is_zero_with_one_empty_mask_and_undefined_with_two():
+    # This contour encloses no pixel.
     flat = [Contour(-60.0, True, np.array([100, 100, 101]), np.array([100, 101, 100]))]
-    rows = overlap_rows(nodule(reader(100, 4), flat, flat))
-    assert (rows[0]["dice"], rows[0]["is_empty_mask"]) == (0, True)
-    assert np.isnan(rows[0]["hd95_mm"])
-    assert np.isnan(rows[2]["dice"])
-    assert rows[2]["is_empty_mask"]
+    one_empty, _, both_empty, *_ = overlap_rows(nodule(reader(row=100, half=4), flat, flat))
+    assert (one_empty["dice"], one_empty["is_empty_mask"]) == (0, True)
+    assert np.isnan(one_empty["hd95_mm"])
+    assert np.isnan(both_empty["dice"])
+    assert both_empty["is_empty_mask"]
 
 
-def test_a_single_reader_has_nobody_to_compare_with(tmp_path):
+def test_a_nodule_has_a_row_per_pair_and_per_reader_unless_it_has_a_single_reader(tmp_path):
     tables = make_tables(tmp_path)
     agreement = run_compare_readers(tables, tables["nodules"], tmp_path / "agreement.csv")
     nodules = read_table(tables["nodules"], "nodules")
@@ -90,7 +93,7 @@ def test_uneven_slices_use_their_own_z():
     assert assd_mm(with_gap) == pytest.approx(34)
 
 
-def test_processes_change_nothing(tmp_path):
+def test_the_output_does_not_depend_on_the_number_of_processes(tmp_path):
     tables = make_tables(tmp_path)
     for threads in (1, 2):
         run_compare_readers(tables, tables["nodules"], tmp_path / f"{threads}.csv", threads)
@@ -105,7 +108,7 @@ def test_an_empty_cohort_gives_an_empty_table(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_published_means_over_the_897(tmp_path):
+def test_agreement_on_lidcs_four_reader_nodules_has_the_published_means(tmp_path):
     """Each of the 897 nodules has four readers, who form six pairs."""
     tables = real_tables()
     nodules = read_table(tables["nodules"], "nodules")
@@ -122,6 +125,7 @@ def test_the_published_means_over_the_897(tmp_path):
     assert others["dice"].mean() == pytest.approx(0.808, abs=0.001)
     assert others["hd95_mm"].mean() == pytest.approx(1.6, abs=0.1)
     assert others["assd_mm"].mean() == pytest.approx(0.41, abs=0.02)
+    # In two patients, two readers' masks of one nodule don't overlap at all.
     apart = pairs[pairs["iou"] == 0].merge(four[["sample_id", "patient_id"]], on="sample_id")
     assert sorted(set(apart["patient_id"])) == ["LIDC-IDRI-0179", "LIDC-IDRI-0249"]
     assert not agreement["is_empty_mask"].any()

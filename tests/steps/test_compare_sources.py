@@ -32,27 +32,37 @@ def remarks(*marks) -> pd.DataFrame:
     return pd.DataFrame(rows, columns=column_names("xml_remarks"))
 
 
-BLOCK = cube_contours(20, 100, 150, 4)
-OTHER = cube_contours(10, 200, 250, 5)
+BLOCK = cube_contours(slice_index=20, row=100, column=150, half=4)
+OTHER = cube_contours(slice_index=10, row=200, column=250, half=5)
 
 
 def test_equal_annotations_are_found_in_any_order():
     matches = match_sources(
         source({"1": BLOCK, "2": OTHER}, mark_id=["m", "n"]),
         source({"x": OTHER, "y": BLOCK}, mark_id=["n", "m"]),
-        remarks((2, "m")),
+        remarks(),
     )
     pairs = dict(zip(matches["pylidc_id"], matches["xml_id"], strict=True))
     assert pairs == {"1": "y", "2": "x"}
     for column in ("has_same_contours", "has_same_ratings", "has_same_mark_id"):
         assert matches[column].eq(True).all()
-    by_id = matches.set_index("pylidc_id")
+
+
+def test_a_single_point_that_was_left_out_is_a_difference_of_its_annotation_only():
+    by_id = match_sources(
+        source({"1": BLOCK, "2": OTHER}, mark_id=["m", "n"]),
+        source({"x": OTHER, "y": BLOCK}, mark_id=["n", "m"]),
+        remarks((2, "m")),  # of y, which matches 1
+    ).set_index("pylidc_id")
+    for column in ("has_same_contours", "has_same_ratings", "has_same_mark_id"):
+        assert by_id[column].eq(True).all()
     assert by_id.loc["1", "difference"] == "single_points_left_out"
     assert by_id.loc["1", "num_left_out_points"] == 1
     assert pd.isna(by_id.loc["2", "difference"])
 
 
 def test_a_moved_point_and_a_changed_rating_are_differences():
+    # The last point of each contour moves by one row. Below, only x's margin is rated differently.
     moved = [(z, [*rows[:-1], rows[-1] + 1], columns) for z, rows, columns in OTHER]
     matches = match_sources(
         source({"1": BLOCK, "2": OTHER}, mark_id=["m", "n"]),
@@ -90,7 +100,7 @@ def test_all_6859_annotations_of_pylidc_are_in_the_xml(real_data):
     assert matches.loc[matches["difference"].notna(), "explanation"].notna().all()
 
 
-def test_a_missing_table_is_one_sentence(tmp_path):
+def test_a_missing_table_is_an_input_error(tmp_path):
     missing = dict.fromkeys(("annotations", "contours", "remarks"), tmp_path / "none.csv")
     with pytest.raises(InputError, match="can't be read"):
         compare_sources(**missing, out_matches=tmp_path / "matches.csv")

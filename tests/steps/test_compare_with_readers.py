@@ -88,8 +88,19 @@ def study(tmp_path):
     return run
 
 
-def test_a_model_above_the_margin_gets_its_verdict_on_the_test_part_alone(study):
-    fifth, groups, nodules, accesses = study(make_runs("scan", 0.0), [make_ensemble("scan", 0.0)])
+def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(study):
+    fifth, groups, nodules, accesses = study(
+        make_runs("scan", lift=0.0), [make_ensemble("scan", lift=0.0)]
+    )
+    assert_not_inferior_on_the_test_set(fifth)
+    assert_no_verdict_on_cross_validation(fifth)
+    assert_grouped_by_the_known_covariates(groups)
+    assert len(accesses) == 1
+    assert len(nodules) == 2 * NUM_NODULES  # in cross-validation and in the test set
+
+
+def assert_not_inferior_on_the_test_set(fifth):
+    """Check the three endpoints: Dice against the others, against single readers, and volume."""
     of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
     assert of_test["verdict"].tolist() == ["not_inferior"] * 3
     assert of_test["no_verdict_reason"].isna().all()
@@ -97,12 +108,18 @@ def test_a_model_above_the_margin_gets_its_verdict_on_the_test_part_alone(study)
     # In `make_scores`, pairs of readers have 0.05 less Dice than the model with a reader. All
     # volumes are 100 mm³ instead of 110: an error of 10 / 105, relative to their mean.
     assert of_test.loc["readers", "difference"] == pytest.approx(0.05)
-    assert of_test.loc["volume", ["reader", "difference"]].tolist() == [pytest.approx(2 / 21), 0]
+    assert of_test.loc["volume", ["reader", "difference"]].tolist() == [pytest.approx(10 / 105), 0]
     assert of_test["num_seeds"].tolist() == [3] * 3
-    assert (of_test["num_nodules"].tolist(), len(accesses)) == ([NUM_NODULES] * 3, 1)
+    assert of_test["num_nodules"].tolist() == [NUM_NODULES] * 3
+
+
+def assert_no_verdict_on_cross_validation(fifth):
     rest = fifth[fifth["part"] == "cross_validation"]
     assert (rest["verdict"] == "none").all()
     assert rest["no_verdict_reason"].str.contains("locked test set").all()
+
+
+def assert_grouped_by_the_known_covariates(groups):
     by_size = groups[(groups["group"] == "diameter_mm") & (groups["part"] == "test")]
     assert by_size["num_nodules"].sum() == NUM_NODULES
     assert by_size["level"].tolist() == ["below 6", "6 to 8", "8 to 15", "15 to 30", "30 or more"]
@@ -112,15 +129,16 @@ def test_a_model_above_the_margin_gets_its_verdict_on_the_test_part_alone(study)
     assert set(thick["level"]) == {"2.5 or more"}
     assert set(groups.loc[groups["group"] == "site", "level"]) == {"GE"}
     assert "malignancy" not in set(groups["group"])  # without ratings, no group
-    assert len(nodules) == 2 * NUM_NODULES
 
 
 @pytest.mark.parametrize(
     ("lift", "verdict"), [(-0.02, "not_inferior"), (-0.04, "not_shown"), (0.1, "not_inferior")]
 )
 @pytest.mark.slow
-def test_the_margin_decides(study, lift, verdict):
-    # Every nodule has the same difference, so the interval has no width.
+def test_a_model_is_not_inferior_if_its_dice_is_at_most_the_margin_below_the_readers(
+    study, lift, verdict
+):
+    # The margin is 0.03. Every nodule has the same difference, so the interval has no width.
     fifth, *_ = study(make_runs("scan", lift), [make_ensemble("scan", lift)])
     of_test = fifth[fifth["part"] == "test"]
     assert set(of_test["verdict"]) == {verdict}
@@ -134,10 +152,10 @@ def test_a_good_dice_with_wrong_volumes_is_not_enough(study):
 
     Each error is relative to the mean of the two volumes.
     """
-    ensemble = make_ensemble("scan", 0.1)
+    ensemble = make_ensemble("scan", lift=0.1)
     is_model = ensemble["subject"] == "model"
     ensemble.loc[is_model, ["volume_mm3", "volume_error_mm3"]] = [120.0, 20.0]
-    fifth, *_ = study(make_runs("scan", 0.1), [ensemble])
+    fifth, *_ = study(make_runs("scan", lift=0.1), [ensemble])
     of_test = fifth[fifth["part"] == "test"].set_index("endpoint")
     assert of_test["is_above_margin"].to_dict() == {
         "others": True,
@@ -148,9 +166,11 @@ def test_a_good_dice_with_wrong_volumes_is_not_enough(study):
     assert set(of_test["verdict"]) == {"not_shown"}
 
 
-def test_only_the_first_access_by_the_network_in_the_plan_gets_a_verdict(study):
-    runs = [run for name in ("unet3d", "ball") for run in make_runs("scan", 0.1, experiment=name)]
-    tests = [make_ensemble("scan", 0.1, experiment=name) for name in ("unet3d", "ball")]
+def test_only_the_first_access_to_the_test_set_gets_a_verdict(study):
+    runs = [
+        run for name in ("unet3d", "ball") for run in make_runs("scan", lift=0.1, experiment=name)
+    ]
+    tests = [make_ensemble("scan", lift=0.1, experiment=name) for name in ("unet3d", "ball")]
     fifth, _, _, accesses = study(runs, tests)
     of_test = fifth[fifth["part"] == "test"].drop_duplicates("experiment").set_index("experiment")
     assert of_test["verdict"].to_dict() == {"unet3d": "not_inferior", "ball": "none"}
@@ -160,17 +180,20 @@ def test_only_the_first_access_by_the_network_in_the_plan_gets_a_verdict(study):
 
 @pytest.mark.parametrize("kind", ["phantom", "cut_out"])
 def test_phantoms_and_cut_outs_get_no_verdict(study, kind):
-    fifth, *_ = study(make_runs(kind, 0.1), [make_ensemble(kind, 0.1)])
+    fifth, *_ = study(make_runs(kind, lift=0.1), [make_ensemble(kind, lift=0.1)])
     assert (fifth["verdict"] == "none").all()
     assert fifth["no_verdict_reason"].str.contains("phantom|cut out").all()
     assert fifth["data_kind"].unique().tolist() == [kind]
 
 
-def test_too_few_seeds_and_an_access_that_nobody_logged(study):
-    fifth, *_ = study(make_runs("scan", 0.1, seeds=(0, 1)), [make_ensemble("scan", 0.1)])
+def test_too_few_seeds_get_no_verdict(study):
+    fifth, *_ = study(make_runs("scan", lift=0.1, seeds=(0, 1)), [make_ensemble("scan", lift=0.1)])
     of_test = fifth[fifth["part"] == "test"]
     assert of_test["no_verdict_reason"].str.contains("2 seeds, the plan requires 3").all()
 
+
+def test_too_few_patients_or_an_improper_access_to_the_test_set_get_no_verdict():
+    # Times are compared as text, so "1", "2" and "3" stand for successive moments.
     frozen = FrozenPlan(plan=PLAN, plan_sha256="a", frozen_utc="1")
     accesses = pd.DataFrame({"plan_sha256": ["a"], "time_utc": "2", "frozen_utc": "1"})
     accesses = accesses.assign(access=2, is_exploratory=False)
@@ -183,7 +206,8 @@ def test_too_few_seeds_and_an_access_that_nobody_logged(study):
         (accesses.assign(frozen_utc="3"), "before the plan was frozen"),
         (accesses.assign(is_exploratory=True), "exploratory: this is access 2"),
     ):
-        assert reason in dataclasses.replace(trial, accesses=improper).no_verdict_reason(30)
+        improper_trial = dataclasses.replace(trial, accesses=improper)
+        assert reason in improper_trial.no_verdict_reason(num_patients=30)
 
 
 def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted():
@@ -197,7 +221,7 @@ def test_truncated_nodules_and_those_of_three_readers_are_left_out_and_counted()
         assert (row["num_nodules"], row["num_truncated"], row["num_too_few_readers"]) == (4, 1, 1)
 
 
-def test_failures_come_first_then_what_the_model_lost_most():
+def test_results_list_failures_first_and_then_the_largest_deficit_in_dice():
     scores = make_scores(nodules=4)
     is_model = scores["subject"] == "model"
     failed = is_model & (scores["sample_id"] == "nodule03")
@@ -207,11 +231,13 @@ def test_failures_come_first_then_what_the_model_lost_most():
     results = sample_results(scores)
     assert results["sample_id"].tolist()[:2] == ["nodule03", "nodule02"]
     assert results["is_failure"].tolist() == [True, False, False, False]
+    # The other two nodules keep the advantage that `make_scores` gives the model.
     assert results["difference"].iloc[2:].tolist() == pytest.approx([0.1, 0.1])
 
 
-def test_any_column_makes_groups():
-    """Own images: numbers are divided into thirds, texts by value; names make no groups."""
+@pytest.fixture
+def covariate_groups():
+    """The groups of 20 samples with a class, an age, a ward and a file name."""
     samples = {
         "sample_id": [f"nodule0{number}" for number in range(20)],
         "class": ["a", "b"] * 10,
@@ -219,33 +245,44 @@ def test_any_column_makes_groups():
         "covariate_ward": ["north"] * 4 + ["south"] * 16,
         "covariate_file": [f"{number}.png" for number in range(20)],
     }
-    groups = sample_groups(samples_table(samples), PLAN.groups)
-    assert groups.groupby("group")["level"].unique().map(sorted).to_dict() == {
+    return sample_groups(samples_table(samples), PLAN.groups)
+
+
+def test_numbers_are_grouped_in_thirds_texts_by_value_and_unique_names_not(covariate_groups):
+    assert covariate_groups.groupby("group")["level"].unique().map(sorted).to_dict() == {
         "age": ["46.3 to 52.7", "52.7 or more", "below 46.3"],
         "ward": ["north", "south"],
         "class": ["a", "b"],
     }
+
+
+def test_a_group_has_its_dice_and_a_difference_only_if_there_are_readers(covariate_groups):
     with_readers = make_scores(nodules=20)
     without_readers = with_readers.query("subject == 'model' and reference == 'consensus'")
     for scores, has_readers in ((with_readers, True), (without_readers, False)):
-        north = (
-            pd.DataFrame(group_rows(scores, groups, PLAN.bootstrap)).set_index("level").loc["north"]
-        )
+        rows = group_rows(scores, covariate_groups, PLAN.bootstrap)
+        north = pd.DataFrame(rows).set_index("level").loc["north"]
         # In `make_scores`, the base is 0.73 on average, and a central click adds 0.15.
         assert (north["num_nodules"], north["consensus_dice"]) == (4, pytest.approx(0.88))
         assert np.isfinite(north["difference"]) == has_readers
 
 
 def test_the_p_value_follows_the_margin():
-    """The margin is 0.03. The mean difference is on it, then above it, then below it."""
+    """The mean difference is at minus the margin, then above that, then below it."""
+    margin = 0.03
     patients = np.arange(40).repeat(2)
     noise = np.random.default_rng(0).normal(0, 0.05, 80)
     noise -= noise.mean()
     bootstrap = Bootstrap(resamples=4000)
-    assert 0.4 < non_inferiority_p(noise - 0.03, patients, 0.03, bootstrap) < 0.6
-    assert non_inferiority_p(noise, patients, 0.03, bootstrap) < 0.001
-    assert non_inferiority_p(noise - 0.06, patients, 0.03, bootstrap) > 0.999
-    assert np.isnan(non_inferiority_p([0.1, 0.2], ["a", "a"], 0.03, bootstrap))
+    assert 0.4 < non_inferiority_p(noise - margin, patients, margin, bootstrap) < 0.6
+    assert non_inferiority_p(noise, patients, margin, bootstrap) < 0.001
+    assert non_inferiority_p(noise - 2 * margin, patients, margin, bootstrap) > 0.999
+
+
+def test_a_single_patient_gives_no_p_value():
+    bootstrap = Bootstrap(resamples=4000)
+    p_value = non_inferiority_p([0.1, 0.2], patients=["a", "a"], margin=0.03, bootstrap=bootstrap)
+    assert np.isnan(p_value)
 
 
 def test_the_p_value_and_the_interval_agree():
@@ -255,6 +292,7 @@ def test_the_p_value_and_the_interval_agree():
     bootstrap = Bootstrap(resamples=1999, seed=3)
     mean = bootstrap.mean(values, patients)
     outcomes = set()
+    # Put minus the margin just above, and then just below, the interval's lower end.
     for gap in (-0.004, -0.001, 0.001, 0.004):
         margin = gap - mean.low
         is_significant = non_inferiority_p(values, patients, margin, bootstrap) < 0.025
@@ -273,14 +311,14 @@ def test_a_value_falls_into_one_group_whose_label_holds_it(edges, value):
     assert label.endswith("or more") == (value >= edges[-1])
 
 
-def test_scores_of_the_wrong_part_or_cohort(study):
-    runs = make_runs("scan", 0.1)
+def test_scores_of_the_wrong_part_or_cohort_are_refused(study):
+    runs = make_runs("scan", lift=0.1)
     with pytest.raises(InputError, match="test were given for cross_validation"):
-        study([make_ensemble("scan", 0.1)])
+        study([make_ensemble("scan", lift=0.1)])
     with pytest.raises(InputError, match="fold0 were given for test"):
-        study(runs, [make_runs("scan", 0.1, seeds=(4,))[0]])
+        study(runs, [make_runs("scan", lift=0.1, seeds=(4,))[0]])
     with pytest.raises(InputError, match="none for folds"):
-        study(runs, [make_ensemble("scan", 0.1, experiment="ball")])
-    foreign = make_ensemble("scan", 0.1).replace({"sample_id": {"nodule00": "stranger"}})
+        study(runs, [make_ensemble("scan", lift=0.1, experiment="ball")])
+    foreign = make_ensemble("scan", lift=0.1).replace({"sample_id": {"nodule00": "stranger"}})
     with pytest.raises(InputError, match="1 samples outside the cohort, such as stranger"):
         study(runs, [foreign])

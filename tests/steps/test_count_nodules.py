@@ -27,6 +27,7 @@ def test_luna_keeps_thin_even_series_with_one_slice_at_each_z():
     uids = ("1.1", "1.2", "1.3", "1.4")
     series = make_series(uids)
     slices = make_slices(uids)
+    # 1.2 is too thick, 1.3 has two files at one z, and 1.4 has an uneven step.
     series["slice_thickness_mm"] = [2.5, 3.0, 1.0, 1.0]
     series.loc[2, "num_instances"] += 1
     slices.loc[(slices["series_uid"] == "1.4") & (slices["slice_index"] > 9), "z_mm"] += 1.0
@@ -45,8 +46,15 @@ def ball(row: int, diameter_mm: float, session: int) -> dict[str, object]:
     return annotation
 
 
-def test_merging_by_radii():
-    marks = pd.DataFrame([ball(0, 6, 1), ball(11, 6, 2), ball(24, 6, 2), ball(24, 6, 2)])
+def test_marks_closer_than_the_sum_of_their_radii_are_merged():
+    marks = pd.DataFrame(
+        [
+            ball(row=0, diameter_mm=6, session=1),
+            ball(row=11, diameter_mm=6, session=2),
+            ball(row=24, diameter_mm=6, session=2),
+            ball(row=24, diameter_mm=6, session=2),
+        ]
+    )
     groups = merge_by_radii(marks, make_series())
     assert sorted(groups["num_marks"]) == [2, 2]  # 5.5 mm apart is merged, 6.5 mm is not
     assert sorted(groups["num_sessions"]) == [1, 2]
@@ -80,7 +88,7 @@ def test_a_mark_that_overlaps_two_nodules_counts_for_both():
     assert num_readers.tolist() == [2, 2, 1]
 
 
-def test_the_fours_and_their_reasons():
+def test_nodules_with_four_readers_in_only_one_grouping_are_listed_with_the_reason():
     """Three nodules have four readers in only one of the two groupings, each for its own reason.
 
     Marks 3 and 4 are by the same reader; 8 and 9 are one reader's pieces; pylidc lacks h.
@@ -100,7 +108,7 @@ def test_the_fours_and_their_reasons():
     assert "not rated" in reasons[2]
 
 
-def test_the_nearest_definition_is_marked_and_the_remainder_shown():
+def test_the_count_nearest_to_the_papers_is_marked_and_the_differences_are_shown():
     """The paper has 100 nodules, 40 of them by four readers. Both differences count.
 
     So "three" (-5 and 0) is nearer than "two" (+1 and +10).
@@ -130,7 +138,7 @@ def run_count_nodules(folder, published=PUBLISHED, **tables):
 
 
 @pytest.mark.slow
-def test_the_collections_funnel(real_data, tmp_path):
+def test_lidc_gives_the_known_counts_under_each_definition(real_data, tmp_path):
     names = ("annotations", "contours", "points", "sessions", "files", "matches")
     run_count_nodules(tmp_path, **{name: real_xml(real_data)[name] for name in names})
     funnel = read_table(tmp_path / "funnel.csv", "funnel").set_index(["branch", "definition"])
@@ -155,11 +163,14 @@ def test_the_collections_funnel(real_data, tmp_path):
     fours = read_table(tmp_path / "four-readers.csv", "four_readers")
     assert fours["is_in_pylidc"].sum() == 3  # 894 of 897 have four distinct readers
     assert fours["is_in_readers"].sum() == 15
-    assert 897 - 3 + 15 == 909
+    # These nodules account for the whole difference between the two groupings.
+    assert fours["is_in_readers"].sum() - fours["is_in_pylidc"].sum() == (
+        by_four["readers", "nodules by reader"] - by_four["pylidc", "groups by its clustering"]
+    )
 
 
 @pytest.mark.slow
-def test_without_the_xml_pylidcs_counts_stay(tmp_path):
+def test_without_the_xml_only_the_counts_based_on_pylidc_are_listed(tmp_path):
     real = real_tables()
     run_count_nodules(
         tmp_path, pylidc_annotations=real["annotations"], pylidc_contours=real["contours"]
@@ -169,7 +180,7 @@ def test_without_the_xml_pylidcs_counts_stay(tmp_path):
     assert len(read_table(tmp_path / "four-readers.csv", "four_readers")) == 0
 
 
-def test_published_counts_must_name_all_four(tmp_path):
+def test_published_counts_that_lack_a_publication_are_refused(tmp_path):
     only_armato = {"topic": "counts", "rows": load_yaml(PUBLISHED)["rows"][:1]}
     path = tmp_path / "counts.yaml"
     path.write_text(yaml.safe_dump(only_armato))

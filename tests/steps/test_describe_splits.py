@@ -33,10 +33,14 @@ NODULES = [
     ("B", "1.3", "n4", 40.0, 0.5, 0.7),
     ("C", "1.4", "n5", 9.0, None, None),
 ]
+# DICOM tags.
+SEX = "00100040"
+AGE = "00101010"
+CONTRAST_AGENT = "00180010"
 HEADERS = {
-    "1.1": {"00100040": ["F"], "00101010": ["061Y"], "00180010": ["VISIPAQUE"]},
-    "1.2": {"00100040": ["F"], "00101010": ["061Y"]},
-    "1.3": {"00100040": ["M"]},
+    "1.1": {SEX: ["F"], AGE: ["061Y"], CONTRAST_AGENT: ["VISIPAQUE"]},
+    "1.2": {SEX: ["F"], AGE: ["061Y"]},
+    "1.3": {SEX: ["M"]},
 }
 
 
@@ -117,6 +121,7 @@ def test_table_1_counts_patients_series_and_nodules(inputs, tmp_path):
     assert rows.loc[("test", "size", "all"), counts].tolist() == [1, 1, 1]
     assert rows.loc[("all", "sex", "female"), counts].tolist() == [1, 2, 3]
     assert rows.loc[("all", "sex", UNKNOWN), counts].tolist() == [1, 1, 1]
+    # The share is of the three patients for sex, and of the four series for a scan's properties.
     assert rows.loc[("all", "sex", "male"), "share"] == pytest.approx(1 / 3)
     assert rows.loc[("all", "manufacturer", "GE"), counts].tolist() == [1, 2, 3]
     assert rows.loc[("all", "kernel", UNKNOWN), "share"] == 1
@@ -125,12 +130,14 @@ def test_table_1_counts_patients_series_and_nodules(inputs, tmp_path):
     assert rows.loc[("all", "contrast", "none named"), "share"] == pytest.approx(2 / 4)
 
 
-def test_table_1_gives_numbers_of_patients_series_and_nodules(inputs, tmp_path):
+def test_table_1_gives_the_median_and_range_of_numeric_characteristics(inputs, tmp_path):
     table, _ = run(inputs, tmp_path)
     rows = table.set_index(["part", "characteristic"])
     assert rows.loc[("all", "diameter_mm"), ["minimum", "median", "maximum"]].tolist() == [5, 7, 40]
+    # The four series have spacings of 1, 2, 3 and 4 mm.
     assert rows.loc[("all", "slice_spacing_mm"), ["minimum", "median"]].tolist() == [1, 2.5]
     age = rows.loc[("all", "age_years")]
+    # Only one of the three patients has an age.
     assert (age["median"], age["share"]) == (61, pytest.approx(1 / 3))
     assert pd.isna(rows.loc[("test", "age_years"), "median"])
 
@@ -138,11 +145,12 @@ def test_table_1_gives_numbers_of_patients_series_and_nodules(inputs, tmp_path):
 def test_dice_by_group_is_the_mean_over_nodules_of_the_mean_over_seeds(inputs, tmp_path):
     _, table = run(inputs, tmp_path)
     rows = table.set_index(["characteristic", "level"])
+    # Over both seeds, n1 to n4 of `NODULES` have a Dice of 0.7, 0.8, 0.9 and 0.6; n5 has none.
     assert rows.loc[("all", "all"), "value"] == pytest.approx((0.7 + 0.8 + 0.9 + 0.6) / 4)
     assert rows.loc[("all", "all"), ["num_nodules", "num_patients"]].tolist() == [4, 2]
-    assert rows.loc[("diameter_mm", "6 to < 8"), "value"] == pytest.approx(0.85)
+    assert rows.loc[("diameter_mm", "6 to < 8"), "value"] == pytest.approx((0.8 + 0.9) / 2)
     assert rows.loc[("diameter_mm", "< 6"), "value"] == pytest.approx(0.7)
-    assert rows.loc[("sex", "female"), "value"] == pytest.approx(0.8)
+    assert rows.loc[("sex", "female"), "value"] == pytest.approx((0.7 + 0.8 + 0.9) / 3)
     assert rows.loc[("part", "fold1"), "value"] == pytest.approx(0.6)
     empty = rows.loc[("part", "test")]
     assert pd.isna(empty["value"])
@@ -168,7 +176,7 @@ def test_the_header_of_an_old_export_without_preamble_is_kept(tmp_path):
     assert header_demographics(header_json(path)).sex == "female"
 
 
-def test_a_real_header_states_sex_and_age(real_data):
+def test_a_real_header_is_parsed_into_the_demographic_fields(real_data):
     path = next((real_data / "lidc-dicom").rglob("*.dcm"))
     demographics = header_demographics(header_json(path))
     assert set(dataclasses.asdict(demographics)) == {"sex", "age_years", "contrast"}
@@ -179,7 +187,7 @@ def test_a_real_header_states_sex_and_age(real_data):
     ("text", "years"),
     [("067Y", 67), ("006M", 0.5), ("000Y", None), ("", None), (None, None), ("abc", None)],
 )
-def test_age_strings(text, years):
+def test_dicom_age_strings_are_converted_to_years(text, years):
     assert age_years(text) == years
 
 

@@ -28,6 +28,8 @@ pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")
 
 UID = "1.2.826.0.1.3680043.8.498.5"
 Z_MM = [0.0, 2.5, 5.0]
+# The fixture `shard` has two series.
+NUM_FILES = 2 * len(Z_MM)
 
 
 @pytest.fixture(scope="module")
@@ -52,13 +54,13 @@ def run_download(shard, paths=None, attempts=1):
     shard.download(paths, attempts=attempts, stall_s=5)
 
 
-def test_a_shard_comes_whole_with_manifest_and_index(shard):
+def test_a_shard_is_downloaded_completely_with_its_manifest_and_table_of_files(shard):
     run_download(shard)
-    assert len(shard.digests()) == 6
+    assert len(shard.digests()) == NUM_FILES
     assert shard.stray_files() == []
     assert not (shard.results / ".partial").exists()
     manifest = read_table(shard.results / f"{SHARD}.manifest.csv", "manifest")
-    assert sorted(manifest["z_mm"])[::2] == Z_MM
+    assert sorted(manifest["z_mm"]) == sorted(2 * Z_MM)
     assert manifest["sop_instance_uid"].is_unique
     files = read_table(shard.results / f"{SHARD}.csv", "files")
     assert set(files["data_kind"]) == {"scan"}
@@ -74,14 +76,14 @@ def test_an_empty_shard_is_an_empty_folder(endpoint, tmp_path):
     assert (tmp_path / "results" / SHARD).is_dir()
 
 
-def test_a_second_run_fetches_nothing(shard, monkeypatch):
+def test_a_resumed_download_fetches_no_file_that_is_already_there(shard, monkeypatch):
     run_download(shard)
     before = shard.digests()
-    os.replace(shard.results / SHARD, shard.folder / "kept")
+    # Move the files back to where an interrupted download leaves them.
     partial = shard.results / ".partial" / SHARD
     partial.parent.mkdir()
-    os.replace(shard.folder / "kept", partial)
-    monkeypatch.setattr(HttpClient, "fetch", None)
+    os.replace(shard.results / SHARD, partial)
+    monkeypatch.setattr(HttpClient, "fetch", None)  # any download would now fail
     run_download(shard)
     assert shard.digests() == before
 
@@ -94,7 +96,7 @@ def test_a_verified_file_that_was_damaged_since_is_fetched_again(shard, monkeypa
     os.replace(shard.results / SHARD, partial)
     path = sorted(partial.rglob("*.dcm"))[2]
     data = path.read_bytes()
-    path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
+    path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))  # flips one bit
     fetched = []
     fetch = HttpClient.fetch
 
@@ -119,13 +121,13 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
     assert not (shard.results / SHARD).exists()
     assert not (shard.results / f"{SHARD}.csv").exists()
     monkeypatch.setattr("quorum.sources.shard_download._parent_snakemake", lambda: None)
-    monkeypatch.setattr(HttpClient, "fetch", None)
+    monkeypatch.setattr(HttpClient, "fetch", None)  # any download would now fail
     run_download(shard)
-    assert len(shard.digests()) == 6
+    assert len(shard.digests()) == NUM_FILES
 
 
 @pytest.mark.slow
-def test_its_child_dies_with_a_killed_job_and_the_next_one_goes_on(shard):
+def test_a_killed_job_leaves_no_process_and_the_next_job_completes_the_shard(shard):
     command = shard.command()
     for wait_s in (0.9, 1.3, 1.7):
         process = subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True)
@@ -138,7 +140,7 @@ def test_its_child_dies_with_a_killed_job_and_the_next_one_goes_on(shard):
         )
         assert survivors.stdout == ""
     run_download(shard)
-    assert len(shard.digests()) == 6
+    assert len(shard.digests()) == NUM_FILES
     assert shard.stray_files() == []
 
 
@@ -150,7 +152,7 @@ def test_a_table_that_a_killed_job_half_wrote_is_removed(shard):
     assert shard.stray_files() == []
 
 
-def test_a_series_that_the_index_lacks(shard):
+def test_a_series_that_the_index_lacks_is_refused(shard):
     lines = shard.write_inputs()["series"].read_text().splitlines(keepends=True)
     shorter = shard.folder / "shorter.csv"
     shorter.write_text("".join(lines[:-1]))
@@ -159,11 +161,11 @@ def test_a_series_that_the_index_lacks(shard):
         run_download(shard, {"series": shorter})
 
 
-@pytest.mark.parametrize("uid", ["../../etc", "1..2", "1.02", "", "1" * 65, "1.2/3"])
+@pytest.mark.parametrize("uid", ["../../etc", "1..2", "1.02", "x", "1" * 65, "1.2/3"])
 def test_an_invalid_uid_never_becomes_a_path(endpoint, tmp_path, uid):
     write_series(tmp_path / "source", Z_MM)
     shard = RemoteShard(tmp_path / "work", endpoint)
-    shard.add(uid or "x", tmp_path / "source")
+    shard.add(uid, tmp_path / "source")
     with pytest.raises(InputError, match="contains the UID"):
         run_download(shard)
     made = {path.name for path in (tmp_path / "work").rglob("*")}
@@ -171,22 +173,22 @@ def test_an_invalid_uid_never_becomes_a_path(endpoint, tmp_path, uid):
     assert not list((tmp_path / "work").rglob("*.dcm"))
 
 
-@pytest.mark.parametrize("location", ["../..", "a b", "x'; rm -rf y", ""])
+@pytest.mark.parametrize("location", ["../..", "a b", "x'; rm -rf y", "-"])
 def test_an_invalid_location_is_refused(shard, location):
     row = shard.rows[0]
-    row["crdc_series_uuid"] = location or "-"
+    row["crdc_series_uuid"] = location
     with pytest.raises(InputError, match="as the location of the series"):
         run_download(shard)
 
 
-def test_an_unknown_bucket(shard):
+def test_an_unknown_bucket_is_an_input_error(shard):
     for row in shard.rows:
         row["bucket"] = "no-such-bucket"
     with pytest.raises(InputError, match="NoSuchBucket"):
         run_download(shard)
 
 
-def test_files_or_bytes_that_the_index_does_not_tell(shard):
+def test_a_series_whose_size_or_number_of_files_differs_from_the_index_is_refused(shard):
     shard.rows[0]["num_bytes"] += 1
     with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
         run_download(shard)
@@ -205,10 +207,13 @@ def test_files_or_bytes_that_the_index_does_not_tell(shard):
     ],
     ids=["empty", "page", "cut in the header"],
 )
-def test_an_object_that_is_no_dicom(shard, endpoint, tmp_path, damage, message):
+def test_a_file_that_is_not_dicom_is_refused_and_the_others_are_kept(
+    shard, endpoint, tmp_path, damage, message
+):
     row = shard.rows[0]
     path = sorted((tmp_path / "source" / row["series_uid"]).glob("*.dcm"))[0]
     data = damage(path.read_bytes())
+    # The index must match the damaged file, or the comparison of sizes would fail first.
     row["num_bytes"] += len(data) - path.stat().st_size
     key = f"{row['crdc_series_uuid']}/{path.name}"
     client(endpoint).put_object(Bucket=row["bucket"], Key=key, Body=data, ACL="public-read")
@@ -223,18 +228,22 @@ def test_an_object_that_is_no_dicom(shard, endpoint, tmp_path, damage, message):
     assert sorted(num_files.values()) == [2, 3]
 
 
-def test_a_header_that_claims_a_giant_takes_no_memory(tmp_path):
+def test_a_header_that_claims_a_giant_image_is_inspected_without_reading_the_pixels(tmp_path):
     path = write_series(tmp_path, [0.0], SeriesInstanceUID=UID)[0]
     edit(path, Rows=65535, Columns=65535, NumberOfFrames=10000)
-    record = inspect_file(path, StoredFile(path.name, path.stat().st_size, ""), UID)
+    record = inspect_file(path, StoredFile(path.name, path.stat().st_size, md5=""), UID)
     assert record.z_mm == 0.0
+
+
+def test_an_element_longer_than_its_file_is_refused(tmp_path):
+    path = write_series(tmp_path, [0.0], SeriesInstanceUID=UID)[0]
     data = bytearray(path.read_bytes())
     offset = data.index(b"\x20\x00\x32\x00")  # ImagePositionPatient, in little endian
     # Its length follows the tag's four bytes and the VR's two.
     data[offset + 6 : offset + 8] = (65534).to_bytes(2, "little")
     path.write_bytes(bytes(data))
     with pytest.raises(TransferError, match=r"not a readable DICOM|another series"):
-        inspect_file(path, StoredFile(path.name, len(data), ""), UID)
+        inspect_file(path, StoredFile(path.name, len(data), md5=""), UID)
 
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
@@ -258,32 +267,35 @@ def small_disk(tmp_path):
 
 
 @needs_root
-def test_a_disk_that_fills_ends_in_one_sentence(shard, small_disk, monkeypatch):
+def test_a_disk_that_fills_up_is_an_input_error_and_the_download_can_resume(
+    shard, small_disk, monkeypatch
+):
+    # Skip the check of free space, and leave only 12 kB, so that the disk fills up midway.
     monkeypatch.setattr("quorum.sources.shard_download.check_disk", lambda *args, **kwargs: None)
     (small_disk / "filler").write_bytes(bytes((1 << 20) - 12_000))
     with pytest.raises(InputError, match="the disk filled up"):
         run_download(shard, paths_on(small_disk), attempts=9)
     (small_disk / "filler").unlink()
     run_download(shard, paths_on(small_disk), attempts=9)
-    assert len(list((small_disk / SHARD).rglob("*.dcm"))) == 6
+    assert len(list((small_disk / SHARD).rglob("*.dcm"))) == NUM_FILES
 
 
 @needs_root
-def test_too_little_free_space_is_told_before_the_first_byte(shard, small_disk):
-    (small_disk / "filler").write_bytes(bytes((1 << 20) - 20_000))
+def test_too_little_free_space_is_reported_before_anything_is_downloaded(shard, small_disk):
+    (small_disk / "filler").write_bytes(bytes((1 << 20) - 20_000))  # leaves 20 kB
     with pytest.raises(InputError, match="GB are free"):
         run_download(shard, paths_on(small_disk))
     assert not list(small_disk.rglob("*.dcm"))
 
 
 @needs_root
-def test_a_folder_without_write_permission(shard, small_disk):
+def test_a_read_only_disk_is_an_input_error(shard, small_disk):
     subprocess.run(["mount", "-o", "remount,ro", str(small_disk)], check=True)
     with pytest.raises(InputError, match="can't be read or written"):
         run_download(shard, paths_on(small_disk))
 
 
-def test_permission_by_its_number(shard, monkeypatch):
+def test_a_permission_error_becomes_an_input_error(shard, monkeypatch):
     def refuse(*args, **kwargs):
         raise PermissionError(errno.EACCES, "Permission denied")
 
@@ -294,25 +306,30 @@ def test_permission_by_its_number(shard, monkeypatch):
 
 @pytest.mark.slow
 def test_two_jobs_on_one_shard_take_turns(tmp_path):
+    """The other job holds the lock for a second, and writes a file just before releasing it."""
+    done = tmp_path / "done"
     program = (
         "import sys, time; sys.path.insert(0, 'scripts'); from pathlib import Path;"
         " from quorum.sources.shard_download import lock_file\n"
         f"with lock_file(Path({str(tmp_path / 'x.lock')!r})):"
-        " print('in', flush=True); time.sleep(1)"
+        " print('in', flush=True); time.sleep(1);"
+        f" Path({str(done)!r}).touch()"
     )
     with subprocess.Popen(
         [sys.executable, "-c", program], cwd=ROOT, stdout=subprocess.PIPE
     ) as other:
         assert other.stdout.readline() == b"in\n"
-        start = time.monotonic()
         with lock_file(tmp_path / "x.lock"):
-            assert other.wait(5) == 0
-            assert time.monotonic() > start
+            assert done.exists()
+            assert other.wait(timeout=5) == 0
     assert not (tmp_path / "x.lock").exists()
 
 
-def test_listings_are_held_against_the_index():
-    stored = [StoredFile("s3://b/k/1.dcm", 5, ""), StoredFile("s3://b/k/2.dcm", 6, "")]
+def test_a_listing_must_match_the_index_in_files_and_bytes_and_repeat_no_name():
+    stored = [
+        StoredFile("s3://b/k/1.dcm", num_bytes=5, md5=""),
+        StoredFile("s3://b/k/2.dcm", num_bytes=6, md5=""),
+    ]
     check_listing(stored, num_instances=2, num_bytes=11)
     for num_instances, num_bytes in ((1, 11), (2, 12), (3, 11)):
         with pytest.raises(TransferError):
@@ -335,21 +352,24 @@ def test_progress_tells_bytes_speed_and_time_left_of_the_shard_and_in_all(tmp_pa
     """
     shards = pd.DataFrame({"shard": ["shard00", "shard01", "shard02"], "num_bytes": 30_000_000})
     paths = ShardPaths(
-        tmp_path / "p", tmp_path / SHARD, tmp_path / f"{SHARD}.csv", tmp_path / "m.csv"
+        partial=tmp_path / "p",
+        folder=tmp_path / SHARD,
+        files=tmp_path / f"{SHARD}.csv",
+        manifest=tmp_path / "m.csv",
     )
-    (tmp_path / "shard01.csv").write_text("")
-    progress = Progress(30_000_000, shards, paths)
+    (tmp_path / "shard01.csv").write_text("")  # its table marks a shard as complete
+    progress = Progress(shard_bytes=30_000_000, shards=shards, paths=paths)
     for folder in ("shard00/1.2", "shard02/1.9"):
         (tmp_path / "p" / folder).mkdir(parents=True)
         (tmp_path / "p" / folder / "0.dcm").write_bytes(bytes(10_000_000))
-    progress._started -= 60
+    progress._started -= 60  # as if a minute had passed
     assert progress.line() == (
         "shard00: 0.01 of 0.03 GB, 0.2 MB/s, about 2 min left; "
         "total 0.05 of 0.09 GB, 0.3 MB/s, about 2 min left"
     )
 
 
-def test_no_two_records_are_one_instance():
+def test_two_files_with_the_same_sop_instance_uid_are_reported():
     table = pd.DataFrame({"name": ["a", "b"], "sop_instance_uid": ["1.2", "1.2"]})
     assert "are the same instance" in doubled_instance(list(table.itertuples(index=False)))
     assert doubled_instance(list(table.head(1).itertuples(index=False))) is None

@@ -56,8 +56,14 @@ def changed_predictions(cohort, folder, **attributes):
 
 def test_a_run_is_explained_with_its_sanity_check(cohort, tmp_path):
     explanations = explain(cohort, tmp_path)
-    assert explanations.methods == ["grad_cam", "occlusion"], "unet3d has no plain head"
-    assert len(explanations.sample_id) == 2
+    assert_has_maps_of_trained_and_randomised_weights(explanations)
+    sanity = read_table(tmp_path / "sanity.csv", "explanation_sanity")
+    assert_has_correlations_by_randomised_share(sanity, explanations.sample_id[0])
+
+
+def assert_has_maps_of_trained_and_randomised_weights(explanations):
+    assert explanations.methods == ["grad_cam", "occlusion"], "CAM doesn't apply to unet3d's head"
+    assert len(explanations.sample_id) == 2  # as many as `explain` asks for
     assert explanations.data_kind == "phantom"
     sample_id = explanations.sample_id[0]
     maps = dict(explanations.of_nodule(sample_id))
@@ -72,7 +78,9 @@ def test_a_run_is_explained_with_its_sanity_check(cohort, tmp_path):
         assert 0 <= heat_map.min() <= heat_map.max() <= 1
     assert explanations.of_nodule("another") == []
 
-    sanity = read_table(tmp_path / "sanity.csv", "explanation_sanity")
+
+def assert_has_correlations_by_randomised_share(sanity, sample_id):
+    """Grad-CAM is checked with more and more weights randomised; occlusion only with all."""
     assert set(sanity["data_kind"]) == {"phantom"}
     shares = sanity[sanity["sample_id"] == sample_id].groupby("method")["randomised_share"]
     assert shares.agg(sorted).to_dict() == {"grad_cam": [0.25, 0.5, 0.75, 1.0], "occlusion": [1.0]}
@@ -88,7 +96,7 @@ def test_the_same_seed_gives_the_same_maps(cohort, tmp_path):
 
 
 def test_a_network_that_segmented_nothing_gives_an_empty_file(cohort, tmp_path):
-    predictions = changed_predictions(cohort, tmp_path, threshold=2.0)
+    predictions = changed_predictions(cohort, tmp_path, threshold=2.0)  # above any probability
     assert explain(cohort, tmp_path, predictions=predictions).sample_id == []
     assert read_table(tmp_path / "sanity.csv", "explanation_sanity").empty
 
@@ -105,7 +113,7 @@ def test_a_baseline_has_nothing_to_explain(cohort, tmp_path):
         explain(cohort, tmp_path, experiment=experiment, model=model)
 
 
-def test_a_file_that_is_no_explanation_is_refused(cohort, tmp_path):
+def test_a_missing_file_or_one_of_another_format_is_refused(cohort, tmp_path):
     with pytest.raises(InputError, match="quorum-explanations"):
         Explanations(cohort.folder / "predictions.h5")
     with pytest.raises(InputError, match="can't be read"):

@@ -53,23 +53,33 @@ def test_the_best_encoder_is_exported_with_its_card(tmp_path):
     )
 
     card = (tmp_path / "encoder.md").read_text(encoding="utf-8")
+    assert_card_describes_the_better_encoder(card)
+
+    example = yaml.safe_load(card.split("```yaml")[1].split("```")[0])
+    settings = tiny_settings(**example)
+    assert_settings_load_the_weights_of(settings, better / "model.pt")
+    assert_weights_list_their_patients(settings)
+    # The probes are not exported, since they were fitted with patients' labels.
+    assert load_model(tmp_path / "encoder.pt").calibration.probes == ()
+
+
+def assert_card_describes_the_better_encoder(card):
     assert "# Encoder better" in card
     # Four of the cohort's five folds, with two patients each and two nodules per patient.
     assert "16 samples of 8 patients (phantom data)" in card
     assert "never saw fold0 and test" in card
-    assert "No gain is clearly above 0" in card
+    assert "No gain is clearly above 0" in card  # its interval is -0.1 to 0.3
 
-    # The card's example works as it stands.
-    example = yaml.safe_load(card.split("```yaml")[1].split("```")[0])
-    settings = tiny_settings(**example)
+
+def assert_settings_load_the_weights_of(settings, model_path):
     network = settings.network.build(1, 1)
     load_pretrained(network, settings)
-    trained = load_model(better / "model.pt").weights
+    trained = load_model(model_path).weights
     assert torch.equal(network.features[0].conv.weight, trained["features.0.conv.weight"])
 
-    assert load_model(tmp_path / "encoder.pt").calibration.probes == ()
 
-    # The weights list their patients, so that a run to be scored on those can be refused.
+def assert_weights_list_their_patients(settings):
+    """With this list, a run that would be scored on those patients can be refused."""
     seen = inspect_start(settings).patients
     assert len(seen) == 8
     assert sha256_text("TEST-0001") in seen

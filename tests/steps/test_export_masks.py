@@ -34,6 +34,9 @@ from quorum.steps.export_masks import export_masks
 pytestmark = pytest.mark.filterwarnings("error::UserWarning:highdicom")
 
 MIN_DICE = 0.97
+# The numbers of the segments in a DICOM SEG file.
+CONSENSUS_SEGMENT = 1
+PREDICTION_SEGMENT = 2
 SHARD = "make_samples/shard00.h5"
 PREDICTIONS = f"predict_samples/{EXPERIMENT}/fold0_seed0.h5"
 
@@ -127,10 +130,12 @@ def check_segments(exported: Export, num_nodules: int):
     for path in paths:
         sample_id = path.name.removesuffix(".seg.dcm")
         consensus, prediction = run.on_cube(sample_id)
-        assert dice_in_patient(segment_image(path, 1), run, sample_id, consensus) > MIN_DICE
-        assert dice_in_patient(segment_image(path, 2), run, sample_id, prediction) > MIN_DICE
+        exported_consensus = segment_image(path, CONSENSUS_SEGMENT)
+        exported_prediction = segment_image(path, PREDICTION_SEGMENT)
+        assert dice_in_patient(exported_consensus, run, sample_id, consensus) > MIN_DICE
+        assert dice_in_patient(exported_prediction, run, sample_id, prediction) > MIN_DICE
         # The prediction was shifted by two voxels, so an error of that size would be detected.
-        assert dice_in_patient(segment_image(path, 1), run, sample_id, prediction) < 0.93
+        assert dice_in_patient(exported_consensus, run, sample_id, prediction) < 0.93
 
 
 def check_volumes(run: RunMasks, out: Path, sample_id: str):
@@ -165,28 +170,30 @@ def test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap(phantom):
     check_segments(phantom, num_nodules=2)
 
 
-def test_the_turned_series_is_turned(phantom):
+def test_the_segmentation_of_a_turned_series_keeps_its_orientation(phantom):
     shared = read_first(phantom.dicom / TURNED, "*.seg.dcm").SharedFunctionalGroupsSequence[0]
     orientation = shared.PlaneOrientationSequence[0].ImageOrientationPatient
     assert [float(value) for value in orientation] == [-1, 0, 0, 0, -1, 0]
 
 
-def test_phantom_files_are_valid_and_marked(phantom):
-    check_valid(phantom.dicom, num_files=4)
+def test_phantom_files_are_valid_dicom_and_labelled_as_phantoms(phantom):
+    check_valid(phantom.dicom, num_files=4)  # a SEG and an SR for each of two nodules
     for path in phantom.dicom.rglob("*.dcm"):
         dataset = pydicom.dcmread(path)
         assert dataset.SeriesDescription.startswith("PHANTOM")
-        assert dataset.StudyInstanceUID.startswith("2.25.")
+        assert dataset.StudyInstanceUID.startswith("2.25.")  # the root of UIDs made from a UUID
         for segment in dataset.get("SegmentSequence", []):
             assert segment.SegmentLabel.startswith("PHANTOM")
 
 
-def test_real_masks_lie_where_the_cube_does_and_are_valid(real):
+def test_real_dicom_masks_match_the_cubes_masks_and_are_valid(real):
     check_segments(real, num_nodules=1)
     check_valid(real.dicom, num_files=2)
 
 
-def test_the_real_study_and_frame_are_those_of_the_source(real, real_data):
+def test_a_real_segmentation_refers_to_its_source_series_and_is_not_labelled_as_phantom(
+    real, real_data
+):
     paths = (real_data / "lidc-dicom").rglob("*.dcm")
     slices = [pydicom.dcmread(path, stop_before_pixels=True) for path in paths]
     seg = read_first(real.dicom, "*.seg.dcm")
@@ -200,7 +207,7 @@ def test_the_real_study_and_frame_are_those_of_the_source(real, real_data):
     assert "PHANTOM" not in seg.SeriesDescription
 
 
-def test_the_report_states_the_volume_of_the_segments_voxels(real):
+def test_the_report_states_each_segments_volume_and_a_plausible_long_axis(real):
     numbers = reported_numbers(read_first(real.dicom, "*.sr.dcm"))
     # Volume and long axis, of the consensus and of the prediction.
     assert len(numbers) == 4
@@ -228,10 +235,11 @@ def test_an_empty_prediction_is_counted_and_has_no_segment(results_copy, tmp_pat
     out = export(results_copy, tmp_path / "out", "nothing", format="dicom", nodules=[UNEVEN])
 
     table = pd.read_csv(out / "masks.csv")
+    # The rows are the consensus and the prediction.
     assert list(table["num_voxels"] > 0) == [True, False]
     assert list(table["file"].notna()) == [True, False]
     assert len(read_first(out, "*.seg.dcm").SegmentSequence) == 1
-    assert len(reported_numbers(read_first(out, "*.sr.dcm"))) == 2
+    assert len(reported_numbers(read_first(out, "*.sr.dcm"))) == 2  # volume and long axis
 
 
 def remove_headers(results):
@@ -263,7 +271,7 @@ def remove_cubes(results):
         (remove_cubes, "has no shardNN.h5"),
     ],
 )
-def test_bad_input_is_one_sentence_and_leaves_nothing(results_copy, tmp_path, damage, message):
+def test_bad_input_is_an_input_error_and_leaves_no_output(results_copy, tmp_path, damage, message):
     damage(results_copy)
     with pytest.raises(InputError, match=message):
         export(results_copy, tmp_path / "out", format="dicom")
@@ -291,7 +299,10 @@ def test_a_folder_with_other_files_is_not_replaced(phantom, tmp_path):
     assert (tmp_path / "notes.txt").exists()
 
 
-def test_a_missing_package_is_one_sentence(phantom, tmp_path, monkeypatch, capsys):
+def test_a_missing_package_is_named_with_the_command_that_installs_it(
+    phantom, tmp_path, monkeypatch, capsys
+):
+    # Force a new import of the exporter, in which importing highdicom fails.
     monkeypatch.delitem(sys.modules, "quorum.export.dicom_seg")
     monkeypatch.setitem(sys.modules, "highdicom", None)
     flags = ["--results", phantom.results, "--experiment", EXPERIMENT, "--format", "dicom"]
@@ -302,7 +313,7 @@ def test_a_missing_package_is_one_sentence(phantom, tmp_path, monkeypatch, capsy
     assert 'pip install ".[export]"' in message
 
 
-def test_a_turned_series_has_its_own_grid(phantom, tmp_path):
+def test_nifti_masks_of_a_turned_series_are_on_the_grid_of_that_series(phantom, tmp_path):
     out = export(phantom.results, tmp_path / "out", nodules=[TURNED])
     run = open_run(phantom.results)
     check_volumes(run, out, run.select([TURNED])[0])
@@ -316,12 +327,12 @@ def test_a_turned_series_has_its_own_grid(phantom, tmp_path):
     assert table["num_voxels"].iloc[0] == sitk.GetArrayFromImage(image).sum()
 
 
-def test_real_masks_lie_where_the_cube_does(real, tmp_path):
+def test_real_nifti_masks_match_the_cubes_masks(real, tmp_path):
     run = open_run(real.results)
     check_volumes(run, export(real.results, tmp_path / "out"), run.select()[0])
 
 
-def test_uneven_slices_are_refused_and_fit_on_the_cubes_grid(phantom, tmp_path):
+def test_nifti_of_uneven_slices_is_refused_unless_it_is_on_the_cubes_grid(phantom, tmp_path):
     out = tmp_path / "out"
     with pytest.raises(InputError, match=r"lie 2.000 to 6.000 mm apart.*pass --grid cube"):
         export(phantom.results, out, nodules=[UNEVEN])
@@ -334,7 +345,8 @@ def test_uneven_slices_are_refused_and_fit_on_the_cubes_grid(phantom, tmp_path):
     run = open_run(phantom.results)
     (sample_id,) = run.select([UNEVEN])
     index = run.index_of[sample_id]
-    expected = {"prediction": run.on_cube(sample_id)[1], "image": run.cubes.image(index)[0]}
+    _, prediction = run.on_cube(sample_id)
+    expected = {"prediction": prediction, "image": run.cubes.image(index)[0]}
     for content, array in expected.items():
         image = sitk.ReadImage(out / UNEVEN / f"{sample_id}.{content}.nii.gz")
         np.testing.assert_array_equal(sitk.GetArrayFromImage(image), array)

@@ -26,7 +26,9 @@ def stored_runs(store: str) -> list:
     return client.search_runs([client.get_experiment_by_name("quorum").experiment_id])
 
 
-def test_a_run_is_written_once_with_all_that_it_is(export_mlflow, tmp_path):
+def test_a_run_exported_twice_is_stored_once_with_its_settings_metrics_and_record(
+    export_mlflow, tmp_path
+):
     cohort = make_cohort(tmp_path)
     run = tmp_path / "run"
     cohort.train(cohort.write_experiment("kept", max_steps=2), run)

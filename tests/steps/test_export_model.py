@@ -100,16 +100,16 @@ def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
     return paste(probability >= operating_point.threshold, start, cubes.shape_vox)
 
 
-def test_onnx_gives_the_probability_that_the_threshold_was_chosen_for(bundle):
+def test_the_onnx_model_applies_the_calibrated_temperature_to_its_probability(bundle):
     temperature = read_json(bundle / "configs/inference.json")["network_def"]["temperature"]
     session = onnxruntime.InferenceSession(bundle / "models/model.onnx")
     image = np.random.default_rng(0).uniform(-1, 1, session.get_inputs()[0].shape)
     logits, probability = session.run(None, {"image": image.astype(np.float32)})
-    assert temperature != 1
+    assert temperature != 1  # or the next line would pass without the temperature
     np.testing.assert_allclose(probability, expit(logits / temperature), atol=1e-5)
 
 
-def test_a_bundle_holds_its_parts_and_says_what_it_was_trained_on(bundle):
+def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):
     names = {path.relative_to(bundle).as_posix() for path in bundle.rglob("*")}
     assert names >= {
         "configs/inference.json",
@@ -122,15 +122,20 @@ def test_a_bundle_holds_its_parts_and_says_what_it_was_trained_on(bundle):
         "LICENSE",
     }
     assert not any("vnet" in name for name in names)
+
+
+def test_a_bundle_says_that_it_was_trained_on_phantoms(bundle):
     assert "PHANTOM" in read_json(bundle / "configs/metadata.json")["name"]
     assert "PHANTOM" in (bundle / "docs/README.md").read_text(encoding="utf-8")
 
+
+def test_a_bundle_records_how_onnx_compares_with_pytorch(bundle):
     onnx = read_json(bundle / "docs/onnx.json")
     assert 0 < onnx["max_difference_logit"] < MAX_DIFFERENCE
     assert onnx["speed_ratio"] > 0
 
 
-def test_a_bundle_does_not_tell_where_it_was_made(bundle):
+def test_a_bundle_contains_no_local_paths(bundle):
     for path in filter(Path.is_file, bundle.rglob("*")):
         for folder in (ROOT, sys.prefix, bundle.parent):
             assert str(folder).encode() not in path.read_bytes(), path
@@ -148,13 +153,15 @@ def test_a_bundle_runs_by_itself_and_segments_as_the_model_does(cohort, model, b
     cubes = open_shards(cohort.shards)
     click_vox = np.array([9.5, 19.5, 19.5])
     expected = segment_first_cube(model, cubes, click_vox)
+    # An empty or full mask would make the comparison trivial.
     assert 0 < expected.sum() < expected.size / 2
 
     image = sitk.GetImageFromArray(cubes.image(0)[0])
     image.SetOrigin(cubes.origin_lps_mm[0])
-    click_lps_mm = cubes.origin_lps_mm[0] + click_vox[::-1]
+    click_lps_mm = cubes.origin_lps_mm[0] + click_vox[::-1]  # voxels of 1 mm; zyx to xyz
     flipped = sitk.Flip(image, (True, True, False))
     sitk.WriteImage(flipped, tmp_path / "patient.nii.gz")
+    # A bundle that was trained on phantoms accepts only images that are labelled as phantoms.
     with pytest.raises(RuntimeError, match=r"^error: the weights were trained on phantom images"):
         run_bundle(bundle, tmp_path / "patient.nii.gz", click_lps_mm, tmp_path / "out")
 
@@ -174,7 +181,7 @@ def test_a_bundle_runs_by_itself_and_segments_as_the_model_does(cohort, model, b
         ({"experiment": "threshold"}, "is the baseline threshold"),
     ],
 )
-def test_what_is_missing_is_said(results, tmp_path, arguments, message):
+def test_an_unknown_run_or_a_baseline_is_refused(results, tmp_path, arguments, message):
     with pytest.raises(InputError) as error:
         export_model(results=results, out_bundle=tmp_path / "bundle", **arguments)
     assert message in str(error.value)

@@ -35,7 +35,7 @@ def test_the_pinned_bundle_is_put_in_place_once(tmp_path, archive, monkeypatch):
     fetch_viewer(out_bundle=out)
     assert out.read_bytes() == b"bundle"
     # A second call doesn't need npm.
-    monkeypatch.setattr(npm, "pack", lambda release, folder: 1 / 0)
+    monkeypatch.setattr(npm, "pack", lambda release, folder: pytest.fail("npm was called"))
     fetch_viewer(out_bundle=out)
 
 
@@ -47,8 +47,8 @@ def test_another_file_than_the_pinned_one_is_refused(tmp_path, archive):
     assert list(tmp_path.glob("*.js")) == []
 
 
-def test_a_registry_that_does_not_answer_is_one_sentence(tmp_path, monkeypatch):
-    monkeypatch.setenv("npm_config_registry", "http://127.0.0.1:9")
+def test_an_unreachable_registry_is_an_input_error(tmp_path, monkeypatch):
+    monkeypatch.setenv("npm_config_registry", "http://127.0.0.1:9")  # nothing listens there
     monkeypatch.setenv("npm_config_fetch_retries", "0")
     with pytest.raises(InputError, match="ECONNREFUSED"):
         fetch_viewer(out_bundle=tmp_path / "niivue.umd.js")

@@ -22,14 +22,16 @@ from quorum.steps.find_images import find_images
 # Headers are damaged on purpose: a warning for each would hide the actual failure.
 pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")
 
-EVEN = [2.0 * index for index in range(6)]
+EVEN_Z_MM = [2.0 * index for index in range(6)]
+# The step looks for two series: SERIES_UID and this one.
+SECOND_UID = f"{SERIES_UID}.9"
 HU = np.full((6, 4, 5), -500, np.int16)
 
 
 def find(tmp_path, root, volumes=None):
     """Run the step; return its two tables."""
     folder = tmp_path / "t"
-    tables = write_tables(folder, {SERIES_UID: EVEN, f"{SERIES_UID}.9": EVEN})
+    tables = write_tables(folder, {SERIES_UID: EVEN_Z_MM, SECOND_UID: EVEN_Z_MM})
     find_images(
         root=root,
         series=tables.series,
@@ -52,13 +54,13 @@ LAYOUTS = {
 @pytest.mark.parametrize("suffix", [".dcm", ""])
 def test_dicom_is_found_in_any_layout_under_any_name(tmp_path, layout, suffix):
     root = tmp_path / "root"
-    for path in write_series(root / LAYOUTS[layout], EVEN):
+    for path in write_series(root / LAYOUTS[layout], EVEN_Z_MM):
         path.rename(path.with_suffix(suffix))
     files, unused = find(tmp_path, root)
-    assert len(files) == 6
+    assert len(files) == len(EVEN_Z_MM)
     assert (files.series_uid == SERIES_UID).all()
     assert (files.kind == "dicom").all()
-    assert files.sop_instance_uid.nunique() == 6
+    assert files.sop_instance_uid.nunique() == len(EVEN_Z_MM)
     assert [(root / path).stat().st_size for path in files.path] == files.num_bytes.tolist()
     assert len(unused) == 0
 
@@ -72,7 +74,7 @@ def test_luna16_is_read_as_it_is_and_its_lung_masks_are_not(tmp_path):
     assert files.path.tolist() == [f"subset3/{SERIES_UID}.mhd"]
     row = files.iloc[0]
     assert (row.kind, row.is_cut_out, row.data_kind) == ("volume", False, "scan")
-    assert (row.num_slices, row.num_rows, row.num_columns) == (6, 4, 5)
+    assert (row.num_slices, row.num_rows, row.num_columns) == HU.shape
     assert unused.reason.to_dict() == {
         f"seg-lungs-LUNA16/{SERIES_UID}.mhd": "several volumes for one series",
         f"subset4/{SERIES_UID}.777.mhd": "other series",
@@ -81,7 +83,7 @@ def test_luna16_is_read_as_it_is_and_its_lung_masks_are_not(tmp_path):
 
 def test_dicom_is_taken_before_a_volume_of_the_same_series(tmp_path):
     root = tmp_path / "root"
-    write_series(root / "dicom", EVEN)
+    write_series(root / "dicom", EVEN_Z_MM)
     write_volume(root / "subset3" / f"{SERIES_UID}.mhd", HU)
     files, unused = find(tmp_path, root)
     assert (files.kind == "dicom").all()
@@ -90,13 +92,14 @@ def test_dicom_is_taken_before_a_volume_of_the_same_series(tmp_path):
 
 def test_every_file_that_is_not_used_has_its_reason(tmp_path):
     root = tmp_path / "root"
-    good = write_series(root / "good", EVEN)
+    good = write_series(root / "good", EVEN_Z_MM)
     write_series(root / "sr", [0.0], Modality="SR")
     write_series(root / "other", [0.0], SeriesInstanceUID="1.2.3.4")
     write_series(root / "phantom", [0.0], QualityControlImage="YES")
     write_series(root / "named", [0.0], SeriesDescription="Quorum phantom")
     write_series(root / "random", [0.0], SeriesInstanceUID="2.25.123")
     write_series(root / "no_uid", [0.0], SOPInstanceUID="../../etc")
+    # This copy is found first, so its original, 1-006.dcm, counts as the duplicate.
     shutil.copy(good[0], root / "again.dcm")
     (root / "notes.txt").write_text("hello")
     (root / "empty.dcm").write_bytes(b"")
@@ -104,7 +107,7 @@ def test_every_file_that_is_not_used_has_its_reason(tmp_path):
     os.mkfifo(root / "pipe.dcm")
     (root / "dangling.dcm").symlink_to(root / "nowhere")
     files, unused = find(tmp_path, root)
-    assert len(files) == 6
+    assert len(files) == len(EVEN_Z_MM)
     assert unused.reason.to_dict() == {
         "sr/1-001.dcm": "other modality",
         "other/1-001.dcm": "other series",
@@ -123,11 +126,11 @@ def test_every_file_that_is_not_used_has_its_reason(tmp_path):
     assert unused.detail["good/1-006.dcm"] == "as in again.dcm"
 
 
-def test_links_are_followed_and_circles_end(tmp_path):
+def test_symbolic_links_are_followed_without_loops_or_duplicates(tmp_path):
     root = tmp_path / "root"
     outside = tmp_path / "outside"
-    paths = write_series(root / "in", EVEN)
-    foreign = write_series(outside, EVEN, SeriesInstanceUID=f"{SERIES_UID}.9")
+    paths = write_series(root / "in", EVEN_Z_MM)
+    foreign = write_series(outside, EVEN_Z_MM, SeriesInstanceUID=SECOND_UID)
     (root / "folder").symlink_to(outside)
     (root / "again").symlink_to(root / "in")
     (outside / "loop").symlink_to(root)
@@ -143,7 +146,7 @@ def test_links_are_followed_and_circles_end(tmp_path):
 
 def test_a_mhd_that_points_elsewhere_is_refused(tmp_path):
     root = tmp_path / "root"
-    write_series(root / "d", EVEN, SeriesInstanceUID=f"{SERIES_UID}.9")
+    write_series(root / "d", EVEN_Z_MM, SeriesInstanceUID=SECOND_UID)  # so that something is usable
     path = write_volume(root / "subset0" / f"{SERIES_UID}.mhd", HU)
     secret = tmp_path / "secret.raw"
     path.with_suffix(".raw").rename(secret)
@@ -155,7 +158,7 @@ def test_a_mhd_that_points_elsewhere_is_refused(tmp_path):
 
 def test_a_nrrd_that_points_elsewhere_is_refused(tmp_path):
     root = tmp_path / "root"
-    write_series(root / "d", EVEN, SeriesInstanceUID=f"{SERIES_UID}.9")
+    write_series(root / "d", EVEN_Z_MM, SeriesInstanceUID=SECOND_UID)  # so that something is usable
     (root / f"{SERIES_UID}.nrrd").write_text(
         "NRRD0004\ntype: short\ndimension: 3\nsizes: 5 4 6\nencoding: raw\n"
         "space: left-posterior-superior\ndata file: ../secret.raw\n"
@@ -165,9 +168,9 @@ def test_a_nrrd_that_points_elsewhere_is_refused(tmp_path):
     assert unused.reason[f"{SERIES_UID}.nrrd"] == "unreadable"
 
 
-def test_a_volume_that_claims_too_much_is_refused_before_memory_is_taken(tmp_path):
+def test_a_volume_whose_header_claims_a_giant_size_is_refused(tmp_path):
     root = tmp_path / "root"
-    write_series(root / "d", EVEN, SeriesInstanceUID=f"{SERIES_UID}.9")
+    write_series(root / "d", EVEN_Z_MM, SeriesInstanceUID=SECOND_UID)  # so that something is usable
     path = write_volume(root / "subset0" / f"{SERIES_UID}.mhd", HU)
     path.write_text(path.read_text().replace("DimSize = 5 4 6", "DimSize = 65535 65535 10000"))
     _, unused = find(tmp_path, root)
@@ -191,15 +194,15 @@ CUT_OUT = {"file": "a.nii.gz", "series_uid": SERIES_UID, "row0": 3, "col0": 4, "
 
 @pytest.mark.parametrize("folder", ["images", "."])
 def test_a_list_names_cut_outs_and_whole_volumes(tmp_path, folder):
-    whole = {"file": "b.nrrd", "series_uid": f"{SERIES_UID}.9", "anything": "else"}
+    whole = {"file": "b.nrrd", "series_uid": SECOND_UID, "anything": "else"}
     root = write_list(tmp_path, [CUT_OUT, whole], folder)
-    write_series(root / "dicom", EVEN)  # with a list, only its files are used
+    write_series(root / "dicom", EVEN_Z_MM)  # with a list, only its files are used
     files, unused = find(tmp_path, root, "vois/volumes.csv")
     assert files.kind.tolist() == ["volume", "volume"]
     assert files.is_cut_out.tolist() == [True, False]
     assert files.data_kind.tolist() == ["cut_out", "scan"]
     assert files[["row0", "column0", "slice0"]].iloc[1].tolist() == [0, 0, 0]
-    assert files[["num_slices", "num_rows", "num_columns"]].iloc[0].tolist() == [6, 4, 5]
+    assert files[["num_slices", "num_rows", "num_columns"]].iloc[0].tolist() == list(HU.shape)
     assert len(unused) == 0
 
 
@@ -241,7 +244,7 @@ def test_a_wrong_row_of_a_list_is_named(tmp_path, change, message):
     assert not (tmp_path / "t" / "files.csv").exists()
 
 
-def test_a_list_without_its_columns_or_itself_is_refused(tmp_path):
+def test_a_list_that_lacks_a_column_or_does_not_exist_is_refused(tmp_path):
     root = write_list(tmp_path, [{"file": "a.nii.gz"}])
     with pytest.raises(InputError, match="lacks the columns series_uid"):
         find(tmp_path, root, "vois/volumes.csv")
@@ -265,7 +268,7 @@ REASONS = {"unreadable", "truncated", "no pixels", "size beyond bounds", "not DI
 
 
 @given(st.binary(max_size=600))
-def test_no_bytes_after_a_dicom_preamble_are_fatal(tmp_path_factory, content):
+def test_random_bytes_after_a_dicom_preamble_never_crash_the_reader(tmp_path_factory, content):
     path = tmp_path_factory.getbasetemp() / "fuzz.dcm"
     path.write_bytes(b"\0" * 128 + b"DICM" + content)
     assert outcome(read_identity, path) in {*REASONS, "read"}
@@ -273,14 +276,14 @@ def test_no_bytes_after_a_dicom_preamble_are_fatal(tmp_path_factory, content):
 
 
 @given(st.data())
-def test_no_change_of_a_byte_is_fatal(tmp_path_factory, data):
+def test_a_corrupted_or_truncated_file_never_crashes_the_reader(tmp_path_factory, data):
     folder = tmp_path_factory.getbasetemp()
     good = folder / "good"
     if not good.exists():
         write_series(good, [0.0])
     content = bytearray((good / "1-001.dcm").read_bytes())
     for _ in range(data.draw(st.integers(1, 4))):
-        offset = data.draw(st.integers(132, 1200))
+        offset = data.draw(st.integers(132, 1200))  # after the preamble and "DICM"
         content[offset] = data.draw(st.integers(0, 255))
     path = folder / "flipped.dcm"
     path.write_bytes(content[: data.draw(st.integers(200, len(content)))])
@@ -318,7 +321,7 @@ def test_a_file_that_was_cut_off_in_its_header_is_listed_as_unreadable(tmp_path)
     write_series(tmp_path, [0.0, 1.0])
     first, _ = sorted(tmp_path.glob("*.dcm"))
     whole = first.read_bytes()
-    # Up to the number of rows, as after a broken download.
+    # Cut it off at the tag of Rows, (0028,0010), as after a broken download.
     first.write_bytes(whole[: whole.index(b"\x28\x00\x10\x00")])
     files, unused = read_index(tmp_path)
     assert len(files) == 1

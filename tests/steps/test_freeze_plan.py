@@ -1,6 +1,7 @@
 """freeze_plan: the plan is stored before the test set is used, and can't be replaced later."""
 
 import json
+from datetime import UTC, datetime, timedelta
 
 import h5py
 import numpy as np
@@ -34,12 +35,13 @@ def test_the_plan_is_stored_with_its_digest_and_time(tmp_path):
     assert json.loads(path.read_text())["plan"] == yaml.safe_load(ANALYSIS_PLAN.read_text())
     frozen = read_frozen_plan(path)
     assert frozen.plan_sha256 == frozen.plan.sha256
-    assert frozen.frozen_utc < "2100"
+    age = datetime.now(UTC) - datetime.fromisoformat(frozen.frozen_utc)
+    assert timedelta(0) <= age < timedelta(minutes=10)
     assert frozen.plan.margin_dice == 0.03
     assert frozen.plan.resamples >= 2000
 
 
-def test_an_edited_comment_is_the_same_plan_and_a_margin_is_not(tmp_path):
+def test_the_digest_ignores_comments_but_changes_with_the_margin(tmp_path):
     commented = tmp_path / "commented.yaml"
     commented.write_text("# another comment\n" + ANALYSIS_PLAN.read_text())
     digest = AnalysisPlan.read(ANALYSIS_PLAN).sha256
@@ -56,7 +58,7 @@ def test_after_an_access_only_the_same_plan_is_frozen_again(tmp_path):
     assert read_frozen_plan(tmp_path / "plan.json").plan.margin_dice == 0.03
 
 
-def test_every_access_is_kept(tmp_path):
+def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):
     freeze(tmp_path)
     assert len(read_test_set_accesses(tmp_path / "test_set_accesses")) == 0
     use_test_set(tmp_path)
@@ -70,18 +72,20 @@ def test_every_access_is_kept(tmp_path):
     use_test_set(tmp_path, content=b"trained again")
     accesses = read_test_set_accesses(tmp_path / "test_set_accesses")
     assert accesses[["access", "is_exploratory"]].iloc[-1].tolist() == [3, True]
+    # This raises if the log doesn't fit the table's schema.
     write_table(accesses, tmp_path / "test_set_accesses.csv", "test_set_accesses")
 
 
-def test_arrays_are_the_same_predictions_however_they_were_made(tmp_path):
-    digests = set()
+def test_the_digest_of_predictions_depends_on_their_arrays_and_not_on_attributes(tmp_path):
+    digests = []
     for number, values in enumerate(([0.1, 0.2], [0.1, 0.2], [0.1, 0.3])):
         with h5py.File(tmp_path / f"{number}.h5", "w") as file:
             file.attrs["made_by"] = number
             file["sample_id"] = ["a", "b"]
             file["probability"] = np.array(values)
-        digests.add(content_digest(tmp_path / f"{number}.h5"))
-    assert len(digests) == 2
+        digests.append(content_digest(tmp_path / f"{number}.h5"))
+    first, same_values, other_values = digests
+    assert first == same_values != other_values
 
 
 @pytest.mark.parametrize(
@@ -93,19 +97,21 @@ def test_arrays_are_the_same_predictions_however_they_were_made(tmp_path):
         ({"min_seeds": 1}, "at least 3"),
     ],
 )
-def test_a_bad_plan(tmp_path, changes, message):
+def test_an_invalid_plan_is_refused_and_not_stored(tmp_path, changes, message):
     with pytest.raises(InputError, match=message):
         freeze(tmp_path, changed_plan(tmp_path, **changes))
     assert not (tmp_path / "plan.json").exists()
 
 
-def test_no_plan_a_broken_one_and_an_edited_one(tmp_path):
+def test_a_missing_plan_is_refused(tmp_path):
     with pytest.raises(InputError, match="without a frozen analysis plan"):
         read_frozen_plan(None)
     with pytest.raises(InputError, match="can't be read"):
         freeze(tmp_path, tmp_path / "missing.yaml")
+
+
+def test_a_frozen_plan_that_was_edited_or_damaged_is_refused(tmp_path):
     stored = freeze(tmp_path)
-    frozen = read_frozen_plan(stored)
     content = json.loads(stored.read_text())
     content["plan"]["margin_dice"] = 0.1
     stored.write_text(json.dumps(content))
@@ -114,15 +120,23 @@ def test_no_plan_a_broken_one_and_an_edited_one(tmp_path):
     stored.write_text("{")
     with pytest.raises(InputError, match="can't be read"):
         read_frozen_plan(stored)
+
+
+def test_a_damaged_entry_in_the_access_log_is_refused(tmp_path):
     (tmp_path / "test_set_accesses").mkdir()
     (tmp_path / "test_set_accesses" / "a.json").write_text("{}")
     with pytest.raises(InputError, match=r"a\.json can't be read .* a log entry for the test set"):
         read_test_set_accesses(tmp_path / "test_set_accesses")
+
+
+def test_the_test_set_cannot_be_used_without_an_access_log(tmp_path):
+    stored = freeze(tmp_path)
+    frozen = read_frozen_plan(stored)
     with pytest.raises(InputError, match="without logging it"):
         log_test_set_access(None, "unet3d", predictions=[stored], frozen=frozen)
 
 
-def test_a_plan_that_is_no_yaml_is_one_sentence(tmp_path):
+def test_a_plan_that_is_invalid_yaml_is_an_input_error(tmp_path):
     (tmp_path / "plan.yaml").write_text("margin_dice: [0.03")
     with pytest.raises(InputError, match=r"plan\.yaml can't be read"):
         AnalysisPlan.read(tmp_path / "plan.yaml")

@@ -20,7 +20,9 @@ from quorum.datasets.lidc.nodule_table import sample_id, sort_ids
 from quorum.datasets.lidc.pylidc_grouping import group_series
 from quorum.steps.group_annotations import group_annotations
 
-SIZES = {1: 771, 2: 488, 3: 481, 4: 897, 5: 8, 6: 2, 7: 3, 8: 1}
+# How many of LIDC-IDRI's nodules have each number of annotations.
+NUM_NODULES_BY_SIZE = {1: 771, 2: 488, 3: 481, 4: 897, 5: 8, 6: 2, 7: 3, 8: 1}
+# Up to nine annotations, each a list of points.
 CLOUDS = st.lists(
     st.lists(
         st.tuples(st.integers(0, 25), st.integers(0, 25), st.integers(0, 6)), min_size=1, max_size=8
@@ -58,7 +60,7 @@ def as_sets(labels) -> set[frozenset[int]]:
 
 @settings(deadline=None, max_examples=200)
 @given(CLOUDS, st.sampled_from([0.6, 1.0, 1.25, 2.0, 2.5, 3.0, 5.0]))
-def test_groups_are_those_of_all_distances(clouds, tolerance):
+def test_groups_equal_those_of_pylidcs_brute_force_loop(clouds, tolerance):
     points = [np.array(cloud) for cloud in clouds]
     labels, is_resolved = group_series(points, tolerance)
     expected = pylidc_rule(points, tolerance)
@@ -74,51 +76,60 @@ def test_order_of_annotations_changes_nothing(clouds, random):
     random.shuffle(order)
     shuffled, _ = group_series([points[i] for i in order], tolerance=2.5)
     unshuffled = {frozenset(order[i] for i in group) for group in as_sets(shuffled)}
-    assert unshuffled == as_sets(group_series(points, tolerance=2.5)[0])
+    labels, _ = group_series(points, tolerance=2.5)
+    assert unshuffled == as_sets(labels)
 
 
-def test_a_distance_of_exactly_the_tolerance_joins():
+def test_a_distance_of_exactly_the_tolerance_is_within_reach():
     points = [np.array([[0, 0, 0]]), np.array([[3, 4, 0]])]
-    assert np.isfinite(nearest_distances(points, 5.0)).sum() == 1
-    assert np.isinf(nearest_distances(points, np.nextafter(5.0, 0))).all()
+    # The points are 5 apart. Pairs that are out of reach get an infinite distance.
+    assert np.isfinite(nearest_distances(points, reach=5.0)).sum() == 1
+    assert np.isinf(nearest_distances(points, reach=np.nextafter(5.0, 0))).all()
 
 
-def test_tolerance_shrinks_until_four_are_left():
+def test_the_tolerance_shrinks_until_no_group_has_more_than_four_annotations():
     # Two bundles of three, 2 voxels apart: one group at 2.5, two at 2.5 * 0.9^3 = 1.82.
     points = [np.array([[0, 0, 0]])] * 3 + [np.array([[0, 2, 0]])] * 3
-    labels, is_resolved = group_series(points, 2.5)
+    labels, is_resolved = group_series(points, tolerance=2.5)
     assert as_sets(labels) == {frozenset({0, 1, 2}), frozenset({3, 4, 5})}
     assert is_resolved
 
 
-def test_five_on_one_spot_stay_unresolved():
-    labels, is_resolved = group_series([np.array([[1, 1, 1]])] * 5, 2.5)
+def test_five_annotations_at_one_point_stay_one_unresolved_group():
+    labels, is_resolved = group_series([np.array([[1, 1, 1]])] * 5, tolerance=2.5)
     assert len(set(labels)) == 1
     assert not is_resolved
 
 
-def test_sample_id_is_known_and_ignores_order():
+def test_the_sample_id_ignores_the_order_of_annotations():
     assert sample_id("1.2.3", ["9", "10"]) == sample_id("1.2.3", ["10", "9"])
+
+
+def test_ids_are_sorted_as_numbers_if_possible_and_otherwise_as_text():
     assert sort_ids(["10", "9"]) == ["9", "10"]
     assert sort_ids(["b10", "a9"]) == ["a9", "b10"]
-    real = "1.3.6.1.4.1.14519.5.2.1.6279.6001.179049373636438705059720603192"
-    assert sample_id(real, ["84", "85", "86", "87"]) == "beacdd8c-dd2f5a6d"
 
 
-def test_a_small_set_of_tables(tmp_path):
+def test_the_sample_id_of_a_real_nodule_never_changes():
+    series_of_0001 = "1.3.6.1.4.1.14519.5.2.1.6279.6001.179049373636438705059720603192"
+    assert sample_id(series_of_0001, ["84", "85", "86", "87"]) == "beacdd8c-dd2f5a6d"
+
+
+def test_synthetic_annotations_give_nodules_with_their_size_centre_and_ratings(tmp_path):
     nodules = read_table(make_tables(tmp_path)["nodules"], "nodules")
     # The numbers of readers in the factory's `DEFAULT_SIZES`.
     assert sorted(nodules["num_annotations"]) == [1, 3, 4, 4, 4, 4, 5]
     assert nodules["is_unresolved"].sum() == 3  # every nodule of the series with five on a spot
     first = nodules.iloc[0]
     assert first["center_row_px"] == (first["min_row"] + first["max_row"]) / 2
+    # The factory draws it around z = -60 mm, and all four readers rate it 3.
     assert first["center_z_mm"] == -60.0
     assert first["malignancy_values"] == [3.0] * 4
     assert first["malignancy_spread"] == 0
 
 
-def test_ratings_keep_their_reader_and_missing_ones(tmp_path):
-    block = cube_contours(20, 100, 100, 4)
+def test_ratings_follow_the_order_of_annotations_and_missing_ones_stay_nan(tmp_path):
+    block = cube_contours(slice_index=20, row=100, column=100, half=4)
     paths = write_tables(tmp_path, dict.fromkeys(("11", "9", "10"), ("1.2.0", block)))
     annotations = read_table(paths["annotations"], "annotations").set_index("annotation_id")
     annotations.loc["9", "malignancy"] = 1
@@ -139,7 +150,7 @@ def group(paths: dict[str, Path], out) -> pd.DataFrame:
 
 
 def test_annotations_without_contours_are_refused(tmp_path):
-    block = cube_contours(20, 100, 100, 4)
+    block = cube_contours(slice_index=20, row=100, column=100, half=4)
     paths = write_tables(tmp_path, dict.fromkeys(("1", "2"), ("1.2.0", block)))
     contours = read_table(paths["contours"], "contours")
     write_table(contours[contours["annotation_id"] == "1"], paths["contours"], "contours")
@@ -150,14 +161,14 @@ def test_annotations_without_contours_are_refused(tmp_path):
 
 def test_the_published_numbers_of_groups(nodules):
     assert len(nodules) == 2651
-    assert nodules["num_annotations"].value_counts().to_dict() == SIZES
+    assert nodules["num_annotations"].value_counts().to_dict() == NUM_NODULES_BY_SIZE
     assert nodules["sample_id"].is_unique
     assert nodules.loc[nodules["is_unresolved"], "series_uid"].nunique() == 14
     too_many = nodules[nodules["num_annotations"] > 4]
     assert too_many["is_unresolved"].all()
 
 
-def test_the_four_reader_nodules(nodules):
+def test_lidcs_four_reader_nodules_have_their_known_statistics(nodules):
     four = nodules[nodules["num_annotations"] == 4]
     assert (four["series_uid"].nunique(), four["patient_id"].nunique()) == (559, 554)
     assert four["diameter_mm"].median() == pytest.approx(10.1, abs=0.05)
@@ -167,7 +178,7 @@ def test_the_four_reader_nodules(nodules):
     assert counts == [303, 254, 340]
 
 
-def test_thin_series_and_their_nodules(nodules):
+def test_lidc_has_897_thin_series_with_1192_nodules_of_three_or_more_readers(nodules):
     series = read_table(real_tables()["series"], "series")
     thin = set(series.loc[series["slice_thickness_mm"] <= 2.5, "series_uid"])
     three = nodules[(nodules["num_annotations"] >= 3) & nodules["series_uid"].isin(thin)]
@@ -196,7 +207,7 @@ def differing_series(uids, nodules) -> list[str]:
 
 
 @pytest.mark.slow
-def test_groups_of_a_sample_are_pylidcs(nodules):
+def test_pylidc_itself_gives_the_same_groups_for_a_selection_of_series(nodules):
     sizes = nodules.groupby("series_uid")["num_annotations"].sum()
     unresolved = set(nodules.loc[nodules["is_unresolved"], "series_uid"])
     # The three smallest unresolved series, and 26 more with at most 12 annotations, which are fast.

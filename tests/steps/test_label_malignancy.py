@@ -33,11 +33,11 @@ def test_each_rule_gives_its_label_to_the_same_ratings(ratings, expected):
 
 
 @given(st.lists(st.integers(1, 5), min_size=1, max_size=4))
-def test_mirrored_ratings_get_the_other_label(ratings):
+def test_symmetric_rules_give_the_opposite_label_to_mirrored_ratings(ratings):
     other = {"suspicious": "unsuspicious", "unsuspicious": "suspicious", "dropped": "dropped"}
     for name in ("median_without_3", "mean_without_3", "majority_of_decided"):
         decide = RULES[name]
-        mirrored = decide(6 - np.array(ratings, float))
+        mirrored = decide(6 - np.array(ratings, float))  # 1 becomes 5, and 5 becomes 1
         assert mirrored == other[decide(np.array(ratings, float))]
 
 
@@ -48,16 +48,22 @@ def run_label_malignancy(nodules, folder, diagnosis=None) -> dict[str, pd.DataFr
     return {name: read_table(folder / f"{name}.csv", schema) for name, schema in schemas.items()}
 
 
-def test_every_nodule_gets_one_label_a_rule(tmp_path):
+def test_each_rule_labels_and_counts_every_nodule_once(tmp_path):
     tables = make_tables(tmp_path)
     result = run_label_malignancy(tables["nodules"], tmp_path)
-    count = len(read_table(tables["nodules"], "nodules"))
-    assert result["labels"].groupby("rule").size().tolist() == [count] * 5
-    assert result["counts"].groupby("rule")["num_nodules"].sum().tolist() == [count] * 5
+    num_nodules = len(read_table(tables["nodules"], "nodules"))
+    assert result["labels"].groupby("rule").size().tolist() == [num_nodules] * len(RULES)
+    totals = result["counts"].groupby("rule")["num_nodules"].sum()
+    assert totals.tolist() == [num_nodules] * len(RULES)
+
+
+def test_the_table_of_diagnoses_is_empty_without_a_diagnosis_file(tmp_path):
+    tables = make_tables(tmp_path)
+    result = run_label_malignancy(tables["nodules"], tmp_path, diagnosis=None)
     assert len(result["diagnoses"]) == 0
 
 
-def test_the_897_and_the_157(real_data, tmp_path):
+def test_lidc_gives_the_known_counts_of_labels_and_diagnoses(real_data, tmp_path):
     """LIDC-IDRI has 897 nodules with four readers, and 157 patients with a diagnosis.
 
     The counts by label were measured on these files, and add up to those two numbers.
@@ -85,7 +91,7 @@ def test_the_897_and_the_157(real_data, tmp_path):
     }
 
 
-def test_a_table_that_is_no_xls_is_one_sentence(tmp_path):
+def test_a_diagnosis_file_that_is_missing_or_not_xls_is_an_input_error(tmp_path):
     path = tmp_path / "table.xls"
     path.write_text("patient,diagnosis\n")
     with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):

@@ -29,7 +29,7 @@ def test_every_entry_names_the_release_that_the_environment_pins():
 
 
 @pytest.mark.parametrize("name", quick_only(DOWNLOADABLE, "rider_lung_ct"))
-def test_an_entry_is_as_the_pinned_index_has_it(tmp_path, name):
+def test_an_entrys_size_licence_and_doi_match_the_pinned_index(tmp_path, name):
     entry = DOWNLOADABLE[name]
     series = run_list_dataset(tmp_path, name)
     assert len(series) == entry.num_series
@@ -43,6 +43,7 @@ def test_a_listed_series_under_another_licence_is_refused():
     series = pd.DataFrame({"series_uid": ["1", "2"], "license": ["CC BY 3.0", "CC BY-NC 3.0"]})
     series_list = pd.DataFrame({"series_uid": ["1", "2", "3"], "licence": "CC BY 3.0"})
     assert listed_series(series, series_list[:1])["series_uid"].tolist() == ["1"]
+    # Series 2 has another licence, and series 3 doesn't exist.
     with pytest.raises(InputError, match=r"lacks 2 listed series.*such as 2"):
         listed_series(series, series_list)
 
@@ -52,8 +53,9 @@ def test_the_pretrained_models_learn_only_from_series_that_allow_any_use():
     assert set(licences) == {"CC BY 3.0", "CC BY 4.0"}
 
 
-def test_another_collection_is_one_entry(tmp_path):
+def test_a_new_entry_in_the_catalogue_is_enough_to_list_a_collection(tmp_path):
     text = CATALOG.read_text()
+    # Copy the entry upenn_gbm under a new name, and point it at the CT of rider_lung_ct.
     start = text.index("upenn_gbm:")
     new = (
         text[start : text.index("nsclc_interobserver:")]
@@ -63,7 +65,8 @@ def test_another_collection_is_one_entry(tmp_path):
     )
     new = new.replace("collection: rider_pet", "collection: rider_lung_ct")
     (tmp_path / "datasets.yaml").write_text(text + new)
-    assert len(run_list_dataset(tmp_path, "rider_pet", datasets=tmp_path / "datasets.yaml")) == 561
+    series = run_list_dataset(tmp_path, "rider_pet", datasets=tmp_path / "datasets.yaml")
+    assert len(series) == 561  # the CT series of rider_lung_ct in the pinned index
 
 
 def test_unknown_names_get_the_closest_one():
@@ -80,7 +83,7 @@ def test_a_catalogue_with_an_unknown_key_is_refused(tmp_path):
         read_catalog(path)
 
 
-def test_an_index_that_lacks_a_column(tmp_path):
+def test_an_index_that_lacks_a_column_or_is_not_parquet_is_refused(tmp_path):
     path = tmp_path / "index.parquet"
     pd.DataFrame({"collection_id": ["x"]}).to_parquet(path)
     with pytest.raises(InputError, match="lacks the columns Manufacturer, Modality"):

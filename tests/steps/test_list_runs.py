@@ -1,6 +1,7 @@
 """list_runs: one row per run for every method, and each experiment's mean and spread."""
 
 import json
+import statistics
 
 import pandas as pd
 import pytest
@@ -69,25 +70,29 @@ def tables_of(folder, *records) -> tuple[pd.DataFrame, pd.DataFrame]:
     return read_table(folder / "runs.csv", "runs"), read_table(folder / "spread.csv", "run_spread")
 
 
-def test_a_row_holds_what_the_run_was_and_what_each_step_gained(tmp_path):
+def test_a_row_holds_the_runs_settings_costs_and_gains_in_dice(tmp_path):
     """In `CALIBRATION`, flips raise the Dice from 0.70 to 0.75, postprocessing from 0.72."""
-    runs, spread = tables_of(tmp_path, make_record("a"))
+    runs, _ = tables_of(tmp_path, make_record("a"))
     row = runs.iloc[0]
     assert (row["network"], row["losses"], row["precision"]) == ("unet3d", "dice:1", "bf16")
     # The total includes 2 s of earlier sessions.
     assert (row["duration_s"], row["total_duration_s"], row["num_gpus"]) == (2.5, 4.5, 0)
     assert (row["peak_memory_mb"], row["peak_memory_children_mb"]) == (700, 300)
     assert pd.isna(row["gpu_peak_memory_mb"])
-    assert row["gain_flips"] == pytest.approx(0.05)
-    assert row["gain_postprocess"] == pytest.approx(0.03)
+    assert row["gain_flips"] == pytest.approx(0.75 - 0.70)
+    assert row["gain_postprocess"] == pytest.approx(0.75 - 0.72)
     assert json.loads(row["diff"]) == {"batch_size": 2}
+
+
+def test_a_single_run_has_no_standard_deviation(tmp_path):
+    _, spread = tables_of(tmp_path, make_record("a"))
     assert spread["validation_dice_sd"].isna().all()
 
 
 def test_a_dice_on_training_samples_is_not_listed(tmp_path):
     runs, _ = tables_of(tmp_path, make_record("a", has_validation_fold=False))
     assert runs[["validation_dice", "gain_flips", "gain_postprocess"]].isna().all(axis=None)
-    assert runs["threshold"].tolist() == [0.4]
+    assert runs["threshold"].tolist() == [CALIBRATION.flipped.threshold]
 
 
 def test_the_spread_is_over_an_experiments_runs(tmp_path):
@@ -99,7 +104,7 @@ def test_the_spread_is_over_an_experiments_runs(tmp_path):
     row = spread.set_index("experiment").loc["a"]
     assert (row["num_runs"], row["num_folds"], row["num_seeds"]) == (2, 2, 2)
     assert row["validation_dice_mean"] == pytest.approx(0.7)
-    assert row["validation_dice_sd"] == pytest.approx(0.1 / 2**0.5)
+    assert row["validation_dice_sd"] == pytest.approx(statistics.stdev([0.75, 0.65]))
 
 
 def test_a_baseline_has_a_row_too(tmp_path):
@@ -113,7 +118,7 @@ def test_a_baseline_has_a_row_too(tmp_path):
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}"])
-def test_files_that_are_no_record(tmp_path, text):
+def test_a_file_that_is_not_a_record_is_refused(tmp_path, text):
     path = tmp_path / "record.json"
     path.write_text(text)
     with pytest.raises(InputError, match=r"record\.json"):

@@ -60,7 +60,7 @@ def tiny_scans() -> tuple[pd.DataFrame, pd.DataFrame]:
     return scans, slices
 
 
-def test_the_published_counts(series, slices):
+def test_lidc_has_the_published_numbers_of_series_patients_and_slices(series, slices):
     assert len(series) == 1018
     assert series["patient_id"].nunique() == 1010
     assert len(slices) == 243_945
@@ -86,11 +86,12 @@ def test_two_slices_at_one_z_show_as_more_files_than_slices(series):
     assert {"0085", "0146", "0418", "0572", "0979"} <= {name[-4:] for name in more["patient_id"]}
 
 
-def test_order_of_series_and_slices(series, slices):
+def test_series_are_sorted_by_patient_and_slices_by_z(series, slices):
     keys = list(zip(series["patient_id"], series["series_uid"], strict=True))
     assert keys == sorted(keys)
-    rising = slices.groupby("series_uid")["z_mm"].diff().dropna()
-    assert (rising > 0).all()
+    steps_mm = slices.groupby("series_uid")["z_mm"].diff().dropna()
+    assert (steps_mm > 0).all()
+    # Each series' indices count from 0, without gaps.
     assert (slices.groupby("series_uid")["slice_index"].max() + 1).sum() == len(slices)
 
 
@@ -103,14 +104,14 @@ def test_join_takes_the_median_spacing():
 
 
 @pytest.mark.parametrize("uids", [["1.1", "9.9"], ["1.1", "1.1"]])
-def test_a_series_that_is_not_once_in_the_index(uids):
+def test_a_series_that_is_missing_or_duplicated_in_the_index_is_refused(uids):
     scans, slices = tiny_scans()
     index = tiny_index(SeriesInstanceUID=uids).rename(columns=COLUMNS)
     with pytest.raises(InputError, match="missing or duplicated"):
         join_series(scans, slices, index)
 
 
-def test_an_index_without_a_column(tmp_path):
+def test_an_index_that_lacks_a_column_is_refused(tmp_path):
     path = tmp_path / "idc_index.parquet"
     tiny_index().drop(columns=["crdc_series_uuid"]).to_parquet(path)
     with pytest.raises(InputError, match="crdc_series_uuid"):
@@ -124,7 +125,7 @@ def test_only_lidcs_ct_series_are_read(tmp_path):
     assert series[["series_uid", "num_bytes"]].values.tolist() == [["1.1", 1_500_000]]
 
 
-def test_an_index_that_is_no_parquet(tmp_path):
+def test_an_index_that_is_not_parquet_is_refused(tmp_path):
     path = tmp_path / "idc_index.parquet"
     path.write_text("no parquet")
     with pytest.raises(InputError, match="can't be read"):
@@ -135,7 +136,7 @@ def run_list_series(folder):
     list_series(out_series=folder / "series.csv", out_slices=folder / "slices.parquet")
 
 
-def test_a_database_of_something_else(tmp_path, monkeypatch):
+def test_a_database_without_pylidcs_tables_is_refused(tmp_path, monkeypatch):
     path = tmp_path / "other.sqlite"
     sqlite3.connect(path).execute("CREATE TABLE things (id INTEGER)").connection.commit()
     monkeypatch.setattr(pylidc_database, "database_path", lambda: path)

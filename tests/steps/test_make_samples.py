@@ -56,22 +56,31 @@ def toy(tmp_path_factory):
 
 
 def test_each_sample_is_in_a_shard_or_dropped_with_its_reason(tmp_path):
-    samples, folder = make_data_set(tmp_path, 3, kind="toy")
+    samples, folder = make_data_set(tmp_path, num_shards=3, kind="toy")
     table = read_table(folder / "samples.csv", "samples")
     dropped = read_table(folder / "dropped.csv", "dropped_samples")
+    # `TOY` lists nine samples, and can't read number 3.
     kept = [f"s{number}" for number in range(9) if number != 3]
     assert sorted(samples.sample_id) == list(table["sample_id"]) == kept
     assert dropped[["sample_id", "reason"]].to_numpy().tolist() == [["s3", "no image"]]
-    # The largest toy, number 8, has 6 + 8 rows.
+
+
+def test_shards_have_the_shape_of_the_largest_sample(tmp_path):
+    samples, _ = make_data_set(tmp_path, num_shards=3, kind="toy")
+    # The largest toy, number 8, has 6 + 8 rows. All have two channels.
     assert samples.shape_vox == (1, 14, 5)
     assert samples.arrays["image"] == (2, 1, 14, 5)
+
+
+def test_all_samples_of_a_patient_are_in_one_shard(tmp_path):
+    samples, _ = make_data_set(tmp_path, num_shards=3, kind="toy")
     shards_per_patient = samples.table().groupby("patient_id")["shard"].nunique()
     assert (shards_per_patient == 1).all()
 
 
-def test_they_are_split_and_checked_as_nodules_are(tmp_path):
+def test_a_plugins_data_set_is_split_by_class_and_passes_the_checks(tmp_path):
     _, folder = make_data_set(tmp_path, kind="toy", count=40)
-    parts = split(folder, 2, test_fraction=0.2).rename("part")
+    parts = split(folder, num_folds=2, test_fraction=0.2).rename("part")
     table = read_table(folder / "samples.csv", "samples").join(parts, on="patient_id")
     assert (table.groupby(["part", "class"]).size() >= 3).all()
     assert read_table(folder / "checks.csv", "checks")["is_passed"].all()

@@ -29,7 +29,7 @@ def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     assert written["settings"]["task"] == {"name": "segmentation", "favours_ground_glass": False}
 
 
-def test_auto_is_chosen_from_the_grid(tmp_path):
+def test_settings_given_as_auto_are_chosen_from_the_samples_grid(tmp_path):
     grid = {
         "spacing_mm": [1.0, 1.0, 1.0],
         "shape_vox": [1, 64, 48],
@@ -79,7 +79,7 @@ def test_every_experiment_of_the_repository_is_valid():
         ({"network": {"strides": [2, 2]}}, "one stride fewer"),
     ],
 )
-def test_what_cannot_work_is_refused_in_one_sentence(changes, message):
+def test_invalid_settings_are_refused_in_one_line(changes, message):
     with pytest.raises(InputError, match=re.escape(message)) as caught:
         tiny_experiment(**changes)
     assert "\n" not in str(caught.value)
@@ -110,15 +110,18 @@ def test_crops_that_a_network_cannot_use_are_refused(network, crop_vox, training
         ({"name": "unetr", "image_vox": [16, 32, 32]}, (16, 32, 32)),
     ],
 )
-def test_crops_that_a_network_can_just_use_are_taken(network, crop_vox):
+def test_crops_at_the_limit_of_what_a_network_can_use_are_accepted(network, crop_vox):
     assert tiny_experiment(network=network, crop_vox=crop_vox).settings.crop_vox == crop_vox
 
 
 @pytest.mark.parametrize("content", ["", "a: [", "name: x"])
-def test_files_that_are_no_experiment(tmp_path, content):
+def test_an_empty_broken_or_incomplete_file_is_refused_by_name(tmp_path, content):
     path = tmp_path / "experiment.yaml"
     path.write_text(content)
     with pytest.raises(InputError, match=r"experiment\.yaml"):
         Experiment.read(path)
+
+
+def test_a_missing_file_is_refused(tmp_path):
     with pytest.raises(InputError, match="can't be read"):
         Experiment.read(tmp_path / "missing.yaml")

@@ -40,18 +40,19 @@ def run_plan_shards(tables, folder, num_shards=4, names=None, nodules=None):
     return [read_listing(path) for path in paths], read_table(folder / "shards.csv", "shard_sizes")
 
 
-def test_every_sample_is_in_one_shard_and_a_patient_in_one(tmp_path):
-    shards, summary = run_plan_shards(real_tables(), tmp_path, 8)
+def test_samples_are_divided_by_patient_into_shards_of_similar_size(tmp_path):
+    shards, summary = run_plan_shards(real_tables(), tmp_path, num_shards=8)
     nodules = read_table(real_tables()["nodules"], "nodules")
     joined = [sample.sample_id for shard in shards for sample in shard]
     assert sorted(joined) == sorted(nodules["sample_id"])
     patients = [{sample.patient_id for sample in shard} for shard in shards]
+    # A patient in two shards would be counted twice.
     assert sum(map(len, patients)) == nodules["patient_id"].nunique()
     assert list(summary["num_nodules"]) == [len(shard) for shard in shards]
     assert summary["num_series"].min() > 0.6 * summary["num_series"].mean()
 
 
-def test_bytes_and_disk(tmp_path):
+def test_a_shards_disk_space_is_that_of_its_series_and_its_cubes(tmp_path):
     shards, summary = run_plan_shards(make_tables(tmp_path), tmp_path)
     for shard, row in zip(shards, summary.itertuples(), strict=True):
         # Each series of the factory has 21 MB.
@@ -63,23 +64,26 @@ def test_the_log_tells_how_much_is_to_be_fetched(tmp_path, caplog):
     caplog.set_level("INFO", "quorum")
     tables = real_tables()
     nodules = read_table(tables["nodules"], "nodules")
-    run_plan_shards(tables, tmp_path, 32, nodules=nodules[nodules["num_annotations"] == 4])
+    of_four_readers = nodules[nodules["num_annotations"] == 4]
+    run_plan_shards(tables, tmp_path, num_shards=32, nodules=of_four_readers)
     assert "to download from a public source: 559 of 1018 series, 71.1 GB" in caplog.text
 
 
 def test_empty_shards_are_valid(tmp_path):
-    shards, summary = run_plan_shards(make_tables(tmp_path, sizes=((4,),)), tmp_path, 6)
+    one_nodule = make_tables(tmp_path, sizes=((4,),))
+    shards, summary = run_plan_shards(one_nodule, tmp_path, num_shards=6)
     assert sorted(map(len, shards)) == [0, 0, 0, 0, 0, 1]
     assert summary["num_bytes"].eq(0).sum() == 5
 
 
 def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
-    tables = make_tables(tmp_path, sizes=((4,), (4,), (4,), (4,), (4,), (4,)))
+    # Six patients, each with one nodule of four readers.
+    tables = make_tables(tmp_path, sizes=((4,),) * 6)
     nodules = read_table(tables["nodules"], "nodules")
     before, _ = run_plan_shards(tables, tmp_path / "all")
     after, _ = run_plan_shards(tables, tmp_path / "fewer", nodules=nodules.iloc[1:])
-    changed_shard = shard_of(nodules["patient_id"].iloc[0], 4)
-    for number in range(4):
+    changed_shard = shard_of(nodules["patient_id"].iloc[0], num_shards=len(before))
+    for number in range(len(before)):
         is_untouched = number != changed_shard
         assert (before[number] == after[number]) == is_untouched
         name = f"{shard_name(number)}.parquet"
@@ -98,18 +102,18 @@ def test_a_shard_depends_on_the_patient_alone(tmp_path):
     tables = make_tables(tmp_path)
     nodules = read_table(tables["nodules"], "nodules")
     for cohort in (nodules, nodules.iloc[:1]):
-        shards, _ = run_plan_shards(tables, tmp_path, 7, nodules=cohort)
+        shards, _ = run_plan_shards(tables, tmp_path, num_shards=7, nodules=cohort)
         for number, shard in enumerate(shards):
-            assert all(shard_of(sample.patient_id, 7) == number for sample in shard)
+            assert all(shard_of(sample.patient_id, num_shards=7) == number for sample in shard)
 
 
-def test_a_known_shard():
+def test_the_shard_is_the_ids_sha256_modulo_the_number_of_shards():
     uid = "1.3.6.1.4.1.14519.5.2.1.6279.6001.179049373636438705059720603192"
     # The last 8 hex digits of its SHA-256; a modulus of 64 only uses these.
-    assert shard_of(uid, 64) == 0xBEACDD8C % 64
+    assert shard_of(uid, num_shards=64) == 0xBEACDD8C % 64
 
 
 @pytest.mark.parametrize("names", [["shard00"], ["shard01", "shard00"], ["a", "b"]])
-def test_files_that_are_not_one_a_shard_are_refused(tmp_path, names):
+def test_missing_misordered_or_misnamed_output_files_are_refused(tmp_path, names):
     with pytest.raises(InputError, match="shard00 to shard01"):
-        run_plan_shards(make_tables(tmp_path), tmp_path, 2, names)
+        run_plan_shards(make_tables(tmp_path), tmp_path, num_shards=2, names=names)

@@ -4,7 +4,7 @@ import dataclasses
 
 import numpy as np
 import pytest
-from model_factory import make_cohort
+from model_factory import SHAPE, TINY, make_cohort
 from needs import ROOT
 
 from quorum.core.errors import InputError
@@ -70,15 +70,17 @@ def test_the_held_out_fold_is_predicted_in_crops_around_the_clicks(cohort, tmp_p
     held_out = samples.sample_id[np.isin(samples.patient_id, PATIENTS_OF_FOLD_0)]
     with open_predictions(path) as file:
         assert set(file["sample_id"].asstr()) == set(held_out)
-        assert file["probability"].shape == (4, 2, 20, 40, 40)
+        assert file["probability"].shape == (4, 2, *SHAPE)
         assert file["probability"].dtype == np.float16
         assert (file.attrs["part"], file.attrs["data_kind"]) == ("fold0", "phantom")
+        # Training chooses the threshold from this range.
         assert 0.2 <= file.attrs["threshold"] <= 0.8
-        for row, column in np.ndindex(4, 2):
-            start, stop = file["inside_crop"][row, column].reshape(2, 3)
-            assert (stop - start).tolist() == [16, 32, 32]
-            probability = file["probability"][row, column]
+        for nodule, click in np.ndindex(4, 2):
+            start, stop = file["inside_crop"][nodule, click].reshape(2, 3)
+            assert (stop - start).tolist() == TINY["crop_vox"]
+            probability = file["probability"][nodule, click]
             assert probability.max() > 0
+            # With the crop erased, nothing is left.
             probability[*map(slice, start, stop)] = 0
             assert not probability.any()
         clicks = file["click_zyx_vox"][()]
@@ -89,17 +91,19 @@ def test_the_held_out_fold_is_predicted_in_crops_around_the_clicks(cohort, tmp_p
     ("name", "steps"),
     [("tiny", ["temperature", "flips", "threshold", "component", "holes"]), ("ball", [])],
 )
-def test_gains_of_each_step_are_written_and_none_of_a_baseline(cohort, tmp_path, name, steps):
+def test_gains_are_written_for_each_postprocessing_step_but_not_for_a_baseline(
+    cohort, tmp_path, name, steps
+):
     predict(cohort, name, tmp_path, out_gains=tmp_path / "gains.csv")
     gains = read_table(tmp_path / "gains.csv", "gains")
     assert gains["step"].tolist() == steps
-    assert set(gains["experiment"]) <= {name}
+    assert gains["experiment"].tolist() == [name] * len(steps)
     samples = open_shards(cohort.shards)
     is_scored = np.isin(samples.patient_id, PATIENTS_OF_FOLD_0) & ~samples.columns["is_truncated"]
-    assert set(gains["num_nodules"]) <= {is_scored.sum()}
+    assert gains["num_nodules"].tolist() == [is_scored.sum()] * len(steps)
 
 
-def test_the_same_arguments_give_the_same_predictions(cohort, tmp_path):
+def test_the_ball_baseline_predicts_the_same_binary_masks_each_time(cohort, tmp_path):
     probabilities = []
     for _ in range(2):
         with open_predictions(predict(cohort, "ball", tmp_path, offsets=(0,))) as file:
@@ -142,9 +146,12 @@ def test_nan_is_refused_and_nothing_is_left(cohort, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["plain", "ball"])
-def test_runs_together_give_their_mean_on_the_test_set(cohort, tmp_path, name):
+def test_an_ensemble_predicts_the_mean_of_its_members_and_records_its_origin(
+    cohort, tmp_path, name
+):
     members = [
-        Predictions(predict_test_set(cohort, name, tmp_path / str(fold), [fold])) for fold in (0, 1)
+        Predictions(predict_test_set(cohort, name, tmp_path / str(fold), folds=[fold]))
+        for fold in (0, 1)
     ]
     ensemble = Predictions(predict_test_set(cohort, name, tmp_path))
     # An ensemble has -1 in place of a fold and a seed.
@@ -155,13 +162,14 @@ def test_runs_together_give_their_mean_on_the_test_set(cohort, tmp_path, name):
     frozen = read_frozen_plan(cohort.folder / "frozen.json")
     assert ensemble.attributes["analysis_plan_sha256"] == frozen.plan_sha256
     assert ensemble.thresholds == pytest.approx(np.mean([run.thresholds for run in members]))
+    # The test set has two patients with two nodules each.
     assert [len(run.sample_id) for run in [*members, ensemble]] == [4, 4, 4]
     for sample_id in ensemble.sample_id:
         mean = np.mean([run.probability(sample_id) for run in members], axis=0)
         assert np.allclose(ensemble.probability(sample_id), mean, atol=1e-3)
 
 
-def test_an_ensemble_is_different_runs_of_one_experiment(cohort, tmp_path):
+def test_an_ensemble_with_a_repeated_run_or_mixed_experiments_is_refused(cohort, tmp_path):
     with pytest.raises(InputError, match="given twice"):
         predict_test_set(cohort, "plain", tmp_path, folds=(0, 0))
     mixed = [model_of(cohort, "ball", 0), model_of(cohort, "plain", 1)]
@@ -195,18 +203,22 @@ def sampled(cohort):
 
 
 def test_sampled_masks_lie_in_the_crop_of_the_first_click(sampled):
-    predictions = sampled[0]
+    predictions, _ = sampled
     assert len(predictions.sample_id) == 4
     for sample_id in predictions.sample_id:
         masks = predictions.read("samples", sample_id)
-        assert masks.shape == (3, 20, 40, 40)
+        assert masks.shape == (3, *SHAPE)  # the network's `num_samples`
         assert masks.dtype == np.uint8
         assert set(np.unique(masks)) <= {0, 1}
         start, stop = predictions.read("inside_crop", sample_id, 0).reshape(2, 3)
+        # With the crop erased, nothing is left.
         masks[:, *map(slice, start, stop)] = 0
         assert not masks.any()
 
 
-def test_sampled_masks_depend_only_on_nodule_and_seed(sampled):
-    for sample_id in sampled[0].sample_id:
-        assert np.array_equal(*(run.read("samples", sample_id) for run in sampled))
+def test_a_second_click_does_not_change_the_sampled_masks(sampled):
+    one_click, two_clicks = sampled
+    for sample_id in one_click.sample_id:
+        assert np.array_equal(
+            one_click.read("samples", sample_id), two_clicks.read("samples", sample_id)
+        )

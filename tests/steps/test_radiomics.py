@@ -18,8 +18,9 @@ from quorum.samples.shards import open_shards
 from quorum.steps.measure_radiomics import measure_radiomics
 from quorum.steps.score_radiomics import score_radiomics
 
-# MIRP's prefix and PyRadiomics' family; what only one of them has, or defines differently.
+# PyRadiomics' family of features, by MIRP's prefix.
 FAMILIES = {"cm": "glcm", "rlm": "glrlm", "szm": "glszm", "ngt": "ngtdm", "stat": "firstorder"}
+# Features that only one of the two packages has, or that they define differently.
 DEFINED_DIFFERENTLY = (
     "cm_mcc",
     "stat_kurt",
@@ -58,6 +59,7 @@ def test_features_have_the_values_that_pyradiomics_published(real_data):
         family = FAMILIES[name.partition("_")[0]]
         table = pd.read_csv(folder / "baseline" / f"baseline_{family}.csv", index_col=0)["brain1"]
         published = table[table.index.str.startswith("original")].astype(float)
+        # The packages name their features differently, so any value of the family may match.
         assert np.isclose(published, value, rtol=1e-4).any(), name
 
 
@@ -65,14 +67,15 @@ def test_features_have_the_values_that_pyradiomics_published(real_data):
 @pytest.mark.usefixtures("mirp")
 def test_every_mask_is_measured_or_counted(tmp_path, caplog):
     """Two readers drew two nodules. The masks of the one with a radius of 1 mm are too small."""
-    shard = make_shard(tmp_path / "shard.h5", 2, shape=(20, 40, 40), num_readers=2, radii_mm=[4, 1])
+    shard = make_shard(
+        tmp_path / "shard.h5", num_nodules=2, shape=(20, 40, 40), num_readers=2, radii_mm=[4, 1]
+    )
     table = tmp_path / "features.parquet"
     with caplog.at_level("INFO"):
         measure_radiomics(shard=shard, out_features=table)
     features = read_table(table, "radiomics")
-    assert features.groupby(["sample_id", "reader"]).size().tolist() == [6 + 80] * 2, (
-        "of shape, and MIRP's"
-    )
+    # Both masks of the larger nodule have 6 features of shape, and 80 from MIRP.
+    assert features.groupby(["sample_id", "reader"]).size().tolist() == [6 + 80] * 2
     assert "2 dropped: fewer than 27 voxels" in caplog.text
 
 
@@ -89,8 +92,10 @@ def test_features_on_which_readers_agree_predict_the_ratings(tmp_path):
     in_fold3 = pd.read_csv(cohort.splits).query("part == 'fold3'")["patient_id"].tolist()
     for index, name in enumerate(samples.sample_id):
         for reader in range(4):
+            # The number of voxels in which this reader's bit is set.
             size = float((samples.readers(index) >> reader & 1).sum())
             values = {"volume": size, "noise": generator.normal()}
+            # In fold 3, it differs widely between nodules and not at all between readers.
             values["far"] = (
                 9.0 * (index % 4) if samples.patient_id[index] in in_fold3 else values["noise"]
             )

@@ -205,6 +205,7 @@ def test_a_point_gives_what_predict_samples_gives_on_the_same_crop(model, nodule
 
 
 def test_the_library_returns_typed_findings_and_writes_nothing(model, chest, tmp_path, monkeypatch):
+    """`draw_cube` segments 9 x 9 x 9 voxels of 1 mm."""
     replace_network(monkeypatch, draw_cube)
     monkeypatch.chdir(tmp_path)
     reading = quorum.read_scan(chest.name, segmentation_model=model, points_lps_mm=[NODULE_LPS_MM])
@@ -243,14 +244,18 @@ def test_a_mass_larger_than_the_crop_is_segmented_whole(model, tmp_path, monkeyp
     replace_network(monkeypatch, draw_soft_tissue)
     scan = open_series(write_chest(tmp_path / "chest.nii.gz", radius_mm=26))
     segmenter = RegionSegmenter(load_model(model), allow_flips=False, overlap=0.25)
-    _, (mass,) = segmenter.segment(scan, point_region(scan, (80, 5, 12), segmenter.run, name="a"))
+    off_center_lps_mm = (80, 5, 12)
+    region = point_region(scan, off_center_lps_mm, segmenter.run, name="a")
+    _, (mass,) = segmenter.segment(scan, region)
     assert not mass.is_truncated
     assert mass.measurements.center_lps_mm == pytest.approx(NODULE_LPS_MM, abs=1)
-    assert mass.measurements.diameter_mm == pytest.approx(52, abs=2)
+    assert mass.measurements.diameter_mm == pytest.approx(2 * 26, abs=2)
 
 
 @pytest.mark.slow
-def test_a_whole_scan_is_covered_voxel_by_voxel(read, nodule, tmp_path, out):
+def test_a_whole_scan_is_predicted_on_its_grid_and_its_components_are_listed(
+    read, nodule, tmp_path, out
+):
     findings = read(nodule.write_scan(tmp_path / "scan.nrrd"), whole_scan=True)
     hu, image = region_volume(out, "scan.image")
     assert np.array_equal(hu, nodule.image)
@@ -258,8 +263,10 @@ def test_a_whole_scan_is_covered_voxel_by_voxel(read, nodule, tmp_path, out):
     probability, _ = region_volume(out, "scan.probability")
     assert probability.shape == nodule.image.shape
     assert 0 <= probability.min() < probability.max() <= 1
-    labels, _ = ndimage.label(region_volume(out, "scan.mask")[0])
-    sizes = sorted(np.bincount(labels.ravel())[1:], reverse=True)
+    mask, _ = region_volume(out, "scan.mask")
+    labels, _ = ndimage.label(mask)
+    _background, *sizes = np.bincount(labels.ravel())
+    sizes.sort(reverse=True)
     # Voxels are 1 mm³, and only the 20 largest components are listed.
     assert findings["volume_mm3"].tolist() == sizes[:20]
     assert provenance_in(out)["script"] == "read_scan"
@@ -275,6 +282,7 @@ def test_a_boxs_prediction_stays_inside_the_box(read, nodule, cube, out):
     assert len(voxels)
     for corner in (voxels.min(0), voxels.max(0)):
         corner_lps_mm = image.TransformIndexToPhysicalPoint(corner[::-1].tolist())
+        # The box is rounded to whole voxels of 1 mm.
         assert (corner_lps_mm > low - 0.51).all()
         assert (corner_lps_mm < high + 0.51).all()
 
@@ -300,6 +308,12 @@ def test_an_archive_of_a_series_is_read_like_its_folder(tmp_path):
         geometry = open_series(archive).geometry
         assert geometry.shape == expected.shape
         assert np.array_equal(geometry.index_to_lps((1, 2, 3)), expected.index_to_lps((1, 2, 3)))
+
+
+def test_a_truncated_archive_is_refused(tmp_path):
+    folder = tmp_path / "series"
+    write_series(folder, 2.5 * np.arange(4))
+    archive = Path(shutil.make_archive(tmp_path / "whole", "xztar", folder))
     (tmp_path / "bad.zip").write_bytes(archive.read_bytes()[:300])
     with pytest.raises(InputError, match="expected a complete zip or tar archive"):
         open_series(tmp_path / "bad.zip")
@@ -314,7 +328,7 @@ def test_an_archive_of_a_series_is_read_like_its_folder(tmp_path):
         ({"box_lps_mm": [(1, 0, 0, 0, 1, 1)]}, "is empty"),
     ],
 )
-def test_a_bad_region_is_one_sentence_and_leaves_nothing(read, cube, out, arguments, phrase):
+def test_a_bad_region_is_refused_and_nothing_is_written(read, cube, out, arguments, phrase):
     with pytest.raises(InputError, match=phrase):
         read(cube, **arguments)
     assert not out.exists()
@@ -349,7 +363,7 @@ def write_bad_scans(folder, volume):
         ("short.nii.gz", "", "can't be read"),
     ],
 )
-def test_a_bad_scan_is_one_sentence_and_leaves_nothing(read, cube, out, name, series_uid, phrase):
+def test_a_bad_scan_is_refused_and_nothing_is_written(read, cube, out, name, series_uid, phrase):
     write_bad_scans(cube.parent, cube)
     with pytest.raises(InputError, match=phrase):
         read(cube.parent / name, series_uid=series_uid, whole_scan=True)
@@ -383,6 +397,7 @@ def test_models_in_the_results_are_used_only_if_that_folder_is_named(
     shutil.copytree(model.parent, results / "studies/mine/train_model/tiny/fold0_seed0")
     newer_but_unfit = results / "train_model/tiny/fold1_seed0/model.pt"
     save_with_run(model, newer_but_unfit, lambda run: run.with_settings(inputs="position"))
+    # Without `models`, only the pretrained models are looked for, although results/ is right here.
     with pytest.raises(InputError, match="the pretrained models"):
         read(cube, **arguments)
 
@@ -392,7 +407,7 @@ def test_models_in_the_results_are_used_only_if_that_folder_is_named(
 
 
 @pytest.mark.slow
-def test_a_real_series_is_read_and_predicted_in_place(read, real_data, out):
+def test_a_real_series_is_read_and_its_crop_is_centred_on_the_click(read, real_data, out):
     """LIDC-IDRI-0001: GE, 133 slices 2.5 mm apart, a nodule in the left lower lobe."""
     folder = real_data / "lidc-dicom" / "LIDC-IDRI-0001"
     scan = open_series(folder)
@@ -402,7 +417,7 @@ def test_a_real_series_is_read_and_predicted_in_place(read, real_data, out):
 
     point = (57.945, 85.292, -115.0)
     assert read(folder, point_lps_mm=[point])["rank"].tolist() == [1]
-    check_valid(out, 2)
+    check_valid(out, num_files=2)  # a DICOM SEG and an SR
     hu, image = region_volume(out, "point1.image")
     x, y, z = image.TransformPhysicalPointToIndex(point)
     assert (z, y, x) == tuple(side // 2 for side in CROP)
@@ -412,13 +427,13 @@ def test_a_real_series_is_read_and_predicted_in_place(read, real_data, out):
 
 
 def test_a_mask_is_scored_against_the_users_own(read, nodule, cube, out, tmp_path, monkeypatch):
-    # The mask and the readers' then have one grid.
+    # Without enlarged crops, the predicted mask is on the grid of the readers' masks.
     monkeypatch.setattr("quorum.prediction.region_segmenter.CROP_ENLARGEMENTS", ())
     read(cube, point_lps_mm=[nodule.click_lps_mm])
     (point,) = read_table(out / "regions" / "regions.csv", "predicted_regions")["point_lps_mm"]
     assert point == pytest.approx(nodule.click_lps_mm)
 
-    readers = nodule.samples.readers(nodule.index)[0]
+    (readers,) = nodule.samples.readers(nodule.index)
     num_readers = int(nodule.samples.num_readers[nodule.index])
     masks = [tmp_path / f"reader{number + 1}.nii.gz" for number in range(num_readers)]
     for bit, path in enumerate(masks):
@@ -428,7 +443,8 @@ def test_a_mask_is_scored_against_the_users_own(read, nodule, cube, out, tmp_pat
 
     crop = tuple(map(slice, nodule.crop_start, nodule.crop_start + CROP))
     consensus = reference_masks(readers[crop], num_readers)["consensus"]
-    expected = dice(region_volume(out, "point1.mask")[0] > 0, consensus)
+    predicted, _ = region_volume(out, "point1.mask")
+    expected = dice(predicted > 0, consensus)
     (value,) = scores.query("subject == 'model' and reference == 'consensus'")["dice"]
     assert value == pytest.approx(expected, abs=0.01)
     assert set(scores["experiment"]) == {"tiny"}
@@ -444,8 +460,8 @@ def test_readers_masks_a_twentieth_of_a_millimetre_apart_are_refused(tmp_path):
         read_readers(paths)
 
 
-def test_the_report_says_what_the_table_says_and_what_limits_it(read, chest, out):
-    box = (55, -15, -15, 85, 15, 15)
+def test_the_report_repeats_the_tables_findings_and_states_its_limitations(read, chest, out):
+    box = (55, -15, -15, 85, 15, 15)  # two corners, 15 mm to each side of the nodule
     findings = read(chest, box_lps_mm=[box], config=CONFIG.replace(max_findings=3))
     assert 0 < len(findings) <= 3
     assert set(findings["side"]) == {"left"}
@@ -462,7 +478,9 @@ def test_the_report_says_what_the_table_says_and_what_limits_it(read, chest, out
     ("candidates", "phrase"),
     [([], "No finding is listed"), ([Candidate(NODULE_LPS_MM, 0.9)], "for that finding alone")],
 )
-def test_no_report_excludes_cancer(read, chest, out, monkeypatch, capsys, candidates, phrase):
+def test_report_and_console_warn_of_known_misses_with_or_without_findings(
+    read, chest, out, monkeypatch, capsys, candidates, phrase
+):
     replace_network(monkeypatch, draw_cube)
     read(chest, detection_model=replace_detector(monkeypatch, candidates))
     impression = report_in(out).partition('id="impression"')[2].partition("</p>")[0]
@@ -484,28 +502,40 @@ def test_a_rating_model_describes_the_findings(read, cohort, nodule, cube, out, 
     rater = cohort.train(experiment, tmp_path / "rating")
     findings = read(cube, rating_model=rater, point_lps_mm=[nodule.click_lps_mm])
     (row,) = findings.to_dict("records")
+    report = report_in(out)
+    assert_ratings_are_on_their_scales(row)
+    assert_categories_are_given_as_words(row, report)
+    assert f"Suspicion of malignancy {row['rating_malignancy']:.1f} ±" in report
+    assert_similar_nodules_are_from_training(row, cohort, nodule.samples)
+    assert row["similar_nodules"][0] not in report
+
+
+def assert_ratings_are_on_their_scales(row):
     for name in SCALE_ENDS:
         assert 1 <= row[f"rating_{name}"] <= 5
         assert 0 <= row[f"rating_{name}_spread"] <= 2.5
-    for name, words in CATEGORIES.items():
-        assert row[name] in words
-        assert f"<td>{row[name]}</td>" in report_in(out)
-        assert f"rating_{name}" not in row
     assert 0 <= row["share_suspecting"] <= 1
     ranges = {"ground glass": (1, 2.5), "part-solid": (2.5, 3.5), "solid": (3.5, 5)}
     low, high = ranges[row["texture"]]
     assert low <= row["rating_texture"] <= high
 
+
+def assert_categories_are_given_as_words(row, report):
+    for name, words in CATEGORIES.items():
+        assert row[name] in words
+        assert f"<td>{row[name]}</td>" in report
+        assert f"rating_{name}" not in row
+
+
+def assert_similar_nodules_are_from_training(row, cohort, samples):
     trained = read_table(cohort.splits, "splits").query("part not in ('fold0', 'test')")
-    is_trained = np.isin(nodule.samples.patient_id, trained["patient_id"].tolist())
+    is_trained = np.isin(samples.patient_id, trained["patient_id"].tolist())
     assert len(row["similar_nodules"]) == 3
-    assert set(row["similar_nodules"]) <= set(nodule.samples.sample_id[is_trained])
-    report = report_in(out)
-    assert f"Suspicion of malignancy {row['rating_malignancy']:.1f} ±" in report
-    assert row["similar_nodules"][0] not in report
+    assert set(row["similar_nodules"]) <= set(samples.sample_id[is_trained])
 
 
 def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
+    """Not even with `max_findings=1`. `draw_cube` segments 9 x 9 x 9 voxels of 1 mm."""
     replace_network(monkeypatch, draw_cube)
     candidates = [
         Candidate((70, 0, 0), 0.9),
@@ -598,7 +628,7 @@ def fail_with(error: Exception):
 @pytest.mark.parametrize(
     ("writer", "missing"), [("write_report", "report.html"), ("write_volume", "regions")]
 )
-def test_one_output_that_fails_spoils_no_other(
+def test_if_one_output_fails_the_others_are_still_written(
     read, chest, out, monkeypatch, caplog, capsys, writer, missing
 ):
     replace_network(monkeypatch, draw_cube)
@@ -619,7 +649,7 @@ def test_a_full_disk_leaves_no_outputs(read, chest, out, monkeypatch):
     assert not out.exists()
 
 
-def test_a_picture_that_fails_spoils_no_report(read, chest, out, monkeypatch, caplog):
+def test_if_a_picture_fails_the_report_is_still_written(read, chest, out, monkeypatch, caplog):
     replace_network(monkeypatch, draw_cube)
     monkeypatch.setattr("quorum.export.key_images._outline", fail_with(ValueError("a bug")))
     read(chest, point_lps_mm=[NODULE_LPS_MM])
@@ -627,7 +657,9 @@ def test_a_picture_that_fails_spoils_no_report(read, chest, out, monkeypatch, ca
     assert "the picture of finding 1 can't be made" in caplog.text
 
 
-def test_a_mass_is_called_so_and_gets_no_risk(read, out, tmp_path, monkeypatch):
+def test_a_lesion_of_40_mm_is_called_a_mass_and_gets_no_brock_risk(
+    read, out, tmp_path, monkeypatch
+):
     def draw_ball_of_40_mm(_image_hu, region):
         return distances_vox(region, region.point_zyx_vox) * region.geometry.spacing_mm[0] < 20
 

@@ -25,13 +25,18 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.datasets.lidc.xml_tables import crosses_itself
 
-BLOCK = cube_contours(20, 100, 150, 4)
-OTHER = cube_contours(10, 200, 250, 5)
+BLOCK = cube_contours(slice_index=20, row=100, column=150, half=4)
+OTHER = cube_contours(slice_index=10, row=200, column=250, half=5)
 READING = message(
     [
-        session([nodule("a", BLOCK, (1, 2, 3, 4, 5, 1, 2, 3, 4)), non_nodule("n", -60.0, 30, 40)]),
+        session(
+            [
+                nodule("a", BLOCK, ratings=(1, 2, 3, 4, 5, 1, 2, 3, 4)),
+                non_nodule("n", z_mm=-60.0, row=30, column=40),
+            ]
+        ),
         session([nodule("b", BLOCK), nodule("c", OTHER)]),
-        session([small_nodule("d", -60.0, 100, 150)]),
+        session([small_nodule("d", z_mm=-60.0, row=100, column=150)]),
         session(),
     ]
 )
@@ -64,6 +69,7 @@ def test_annotations_hold_session_ratings_and_ids(reading):
 
 
 def test_contours_are_rows_and_columns_as_they_stand(reading):
+    # An annotation's id contains the number of its session.
     first_session = reading["contours"][reading["contours"]["annotation_id"].str.contains("-s1-")]
     assert first_session["z_mm"].tolist() == [z for z, _, _ in BLOCK]
     for (_, rows, columns), row in zip(BLOCK, first_session.itertuples(), strict=True):
@@ -71,10 +77,13 @@ def test_contours_are_rows_and_columns_as_they_stand(reading):
         assert list(row.columns) == list(columns)
 
 
-def test_points_and_sessions(reading):
+def test_small_nodules_and_non_nodules_become_points(reading):
     points = reading["points"]
     assert points["kind"].tolist() == ["non_nodule", "small_nodule"]
     assert points[["session", "row", "column"]].to_numpy().tolist() == [[1, 30, 40], [3, 100, 150]]
+
+
+def test_each_sessions_marks_are_counted_by_kind(reading):
     sessions = reading["sessions"]
     assert sessions["is_blank"].tolist() == [False, False, False, True]
     assert sessions["num_annotations"].tolist() == [1, 2, 0, 0]
@@ -106,12 +115,12 @@ def test_folder_zip_tar_and_any_order_give_the_same_bytes(tmp_path):
         tmp_path / "folder" / "tcia-lidc-xml",
     ]
     results = [csv_bytes(read(tmp_path / f"out{k}", s, uids)) for k, s in enumerate(sources)]
-    assert len(results[0]) == 5
+    assert len(results[0]) == 5, "annotations, points, sessions, files and remarks"
     for other in results[1:]:
         assert other == results[0]
 
 
-def test_equal_files_collapse_and_chest_films_are_counted(tmp_path):
+def test_duplicate_files_and_chest_films_are_left_out_with_their_reason(tmp_path):
     files = FILES | {"tcia-lidc-xml/9.xml": message([], "1.2.3", root="IdriReadMessage")}
     xml = write_folder(tmp_path / "xml", files)
     by_file = read_all(read(tmp_path / "out", xml, (SERIES, "1.2.4")))["files"].set_index("file")
@@ -137,6 +146,7 @@ def test_the_correction_replaces_its_original(tmp_path):
 
 
 def test_a_session_of_another_series_is_left_out_and_named(tmp_path):
+    # The same session is in the files of two series. Its marks lie between the slices.
     stray = session([non_nodule("x", -31.0, 5, 5), small_nodule("y", -33.0, 6, 6)])
     files = {"1.xml": message([session(), stray]), "2.xml": message([stray], "1.2.4")}
     result = read_all(
@@ -167,7 +177,7 @@ def any_edges_cross(points) -> bool:
 
 @settings(deadline=None, max_examples=300)
 @given(POINTS)
-def test_crossings_are_those_of_all_pairs_of_edges(points):
+def test_self_crossing_agrees_with_a_check_of_all_pairs_of_edges(points):
     rows, columns = zip(*points, strict=True)
     assert crosses_itself(rows, columns) == any_edges_cross(points)
 
@@ -176,7 +186,7 @@ def test_crossings_are_those_of_all_pairs_of_edges(points):
 @given(
     st.lists(st.sampled_from([(1, 0), (0, 1), (1, 1), (1, -1), (-1, 0)]), min_size=3, max_size=12)
 )
-def test_crossings_of_unit_steps(steps):
+def test_self_crossing_agrees_with_that_check_for_steps_of_one_pixel(steps):
     points = [(20, 20)]
     for step in steps:
         points.append((points[-1][0] + step[0], points[-1][1] + step[1]))
@@ -238,7 +248,7 @@ def test_every_remark_of_the_collection_is_known(real):
     }
 
 
-def test_no_series_of_the_list_is_one_sentence(tmp_path):
-    xml = write_folder(tmp_path / "xml", {"1.xml": message([session()], "9.9")})
+def test_xml_without_any_of_the_listed_series_is_refused(tmp_path):
+    xml = write_folder(tmp_path / "xml", {"1.xml": message([session()], series_uid="9.9")})
     with pytest.raises(InputError, match="no reading of any of the 1 series"):
         read(tmp_path / "out", xml)

@@ -36,7 +36,7 @@ COUNTS = (
     ],
 )
 @pytest.mark.slow
-def test_the_challenges_own_numbers(
+def test_counts_and_froc_curve_match_luna16s_own_script(
     real_data, tmp_path, caplog, submission, series, counts, sensitivities, cpm
 ):
     caplog.set_level("INFO", "quorum")
@@ -49,6 +49,7 @@ def test_the_challenges_own_numbers(
         out_froc=tmp_path / "froc.csv",
         resamples=200,
     )
+    # Each logged line ends in a number.
     logged = dict(line.rsplit(" ", 1) for line in caplog.messages)
     assert tuple(int(logged[f"{name}:"]) for name in COUNTS) == counts
     assert logged["CPM"] == cpm
@@ -58,7 +59,7 @@ def test_the_challenges_own_numbers(
     assert (curve["sensitivity"] < curve["high"]).all()
 
 
-def test_a_line_without_a_number_is_named(tmp_path):
+def test_a_missing_coordinate_is_refused_with_its_line_number(tmp_path):
     path = tmp_path / "candidates.csv"
     path.write_text("seriesuid,coordX,coordY,coordZ,probability\na,1,2,3,0.5\na,1,2,,0.5\n")
     with pytest.raises(InputError, match=r"line 3 of .*candidates.csv"):

@@ -21,7 +21,9 @@ PRETRAINED = load_model(pretrained_path("segmentation"))
 
 def score(folder: Path, model: Path) -> pd.Series:
     """Score a model on two nodules of the patient TEST-0000; return its verdict's first row."""
-    shard = make_shard(folder / "shard.h5", 2, shape=PRETRAINED.settings.crop_vox, data_kind="scan")
+    shard = make_shard(
+        folder / "shard.h5", num_nodules=2, shape=PRETRAINED.settings.crop_vox, data_kind="scan"
+    )
     score_external_model(
         models=[model],
         shards=[shard],
@@ -40,7 +42,7 @@ def test_a_model_that_lists_one_of_the_patients_is_flagged(tmp_path):
     assert verdict["no_verdict_reason"] == "the model saw 1 of the test patients"
 
 
-def test_the_patients_of_a_run_are_those_of_its_study_or_else_unknown(tmp_path):
+def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_path):
     model = tmp_path / "results/train_model/unet3d/fold0_seed0/model.pt"
     replace(PRETRAINED, patients=()).save(model)
     assert "isn't known which patients" in score(tmp_path, model)["no_verdict_reason"]
@@ -57,6 +59,6 @@ def test_a_model_of_another_voxel_size_is_refused(tmp_path):
         score(tmp_path, tmp_path / "model.pt")
 
 
-def test_external_models_cant_open_the_test_set_of_a_study():
+def test_a_study_with_both_external_models_and_experiments_is_refused():
     with pytest.raises(InputError, match="also on the experiments' test set"):
         StudyConfig.parse({"external_models": {"mine": "model.pt"}}, "a test")

@@ -86,7 +86,10 @@ def test_there_is_a_row_for_every_nodule_and_pair(score, of_fold):
     scores = score(of_fold)
     # The model is compared with the consensus, the true surface, 4 readers and 4 sets of others.
     # Readers form 6 pairs, and each is compared with the others and with the consensus.
-    assert len(scores) == 4 * (10 + 14 + 1), "nodules x (model, readers, offset of 4 mm)"
+    model_rows = 1 + 1 + 4 + 4
+    reader_rows = 6 + 4 + 4
+    offset_rows = 1  # for the click that is 4 mm off
+    assert len(scores) == 4 * (model_rows + reader_rows + offset_rows), "fold 0 has 4 nodules"
     assert scores.groupby("sample_id").size().nunique() == 1
     model = scores[(scores["subject"] == "model") & (scores["offset_mm"] == 0)]
     assert model[model["reference"] == "latent"]["dice"].min() > 0.7
@@ -98,16 +101,24 @@ def test_there_is_a_row_for_every_nodule_and_pair(score, of_fold):
     assert set(scores["part"]) == {"fold0"}
 
 
-@pytest.mark.parametrize("consensus", ["staple", 0.75, "reader2"])
-def test_the_consensus_can_be_another_than_the_majority(score, of_fold, consensus):
-    model = score(of_fold, consensus).query("subject == 'model' and offset_mm == 0")
-    dice = model.pivot_table("dice", "sample_id", "reference")
+def model_dice(scores) -> pd.DataFrame:
+    """Return the model's Dice for the central click, by nodule (rows) and reference (columns)."""
+    model = scores.query("subject == 'model' and offset_mm == 0")
+    return model.pivot_table("dice", "sample_id", "reference")
+
+
+@pytest.mark.parametrize("consensus", ["staple", 0.75])
+def test_the_consensus_can_be_staple_or_a_share_of_the_readers(score, of_fold, consensus):
+    assert model_dice(score(of_fold, consensus))["consensus"].gt(0).all()
+
+
+def test_the_consensus_can_be_a_single_reader(score, of_fold):
+    dice = model_dice(score(of_fold, consensus="reader2"))
     assert dice["consensus"].gt(0).all()
-    if consensus == "reader2":
-        assert dice["consensus"].equals(dice["reader2"])
+    assert dice["consensus"].equals(dice["reader2"])
 
 
-def test_predictions_of_another_cohort_kind_or_with_nan(score, spoiled, tmp_path):
+def test_damaged_or_mismatched_predictions_are_refused(score, spoiled, tmp_path):
     with h5py.File(spoiled, "r+") as file:
         file["probability"][1, 0] = np.nan
     with pytest.raises(InputError, match=r"is not a probability \(nan"):
@@ -128,12 +139,12 @@ def test_predictions_of_another_cohort_kind_or_with_nan(score, spoiled, tmp_path
     assert not (tmp_path / "scores.csv").exists()
 
 
-def test_an_unknown_consensus(score, of_fold):
+def test_an_unknown_consensus_is_refused(score, of_fold):
     with pytest.raises(InputError, match="'majorty'"):
         score(of_fold, "majorty")
 
 
-def test_predictions_of_another_part_or_a_nodule_twice(score, spoiled):
+def test_predictions_of_another_fold_or_with_a_repeated_nodule_are_refused(score, spoiled):
     with h5py.File(spoiled, "r+") as file:
         file.attrs["part"] = "fold1"
     with pytest.raises(InputError, match="are for fold1 but contain the patient"):
@@ -159,14 +170,22 @@ def test_the_test_set_needs_a_frozen_plan_and_each_access_is_logged(score, of_te
     # The median of `READERS_DISTANCE_MM` over what the ensemble's members were trained on: all
     # folds, but no patient of the test set.
     assert (scores["readers_distance_mm"] == 3).all()
+
+
+def test_sampled_masks_are_scored_as_a_distribution(score, of_test_set, tmp_path):
+    frozen_plan = of_test_set.with_name("plan.json")
+    score(of_test_set, frozen_plan=frozen_plan, access_log=tmp_path / "test_set_accesses")
     distributions = read_table(tmp_path / "distributions.csv", "distributions")
     assert set(distributions["sample_source"]) == {"samples"}
+    # `of_test_set` has three shifted copies of each mask.
     assert (distributions["num_samples"] == 3).all()
     assert (distributions["samples_diversity"] > 0).all()
     assert (distributions["ged_squared_distinct"] < distributions["ged_squared"]).all()
 
 
-def test_predictions_under_another_plan_or_none_are_refused_unseen(score, of_test_set, tmp_path):
+def test_predictions_under_another_plan_or_none_are_refused_before_any_access(
+    score, of_test_set, tmp_path
+):
     access_log = tmp_path / "test_set_accesses"
     other_plan = freeze(tmp_path, changed_plan(tmp_path, margin_dice=0.05))
     with pytest.raises(InputError, match="were made under the analysis plan"):
@@ -179,12 +198,17 @@ def test_predictions_under_another_plan_or_none_are_refused_unseen(score, of_tes
     assert not list(access_log.glob("*"))
 
 
-def test_one_thresholded_mask_is_one_sample(score, of_fold, tmp_path):
+def test_without_sampled_masks_the_thresholded_mask_is_the_distribution(score, of_fold, tmp_path):
     score(of_fold)
     distributions = read_table(tmp_path / "distributions.csv", "distributions")
     assert set(distributions["sample_source"]) == {"threshold"}
     assert distributions["ged_squared_distinct"].isna().all()
     assert (distributions["readers_diversity"] > 0).all()
+
+
+def test_calibration_bins_count_every_voxel_of_the_band(score, of_fold, tmp_path):
+    score(of_fold)
+    distributions = read_table(tmp_path / "distributions.csv", "distributions")
     bins = read_table(tmp_path / "calibration.csv", "calibration")
     assert bins["num_voxels"].sum() == distributions["num_band_voxels"].sum()
     # A ball of 0 and 1 only fills the outermost bins.
@@ -193,7 +217,7 @@ def test_one_thresholded_mask_is_one_sample(score, of_fold, tmp_path):
 
 @pytest.mark.parametrize(("shift", "axis"), [(1, 0), (4, -1)], ids=["swapped", "shifted"])
 def test_masks_of_another_nodule_or_place_score_badly(score, of_fold, spoiled, shift, axis):
-    """A negative control."""
+    """A negative control: masks are rolled to the next nodule, or by four voxels along x."""
 
     def mean_dice(predictions):
         return (

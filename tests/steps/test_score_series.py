@@ -68,16 +68,16 @@ def of_model(table, reference="consensus"):
 
 
 @pytest.mark.parametrize("flips", [(1, 1, 1), (-1, -1, 1), (1, 1, -1)])
-def test_a_point_has_what_score_structure_gives_whatever_the_files_axes(tmp_path, flips):
+def test_a_clicked_lesion_is_scored_as_by_score_structure_in_any_orientation(tmp_path, flips):
     drawn = [ball((20, 25, 30), radius) for radius in (6, 7, 8)]
-    far = ball((8, 8, 8), 3)
+    far = ball((8, 8, 8), 3)  # another lesion in the files, which nobody clicked
     prediction = ball((20, 26, 30), 7)
     masks = [write(tmp_path / f"r{k}.nii.gz", m | far, flips=flips) for k, m in enumerate(drawn)]
     table = scores(predicted(tmp_path / "p", {"point1": (prediction, (20, 25, 30))}), masks)
     bits = sum(m.astype(np.uint8) << k for k, m in enumerate(drawn)).astype(np.uint8)
     expected = score_structure(
         {0.0: prediction},
-        reference_masks(bits, 3),
+        reference_masks(bits, num_readers=3),
         coverage=np.ones(SHAPE, bool),
         spacing_mm=(1, 1, 1),
     )
@@ -88,12 +88,13 @@ def test_a_point_has_what_score_structure_gives_whatever_the_files_axes(tmp_path
             assert row[measure] == pytest.approx(other[measure])
     assert table["num_readers"].unique() == [3]
     assert table["lesion"].unique() == [1]
-    assert table["diameter_mm"].iloc[0] == pytest.approx(14, abs=0.3)
+    # The majority is the middle reader's ball.
+    assert table["diameter_mm"].iloc[0] == pytest.approx(2 * 7, abs=0.3)
     center = np.array(table["center_lps_mm"].iloc[0])
     assert center == pytest.approx(np.add(ORIGIN, (30, 25, 20)), abs=0.01)
 
 
-def test_a_scan_has_each_lesion_its_parts_and_what_touches_none(tmp_path):
+def test_a_whole_scan_is_scored_by_lesion_and_stray_parts_are_counted(tmp_path):
     """Of three lesions, one is predicted exactly, one shifted, and one missed.
 
     The prediction's third part touches no lesion.
@@ -110,6 +111,7 @@ def test_a_scan_has_each_lesion_its_parts_and_what_touches_none(tmp_path):
     assert 0 < rows["dice"].iloc[1] < 1
     missed = rows.iloc[2]
     assert (missed["dice"], missed["is_hit"], missed["is_penalized"]) == (0, False, True)
+    # The penalty is the image's diagonal.
     assert missed["hd95_mm"] == missed["penalty_mm"] == pytest.approx(np.linalg.norm(SHAPE))
     # A single reader has no others, and no pair.
     assert set(table["subject"]) == {"model"}
@@ -129,13 +131,20 @@ def test_the_summary_counts_lesions_found_missed_and_in_doubt(tmp_path):
     }
     scores(predicted(tmp_path / "p", regions), masks, out_summary=tmp_path / "s.csv")
     (row,) = read_table(tmp_path / "s.csv", "lesion_summary").to_dict("records")
-    counts = ("num_findings", "num_not_counted", "num_lesions", "num_found", "num_false")
-    assert [row[name] for name in counts] == [4, 1, 3, 2, 1]
+    counts = {
+        "num_findings": 4,
+        "num_not_counted": 1,
+        "num_lesions": 3,
+        "num_found": 2,
+        "num_false": 1,
+    }
+    assert {name: row[name] for name in counts} == counts
     shifted = ball((22, 25, 45), 4)
     lesion = ball((20, 25, 45), 4)
     iou = (shifted & lesion).sum() / (shifted | lesion).sum()
     # The sum of the hits' IoU, over hits + half the false findings + half the missed lesions.
     assert row["panoptic_quality"] == pytest.approx((1 + iou) / (2 + 0.5 + 0.5))
+    # One hit is exact, and Dice is 2 IoU / (1 + IoU).
     assert row["dice_of_hits"] == pytest.approx((1 + 2 * iou / (1 + iou)) / 2)
 
 
@@ -150,16 +159,21 @@ def test_a_scan_without_any_finding_has_a_summary_too(tmp_path):
     assert (row["num_lesions"], row["num_found"], row["panoptic_quality"]) == (1, 0, 0)
 
 
-def test_finer_masks_keep_their_volume_and_lesions_beyond_the_region_say_so(tmp_path):
+def test_a_mask_on_a_finer_grid_keeps_its_volume(tmp_path):
     fine = ball((60, 60, 60), 12, (120, 120, 120))  # radius 6 mm at 0.5 mm
     mask = write(tmp_path / "m.mha", fine, spacing=0.5)
     folder = predicted(tmp_path / "p", {"point1": (ball((30, 30, 30), 6), (30, 30, 30))})
     row = of_model(scores(folder, [mask])).iloc[0]
-    volume = row["volume_mm3"] - row["volume_error_mm3"]
+    reference_volume_mm3 = row["volume_mm3"] - row["volume_error_mm3"]
     # Eight voxels of 0.5 mm make 1 mm³.
-    assert volume == pytest.approx(fine.sum() / 8, abs=1)
+    assert reference_volume_mm3 == pytest.approx(fine.sum() / 8, abs=1)
     assert row["dice"] > 0.97
     assert not row["is_truncated"]
+
+
+def test_a_lesion_that_reaches_beyond_the_region_is_marked_as_truncated(tmp_path):
+    folder = predicted(tmp_path / "p", {"point1": (ball((30, 30, 30), 6), (30, 30, 30))})
+    # This mask starts 5 mm below the region, so its ball is centred on the region's first slice.
     edge = write(
         tmp_path / "e.mha",
         ball((10, 60, 60), 12, (120, 120, 120)),
@@ -170,15 +184,18 @@ def test_finer_masks_keep_their_volume_and_lesions_beyond_the_region_say_so(tmp_
     assert row["is_truncated"]
 
 
-def test_smoothed_masks_end_at_half(tmp_path):
+def test_smoothed_masks_are_thresholded_at_half_their_maximum(tmp_path):
     mask = 255.0 * ball((20, 25, 30), 6)
-    sharp, smooth = (write(tmp_path / f"{k}.nii.gz", gaussian_filter(mask, k)) for k in (0, 1))
+    sharp, smooth = (
+        write(tmp_path / f"{sigma}.nii.gz", gaussian_filter(mask, sigma)) for sigma in (0, 1)
+    )
     bits, _ = read_readers([sharp, smooth])
     # The bits 1 and 2 alone are voxels that only the sharp or only the smooth mask has.
     assert np.count_nonzero(bits == 2) + np.count_nonzero(bits == 1) < 0.1 * np.count_nonzero(mask)
 
 
-def test_what_no_mask_covers_is_not_scored(tmp_path):
+def test_predictions_outside_the_masks_grid_are_not_scored(tmp_path):
+    """The mask's grid ends at x = 40, so the second ball, at x = 55, costs no Dice."""
     mask = write(tmp_path / "m.nii.gz", ball((20, 25, 30), 6)[:, :, :40])
     folder = predicted(tmp_path / "p", {"scan": (ball((20, 25, 30), 6), None)})
     beyond = ball((20, 25, 30), 6) | ball((20, 25, 55), 4)
@@ -188,7 +205,7 @@ def test_what_no_mask_covers_is_not_scored(tmp_path):
     assert of_model(scores(wider, [mask]))["dice"].tolist() == [1]
 
 
-def test_bad_input_is_one_sentence(tmp_path):
+def test_bad_masks_folders_and_settings_are_refused(tmp_path):
     folder = predicted(tmp_path / "p", {"scan": (ball((20, 25, 30), 6), None)})
     mask = write(tmp_path / "m.nii.gz", ball((20, 25, 30), 6))
     other = write(tmp_path / "o.nii.gz", ball((20, 25, 30), 6), origin=ORIGIN + 1)
@@ -207,6 +224,7 @@ def test_bad_input_is_one_sentence(tmp_path):
     with pytest.raises(InputError, match="consensus is staple"):
         scores(folder, [mask], consensus="staple")
     turned = sitk.ReadImage(mask)
+    # A rotation by 26 degrees around z.
     turned.SetDirection((0.9, -0.4359, 0, 0.4359, 0.9, 0, 0, 0, 1))
     sitk.WriteImage(turned, str(tmp_path / "turned.nrrd"))
     with pytest.raises(InputError, match="parallel to"):

@@ -96,15 +96,16 @@ def test_masks_lie_on_each_images_own_grid(images):
         assert dice(sitk.GetArrayFromImage(image) > 0, sitk.GetArrayFromImage(mask) == 1) > min_dice
     sizes = read_table(out / "structures.csv", "segmented_images").set_index("image")
     assert sizes.loc["a", "num_voxels"] == BOX_VOX
-    assert sizes.loc["a", "volume_ml"] == pytest.approx(BOX_VOX * 2 / 1000)
+    assert sizes.loc["a", "volume_ml"] == pytest.approx(BOX_VOX * 2 / 1000), "voxels of 2 mm³"
 
 
-def test_dicom_series_are_named_after_their_folders_and_a_torn_one_is_counted(images, caplog):
+def test_dicom_series_get_masks_named_after_their_folders_unless_truncated(images, caplog):
     pixels = bright_box()
     frame = {"FrameOfReferenceUID": "1.2.3"}
     write_series(images / "p1" / "ct", range(14), pixels, **frame, SeriesInstanceUID="1.2.1")
-    torn = write_series(images / "p2", range(6), pixels[:6], **frame, SeriesInstanceUID="1.2.2")[2]
-    torn.write_bytes(torn.read_bytes()[:-500])
+    paths = write_series(images / "p2", range(6), pixels[:6], **frame, SeriesInstanceUID="1.2.2")
+    truncated = paths[2]
+    truncated.write_bytes(truncated.read_bytes()[:-500])
     with caplog.at_level("INFO"):
         out = segment(images, make_run())
     assert [path.name for path in out.glob("*.nii.gz")] == ["p1_ct.nii.gz"]
@@ -112,13 +113,13 @@ def test_dicom_series_are_named_after_their_folders_and_a_torn_one_is_counted(im
     mask = sitk.ReadImage(out / "p1_ct.nii.gz")
     # On the pixels of the series, from the lowest slice up.
     assert mask.GetOrigin() == pytest.approx((-20.0, -30.0, 0.0))
-    assert mask.GetDirection()[8] == 1
+    assert np.reshape(mask.GetDirection(), (3, 3))[2, 2] == 1
     assert dice(sitk.GetArrayFromImage(mask) == 1, pixels > 0) > 0.9
 
 
-def test_padding_outside_the_scanners_circle_is_read_as_for_training(images):
+def test_padding_outside_the_field_of_view_is_replaced_and_has_no_coverage(images):
     hu = np.full((4, 20, 20), -900, np.int16)
-    hu[:, :5] = -3024
+    hu[:, :5] = -3024  # a common padding value, far below air
     write_axial(images / "a.nii.gz", hu)
     image = NewImage("a", images, (images / "a.nii.gz",))
     sample, _ = read_as_sample(image, make_run(spacing_zyx_mm=(1, 1, 1)))
@@ -130,7 +131,9 @@ def test_a_photograph_gets_a_mask_as_png(images):
     grey = np.zeros((30, 50), np.uint8)
     grey[5:20, 10:40] = 255
     Image.fromarray(grey).save(images / "x.png")
-    run = make_run((1, 16, 16), (0, 255), spacing_zyx_mm=(1, 1, 1), image_unit="")
+    run = make_run(
+        crop_vox=(1, 16, 16), hu_window=(0, 255), spacing_zyx_mm=(1, 1, 1), image_unit=""
+    )
     mask = np.array(Image.open(segment(images, run) / "x.png"))
     assert (mask == (grey > 0)).all()
 
@@ -143,7 +146,7 @@ def num_files_by_name(folder, num_channels):
 def test_numbered_photographs_are_not_channels_of_one_image(images):
     for number in range(3):
         Image.new("RGB", (4, 4)).save(images / f"IMG_{number:04d}.png")
-    assert list(num_files_by_name(images, 3)) == ["IMG_0000", "IMG_0001", "IMG_0002"]
+    assert list(num_files_by_name(images, num_channels=3)) == ["IMG_0000", "IMG_0001", "IMG_0002"]
 
 
 def test_every_channel_needs_its_file(images):
@@ -152,12 +155,12 @@ def test_every_channel_needs_its_file(images):
 
     add("p1_0000")
     add("p2_0000")
-    assert list(num_files_by_name(images, 1)) == ["p1", "p2"]
+    assert list(num_files_by_name(images, num_channels=1)) == ["p1", "p2"]
     add("p1_0001")
     with pytest.raises(InputError, match=r"p2 in .* has the files p2_0000.png; expected one for"):
-        list_images(images, 2)
+        list_images(images, num_channels=2)
     add("p2_0001")
-    assert num_files_by_name(images, 2) == {"p1": 2, "p2": 2}
+    assert num_files_by_name(images, num_channels=2) == {"p1": 2, "p2": 2}
 
 
 @pytest.mark.parametrize(

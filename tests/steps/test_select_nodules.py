@@ -68,23 +68,26 @@ def test_the_default_keeps_897_and_says_where_the_others_went(tmp_path):
     assert "14 series" in attrition["note"].iloc[0]
 
 
-def test_the_count_of_thin_series(tmp_path):
+def test_lidc_idri_has_1192_nodules_of_three_or_more_readers_in_thin_slices(tmp_path):
     bounds = {"min_annotations": 3, "max_annotations": 8, "max_slice_thickness_mm": 2.5}
     selected, attrition = run_select_nodules(real_tables(), tmp_path, **bounds)
     assert len(selected) == 1192
     assert adds_up(attrition)
 
 
-def test_only_the_patients_whom_another_study_held_out(tmp_path):
+def test_only_the_patients_in_fold_0_of_another_studys_splits_are_selected(tmp_path):
     rows = [{"patient_id": f"LIDC-IDRI-000{n}", "part": f"fold{n % 3}"} for n in (1, 3, 4)]
     write_table(fill_rows("splits", rows), tmp_path / "splits.csv", "splits")
     selected, attrition = run_select_nodules(
         real_tables(), tmp_path, splits=tmp_path / "splits.csv"
     )
     assert set(selected["patient_id"]) == {"LIDC-IDRI-0003"}
+    assert adds_up(attrition)
+
+
+def test_held_out_patients_cannot_be_selected_without_the_splits(tmp_path):
     with pytest.raises(InputError, match="without --splits"):
         run_select_nodules(real_tables(), tmp_path, held_out_in="splits.csv")
-    assert adds_up(attrition)
 
 
 def test_limits_on_the_diameter_select_nodules_and_are_listed(tmp_path):
@@ -93,23 +96,28 @@ def test_limits_on_the_diameter_select_nodules_and_are_listed(tmp_path):
     )
     assert selected["diameter_mm"].between(8, 20).all()
     assert adds_up(attrition)
+    # The first two criteria limit the number of annotations.
     assert list(attrition["criterion"])[2:] == [
         "mean diameter at least 8 mm",
         "mean diameter at most 20 mm",
     ]
 
 
+def drawn_patients(folder, **criteria) -> set[str]:
+    """Return the patients of LIDC-IDRI that are selected with these criteria."""
+    selected, _ = run_select_nodules(real_tables(), folder, **criteria)
+    return set(selected["patient_id"])
+
+
 def test_a_larger_draw_contains_the_smaller(tmp_path):
-    drawn = [
-        set(run_select_nodules(real_tables(), tmp_path, num_patients=n)[0]["patient_id"])
-        for n in (5, 30, 31)
-    ]
-    assert [len(patients) for patients in drawn] == [5, 30, 31]
-    assert drawn[0] < drawn[1] < drawn[2]
-    other = set(
-        run_select_nodules(real_tables(), tmp_path, num_patients=30, seed=1)[0]["patient_id"]
-    )
-    assert other != drawn[1]
+    small, medium, large = (drawn_patients(tmp_path, num_patients=n) for n in (5, 30, 31))
+    assert (len(small), len(medium), len(large)) == (5, 30, 31)
+    assert small < medium < large
+
+
+def test_another_seed_draws_other_patients(tmp_path):
+    by_default = drawn_patients(tmp_path, num_patients=30)
+    assert drawn_patients(tmp_path, num_patients=30, seed=1) != by_default
 
 
 @given(st.sets(st.text("abc", min_size=1), min_size=1), st.integers(1, 9), st.integers(0, 99))
@@ -119,7 +127,7 @@ def test_a_patients_place_in_the_draw_never_depends_on_the_others(names, number,
     assert shuffle_patients(order[:number], seed) == order[:number]
 
 
-def test_a_list_of_patients(tmp_path):
+def test_patients_can_be_selected_by_their_ids(tmp_path):
     patients = ["LIDC-IDRI-0001", "LIDC-IDRI-0003"]
     selected, _ = run_select_nodules(real_tables(), tmp_path, patients=patients)
     assert sorted(set(selected["patient_id"])) == patients
@@ -130,7 +138,7 @@ def test_an_unknown_patient_is_named_with_the_nearest(tmp_path):
         run_select_nodules(real_tables(), tmp_path, patients=["LIDC-IDRI-1101"])
 
 
-def test_series_that_are_not_at_hand_are_dropped_with_the_reason(tmp_path):
+def test_series_without_local_files_are_dropped_with_the_reason(tmp_path):
     tables = make_tables(tmp_path)
     write_table(local_files(["1.2.0"]), tmp_path / "files.csv", "files")
     selected, attrition = run_select_nodules(tables, tmp_path, tmp_path / "files.csv")
@@ -148,6 +156,7 @@ def test_a_cut_out_volume_holds_only_the_nodules_whose_centre_is_in_it(tmp_path)
     size = {"num_rows": 21, "num_columns": 21, "num_slices": 5}
     write_table(local_files(["1.2.0"], **box, **size), tmp_path / "files.csv", "files")
     selected, _ = run_select_nodules(tables, tmp_path, tmp_path / "files.csv")
+    # The series has nodules at the rows 100 and 160. The cut-out has the rows 90 to 110.
     assert list(selected["center_row_px"]) == [100.0]
 
 
@@ -155,6 +164,7 @@ def test_a_cut_out_volume_holds_only_the_nodules_whose_centre_is_in_it(tmp_path)
     ("slice0", "num_slices", "is_in"), [(3, 2, True), (4, 2, False), (0, 3, False)]
 )
 def test_the_box_of_a_cut_out_is_half_open(slice0, num_slices, is_in):
+    """The nodule's centre is on slice 3."""
     nodules = pd.DataFrame(
         {
             "series_uid": ["1"],
@@ -176,23 +186,20 @@ def test_the_real_volumes_hold_their_own_nodules_and_no_other(tmp_path, real_dat
     files = local_files(volumes["series_uid"], column0=list(volumes["col0"]), **boxes)
     write_table(files, tmp_path / "files.csv", "files")
     selected, attrition = run_select_nodules(real_tables(), tmp_path, tmp_path / "files.csv")
-    four = volumes[volumes["num_annotations"] == 4]
+    of_four_readers = volumes[volumes["num_annotations"] == 4]
     assert len(selected) == 476
-    assert set(selected["annotation_ids"].map(" ".join)) == set(four["annotation_ids"])
+    assert set(selected["annotation_ids"].map(" ".join)) == set(of_four_readers["annotation_ids"])
     assert adds_up(attrition)
 
 
-def test_groups_of_more_than_four_only_when_asked_for(tmp_path):
+def test_max_annotations_limits_the_groups_and_is_four_by_default(tmp_path):
+    """The factory's nodules have 1, 3, 4 or 5 annotations."""
     tables = make_tables(tmp_path)
-    bounds = {"min_annotations": 1}
-    assert run_select_nodules(tables, tmp_path, **bounds)[0]["num_annotations"].max() == 4
-    assert (
-        run_select_nodules(tables, tmp_path, **bounds, max_annotations=8)[0][
-            "num_annotations"
-        ].max()
-        == 5
-    )
-    few, attrition = run_select_nodules(tables, tmp_path, **bounds, max_annotations=2)
+    by_default, _ = run_select_nodules(tables, tmp_path, min_annotations=1)
+    assert by_default["num_annotations"].max() == 4
+    many, _ = run_select_nodules(tables, tmp_path, min_annotations=1, max_annotations=8)
+    assert many["num_annotations"].max() == 5
+    few, attrition = run_select_nodules(tables, tmp_path, min_annotations=1, max_annotations=2)
     assert list(few["num_annotations"]) == [1]
     assert adds_up(attrition)
 
@@ -209,7 +216,7 @@ def test_an_unknown_criterion_is_refused(tmp_path):
 
 
 @given(st.lists(st.integers(1, 8)), st.integers(1, 8), st.integers(1, 8))
-def test_any_steps_add_up(sizes, low, high):
+def test_the_attrition_adds_up_for_any_criteria(sizes, low, high):
     cohort = Cohort(pd.DataFrame({"num_annotations": sizes}, dtype="Int64"))
     cohort.keep("a", cohort.nodules["num_annotations"] >= low)
     cohort.keep("b", cohort.nodules["num_annotations"] <= high)

@@ -40,6 +40,10 @@ from quorum.steps.simulate_images import simulate_images
 ROTATED = "LIDC-IDRI-0262"
 THICK = "LIDC-IDRI-0001"
 UNEVEN = "LIDC-IDRI-0002"
+# DICOM's root for UIDs that no organisation has issued.
+UUID_ROOT = "2.25."
+MAX_UID_LENGTH = 64
+MAX_DECIMAL_STRING_LENGTH = 16
 
 
 def made_up_scans() -> list[dict[str, object]]:
@@ -112,6 +116,7 @@ def test_slices_lie_where_the_real_ones_do(files, inputs, patient_id):
     z_mm = np.array([float(dataset.ImagePositionPatient[2]) for dataset in slices])
     first = int(np.flatnonzero(scan["z_mm"] == z_mm[0])[0])
     np.testing.assert_array_equal(z_mm, scan["z_mm"][first : first + len(z_mm)])
+    # The nodule's cube extends 20 mm above and below it.
     assert z_mm[0] <= nodule.center_z_mm - 20
     assert z_mm[-1] >= nodule.center_z_mm + 20
     assert len(z_mm) < len(scan["z_mm"])
@@ -124,10 +129,11 @@ def test_rotated_series_keep_their_direction(files, inputs):
         _, slices, _ = of_patient(files, inputs, patient_id)
         assert [float(v) for v in slices[0].ImageOrientationPatient] == [sign, 0, 0, 0, sign, 0]
         x_mm, y_mm, _ = (float(value) for value in slices[0].ImagePositionPatient)
+        # The axes run from the first pixel through the centre, at 0.
         assert np.sign(x_mm) == np.sign(y_mm) == -sign
 
 
-def test_a_phantom_is_marked_in_every_way(files, inputs):
+def test_phantoms_are_labelled_in_table_and_headers_and_have_uids_of_their_own(files, inputs):
     assert set(files["data_kind"]) == {"phantom"}
     for patient_id in (ROTATED, THICK, UNEVEN):
         series_files, slices, nodule = of_patient(files, inputs, patient_id)
@@ -138,9 +144,9 @@ def test_a_phantom_is_marked_in_every_way(files, inputs):
             assert dataset.PatientName.family_name == dataset.Manufacturer == "QUORUM PHANTOM"
             assert dataset.PatientID == f"PHANTOM-{patient_id}"
             for name in ("StudyInstanceUID", "SeriesInstanceUID", "SOPInstanceUID"):
-                assert dataset[name].value.startswith("2.25.")
-                assert len(dataset[name].value) <= 64
-            assert dataset.FrameOfReferenceUID.startswith("2.25.")
+                assert dataset[name].value.startswith(UUID_ROOT)
+                assert len(dataset[name].value) <= MAX_UID_LENGTH
+            assert dataset.FrameOfReferenceUID.startswith(UUID_ROOT)
         assert set(series_files["series_uid"]) == {nodule.series_uid}
         assert set(series_files["images_uid"]) == {slices[0].SeriesInstanceUID}
     assert files["sop_instance_uid"].is_unique
@@ -156,27 +162,35 @@ def test_dicom_is_valid(files):
             assert [line for line in lines if line.startswith("Error")] == []
 
 
-@pytest.mark.parametrize(("seed", "width_mm"), [(0, None), (1, None), (0, 80.0)])
+@pytest.mark.parametrize(
+    ("seed", "width_mm", "is_same_nodule", "is_same_slice"),
+    [(0, None, True, True), (1, None, False, False), (0, 80.0, True, False)],
+    ids=["same seed", "other seed", "only the cube is rendered"],
+)
 def test_same_seed_same_pixels_whatever_else_is_in_the_shard(
-    files, inputs, tmp_path, seed, width_mm
+    files, inputs, tmp_path, seed, width_mm, is_same_nodule, is_same_slice
 ):
+    """One series is simulated alone, and compared with itself in `files`, which has the seed 0."""
     series_files, slices, nodule = of_patient(files, inputs, THICK)
     tables = [read_table(inputs[name], name) for name in ("series", "slices")]
     real = RealSeries.from_tables(nodule.series_uid, *tables)
-    file = simulate_series(tmp_path, real, [nodule], SimulationConfig(seed=seed), width_mm)[5]
+    written = simulate_series(tmp_path, real, [nodule], SimulationConfig(seed=seed), width_mm)
+    middle = 5  # a slice through the nodule
+    file = written[middle]
     alone = pydicom.dcmread(tmp_path / file.path).pixel_array
-    in_shard = slices[5].pixel_array
+    in_shard = slices[middle].pixel_array
 
-    is_same = seed == 0
     # The nodule's centre is at (250, 390), and 80 mm are 98 pixels.
     cube = np.s_[200:300, 340:440]
-    assert np.array_equal(alone[cube], in_shard[cube]) is is_same
-    assert np.array_equal(alone, in_shard) is (is_same and width_mm is None)
-    assert (file.sop_instance_uid in set(series_files["sop_instance_uid"])) is is_same
+    assert np.array_equal(alone[cube], in_shard[cube]) is is_same_nodule
+    assert np.array_equal(alone, in_shard) is is_same_slice
+    assert (file.sop_instance_uid in set(series_files["sop_instance_uid"])) is is_same_nodule
 
 
 @pytest.mark.parametrize("patient_id", [ROTATED, THICK, UNEVEN])
-def test_latent_surface_is_on_the_readers_and_on_the_series_raster(files, inputs, patient_id):
+def test_the_true_mask_is_on_the_series_grid_and_matches_the_readers_majority(
+    files, inputs, patient_id
+):
     series_files, slices, nodule = of_patient(files, inputs, patient_id)
     path = Path(series_files["path"].iloc[0]).with_name("latent.h5")
     latent, z_mm = read_latent(path, nodule.sample_id)
@@ -194,10 +208,13 @@ def test_latent_surface_is_on_the_readers_and_on_the_series_raster(files, inputs
     assert dice(in_box, votes >= 0.5) > 0.8
 
 
-def test_an_unknown_nodule_or_file_is_one_sentence(tmp_path):
-    path = tmp_path / "latent.h5"
+def test_a_missing_file_of_latent_surfaces_is_refused(tmp_path):
     with pytest.raises(InputError, match="can't be read"):
-        read_latent(path, "a")
+        read_latent(tmp_path / "latent.h5", "a")
+
+
+def test_a_latent_surface_is_read_back_only_under_its_nodules_id(tmp_path):
+    path = tmp_path / "latent.h5"
     mask = np.ones((2, 3, 4), bool)
     write_latent(path, {"a": Latent(mask, (1, 2, 3), origin="reader1")}, z_mm=[0, 1, 2])
     latent, z_mm = read_latent(path, "a")
@@ -253,7 +270,7 @@ def central_component(image) -> np.ndarray:
     return labels == middle if middle else np.zeros(image.shape, bool)
 
 
-def test_the_body_ends_at_the_latent_surface():
+def test_a_rendered_nodule_thresholded_at_half_its_contrast_is_its_true_mask():
     image, mask = render_ball("none")
     half = (image[mask].max() + np.median(image[~mask])) / 2
     assert dice(image > half, mask) > 0.98
@@ -275,7 +292,9 @@ def test_a_threshold_fails_where_a_nodule_is_attached(attachment, limit):
 @pytest.mark.parametrize("correlation", [0.0, 0.5])
 def test_noise_has_the_stated_size_and_correlations(correlation):
     rng = np.random.default_rng(0)
-    noise = noise_slices(8, sigma_hu=25.0, correlation=correlation, previous=None, rng=rng)
+    noise = noise_slices(
+        num_slices=8, sigma_hu=25.0, correlation=correlation, previous=None, rng=rng
+    )
     np.testing.assert_allclose(noise.std(axis=(1, 2)), 25.0, rtol=0.02)
     assert abs(noise.mean()) < 0.5
     along_z = np.corrcoef(noise[2].ravel(), noise[3].ravel())[0, 1]
@@ -287,7 +306,7 @@ def test_noise_has_the_stated_size_and_correlations(correlation):
 def test_the_image_carries_the_noise_that_was_asked_for(files, inputs):
     _, slices, _ = of_patient(files, inputs, ROTATED)
     image = slices[3].pixel_array.astype(float) + float(slices[3].RescaleIntercept)
-    # Air outside the body, minus what the scanner's lower limit cuts off.
+    # The corner is air, -1000 HU. The scanner's lower limit cuts off some of its noise.
     corner = image[4:60, 4:60]
     assert abs(np.median(corner) + 1000) < 5
     # Only the upper half of the noise is intact. Its root mean square is the noise's sigma.
@@ -297,15 +316,16 @@ def test_the_image_carries_the_noise_that_was_asked_for(files, inputs):
 
 @settings(max_examples=30, deadline=None)
 @given(st.integers(1, 6), st.floats(0.6, 5.0), st.integers(2, 5), st.integers(0, 2**32 - 1))
-def test_fine_bodies_keep_the_volume(num_slices, spacing_mm, size, seed):
+def test_resampling_a_mask_to_thinner_planes_keeps_its_volume(num_slices, spacing_mm, size, seed):
     rng = np.random.default_rng(seed)
     mask = np.zeros((num_slices + 2, size + 8, size + 8), bool)
     mask[1:-1, 4:-4, 4:-4] = rng.random((num_slices, size, size)) < 0.8
-    mask[1, 4, 4] = True
+    mask[1, 4, 4] = True  # never empty
     z_mm = np.arange(len(mask)) * spacing_mm
     share, _, steps_mm = to_sub_planes(mask, z_mm)
     volume = (share.sum(axis=(1, 2)) * steps_mm).sum()
     np.testing.assert_allclose(volume, mask.sum() * spacing_mm, rtol=0.01)
+    # Nothing spreads to the first or last rows.
     assert share[:, :2].max() == share[:, -2:].max() == 0
 
 
@@ -316,23 +336,28 @@ def test_slices_next_to_a_gap_do_not_swell():
 
 
 @given(st.floats(-20000, 20000))
-def test_decimal_strings_fit(value):
-    assert len(decimal_string(value)) <= 16
+def test_decimal_strings_fit_dicoms_length_and_keep_eight_decimals(value):
+    assert len(decimal_string(value)) <= MAX_DECIMAL_STRING_LENGTH
     assert abs(float(decimal_string(value)) - value) <= 1e-8
 
 
 def test_short_decimals_are_exact():
-    for value in (0.703125, -118.699997, 0.5566406250, 1.8000000000000114):
-        assert abs(float(decimal_string(value)) - value) < 1e-12 or len(repr(value)) > 16
+    for value in (0.703125, -118.699997, 0.5566406250):
+        assert float(decimal_string(value)) == value
 
 
-def test_uids_depend_on_their_parts_alone():
+def test_a_decimal_that_is_too_long_is_rounded():
+    assert decimal_string(1.8000000000000114) == "1.8"
+
+
+def test_uids_are_equal_for_equal_arguments_and_differ_otherwise():
     assert phantom_uid("series", "1.2", 0) == phantom_uid("series", "1.2", 0)
     many = {phantom_uid("series", f"1.2.{k}", seed) for k in range(50) for seed in (0, 1)}
-    assert len(many) == 100
+    assert len(many) == 50 * 2
 
 
-def test_smooth_anatomy_is_enlarged_linearly():
+def test_interpolation_between_nodes_reproduces_a_linear_ramp():
+    """There is a node at every fourth pixel."""
     nodes = np.arange(AXIAL_PIXELS // 4 + 1, dtype=np.float32) * 4
     pixels = np.arange(AXIAL_PIXELS, dtype=np.float32)
     full = interpolate_nodes(nodes[None, :] + 2 * nodes[:, None])
@@ -346,7 +371,8 @@ def test_the_slab_holds_every_cube_and_no_more_than_it_needs(inputs):
     needed = needed_slices([nodule], z_mm)
     assert needed[0] < nodule.center_z_mm - 20 <= needed[0] + 2.5
     assert needed[-1] - 2.5 <= nodule.center_z_mm + 20 < needed[-1]
-    np.testing.assert_array_equal(needed_slices([nodule], z_mm[-42:-38]), z_mm[-42:-38])
+    short_z_mm = z_mm[-42:-38]  # four slices through the nodule
+    np.testing.assert_array_equal(needed_slices([nodule], short_z_mm), short_z_mm)
 
 
 def test_an_empty_shard_is_valid(inputs, tmp_path):
@@ -355,7 +381,7 @@ def test_an_empty_shard_is_valid(inputs, tmp_path):
     assert list((tmp_path / "shard00").iterdir()) == []
 
 
-def test_a_series_without_slices_is_one_sentence_and_leaves_nothing(inputs, tmp_path):
+def test_a_series_without_slices_is_refused_and_nothing_is_written(inputs, tmp_path):
     empty = write_inputs(tmp_path / "empty", [])
     with pytest.raises(InputError, match=r"has 1 rows and 0 slices"):
         simulate(inputs | {"slices": empty["slices"]}, tmp_path)

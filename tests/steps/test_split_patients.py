@@ -54,7 +54,7 @@ def random_nodules(numbers: list[int], seed: int) -> pd.DataFrame:
     return pd.DataFrame({"patient_id": patients, "strata": strata, "class": None})
 
 
-def test_the_897_are_balanced_and_a_patient_is_in_one_part(tmp_path, four):
+def test_each_patient_of_lidc_idri_is_in_exactly_one_part(tmp_path, four):
     splits = run_split_patients(four, tmp_path / "splits.csv")
     nodules = read_table(four, "nodules")
     assert splits["patient_id"].is_unique
@@ -63,6 +63,11 @@ def test_the_897_are_balanced_and_a_patient_is_in_one_part(tmp_path, four):
     assert splits.set_index("patient_id")["num_nodules"].to_dict() == (
         nodules["patient_id"].value_counts().to_dict()
     )
+
+
+def test_the_parts_of_lidc_idri_are_balanced_in_size_diameter_and_malignancy(tmp_path, four):
+    splits = run_split_patients(four, tmp_path / "splits.csv")
+    nodules = read_table(four, "nodules")
     parts = nodules.merge(splits, on="patient_id").groupby("part")
     shares = parts.size() / len(nodules)
     assert shares["test"] == pytest.approx(0.2, abs=0.005)
@@ -70,15 +75,19 @@ def test_the_897_are_balanced_and_a_patient_is_in_one_part(tmp_path, four):
     assert shares.drop("test").to_numpy() == pytest.approx(0.16, abs=0.005)
     for column in ("diameter_mm", "malignancy_median"):
         assert np.ptp(parts[column].mean()) < 0.1 * nodules[column].mean()
-    small = parts["diameter_mm"].agg(lambda d: (d <= nodules["diameter_mm"].quantile(1 / 3)).mean())
-    assert small.to_numpy() == pytest.approx(1 / 3, abs=0.02)
+    lowest_tercile_mm = nodules["diameter_mm"].quantile(1 / 3)
+    share_small = parts["diameter_mm"].agg(lambda mm: (mm <= lowest_tercile_mm).mean())
+    assert share_small.to_numpy() == pytest.approx(1 / 3, abs=0.02)
 
 
 def test_patients_with_two_scans_are_in_one_part(tmp_path):
+    # Twelve series with one nodule each, of six patients.
     sizes = ((4,),) * 12
     patients = [f"PATIENT-{k // 2:04d}" for k in range(12)]
     tables = make_tables(tmp_path, sizes, patients)
-    splits = run_split_patients(tables["nodules"], tmp_path / "splits.csv", 0.25, 3)
+    splits = run_split_patients(
+        tables["nodules"], tmp_path / "splits.csv", test_fraction=0.25, num_folds=3
+    )
     assert len(splits) == 6
     assert set(splits["num_nodules"]) == {2}
 
@@ -104,7 +113,8 @@ def test_the_seed_alone_changes_the_split(tmp_path, four):
     first = run_split_patients(four, tmp_path / "a.csv")
     assert (tmp_path / "a.csv").read_bytes() == bytes_of(four, tmp_path / "b.csv", seed=0)
     other = run_split_patients(four, tmp_path / "c.csv", seed=1)
-    assert (first["part"] != other["part"]).sum() > 100
+    num_moved_patients = (first["part"] != other["part"]).sum()
+    assert num_moved_patients > 100
 
 
 def bytes_of(nodules, out, seed) -> bytes:
@@ -121,18 +131,19 @@ def test_order_of_rows_changes_nothing(tmp_path, four):
     pd.testing.assert_frame_equal(run_split_patients(four, tmp_path / "a.csv"), same)
 
 
-def test_published_folds_are_kept():
+def test_published_folds_are_kept_and_must_be_as_many_as_the_studys():
     samples = pd.DataFrame({"patient_id": list("abcd"), "class": None})
     samples["published_part"] = ["fold0", "fold1", "test", "testing"]
-    fixed = published_parts(samples, 2)
+    fixed = published_parts(samples, num_folds=2)
+    # "testing" is no name of a part here, so d is left to be assigned.
     assert fixed == {"a": "fold0", "b": "fold1", "c": "test"}
     with pytest.raises(InputError, match="folds are fold0, fold1"):
-        published_parts(samples, 5)
+        published_parts(samples, num_folds=5)
 
 
 def test_as_many_patients_as_folds_leave_no_test_set(tmp_path, caplog):
     caplog.set_level("INFO")
-    tables = make_tables(tmp_path, ((4,),) * 5, list("abcde"))
+    tables = make_tables(tmp_path, sizes=((4,),) * 5, patients=list("abcde"))
     splits = run_split_patients(tables["nodules"], tmp_path / "splits.csv")
     assert sorted(splits["part"]) == [f"fold{k}" for k in range(5)]
     assert "no test set: only 5 patients for 5 folds" in caplog.text
@@ -148,7 +159,7 @@ def test_too_few_patients_say_how_many_are_needed(tmp_path):
 @pytest.mark.parametrize(
     ("key", "value"), [("test_fraction", 1.0), ("test_fraction", -0.1), ("num_folds", 0)]
 )
-def test_impossible_fractions_are_refused(key, value):
+def test_an_impossible_test_fraction_or_number_of_folds_is_refused(key, value):
     with pytest.raises(InputError, match=f"{value} at {key}"):
         SplitConfig(**{key: value})
 
@@ -161,7 +172,7 @@ def test_impossible_fractions_are_refused(key, value):
         (["GE", "GE", None, "Philips"], ["GE", "GE", "", "Philips"]),
     ],
 )
-def test_numbers_make_two_sites(tmp_path, values, expected):
+def test_sites_are_a_covariates_names_or_its_numbers_cut_at_the_median(tmp_path, values, expected):
     samples = [
         ListedSample(name, name, covariates={"thickness": value})
         for name, value in zip("abcd", values, strict=True)
@@ -174,11 +185,11 @@ def test_numbers_make_two_sites(tmp_path, values, expected):
     assert read_table(tmp_path / "splits.csv", "splits")["site"].fillna("").tolist() == expected
 
 
-def test_equal_numbers_make_no_sites():
+def test_a_constant_covariate_is_refused_as_the_site():
     with pytest.raises(InputError, match="all samples have the same thickness"):
         patient_sites(pd.Series([1.0, 1.0], name="thickness"), ["a", "b"])
 
 
-def test_missing_malignancy_is_no_class():
+def test_unrated_nodules_are_stratified_by_diameter_alone():
     nodules = pd.DataFrame({"diameter_mm": [4.0, 5.0, 6.0], "malignancy_median": np.nan})
     assert nodule_strata(nodules) == ["diameter1", "diameter2", "diameter3"]

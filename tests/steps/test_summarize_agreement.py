@@ -39,10 +39,11 @@ def value_of(summary, measure: str) -> float:
     return float(rows["value"].iloc[0])
 
 
-def test_a_tiny_cohort(tmp_path):
+def test_a_tiny_cohort_gets_its_measures_by_stratum_and_its_extremes(tmp_path):
     summary, extremes = run_summarize_agreement(make_tables(tmp_path), tmp_path)
     assert set(summary["stratum"]) >= {"all", "diameter_mm", "slice_spacing_mm"}
     assert value_of(summary, "diversity") == pytest.approx(1 - value_of(summary, "iou"))
+    # In part of LIDC-IDRI, these two scales were reportedly used the wrong way round.
     flagged = summary[summary["measure"].isin(["alpha_spiculation", "alpha_lobulation"])]
     assert flagged["note"].str.contains("inverted").all()
     assert np.isnan(value_of(summary, "alpha_margin"))  # every rating is 3
@@ -50,11 +51,12 @@ def test_a_tiny_cohort(tmp_path):
     shares = [value_of(summary, f"share_marked_by_{count}") for count in (1, 2, 3, 4)]
     assert shares == pytest.approx([1 / 7, 0, 1 / 7, 5 / 7])
     assert set(extremes["kind"]) == {"most", "least"}
-    assert extremes.groupby(["kind", "rank"])["mean_iou"].first()["most"].is_monotonic_decreasing
+    iou_by_rank = extremes.groupby(["kind", "rank"])["mean_iou"].first()
+    assert iou_by_rank["most"].is_monotonic_decreasing
 
 
 @pytest.mark.slow
-def test_the_897(real_data, tmp_path):
+def test_lidc_idris_nodules_of_four_readers_have_their_known_agreement(real_data, tmp_path):
     """The readers' agreement as measured with pylidc's masks."""
     tables = real_tables()
     cohort = tmp_path / "nodules.csv"
@@ -78,7 +80,7 @@ def test_the_897(real_data, tmp_path):
     assert value_of(summary, "icc_diameter_mm") == pytest.approx(0.935, abs=1e-3)
 
 
-def test_a_missing_table_is_one_sentence(tmp_path):
+def test_a_missing_table_is_refused(tmp_path):
     inputs = ("nodules", "all_nodules", "agreement", "annotations", "contours", "series")
     with pytest.raises(InputError, match="can't be read"):
         summarize_agreement(

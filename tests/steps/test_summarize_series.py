@@ -68,7 +68,7 @@ def summarize_local_copy(tmp_path, file_uids):
     return read_table(tmp_path / "all.csv", "findings").set_index("series_uid")
 
 
-def test_every_local_series_is_listed(tmp_path):
+def test_a_local_series_that_was_not_selected_is_listed_with_its_slice_count(tmp_path):
     series = summarize_local_copy(tmp_path, ["1.1", "1.2", "1.2"])
     assert series["decision"].to_dict() == {"1.1": "partial", "1.2": "not selected"}
     assert series["reason"]["1.2"].endswith("2 of its 140 slices found")

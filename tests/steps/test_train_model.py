@@ -19,13 +19,15 @@ def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):
 
     history = read_table(tmp_path / "history.csv", "history")
     assert history["step"].tolist() == [1, 2, 3, 4, 5, 6]
+    # The tiny experiment validates every third step.
     assert history["validation_dice"].notna().tolist() == [False, False, True] * 2
-    assert history["epoch"].tolist() == [0] * 6  # 12 visits of 12 nodules
+    assert history["epoch"].tolist() == [0] * 6  # 6 batches of 2 use the 12 nodules once
     assert set(history["data_kind"]) == {"phantom"}
 
     model = load_model(tmp_path / "model.pt")
     run = model.run
     assert (run.experiment.name, run.fold, run.data_kind) == ("written", 0, "phantom")
+    # Training chooses the threshold from this range.
     assert 0.2 <= model.calibration.operating_point().threshold <= 0.8
 
     record = load_record(tmp_path / "record.json")
@@ -58,7 +60,7 @@ def test_the_seed_alone_changes_the_run(cohort, tmp_path):
         {"optimizer": {"name": "muon"}},
     ],
 )
-def test_every_choice_trains(cohort, tmp_path, changes):
+def test_other_targets_optimizers_and_crops_train_without_nan(cohort, tmp_path, changes):
     cohort.train(cohort.write_experiment(max_steps=2, **changes), tmp_path)
     assert history_of(tmp_path)["loss"].notna().all()
 
@@ -83,6 +85,7 @@ def test_a_run_can_learn_from_some_samples_only(cohort, tmp_path, caplog):
         max_steps=1, has_validation_fold=False, training_samples={"patient_id": patients}
     )
     cohort.train(experiment, tmp_path)
+    # Each patient has two nodules. Without a validation fold, the training samples are validated.
     assert f"train: {2 * len(patients)} samples" in caplog.text
     assert f"validate: {2 * len(patients)} samples" in caplog.text
 
@@ -94,7 +97,9 @@ def test_a_run_can_learn_from_some_samples_only(cohort, tmp_path, caplog):
         ({"patient_id": "a"}, "patient_id 'a' is unknown"),
     ],
 )
-def test_training_samples_that_do_not_exist(cohort, tmp_path, wanted, message):
+def test_training_samples_with_an_unknown_column_or_value_are_refused(
+    cohort, tmp_path, wanted, message
+):
     with pytest.raises(InputError, match=message):
         cohort.train(cohort.write_experiment(training_samples=wanted), tmp_path)
 
@@ -120,7 +125,7 @@ def test_an_exploding_loss_names_step_nodules_and_checkpoint(cohort, tmp_path):
     assert not (tmp_path / "model.pt").exists()
 
 
-def test_a_baseline_has_no_steps(cohort, tmp_path):
+def test_the_ball_baseline_fits_one_diameter_without_training_steps(cohort, tmp_path):
     board = tmp_path / "tensorboard"
     path = cohort.train(cohort.write_experiment(method="ball"), tmp_path, out_tensorboard=board)
     assert board.is_dir()
@@ -131,7 +136,7 @@ def test_a_baseline_has_no_steps(cohort, tmp_path):
     assert load_record(tmp_path / "record.json").training.num_parameters == 1
 
 
-def test_folds_that_cannot_be_trained(cohort, tmp_path):
+def test_an_unknown_fold_empty_folds_and_a_patient_without_a_fold_are_refused(cohort, tmp_path):
     experiment = cohort.write_experiment()
     with pytest.raises(InputError, match="the fold is 7"):
         cohort.train(experiment, tmp_path, fold=7)
@@ -146,14 +151,14 @@ def test_folds_that_cannot_be_trained(cohort, tmp_path):
         cohort.train(experiment, tmp_path, splits=other_splits)
 
 
-def test_shards_that_cannot_be_read(cohort, tmp_path):
+def test_a_missing_damaged_or_foreign_shard_is_refused(cohort, tmp_path):
     bad = tmp_path / "bad.h5"
 
     def assert_refused(message):
         with pytest.raises(InputError, match=message):
             cohort.train(cohort.write_experiment(), tmp_path, shards=[bad, cohort.shards[1]])
 
-    assert_refused(r"bad\.h5")
+    assert_refused(r"bad\.h5")  # it doesn't exist yet
     bad.write_bytes(b"not HDF5")
     assert_refused(r"bad\.h5")
     bad.write_bytes(cohort.shards[0].read_bytes()[:5000])
@@ -163,6 +168,6 @@ def test_shards_that_cannot_be_read(cohort, tmp_path):
     assert_refused("another")
 
 
-def test_a_crop_larger_than_the_cube(cohort, tmp_path):
+def test_a_crop_larger_than_the_cube_is_refused(cohort, tmp_path):
     with pytest.raises(InputError, match="larger than the samples"):
         cohort.train(cohort.write_experiment(crop_vox=[32, 32, 32]), tmp_path)

@@ -146,7 +146,8 @@ def test_structures_that_overlap_are_regions():
 
 def test_the_data_set_holds_images_in_hu_and_labels_on_the_same_grid(tmp_path):
     cubes = open_shards(make_cohort(tmp_path, uncovered_slices=2).shards)
-    write_dataset(tmp_path / "raw", SampleInputs(cubes, "majority"), [0, 3])
+    indices = [0, 3]
+    write_dataset(tmp_path / "raw", SampleInputs(cubes, "majority"), indices)
     folder = next((tmp_path / "raw").iterdir())
     described = json.loads((folder / "dataset.json").read_text())
     assert described["labels"] == {"background": 0, "nodule": 1, "ignore": 2}
@@ -157,41 +158,53 @@ def test_the_data_set_holds_images_in_hu_and_labels_on_the_same_grid(tmp_path):
     np.testing.assert_array_equal(sitk.GetArrayFromImage(image), cubes.image(3)[0])
     assert image.GetSpacing() == labels.GetSpacing() == (1.0, 1.0, 1.0)
     label_map = sitk.GetArrayFromImage(labels)
-    assert (label_map[:2] == 2).all()
-    assert (label_map[2:-2] < 2).all()
-    assert (label_map == 1).sum() > 0
+    nodule, ignore = described["labels"]["nodule"], described["labels"]["ignore"]
+    # Only the uncovered slices are to be ignored.
+    assert (label_map[:2] == ignore).all()
+    assert (label_map[2:-2] < ignore).all()
+    assert (label_map == nodule).sum() > 0
 
 
-def test_its_prediction_lies_where_the_click_was(tmp_path, stand_in):
+def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(tmp_path, stand_in):
     cohort = make_cohort(tmp_path)
     program, seen = stand_in
     train_nnunet(**arguments_of(cohort, program))
-    cubes = open_shards(cohort.shards)
-    with open_predictions(tmp_path / "p.h5") as file:
-        assert file.attrs["experiment"] == "nnunet_small"
-        assert file.attrs["data_kind"] == "phantom"
-        assert file["probability"].shape == (4, 2, 20, 40, 40)
-        for row, name in enumerate(file["sample_id"].asstr()):
-            image = cubes.image(list(cubes.sample_id).index(name))[0]
-            for column in (0, 1):
-                z0, y0, x0, z1, y1, x1 = file["inside_crop"][row, column]
-                window = (slice(z0, z1), slice(y0, y1), slice(x0, x1))
-                bright = file["probability"][row, column][window] > 0
-                np.testing.assert_array_equal(bright, image[window] > -400)
-                assert bright.any()
     job = json.loads(seen.read_text())
-    assert not set(job["split"]["train"]) & set(job["split"]["val"])
     assert (job["epochs"], job["iterations_per_epoch"], job["batch_size"]) == (1, 2, 3)
     assert job["flips"] is False
     with open_predictions(tmp_path / "p.h5") as file:
-        assert not set(file["sample_id"].asstr()) & set().union(*job["split"].values())
+        assert file.attrs["experiment"] == "nnunet_small"
+        assert file.attrs["data_kind"] == "phantom"
+        assert_bright_voxels_are_predicted_in_each_crop(file, open_shards(cohort.shards))
+        assert_no_sample_is_in_two_parts(job["split"], set(file["sample_id"].asstr()))
     record = json.loads((tmp_path / "record.json").read_text())
-    assert (record["is_small_budget"], record["num_parameters"]) == (True, 7)
+    assert record["is_small_budget"] is True
+    assert record["num_parameters"] == 7, "as `STAND_IN` reports"
     assert not list((tmp_path / "work").iterdir())
+
+
+def assert_bright_voxels_are_predicted_in_each_crop(file, cubes):
+    """Check that the stand-in's answers, the voxels above -400 HU, are put back in their place."""
+    num_nodules, num_clicks = 4, 2
+    assert file["probability"].shape == (num_nodules, num_clicks, 20, 40, 40)
+    for nodule, name in enumerate(file["sample_id"].asstr()):
+        (image,) = cubes.image(cubes.index_of[name])
+        for click in range(num_clicks):
+            z0, y0, x0, z1, y1, x1 = file["inside_crop"][nodule, click]
+            window = (slice(z0, z1), slice(y0, y1), slice(x0, x1))
+            bright = file["probability"][nodule, click][window] > 0
+            np.testing.assert_array_equal(bright, image[window] > -400)
+            assert bright.any()
+
+
+def assert_no_sample_is_in_two_parts(split, predicted: set[str]):
+    assert not set(split["train"]) & set(split["val"])
+    assert not predicted & set().union(*split.values())
 
 
 def test_each_structure_of_a_whole_image_gets_its_prediction(tmp_path):
     cohort = make_images(tmp_path)
+    # The background has 100, and the structures 160 or more.
     program, seen = write_stand_in(tmp_path, threshold=130, num_structures=2)
     train_nnunet(**arguments_of(cohort, program) | {"crop_vox": None})
     is_bright = open_shards(cohort.shards).image(0)[0] > 130
@@ -247,6 +260,7 @@ def test_native_inputs_are_the_series_own_voxels(tmp_path, direction, consensus)
     # Slices on both faces of the 40 mm cube belong to it; the cut-out is smaller in the plane.
     assert example.masks.shape[1] == 21
     assert np.count_nonzero(example.coverage) == 21 * 90 * 100
+    # The block of `native_cohort`: its two values, its place and its size.
     np.testing.assert_array_equal(np.unique(placed.image), [-800, 50])
     np.testing.assert_array_equal(placed.image == 50, example.masks)
     assert example.masks.sum() == 7 * 15 * 11
@@ -265,7 +279,8 @@ def test_a_prediction_from_native_inputs_lies_on_the_cubes_grid(tmp_path, stand_
         assert file["sample_id"].asstr()[:].tolist() == ["n1"]
         predicted = file["probability"][0, 0] >= 0.5
     wanted = open_shards(arguments["shards"]).readers(0) > 0
-    assert 2 * (predicted & wanted).sum() / (predicted.sum() + wanted.sum()) > 0.9
+    dice = 2 * (predicted & wanted).sum() / (predicted.sum() + wanted.sum())
+    assert dice > 0.9
     record = json.loads((tmp_path / "record.json").read_text())
     assert (record["inputs"], record["data_kind"]) == ("native", "cut_out")
     assert (record["flips"], record["is_small_budget"]) == (True, True)
@@ -282,13 +297,14 @@ def test_a_probability_is_resampled_linearly_to_its_place():
 
 
 def test_a_crop_thinner_than_a_slice_still_holds_one():
+    """Slices are 10 mm apart. The crop runs from z = 13 to 16 mm, between two of them."""
     placed = PlacedImage(np.zeros((1, 5, 9, 9), np.int16), Geometry.regular((5, 9, 9), (10, 1, 1)))
     crop = placed.crop(Geometry.regular((4, 4, 4), (1, 1, 1), (2.0, 2.0, 13.0)))
     assert crop.image.shape == (1, 1, 4, 4)
     assert crop.geometry.axes[0].centers_mm.tolist() == [10.0]
 
 
-def test_native_inputs_without_tables_or_images_end_in_a_sentence(tmp_path, stand_in):
+def test_native_inputs_without_their_tables_or_images_are_refused(tmp_path, stand_in):
     program, _ = stand_in
     arguments = native_cohort(tmp_path) | {"python": program}
     with pytest.raises(InputError, match="without --slices and --contours"):
@@ -308,26 +324,28 @@ def test_native_inputs_without_tables_or_images_end_in_a_sentence(tmp_path, stan
         train_nnunet(**arguments)
 
 
+def study_with_native_inputs(source, schedules) -> Study:
+    nnunet = {"schedules": schedules, "inputs": ["cubes", "native"]}
+    return Study.from_config({"source": source, "train_nnunet": nnunet})
+
+
+@pytest.mark.parametrize(("kind", "schedules"), [("phantom", ["small"]), ("idc", ["own"])])
+def test_native_inputs_are_refused_if_the_dicom_files_are_deleted(kind, schedules):
+    with pytest.raises(InputError, match="keep_dicom: true"):
+        study_with_native_inputs({"kind": kind, "keep_dicom": False}, schedules)
+
+
 @pytest.mark.parametrize(
-    ("source", "schedules", "is_refused"),
+    ("source", "schedules"),
     [
-        ({"kind": "phantom", "keep_dicom": False}, ["small"], True),
-        ({"kind": "idc", "keep_dicom": False}, ["own"], True),
-        ({"kind": "idc", "keep_dicom": True}, ["own"], False),
-        ({"kind": "local", "root": ".", "keep_dicom": False}, ["small"], False),
-        ({"kind": "idc", "keep_dicom": False}, [], False),
+        ({"kind": "idc", "keep_dicom": True}, ["own"]),
+        ({"kind": "local", "root": ".", "keep_dicom": False}, ["small"]),
+        ({"kind": "idc", "keep_dicom": False}, []),
     ],
+    ids=["kept", "local files are never deleted", "nnU-Net doesn't run"],
 )
-def test_native_inputs_need_images_that_stay(source, schedules, is_refused):
-    config = {
-        "source": source,
-        "train_nnunet": {"schedules": schedules, "inputs": ["cubes", "native"]},
-    }
-    if is_refused:
-        with pytest.raises(InputError, match="keep_dicom: true"):
-            Study.from_config(config)
-    else:
-        Study.from_config(config)
+def test_native_inputs_are_accepted_if_the_dicom_files_stay_or_are_not_needed(source, schedules):
+    study_with_native_inputs(source, schedules)
 
 
 def test_without_its_environment_nothing_is_begun(tmp_path):
@@ -344,6 +362,7 @@ def test_without_its_environment_nothing_is_begun(tmp_path):
 def test_nnunet_ends_with_the_job_that_started_it(tmp_path, stand_in):
     cohort = make_cohort(tmp_path)
     program, seen = stand_in
+    # This program passes the check of its environment, writes its process id, and then waits.
     program.write_text(
         f'#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\necho $$ > {seen}\nexec sleep 100\n'
     )
@@ -373,9 +392,10 @@ def wait_until(condition, limit_s: float = 60):
         time.sleep(0.1)
 
 
-def test_when_it_fails_nothing_is_written(tmp_path, stand_in):
+def test_when_nnunet_fails_nothing_is_written(tmp_path, stand_in):
     cohort = make_cohort(tmp_path)
     program, _ = stand_in
+    # This program passes the check of its environment, and then fails.
     program.write_text('#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\nexit 3\n')
     with pytest.raises(InputError, match="exited with status 3"):
         train_nnunet(**arguments_of(cohort, program))
@@ -412,7 +432,8 @@ def killed_once(command, log: Path, is_moment) -> str:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("nnunet")
-def test_nnunet_itself_goes_on_where_it_was_killed(tmp_path):
+def test_nnunet_itself_resumes_where_it_was_killed(tmp_path):
+    """It is killed after its first checkpoint, and again while predicting. The third job ends."""
     command = command_of(arguments_of(make_cohort(tmp_path), NNUNET_PYTHON, epochs=3))
     log = tmp_path / "log.txt"
     first = killed_once(
@@ -441,11 +462,11 @@ def in_its_python(code: str, *argv):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("nnunet")
-def test_a_torn_checkpoint_of_nnunet_leaves_the_one_before(tmp_path):
+def test_an_interrupted_checkpoint_of_nnunet_leaves_the_previous_one_intact(tmp_path):
     kept = tmp_path / "checkpoint_latest.pth"
     kept.write_text("whole")
     ended = in_its_python(TORN, kept)
-    assert ended.returncode == 7, ended.stderr
+    assert ended.returncode == 7, ended.stderr  # the status with which `TORN` exits
     assert kept.read_text() == "whole"
 
 

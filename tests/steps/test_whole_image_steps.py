@@ -98,11 +98,12 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     )
     summary = read_table(tmp_path / "summary.csv", "summary")
     values = summary.set_index(["measure", "reference", "subset"])["value"].sort_index()
-    # Four images average a liver's 1 and a tumour's 0; the fifth has only a liver: 3 / 5.
-    assert values["dice", "consensus"].to_dict() == {"whole": 0.6, "liver": 1, "tumour": 0}
-    # With two readers, each is compared with the other one.
-    assert values["reader_dice", "others", "liver"] == pytest.approx(6 / 7)
-    assert (summary["num_nodules"] <= 5).all()
+    # Four images average a liver's 1 and a tumour's 0; the fifth has only a liver.
+    whole = (4 * 0.5 + 1) / 5
+    assert values["dice", "consensus"].to_dict() == {"whole": whole, "liver": 1, "tumour": 0}
+    # With two readers, each is compared with the other one: 12 of the liver's rows with all 16.
+    assert values["reader_dice", "others", "liver"] == pytest.approx(2 * 12 / (16 + 12))
+    assert (summary["num_nodules"] <= 5).all(), "an image counts once, not once per structure"
 
 
 def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_path, monkeypatch):
@@ -113,6 +114,7 @@ def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_pa
         return {name: read_tables(paths[name], name) for name in TABLES}
 
     small = tables_in(tmp_path / "small", has_only_masks=False)
+    # With this limit, every image counts as large.
     monkeypatch.setattr(prediction_files, "MAX_PROBABILITY_VOX", 1)
     large = tables_in(tmp_path / "large", has_only_masks=True)
     assert large["scores"].equals(small["scores"])
@@ -140,7 +142,7 @@ def test_a_network_segments_whole_images(make, crop_vox, tmp_path):
 
 
 @pytest.mark.parametrize("spacing_mm", [2.0, 4.0])
-def test_a_part_of_a_grid_stays_in_its_place(spacing_mm):
+def test_a_cropped_image_keeps_its_position_when_it_is_resampled(spacing_mm):
     """Lungs are cut out of their scan."""
     part = Geometry.regular((20, 20, 20), (2, 2, 2), (5, 6, 7)).part([(2, 10), (4, 12), (6, 14)])
     sample = to_grid(Sample("a", "a", np.ones((1, 8, 8, 8)), geometry=part), (spacing_mm,) * 3)
@@ -149,7 +151,7 @@ def test_a_part_of_a_grid_stays_in_its_place(spacing_mm):
     assert center_mm == pytest.approx([24, 21, 18])
 
 
-def test_a_first_run_makes_large_images_coarser_and_says_so():
+def test_the_spacing_is_made_coarser_only_if_the_images_exceed_the_voxel_limit():
     chest = ImageSize((400, 500, 500), (1.0, 1.0, 1.0))
     spacing_mm, reason = choose_spacing([chest] * 8, max_megavoxels=100)
     # Eight chests have 800 million voxels. Twice the spacing leaves an eighth of them.

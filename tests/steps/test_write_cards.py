@@ -23,6 +23,7 @@ from quorum.steps.write_cards import write_cards
 CONFIG_FILES = [*sorted(CONFIG.glob("*.yaml")), *extension_files("config/*.yaml")]
 STUDIES = [path for path in CONFIG_FILES if "pathvars" in (load_yaml(path) or {})]
 NUM_ITEMS = {"claim": 44, "tripod_ai": 52, "dome": 21}
+PAGES_WITH_VERDICT = ("methods.md", "model_card.md", "checklist_claim.md")
 
 
 def write(folder, inputs) -> Path:
@@ -45,9 +46,9 @@ def real(tmp_path_factory):
     folder = tmp_path_factory.mktemp("real")
     inputs = make_card_inputs(folder, data_kind="cut_out")
     path = folder / "fifth_reader.csv"
-    tests = pd.read_csv(path)
-    opened = tests.assign(part="test", verdict="not_inferior", no_verdict_reason=None)
-    pd.concat([tests, opened]).to_csv(path, index=False)
+    cross_validation = pd.read_csv(path)
+    test_set = cross_validation.assign(part="test", verdict="not_inferior", no_verdict_reason=None)
+    pd.concat([cross_validation, test_set]).to_csv(path, index=False)
     return write(folder, inputs)
 
 
@@ -57,6 +58,9 @@ def test_every_page_of_a_phantom_run_says_so_and_none_of_a_real_one(phantom, rea
     for name in pages:
         assert "PHANTOM DATA" in (phantom / name).read_text()
         assert "phantom" not in (real / name).read_text().lower()
+
+
+def test_the_model_card_of_a_run_on_cut_outs_warns_that_it_is_optimistic(real):
     assert "optimistic" in (real / "model_card.md").read_text()
 
 
@@ -67,49 +71,77 @@ def test_the_cards_give_the_runs_numbers(phantom):
     assert "| unet3d | 0.750 (0.300 to 0.900) | 0.770 (0.300 to 0.900) | 4 |" in model
     assert "| unet3d | 0.800 (0.700 to 0.900) | 4 | 2 | 25.0 % | – |" in model
     assert "| sex | female | 0.800 | 4 | 2 |" in model
-    assert "0.110 (" not in model, "truncated nodules"
+    assert "0.110 (" not in model, "the Dice of truncated nodules is never quoted"
     assert "6 nodules of 3 patients in 3 series" in data
     assert "| at least 4 annotations | 9 | 3 | 6 |" in data
 
 
-def test_the_verdict_is_that_of_the_test_set_where_it_was_opened(phantom, real):
-    for name in ("methods", "model_card", "checklist_claim"):
-        text = (phantom / f"{name}.md").read_text()
-        assert "radiologist is −0.020 (−0.040 to 0.020) in the Dice with the majority" in text
-        assert "(margin 0.03): no verdict (phantom images say" in text
-        assert "Averaging radiologists alone gains 0.030 in Dice" in text
-        text = (real / f"{name}.md").read_text()
-        assert "locked test set, 4 nodules" in text
-        assert "(margin 0.03): not inferior to a radiologist." in text
+@pytest.mark.parametrize("page", PAGES_WITH_VERDICT)
+def test_a_phantom_run_is_compared_with_radiologists_but_gets_no_verdict(phantom, page):
+    """The numbers are the invented ones of `make_card_inputs`."""
+    text = (phantom / page).read_text()
+    assert "radiologist is −0.020 (−0.040 to 0.020) in the Dice with the majority" in text
+    assert "(margin 0.03): no verdict (phantom images say" in text
+    assert "Averaging radiologists alone gains 0.030 in Dice" in text
 
 
-def test_the_methods_paragraph_cites_what_the_references_hold(phantom):
-    text, bib = ((phantom / name).read_text() for name in ("methods.md", "references.bib"))
-    cited = {k.strip() for keys in re.findall(r"\[([a-z0-9_; ]+)\]", text) for k in keys.split(";")}
-    keys = re.findall(r"^@\w+\{(\w+),", bib, re.M)
-    assert {"torch", "network_unet3d", "milletari2016", "adebayo2018"} <= cited <= set(keys)
+@pytest.mark.parametrize("page", PAGES_WITH_VERDICT)
+def test_a_run_that_used_its_test_set_reports_the_test_sets_verdict(real, page):
+    text = (real / page).read_text()
+    assert "locked test set, 4 nodules" in text
+    assert "(margin 0.03): not inferior to a radiologist." in text
+
+
+def reference_keys(cards: Path) -> list[str]:
+    """Return the key of each entry in a run's BibTeX file."""
+    return re.findall(r"^@\w+\{(\w+),", (cards / "references.bib").read_text(), re.M)
+
+
+def test_every_citation_of_the_methods_paragraph_is_in_the_references(phantom):
+    # Citations look like [key] or [key; key].
+    brackets = re.findall(r"\[([a-z0-9_; ]+)\]", (phantom / "methods.md").read_text())
+    cited = {key.strip() for bracket in brackets for key in bracket.split(";")}
+    assert {"torch", "network_unet3d", "milletari2016", "adebayo2018"} <= cited
+    assert cited <= set(reference_keys(phantom))
+
+
+def test_the_references_have_unique_keys_and_balanced_braces(phantom):
+    keys = reference_keys(phantom)
     assert len(set(keys)) == len(keys) > 25
-    for entry in bib.split("\n\n")[1:]:
+    _header, *entries = (phantom / "references.bib").read_text().split("\n\n")
+    for entry in entries:
         assert entry.count("{") == entry.count("}")
-    assert "note = {Version 2.0.1}" in next(e for e in bib.split("\n\n") if "{torch," in e)
-    # Not used in this run.
-    assert not {"salehi2017", "lakshminarayanan2017", "isensee2021"} & set(keys)
 
 
-def test_the_checklists_are_whole_and_link_to_sections_of_the_report(phantom):
+def test_software_is_cited_with_the_version_in_the_runs_record(phantom):
+    entries = (phantom / "references.bib").read_text().split("\n\n")
+    assert "note = {Version 2.0.1}" in next(entry for entry in entries if "{torch," in entry)
+
+
+def test_methods_that_the_run_did_not_use_are_not_in_the_references(phantom):
+    unused = {"salehi2017", "lakshminarayanan2017", "isensee2021"}
+    assert not unused & set(reference_keys(phantom))
+
+
+def test_the_checklists_have_all_items_and_each_reported_one_has_answer_and_link(phantom):
     table = read_table(phantom / "checklists.csv", "checklists")
     assert table.groupby("checklist").size().to_dict() == NUM_ITEMS
     reported = table[table["status"] == "reported"]
     assert reported[["answer", "link"]].notna().all(axis=None)
     for name in CHECKLISTS:
         page = (phantom / f"checklist_{name}.md").read_text()
-        assert page.count("\n| ") - 1 == NUM_ITEMS[name]
+        num_rows = page.count("\n| ") - 1  # without the table's header
+        assert num_rows == NUM_ITEMS[name]
+
+
+def test_the_checklists_link_to_sections_of_the_report(phantom):
+    table = read_table(phantom / "checklists.csv", "checklists")
     for link in set(table["link"].dropna()):
         page, section = link.removeprefix("../write_report/").split(".html#")
         assert page in SECTIONS.get(section).pages
 
 
-def test_each_answer_is_asked_for_and_each_item_has_one():
+def test_checklists_and_cards_use_exactly_the_answers_that_are_defined():
     lists = load_yaml(CARD_TEMPLATES / "checklists.yaml")
     items = [item for checklist in lists.values() for item in checklist["items"]]
     asked = {answer for _number, _section, _topic, answer in items}
@@ -131,26 +163,27 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     study = StudyConfig.read(path)
     experiments = [study.experiment(name) for name in study.experiment_names()]
     for settings in network_settings(experiments):
-        check(describe_training(settings), claims([settings]))
-    experiments = [
+        assert_only_true_phrases(describe_training(settings), claims([settings]))
+    segmenters = [
         experiment for experiment in experiments if experiment.settings.task.predicts_masks
     ]
-    if not study.source.is_lidc_nodules or not experiments:
+    if not study.source.is_lidc_nodules or not segmenters:
         return  # without nodules to segment, there are no cards
 
-    records = [write_record(tmp_path, experiment, "cut_out") for experiment in experiments]
+    records = [write_record(tmp_path, experiment, "cut_out") for experiment in segmenters]
     cards = write(tmp_path, cohort_inputs | {"study": study, "records": records})
-    networks = network_settings(experiments)
+    networks = network_settings(segmenters)
+    # Of many different ways to train, the methods describe only the last.
     is_sweep = len(set(map(describe_training, networks))) > MAX_RECIPES
     study_claims = {
         "with pylidc's definitions": study.read_annotations.source == "pylidc",
         "and a locked test set": study.split_patients.test_fraction > 0,
         "Heat maps [": study.explain_predictions.methods,
-        "Baselines without a network": len(networks) < len(experiments),
+        "Baselines without a network": len(networks) < len(segmenters),
         "experiments differ in the settings": is_sweep,
     }
     described = networks[-1:] if is_sweep else networks
-    check((cards / "methods.md").read_text(), claims(described) | study_claims)
+    assert_only_true_phrases((cards / "methods.md").read_text(), claims(described) | study_claims)
 
 
 def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:
@@ -172,12 +205,13 @@ def claims(networks: list[TrainingConfig]) -> dict[str, bool]:
     return {phrase: any(map(is_true, networks)) for phrase, is_true in conditions.items()}
 
 
-def check(text: str, wanted: dict[str, object]):
+def assert_only_true_phrases(text: str, wanted: dict[str, object]):
     """Assert that each phrase is in the text if its value in `wanted` is true, and else isn't."""
     assert {phrase: phrase in text for phrase in wanted} == {k: bool(v) for k, v in wanted.items()}
 
 
-def test_words_of_headers_are_no_markup(real):
+def test_text_from_dicom_headers_is_escaped(real):
+    """The manufacturer is "GE <script>1|2". Its bar would end a cell in Markdown."""
     page = (real / "model_card.html").read_text()
     assert "<td>GE &lt;script&gt;1/2</td>" in page
     assert "<script" not in page

@@ -97,15 +97,25 @@ def test_the_models_get_their_patients_their_calibration_and_a_card(tmp_path, mo
     out = tmp_path / "out"
     write_reader(models=models, out_pretrained=out)
 
+    assert_models_list_their_patients(out)
+    calibration = load_model(out / "detection.pt").calibration
+    assert calibration != load_model(pretrained_path("detection")).calibration
+    assert_card_describes_models_and_results(out)
+
+
+def assert_models_list_their_patients(out):
+    """The detector has also seen the donor of the pasted nodules, from volumes.csv."""
     patients = read_table(out / "patients.csv", "pretrained_patients").query("part == 'detection'")
     assert patients.set_index("patient_id")["num_samples"].to_dict() == {"donor": 2, "scanned": 2}
     detector = load_model(out / "detection.pt")
     assert detector.patients == (sha256_text("donor"), sha256_text("scanned"))
-    assert detector.calibration != load_model(pretrained_path("detection")).calibration
+    assert load_model(out / "masses.pt").patients == (sha256_text("scanned"),)
+
+
+def assert_card_describes_models_and_results(out):
     card = (out / "card.md").read_text("utf-8")
     assert all(sha256_file(out / f"{task}.pt") in card for task in PRETRAINED_TASKS)
     assert "**Those tables are of earlier weights.**" in card
-    assert load_model(out / "masses.pt").patients == (sha256_text("scanned"),)
     assert "0.50 false masses per scan" in card
     assert "| scan0 | 10 mm | 0 | 1 |" in card
     assert "| 0.7 to 1.0 |" in card
@@ -115,7 +125,8 @@ def test_the_models_get_their_patients_their_calibration_and_a_card(tmp_path, mo
     assert "| all | network | 0.900 (0.800 to 0.950) |" in card
 
 
-def test_candidates_are_not_calibrated_twice(tmp_path):
+def test_a_detector_with_a_validation_fold_is_refused(tmp_path):
+    """Its candidates are calibrated already, and must not be calibrated twice."""
     detector = load_model(pretrained_path("detection"))
     run = detector.run.with_settings(has_validation_fold=True)
     dataclasses.replace(detector, run=run).save(tmp_path / "model.pt")

@@ -50,6 +50,10 @@ def read_pages(report) -> dict[str, str]:
     return {path.stem: path.read_text(encoding="utf-8") for path in report.glob("*.html")}
 
 
+def without_tags(html: str) -> str:
+    return re.sub(r"<[^>]+>", "", html)
+
+
 def table_path(inputs: dict[str, object], name: str) -> Path:
     return next(path for path in inputs["tables"] if path.stem == name)
 
@@ -62,7 +66,7 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
     summary = pd.read_csv(table_path(phantom.inputs, "summary"))
     rows = summary.query("experiment == 'unet3d' and reference == 'others' and subset == 'whole'")
     model, reader = (rows.set_index("measure").loc[m] for m in ("dice", "reader_dice"))
-    text = re.sub(r"<[^>]+>", "", read_pages(phantom.folder)[page])
+    text = without_tags(read_pages(phantom.folder)[page])
     assert (
         f"unet3d reaches a Dice of {model['value']:.2f}, a radiologist {reader['value']:.2f}. "
         f"{model['num_nodules']} simulated nodules of {model['num_patients']} phantoms"
@@ -83,17 +87,21 @@ def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, s
         for path in report.glob("*.html"):
             assert ("The images are simulated" in path.read_text()) == (kind == "phantom"), path
         for path in report.glob("assets/tables/*.csv"):
-            real = path.stem.startswith(("reader", "agreement", "papers", *PROVENANCE))
-            assert set(pd.read_csv(path)["data_kind"]) <= {"none" if real else kind}, path
+            is_without_images = path.stem.startswith(("reader", "agreement", "papers", *PROVENANCE))
+            assert set(pd.read_csv(path)["data_kind"]) <= {"none" if is_without_images else kind}, (
+                path
+            )
 
 
-def test_a_report_on_few_patients_says_that_they_decide_nothing(phantom, scan):
+def test_a_report_on_few_patients_warns_against_conclusions(phantom, scan):
     text = read_pages(scan.folder)["index"]
     num_patients = int(re.search(r"of (\d+) patients", text)[1])
     assert "Too few patients for conclusions" in text
     # Half of a 95 % interval of a proportion near one half.
-    assert f"up to {round(196 * (0.25 / num_patients) ** 0.5)} points" in text
-    assert "Too few patients" not in read_pages(phantom.folder)["index"], "it says nothing at all"
+    half_width = 1.96 * (0.5 * 0.5 / num_patients) ** 0.5
+    assert f"up to {round(100 * half_width)} points" in text
+    # Phantoms allow no conclusions, however many they are.
+    assert "Too few patients" not in read_pages(phantom.folder)["index"]
 
 
 def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):
@@ -103,7 +111,7 @@ def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):
 
 
 @pytest.mark.slow
-def test_without_a_comparison_with_readers_there_is_a_report_all_the_same(tmp_path):
+def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
     """Photographs with masks by one person, and a table without its own section."""
     mask = np.zeros((1, 1, 30, 40), np.uint8)
     mask[0, 0, 10:20, 10:20] = 1
@@ -132,39 +140,65 @@ def test_without_a_comparison_with_readers_there_is_a_report_all_the_same(tmp_pa
     write_report(**settings_for("folder"), shards=[shard], tables=paths, out_report=report)
     pages = read_pages(report)
     assert set(pages) == {"index", "models", "samples", "cohort", "data", "provenance"}
-    assert "3 images of 3 patients" in pages["index"]
+    assert_distances_are_in_pixels(pages)
+    assert_models_page_gives_the_dice(pages["models"])
+    assert_front_page_describes_the_study(pages["index"])
+    assert_photographs_are_shown_worst_first(pages["samples"], report)
+
+
+def assert_distances_are_in_pixels(pages):
+    # Once for each of the tables `pairs`, `ranks` and `spread`.
     assert pages["models"].count("HD95, pixels") == 3
-    pages.pop("provenance")
-    assert not [name for name, page in pages.items() if re.search(r"[ (]mm", page)]
-    text = re.sub(r"<[^>]+>", "", pages["models"])
+    pages_with_mm = {name for name, page in pages.items() if re.search(r"[ (]mm", page)}
+    assert pages_with_mm <= {"provenance"}
+
+
+def assert_models_page_gives_the_dice(page):
+    text = without_tags(page)
     assert "The 2D U-Net reaches a Dice of 0.81. 3 images of 3 patients" in text
-    assert "0.765" in text
-    front_page = re.sub(r"<[^>]+>", "", pages["index"])
-    assert "How well does a model segment vessels?" in front_page
-    assert "Data set your own images" in front_page
-    assert "Network 2D U-Net (experiment vessels)" in front_page
-    assert pages["index"].count('<path class="consensus') == 3, "images with their masks"
-    # The worst one comes first.
-    assert pages["samples"].index('id="sample-eye2"') < pages["samples"].index('id="sample-eye0"')
-    assert pages["samples"].count('class="sample"') == 3
+    assert "0.765" in text, "from the table `run_spread`, which has no section of its own"
+
+
+def assert_front_page_describes_the_study(page):
+    assert "3 images of 3 patients" in page
+    text = without_tags(page)
+    assert "How well does a model segment vessels?" in text
+    assert "Data set your own images" in text
+    assert "Network 2D U-Net (experiment vessels)" in text
+    assert page.count('<path class="consensus') == 3, "images with their masks"
+
+
+def assert_photographs_are_shown_worst_first(page, report):
+    assert page.index('id="sample-eye2"') < page.index('id="sample-eye0"')
+    assert page.count('class="sample"') == 3
     drawing = ElementTree.parse(report / "assets" / "samples" / "eye1.svg").getroot()
-    assert drawing.get("viewBox") == "0 0 40 40"
-    assert len(list(drawing.iter(f"{SVG}path"))) == 1
+    assert drawing.get("viewBox") == "0 0 40 40", "a square around 30 x 40 pixels"
+    assert len(list(drawing.iter(f"{SVG}path"))) == 1, "the only reader's contour"
 
 
-def test_nobody_is_called_a_patient_who_isnt_one(tmp_path):
-    """Digits have no patients: each counts as one. Two of twelve are wrong, and come first."""
-    inputs = make_digits(tmp_path)
-    write_report(**inputs, out_report=tmp_path / "report")
-    pages = read_pages(tmp_path / "report")
-    pages.pop("provenance")  # the configuration's own words
-    for name, page in pages.items():
-        assert "patient" not in re.sub(r"<[^>]+>", "", page).lower(), name
-    text = re.sub(r"<[^>]+>", "", pages["index"]).replace("\N{NO-BREAK SPACE}", " ")
+@pytest.fixture(scope="module")
+def digit_pages(tmp_path_factory):
+    """The pages of a report on twelve digits, of which the first two are classified wrongly."""
+    folder = tmp_path_factory.mktemp("digits")
+    write_report(**make_digits(folder), out_report=folder / "report")
+    return read_pages(folder / "report")
+
+
+def test_a_report_on_digits_never_speaks_of_patients(digit_pages):
+    # The provenance quotes the configuration's own words.
+    for name in digit_pages.keys() - {"provenance"}:
+        assert "patient" not in without_tags(digit_pages[name]).lower(), name
+
+
+def test_a_classifiers_accuracy_is_shown_beside_that_of_a_constant_answer(digit_pages):
+    text = without_tags(digit_pages["index"]).replace("\N{NO-BREAK SPACE}", " ")
     assert "net finds the right class in 83 % of cases, always answering “0” in 33 %" in text
     assert "2 of 12 wrong by net" in text
-    first = pages["samples"].split('<article class="card" id="sample-')[1:3]
-    assert {card.split('"')[0] for card in first} == {"digit0", "digit1"}
+
+
+def test_wrongly_classified_samples_come_first(digit_pages):
+    sample_ids = re.findall(r'<article class="card" id="sample-([^"]*)"', digit_pages["samples"])
+    assert set(sample_ids[:2]) == {"digit0", "digit1"}
 
 
 def with_tables(inputs, folder, tables: dict[str, list[dict[str, object]]]) -> dict[str, str]:
@@ -188,12 +222,12 @@ def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
         ],
     }
     page = with_tables(phantom.inputs, tmp_path, tables)["models"]
-    text = re.sub(r"\s+", " ", re.sub(r"<[^>]+>", "", page))
+    text = re.sub(r"\s+", " ", without_tags(page))
     assert "an AUROC of 0.91, the diameter alone 0.87" in text
     assert "not a diagnosis" in text
 
 
-def test_readers_are_counted_by_every_published_definition(phantom, tmp_path):
+def test_the_readers_page_shows_nodule_counts_agreement_and_extreme_cases(phantom, tmp_path):
     measures = ("iou", "dice", "alpha_malignancy")
     contour = {"rank": 1, "rows": [1, 1, 5], "columns": [1, 9, 5], "patient_id": "P<1>"}
     tables = {
@@ -208,7 +242,7 @@ def test_readers_are_counted_by_every_published_definition(phantom, tmp_path):
     page = with_tables(phantom.inputs, tmp_path, tables)["readers"]
     assert "2,651 (−18)" in page
     assert "Krippendorff’s α of malignancy" in page
-    assert "P&lt;1&gt;" in page
+    assert "P&lt;1&gt;" in page, "the patient of the extreme cases, escaped"
 
 
 # The pages as files.
@@ -220,7 +254,7 @@ def test_text_from_tables_is_escaped(phantom):
     assert "<doubled>" not in page
 
 
-def test_every_address_resolves_and_no_id_is_there_twice(phantom):
+def test_every_local_link_resolves_and_ids_are_unique(phantom):
     pages = read_pages(phantom.folder)
     ids = {name: re.findall(r' id="([^"]+)"', page) for name, page in pages.items()}
     for name, page in pages.items():
@@ -232,7 +266,7 @@ def test_every_address_resolves_and_no_id_is_there_twice(phantom):
                 assert not anchor or anchor in ids[Path(path).stem or name], (name, target)
 
 
-def test_cards_and_summary_are_linked_where_they_lie(phantom, tmp_path):
+def test_linked_documents_must_exist_and_get_relative_links(phantom, tmp_path):
     paths = [tmp_path / "write_cards" / name for name in ("model_card.html", "checklists.csv")]
     inputs = phantom.inputs | {"out_report": tmp_path / "report", "documents": paths}
     with pytest.raises(InputError, match=r"model_card\.html, which the report links to, is miss"):
@@ -283,9 +317,7 @@ def assert_refused(inputs, tmp_path, message):
         ),
     ],
 )
-def test_predictions_of_another_run_or_without_numbers_are_refused(
-    phantom, tmp_path, change, message
-):
+def test_predictions_of_another_run_or_with_nan_are_refused(phantom, tmp_path, change, message):
     path = phantom.inputs["predictions"][1]
     copy = tmp_path / "copy.h5"
     copy.write_bytes(path.read_bytes())

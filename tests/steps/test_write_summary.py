@@ -36,38 +36,40 @@ def page_text(folder, data_kind) -> str:
 
 
 @pytest.mark.slow
-def test_one_page_that_says_phantom_and_is_the_same_each_time(tmp_path):
+def test_the_pdf_has_one_page_says_phantom_and_is_the_same_each_time(tmp_path):
     inputs = summary_inputs(tmp_path)
     path = inputs["out_summary"]
     write_summary(**inputs)
     first = path.read_bytes()
     assert first.startswith(b"%PDF")
+    # The character after the name keeps "/Type /Pages" from being counted.
     assert first.count(b"/Type /Page\n") + first.count(b"/Type /Page ") == 1
     assert b"phantom images" in first  # the document's title
     write_summary(**inputs)
     assert path.read_bytes() == first
 
 
-def test_the_words_of_the_page_are_the_runs(tmp_path):
-    for kind in ("phantom", "cut_out"):
-        (tmp_path / kind).mkdir()
-        text = page_text(tmp_path / kind, kind)
-        assert ("PHANTOM DATA" in text) == (kind == "phantom")
-        assert ("phantom" in text.lower()) == (kind == "phantom")
-        assert ("optimistic" in text) == (kind == "cut_out")
-        assert "0.750 (0.300 to 0.900) radiologist 0.770 (0.300 to 0.900)" in text
-        assert "0.850" not in text  # readers of other nodules on another grid
-        assert "(margin 0.03): no verdict" in text
-        assert "6 nodules of 3 patients (LIDC-IDRI), of which 4 were scored" in text
-        assert "50% of nodules score lower" in text
+@pytest.mark.parametrize(("kind", "is_phantom"), [("phantom", True), ("cut_out", False)])
+def test_the_page_gives_the_runs_numbers_and_the_warning_for_its_data(tmp_path, kind, is_phantom):
+    """The numbers are the invented ones of `make_card_inputs`."""
+    text = page_text(tmp_path, kind)
+    assert ("PHANTOM DATA" in text) == is_phantom
+    assert ("phantom" in text.lower()) == is_phantom
+    assert ("optimistic" in text) == (not is_phantom)
+    assert "0.750 (0.300 to 0.900) radiologist 0.770 (0.300 to 0.900)" in text
+    assert "0.850" not in text  # the mean of the table `agreement`, which is of other nodules
+    assert "(margin 0.03): no verdict" in text
+    assert "6 nodules of 3 patients (LIDC-IDRI), of which 4 were scored" in text
+    assert "50% of nodules score lower" in text
 
 
-def test_nodules_are_picked_by_rank_alone(tmp_path):
-    cubes = open_shards(make_shard(tmp_path / "s.h5", 11, shape=SHAPE))
+def test_examples_are_picked_at_fixed_percentiles_of_dice(tmp_path):
+    cubes = open_shards(make_shard(tmp_path / "s.h5", num_nodules=11, shape=SHAPE))
     picked = pick_examples(Predictions(write_predictions(tmp_path, cubes)), cubes, "majority")
     dice = [example.dice for example in picked]
     assert dice == sorted(dice)
     dice_of_all = []
+    # `write_predictions` predicts the k-th nodule's majority, moved by k voxels.
     for k in range(len(cubes)):
         mask = np.bitwise_count(cubes.readers(k)[0]) >= 2
         moved = np.roll(mask, k, axis=2)
@@ -79,16 +81,18 @@ def test_nodules_are_picked_by_rank_alone(tmp_path):
 
 def test_baselines_alone_need_no_predictions(tmp_path):
     inputs = summary_inputs(tmp_path)
-    write_summary(**inputs | {"records": inputs["records"][:1], "predictions": []})
+    baseline_record, _network_record = inputs["records"]
+    write_summary(**inputs | {"records": [baseline_record], "predictions": []})
+    # The PDF has no pictures.
     assert b"/Subtype /Image" not in inputs["out_summary"].read_bytes()
 
 
 def test_predictions_of_another_cohort_or_none_are_refused(tmp_path):
     inputs = summary_inputs(tmp_path)
-    other_cohort = make_shard(tmp_path / "other.h5", 2, shape=SHAPE, first=40)
+    other_cohort = make_shard(tmp_path / "other.h5", num_nodules=2, shape=SHAPE, first=40)
     with pytest.raises(InputError, match="samples that are in no shard"):
         write_summary(**inputs | {"shards": [other_cohort]})
-    other_run = write_predictions(tmp_path, open_shards(inputs["shards"]), "other")
+    other_run = write_predictions(tmp_path, open_shards(inputs["shards"]), name="other")
     with pytest.raises(InputError, match="the predictions of unet3d are missing"):
         write_summary(**inputs | {"predictions": [other_run]})
     assert not inputs["out_summary"].exists()

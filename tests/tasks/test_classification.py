@@ -21,13 +21,21 @@ def runs(tmp_path_factory):
     return train_classifier(tmp_path_factory.mktemp("classified"))
 
 
-def test_a_classifier_is_a_run_like_any_other(runs):
+def test_a_classifiers_history_has_its_validations(runs):
     history = read_table(runs.models[0].with_name("history.csv"), "history")
+    # There are six steps, and every third one is validated.
     assert history["validation_loss"].notna().tolist() == [False, False, True] * 2
     assert history["validation_auroc"].dropna().between(0, 1).all()
+
+
+def test_a_classifiers_calibration_has_class_weights_and_a_baseline_by_diameter(runs):
     calibration = load_model(runs.models[0], "classification").calibration
     assert calibration.class_weights == (1.0,), "each patient has one nodule of each label"
-    assert calibration.diameter[0].slope > 0
+    (by_diameter,) = calibration.diameter
+    assert by_diameter.slope > 0, "larger nodules are more suspicious"
+
+
+def test_a_classifier_is_refused_as_a_segmentation_model(runs):
     with pytest.raises(InputError, match="is a model for classification"):
         load_model(runs.models[0], "segmentation")
 
@@ -39,19 +47,22 @@ def test_a_learnable_label_is_learned(runs, tmp_path):
     assert history["validation_auroc"].max() == 1.0
 
 
-def test_runs_are_scored_on_the_folds_that_they_held_out(runs, tmp_path):
+def assert_compared_with_the_diameter(tables) -> None:
+    summary = tables["classifier_summary"]
+    pooled = summary[summary["fold"].isna() & (summary["measure"] == "auroc")].set_index("subject")
+    assert pooled.index.tolist() == ["classifier", "diameter", "difference"]
+    assert pooled.loc["diameter", "value"] == 1.0, "the label of these phantoms is their diameter"
+    assert set(tables["classifier_calibration"]["subject"]) == {"classifier", "diameter"}
+
+
+def test_runs_are_scored_on_their_held_out_folds_and_compared_with_the_diameter(runs, tmp_path):
     tables = runs.score(tmp_path / "tables")
     scores = tables["classifier_scores"]
     assert_scored_on_held_out_folds(scores, runs.cohort)
     # Two folds, each of two patients with two nodules.
     assert len(scores) == 8
     assert scores["probability"].between(0, 1).all()
-
-    summary = tables["classifier_summary"]
-    pooled = summary[summary["fold"].isna() & (summary["measure"] == "auroc")].set_index("subject")
-    assert pooled.index.tolist() == ["classifier", "diameter", "difference"]
-    assert pooled.loc["diameter", "value"] == 1.0, "the label of these phantoms is their diameter"
-    assert set(tables["classifier_calibration"]["subject"]) == {"classifier", "diameter"}
+    assert_compared_with_the_diameter(tables)
 
 
 def test_models_that_are_not_runs_of_the_experiment_are_refused(runs, tmp_path):
@@ -112,7 +123,9 @@ def test_three_classes_exclude_each_other(runs, tmp_path):
     summary = tables["classifier_summary"]
     assert set(summary["class"]) == {"all", "small", "middle", "large"}
     is_right = scores.loc[scores["is_called"], "is_true"]
-    assert summary["value"].iloc[0] == pytest.approx(is_right.mean())
+    overall_accuracy = summary["value"].iloc[0]
+    assert overall_accuracy == pytest.approx(is_right.mean())
+    # Each of the eight held-out nodules is counted once.
     assert tables["classifier_confusion"]["num_scores"].sum() == 8
 
 
@@ -122,9 +135,10 @@ def test_several_labels_do_not_exclude_each_other(runs, tmp_path):
     assert "not is_odd" in set(tables["classifier_confusion"]["class_true"])
 
 
-def test_the_diameter_alone_is_a_rising_probability():
+def test_the_baselines_probability_rises_with_the_diameter():
     diameter_mm = np.array([4.0, 6, 8, 10, 12, 14])
     target = np.array([[0], [0], [1], [0], [1], [1]])
+    # The same nodules serve for training and for validation.
     (baseline,) = fit_diameter(diameter_mm, diameter_mm, target, target)
     probabilities = baseline.probability(diameter_mm)
     assert (np.diff(probabilities) > 0).all()

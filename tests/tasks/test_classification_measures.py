@@ -44,28 +44,35 @@ def auroc_row(scores, fold=None):
     return rows.iloc[0]
 
 
-def test_measures_of_a_known_case_and_of_nodules_drawn_twice():
+def test_measures_of_four_nodules_by_hand():
+    is_true = np.array([False, False, True, True])
+    probability = np.array([0.1, 0.6, 0.4, 0.9])
+    # Each measure has one value per row of weights.
+    measures = measure_class(is_true, probability, probability >= 0.5, np.ones((1, 4), int))
+    # Three of four pairs are in the right order. The positives have the ranks 1 and 3.
+    assert measures["auroc"][0] == pytest.approx(0.75)
+    assert measures["average_precision"][0] == pytest.approx((1 + 2 / 3) / 2)
+    assert measures["accuracy"][0] == pytest.approx(0.5)
+    assert measures["brier"][0] == pytest.approx((0.01 + 0.36 + 0.36 + 0.01) / 4)
+
+
+def test_a_weight_of_two_counts_like_a_repeated_nodule():
     """The first row of weights is the data as they are; the second counts nodule 1 twice."""
     is_true = np.array([False, False, True, True])
     probability = np.array([0.1, 0.6, 0.4, 0.9])
     is_called = probability >= 0.5
     weights = np.array([[1, 1, 1, 1], [1, 2, 1, 1]])
     measures = measure_class(is_true, probability, is_called, weights)
-    # Three of four pairs are in the right order. The positives have the ranks 1 and 3.
-    assert measures["auroc"][0] == pytest.approx(0.75)
-    assert measures["average_precision"][0] == pytest.approx((1 + 2 / 3) / 2)
-    assert measures["accuracy"][0] == pytest.approx(0.5)
-    assert measures["brier"][0] == pytest.approx((0.01 + 0.36 + 0.36 + 0.01) / 4)
     assert np.isnan(measures.pop("calibration_error")).all(), "no bin has two nodules"
 
     rows = [0, 1, 1, 2, 3]
     repeated = measure_class(is_true[rows], probability[rows], is_called[rows], np.ones((1, 5)))
-    for name, values in measures.items():
-        assert values[1] == pytest.approx(repeated[name][0]), name
+    for name, (_, weighted) in measures.items():
+        assert weighted == pytest.approx(repeated[name][0]), name
 
 
 @pytest.mark.parametrize("shift", [0.0, 0.2])
-def test_few_samples_alone_are_no_error_of_calibration(shift):
+def test_the_calibration_error_is_not_inflated_by_a_small_sample(shift):
     """The error is the true shift, though a naive mean gap over bins would be 0.1 without one."""
     generator = np.random.default_rng(0)
     errors = []
@@ -125,16 +132,21 @@ def test_on_the_test_set_the_models_of_all_folds_are_averaged():
     assert (row["value"], row["num_samples"], row["num_true"]) == (1, 4, 2)
 
 
-def test_a_class_without_samples_has_no_figure():
+def test_a_class_without_samples_has_nan_for_every_measure():
     summary = summarize(make_scores([0.1, 0.2, 0.3, 0.4], labels=[0] * 4), resamples=50, seed=0)
     assert set(summary["num_true"]) == {0}
     assert summary["value"].isna().all()
 
 
-def test_a_probability_means_a_share_and_a_call_is_counted():
+def test_a_calibration_bin_has_the_share_of_true_labels_among_its_scores():
     scores = make_scores([0.1, 0.1, 0.1, 0.9])
+    # The labels are 0, 0, 1, 1. The classifier's two bins come before those of the diameter.
     lowest, highest = calibration_bins(scores).iloc[:2].to_dict("records")
     assert lowest["share_true"] == pytest.approx(1 / 3)
     assert (lowest["num_scores"], highest["num_scores"]) == (3, 1)
+
+
+def test_the_confusion_matrix_counts_a_missed_nodule():
+    scores = make_scores([0.1, 0.1, 0.1, 0.9], labels=(0, 0, 1, 1))
     matrix = confusion_matrix(scores, is_exclusive=False).set_index(["class_true", "class_called"])
     assert matrix.loc[("suspicious", "not suspicious"), "num_scores"] == 1

@@ -11,14 +11,14 @@ from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
 
 def test_one_pass_over_a_scan_gives_the_scores_of_each_position_alone():
     torch.manual_seed(0)
-    network = build("centre_map", 1, 1, channels=[8, 8])
+    network = build("centre_map", num_inputs=1, num_outputs=1, channels=[8, 8])
     network(torch.randn(4, 1, 16, 16, 16))  # statistics for the normalisation
     network.eval()
     scan = torch.randn(1, 1, 71, 74, 77)
     whole = stage_maps(network, scan, divisor=4)[0]
     assert whole.shape == (71, 74, 77)
     for position in np.array([(33, 36, 38), (36, 33, 40), (34, 39, 35)]):
-        # A window that contains everything that this position sees.
+        # A window that contains all that this position sees, and is aligned with the stride of 4.
         corner = position // 4 * 4 - 32
         window = scan[..., *map(slice, corner, corner + 68)]
         alone = stage_maps(network, window, divisor=4)[0]
@@ -28,17 +28,18 @@ def test_one_pass_over_a_scan_gives_the_scores_of_each_position_alone():
 @pytest.mark.parametrize("is_flipped", [False, True])
 def test_peaks_lie_where_nodules_are(is_flipped):
     """A peak is at its box's centre, less the crop's start and 0.5: boxes count from the edge."""
+    # Two boxes z0 y0 x0 z1 y1 x1, and a row of padding.
     boxes = [[10, 12, 14, 13, 15, 17], [20.5, 4.8, 8.2, 24.5, 8.8, 12.2], [np.nan] * 6]
     crop_vox = (24, 24, 24)
     starts = torch.tensor([[4, 0, 2]])
     flips = torch.tensor([[is_flipped, False, False]])
     cropped_boxes = boxes_in_crops(torch.tensor([boxes]), starts, flips, crop_vox)
     heat = heat_maps(cropped_boxes, crop_vox)[0, :1].numpy().round(6)
-    peaks = find_peaks(heat, np.ones(crop_vox, bool))
+    peaks = find_peaks(heat, lungs=np.ones(crop_vox, bool))
 
     expected = np.array([(7.0, 13.0, 13.0), (18.0, 6.3, 7.7)])
     if is_flipped:
-        expected[:, 0] = 23 - expected[:, 0]
+        expected[:, 0] = crop_vox[0] - 1 - expected[:, 0]
     for center in expected:
         assert np.abs(peaks.centers_vox - center).max(1).min() < 0.3
     assert len(peaks.centers_vox) == 2
@@ -55,7 +56,9 @@ def probability_among(others):
     maps = np.zeros((2, 1, 1, 600), np.float32)
     maps[0, 0, 0, positions] = 0.5
     maps[1, 0, 0, positions] = probabilities
-    return find_peaks(maps, np.ones(maps.shape[1:], bool)).stage_probabilities[0, 1]
+    peaks = find_peaks(maps, lungs=np.ones(maps.shape[1:], bool))
+    _, second_stage = peaks.stage_probabilities[0]
+    return second_stage
 
 
 def test_a_candidate_counts_less_among_clutter_but_not_among_sure_nodules():
@@ -76,4 +79,5 @@ def test_one_mirror_image_without_the_peak_does_not_outvote_a_sure_one():
         is_peak = (image.roll(2, -1) > 0) & next(sees_peak)
         return torch.cat([image, torch.where(is_peak, 7.0, -torch.inf)], 1)
 
-    assert stage_maps(predict, scan, divisor=4, flip_axes="zyx")[1, 3, 3, 3] > 0.7
+    _, second_stage = stage_maps(predict, scan, divisor=4, flip_axes="zyx")
+    assert second_stage[3, 3, 3] > 0.7, "a plain mean of the two probabilities would be 0.5"

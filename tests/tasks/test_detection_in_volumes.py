@@ -41,6 +41,7 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
     candidates = finder.find_nodules(model, scan, min_probability=0.0)
     probabilities = [candidate.probability for candidate in candidates]
     assert probabilities == sorted(probabilities, reverse=True)
+    # A candidate whose probability equals the minimum is kept.
     assert len(finder.find_nodules(model, scan, min_probability=probabilities[5])) == 6
 
     boxes = phantom.labels["nodules"]

@@ -37,16 +37,18 @@ def batch_of(task, store, step: int):
     return task.make_batch(store, task.sample_batch(store, BatchKey(seed=0, number=step)))
 
 
-def test_copies_only_supply_nodules(store):
-    rows = torch.stack([detector().sample_batch(store, BatchKey(0, n)).sample for n in range(10)])
+def test_scans_with_pasted_nodules_are_donors_of_nodules_but_are_never_cropped(store):
+    """A draw lists the scans to crop, then the donors. Scans 2 and 3 have pasted nodules."""
+    rows = torch.stack(
+        [detector().sample_batch(store, BatchKey(seed=0, number=n)).sample for n in range(10)]
+    )
     crops, donors = rows.tensor_split([BATCH_SIZE + NUM_SCREENED], dim=1)
     assert set(crops.flatten().tolist()) == {0, 1}
     assert set(donors.flatten().tolist()) == {0, 1, 2, 3}
 
 
-def test_pasted_nodules_are_where_their_boxes_say_and_move_with_each_step(store):
-    task = detector()
-    batch = batch_of(task, store, step=0)
+def test_pasted_nodules_are_where_their_boxes_say(store):
+    batch = batch_of(detector(), store, step=0)
     # Boxes are (crop, nodule, 6). The first nodule is the scan's own.
     pasted_boxes = batch.boxes[:, 1:]
     assert pasted_boxes[BATCH_SIZE:].isnan().all(), "screened crops stay as they are"
@@ -56,9 +58,14 @@ def test_pasted_nodules_are_where_their_boxes_say_and_move_with_each_step(store)
         center = pasted_boxes[row, nodule].reshape(2, 3).mean(0).long().tolist()
         assert batch.inputs[row, 0, *center] > batch.inputs[row].median() + 0.1
         assert batch.heat[row, 0, *center] > 0.9
-    assert torch.equal(batch.inputs, batch_of(task, store, step=0).inputs)
-    later_boxes = batch_of(task, store, step=1).boxes[:, 1:]
-    assert not torch.equal(pasted_boxes.nan_to_num(), later_boxes.nan_to_num())
+
+
+def test_the_same_step_pastes_the_same_and_the_next_one_elsewhere(store):
+    task = detector()
+    first, again, second = (batch_of(task, store, step) for step in (0, 0, 1))
+    assert torch.equal(first.inputs, again.inputs)
+    # A crop's first box is the scan's own nodule; the others are pasted.
+    assert not torch.equal(first.boxes[:, 1:].nan_to_num(), second.boxes[:, 1:].nan_to_num())
 
 
 def test_a_nodule_at_the_wall_is_not_cut_out():
@@ -66,11 +73,11 @@ def test_a_nodule_at_the_wall_is_not_cut_out():
     image_hu[10:14, 10:14, 10:14] = 40
     boxes = np.array([[9.5, 9.5, 9.5, 14.5, 14.5, 14.5]])
     assert cut_patch(image_hu, boxes).tissue.sum() == pytest.approx(4**3)
-    image_hu[:, :, 12:] = 40
+    image_hu[:, :, 12:] = 40  # a wall that touches the nodule
     assert cut_patch(image_hu, boxes) is None
 
 
-def test_the_crop_with_the_worst_false_positive_is_learned(store):
+def test_the_screened_crop_with_the_worst_false_positive_joins_the_batch(store):
     task = detector()
     batch = batch_of(task, store, step=0)
     batch.heat.zero_()
@@ -82,7 +89,7 @@ def test_the_crop_with_the_worst_false_positive_is_learned(store):
 
 
 @pytest.mark.slow
-def test_it_trains_and_resumes_on_a_gpu(store, tmp_path):
+def test_a_detector_that_pastes_trains_and_resumes_on_a_gpu(store, tmp_path):
     with simulated_gpu() as gpu:
         losses, scores = train_resume_score(gpu.type, detector(**SHORT), store, tmp_path / "run")
     assert np.isfinite(losses).all()

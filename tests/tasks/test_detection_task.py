@@ -11,6 +11,7 @@ from scored_runs import detections_of_read_scans
 from task_runs import make_scans, trainer_on
 
 from quorum.core.tables import check_table
+from quorum.tasks.detection.froc import FALSE_POSITIVE_RATES
 from quorum.tasks.detection.measures import COORDINATES_MM, as_luna16, summarize
 
 CENTRE_MAP = {"name": "centre_map", "channels": [8, 8], "second_channels": [8, 8]}
@@ -37,11 +38,12 @@ def test_a_detector_learns_to_find_balls_and_its_tables_say_so(network, num_step
     )
     boxes = store.columns["nodules"].numpy()
     samples = SimpleNamespace(columns={"nodules": boxes}, spacing_zyx_mm=(2.0, 2.0, 2.0))
+    # `select` also gives the task the spacing of the samples.
     assert task.select(samples, [0, 1], "fold0") == [0, 1]
 
     trainer = trainer_on("cpu", task, store)
     trainer.fit()
-    initial_weights = dict(task.build_network(0).named_parameters())
+    initial_weights = dict(task.build_network(seed=0).named_parameters())
     for name, weight in trainer.network.named_parameters():
         assert not torch.equal(weight, initial_weights[name]), f"{name} must learn"
     assert trainer.state.history[-1]["validation_cpm"] > 0.9
@@ -65,7 +67,7 @@ def test_a_detector_learns_to_find_balls_and_its_tables_say_so(network, num_step
     np.testing.assert_allclose(nodules.iloc[0][COORDINATES_MM].astype(float), expected_mm)
 
 
-def test_pasted_nodules_count_also_in_a_table_that_was_read():
+def test_a_nodule_counts_with_na_or_four_readers_and_is_excluded_with_two():
     """A pasted nodule has no number of readers. In a table that was read, that is pandas' NA."""
     scores = pd.DataFrame({"num_readers": [None, 2, 4]}, dtype="Int64")
     tables = as_luna16(scores.assign(sample_id="a", subject="nodule"), "network")
@@ -73,29 +75,34 @@ def test_pasted_nodules_count_also_in_a_table_that_was_read():
     assert list(tables.excluded.index) == [1]
 
 
-def test_radiologists_stand_beside_the_curve_and_doubtful_nodules_do_not_count():
+def test_nodules_of_fewer_than_three_readers_do_not_count():
     tables = summarize(detections_of_read_scans(), resamples=10, seed=0)
     for name, table in tables.items():
         check_table(table, name, name)
     outcomes = tables["detections"].groupby("outcome").size().to_dict()
     # Three nodules have at least three readers. The other two, and their candidates, don't count.
     assert outcomes == {"found": 3, "hit": 3, "not_counted": 4}
-    assert tables["detection_froc"]["sensitivity"].tolist() == [1.0] * 7
+    assert tables["detection_froc"]["sensitivity"].tolist() == [1.0] * len(FALSE_POSITIVE_RATES)
+
+
+def test_each_reader_is_scored_against_the_others_and_so_is_the_network():
+    tables = summarize(detections_of_read_scans(), resamples=10, seed=0)
     beside = tables["detection_readers"].set_index("subject")
     # Of 4 x 2 + 4 + 2 nodules that two others saw, the readers who were left out saw 4 x 2 + 3.
-    assert beside.loc["reader", "sensitivity"] == pytest.approx(11 / 14)
+    assert beside.loc["reader", "sensitivity"] == pytest.approx((4 * 2 + 3) / (4 * 2 + 4 + 2))
     # One mark that no other reader made, in four readings of two scans.
     assert beside.loc["reader", "false_positives_per_scan"] == 1 / 8
-    assert beside.loc["network", "sensitivity"].tolist() == [1.0] * 7
+    assert beside.loc["network", "sensitivity"].tolist() == [1.0] * len(FALSE_POSITIVE_RATES)
 
 
-def test_on_the_test_set_every_fold_has_its_own_scan():
+def test_a_test_scan_is_scored_once_per_folds_model_but_counted_once():
     """Each of five folds' models finds the first of two nodules; one of them, a false one too."""
-    rows = [(4, "network", 90.0, 0.9)]
+    columns = ["fold", "subject", "center_x_mm", "probability"]
+    rows = [(4, "network", 90.0, 0.9)]  # the false positive
     for fold in range(5):
         rows += [(fold, "nodule", 0.0, None), (fold, "nodule", 50.0, None)]
         rows += [(fold, "network", 0.0, 0.8)]
-    scores = pd.DataFrame(rows, columns=["fold", "subject", "center_x_mm", "probability"])
+    scores = pd.DataFrame(rows, columns=columns)
     scores = scores.assign(experiment="x", data_kind="scan", seed=0, sample_id="a", patient_id="p")
     scores = scores.assign(
         center_y_mm=0.0, center_z_mm=0.0, num_readers=4, diameter_mm=7.0, texture=np.nan
@@ -103,7 +110,7 @@ def test_on_the_test_set_every_fold_has_its_own_scan():
     tables = summarize(scores, resamples=0, seed=0)
 
     curve = tables["detection_froc"].set_index("false_positives_per_scan")
-    # Of ten nodules in five scans, with 0.2 false positives per scan.
+    # Five of ten nodules are found at all six rates above 1 / 5 false positives per scan.
     assert curve["sensitivity"].loc[0.25:].tolist() == [0.5] * 6
     assert curve.loc[1.0, ["num_scans", "num_nodules"]].tolist() == [1, 2]
     (group,) = tables["detection_groups"].itertuples()

@@ -50,33 +50,39 @@ def pretrain(encoder, images, num_steps=60):
     return losses
 
 
+def assert_network_starts_from_encoder(name, encoder, path, images) -> None:
+    """Fail unless the network `name` takes over the weights that the encoder saved in `path`."""
+    block = {"name": name, **SMALL, **PLAIN_BLOCKS}
+    settings = tiny_settings(network=block, start_from={"weights": str(path)})
+    started = settings.network.build(num_inputs=2, num_outputs=1)
+    load_pretrained(started, settings, num_image_channels=1)
+    # Until it has learned otherwise, the second input, such as a mask, changes nothing.
+    torch.testing.assert_close(
+        started.features(torch.cat([images, images], 1)),
+        started.features(torch.cat([images, -images], 1)),
+    )
+    for layer in range(2):
+        given = encoder.features[layer].conv.weight
+        loaded = started.features[layer].conv.weight[:, : given.shape[1]]
+        # A 2D kernel is spread over z, so that its slices add up to it.
+        is_2d = given.ndim < loaded.ndim
+        torch.testing.assert_close(loaded.sum(2) if is_2d else loaded, given)
+
+
 @pytest.mark.parametrize("network", ENCODERS.values(), ids=ENCODERS)
 def test_an_encoder_learns_its_pretext_task_and_others_start_from_it(network, tmp_path):
-    encoder = tiny_task(task={"name": "features"}, network=network).build_network(0)
+    encoder = tiny_task(task={"name": "features"}, network=network).build_network(seed=0)
     images = cloudy_images(12)
     losses = pretrain(encoder, images)
     assert np.mean(losses[-5:]) < 0.8 * np.mean(losses[:5])
     code, reconstruction = encoder(images)
-    assert code.shape == (12, 8)
-    assert reconstruction.shape == (12, 8**3)
+    assert code.shape == (len(images), SMALL["channels"][-1])
+    assert reconstruction.shape == (len(images), 8**3)  # a thumbnail of 8 voxels a side
 
     path = tmp_path / "model.pt"
     torch.save({"weights": encoder.state_dict()}, path)
     for name in ("class_map", "encoder_unet"):
-        block = {"name": name, **SMALL, **PLAIN_BLOCKS}
-        settings = tiny_settings(network=block, start_from={"weights": str(path)})
-        started = settings.network.build(2, 1)
-        load_pretrained(started, settings, num_image_channels=1)
-        # Until it has learned otherwise, the second input, such as a mask, changes nothing.
-        torch.testing.assert_close(
-            started.features(torch.cat([images, images], 1)),
-            started.features(torch.cat([images, -images], 1)),
-        )
-        for layer in range(2):
-            given = encoder.features[layer].conv.weight
-            loaded = started.features[layer].conv.weight[:, : given.shape[1]]
-            is_2d = given.ndim < loaded.ndim
-            torch.testing.assert_close(loaded.sum(2) if is_2d else loaded, given)
+        assert_network_starts_from_encoder(name, encoder, path, images)
 
 
 def test_any_network_can_start_from_an_encoder_of_other_patients(tmp_path):
@@ -100,6 +106,7 @@ def test_any_network_can_start_from_an_encoder_of_other_patients(tmp_path):
     (model,) = load_models([path], Experiment.read(experiment), "phantom", "segmentation")
     before = encoder_weights["features.1.conv.weight"].flatten()
     after = model.weights["beside.features.1.conv.weight"].flatten()
+    # Training has changed the weights, but they still resemble those of the encoder.
     assert not torch.equal(after, before)
     assert torch.corrcoef(torch.stack([after, before]))[0, 1] > 0.9
     crop_vox = model.settings.crop_vox
@@ -116,13 +123,14 @@ def test_a_masked_encoder_does_not_see_what_is_hidden():
     assert torch.stack([loss, loss_of_negative]).isfinite().all()
 
 
-def test_more_patients_include_fewer():
+def test_random_subsets_of_patients_are_nested():
+    """An amount up to 1 is a share of the patients; a larger one is their number."""
     patients = np.repeat([f"p{number}" for number in range(20)], 3)
-    order = patient_order(patients, 0)
+    order = patient_order(patients, seed=0)
     tenth, five, everyone = (among_first(order, amount) for amount in (0.1, 5, 1.0))
     assert [len(set(patients[is_in])) for is_in in (tenth, five, everyone)] == [2, 5, 20]
     assert not (tenth & ~five).any()
-    assert (patient_order(patients, 1) != order).any()
+    assert (patient_order(patients, seed=1) != order).any()
 
 
 def test_images_without_a_label_are_learned_from_but_not_probed(tmp_path):
@@ -131,8 +139,9 @@ def test_images_without_a_label_are_learned_from_but_not_probed(tmp_path):
     task = tiny_task(task={"name": "features", "label": "class"})
     everyone = list(range(len(samples)))
     assert task.select(samples, everyone, "fold0") == everyone
-    has_turn = np.isfinite(samples.columns["patient_order"]).all(1)
-    assert np.array_equal(has_turn, samples.columns["class"] != "")
+    # `select` adds the order in which probes take the patients; it is nan for those left out.
+    is_probed = np.isfinite(samples.columns["patient_order"]).all(1)
+    assert np.array_equal(is_probed, samples.columns["class"] != "")
 
 
 def test_images_without_any_labels_are_learned_from(tmp_path):
@@ -141,16 +150,19 @@ def test_images_without_any_labels_are_learned_from(tmp_path):
     assert runs.score(tmp_path / "tables")["probe_summary"].empty
 
 
-def test_features_are_probed_for_suspicion_on_pairs_of_similar_volume(tmp_path):
+def assert_probed_on_pairs_of_similar_volume(probes: pd.DataFrame) -> None:
+    assert set(probes["measure"]) == {"auroc_like_volume"}
+    assert set(probes["features"]) == {"learned", "untrained", "pixels", "learned - untrained"}
+    assert probes["num_labels"].nunique() == 2, "with half of the labels, and with all"
+    assert probes["value"].isna().all(), "suspicion depends on size, so no pair has similar volumes"
+
+
+def test_an_encoder_is_probed_for_suspicion_and_a_rating_network_starts_from_it(tmp_path):
     cohort = make_sized_cohort(tmp_path)
     shared = {"crop_vox": CROP, "batch_size": 4, "has_validation_fold": False}
     task = {"name": "rating_features", "num_labels": [0.5, None], "min_readers": 1}
     runs = train_runs(cohort, tmp_path, "encoder", task=task, network=MASKED, **shared)
-    probes = runs.score(tmp_path / "tables")["probe_summary"]
-    assert set(probes["measure"]) == {"auroc_like_volume"}
-    assert set(probes["features"]) == {"learned", "untrained", "pixels", "learned - untrained"}
-    assert probes["num_labels"].nunique() == 2
-    assert probes["value"].isna().all(), "suspicion depends on size, so no pair has similar volumes"
+    assert_probed_on_pairs_of_similar_volume(runs.score(tmp_path / "tables")["probe_summary"])
 
     # A network that starts from this run still belongs to its own experiment.
     experiment = cohort.write_experiment(
@@ -173,12 +185,14 @@ def test_a_probe_orders_nodules_of_one_size_by_suspicion():
     suspicion = np.clip(np.round(3 + (log_volume - 6) + hint), 1, 5)
     features = np.stack([log_volume, hint, noise], axis=1)
     task = tiny_task(task={"name": "rating_features"})
+    # The first 100 nodules fit the probe, and the others score it.
     probe = task.fit_probe(features[:100], np.stack([suspicion, log_volume], axis=1)[:100])
 
     names = [f"n{number}" for number in range(200)]
     nodules = pd.DataFrame({"sample_id": names, "patient_id": names, "median": suspicion})
     nodules = nodules.assign(volume_mm3=np.exp(log_volume), num_readers=4, probe=0, num_labels=100)
     nodules = nodules.assign(experiment="a", data_kind="phantom", fold=0, seed=0)
+    # Stand-ins with known AUROCs: the probe near 1, noise near 0.5, and the reverse order 0.
     predictions = {
         "learned": features @ probe.weights[0] + probe.biases,
         "untrained": noise,

@@ -21,8 +21,8 @@ def loss_of(weights, logits, target) -> float:
     return float(total_loss(weights, logits, target, torch.ones_like(target)))
 
 
-def test_targets_of_four_readers():
-    # One voxel for every set of readers.
+def test_each_kind_of_target_from_four_readers_masks():
+    # One voxel for every set of readers: bit k is the mask of reader k + 1.
     readers = torch.arange(16, dtype=torch.uint8).reshape(1, 1, 1, 16)
     counts = np.array([bits.bit_count() for bits in range(16)])
     masks = [[bits >> reader & 1 for bits in range(16)] for reader in range(4)]
@@ -32,7 +32,7 @@ def test_targets_of_four_readers():
             name,
             readers,
             present=torch.tensor([present]),
-            drawn_reader=torch.tensor([2]),
+            drawn_reader=torch.tensor([2]),  # counted from 0
             staple=readers.half() / 15,
         )
 
@@ -41,6 +41,7 @@ def test_targets_of_four_readers():
 
     assert count_bits(readers).flatten().tolist() == counts.tolist()
     assert values("majority") == (counts >= 2).tolist()
+    # Without the fourth reader, only the first eight voxels can occur.
     assert values("majority", present=0b0111)[:8] == (counts[:8] >= 2).tolist()
     assert values("soft") == (counts / 4).tolist()
     assert len(values("staple")) == 16
@@ -95,14 +96,23 @@ def test_uncovered_voxels_change_no_loss_and_get_no_gradient(name):
     assert other_logits.grad[covered].any()
 
 
-def test_known_losses():
+def half_of_eight_voxels() -> torch.Tensor:
+    """Return a target (1, 1, 2, 2, 2) with four voxels of foreground."""
     target = torch.zeros((1, 1, 2, 2, 2))
     target[..., 0] = 1
-    perfect = (target * 2 - 1) * 50
+    return target
+
+
+def test_a_perfect_prediction_has_a_loss_of_zero():
+    target = half_of_eight_voxels()
+    perfect = (target * 2 - 1) * 50  # logits of the probabilities 0 and 1
     for name in LOSSES.all().keys() - {"boundary"}:  # its minimum is below 0
         assert loss_of({name: 1.0}, perfect, target) == pytest.approx(0, abs=1e-4)
 
-    undecided = torch.zeros_like(target)
+
+def test_dice_cross_entropy_focal_and_tversky_losses_by_hand():
+    target = half_of_eight_voxels()
+    undecided = torch.zeros_like(target)  # logits of a probability of 0.5
     weights = {"dice": 1.0, "cross_entropy": 2.0, "focal": 0.0}
     # Dice with a squared denominator: 2 * 4 * 0.5 / (8 * 0.25 + 4) = 2/3.
     expected = (1 - 2 / 3) + 2 * math.log(2)
@@ -116,16 +126,21 @@ def test_known_losses():
     assert half == pytest.approx(1 - 2 / (2 + 0.3 * 2 + 0.7 * 2), abs=1e-4)
 
 
-def test_the_boundary_loss_is_the_mean_of_probability_times_signed_distance():
-    target = torch.zeros((1, 1, 3, 3, 5))
-    target[..., 1, 1, 1:4] = 1
-    distance = signed_distance(target[0, 0].numpy() > 0, np.ones((3, 3, 5), bool))
+def test_the_signed_distance_is_zero_on_the_masks_rim_and_negative_inside():
+    line = np.zeros((3, 3, 5), bool)
+    line[1, 1, 1:4] = True
+    distance = signed_distance(line, np.ones_like(line))
     assert distance[1, 1].tolist() == [1, 0, 0, 0, 1]
     assert distance[0, 0, 0] == pytest.approx(3**0.5)
     cube = np.zeros((9, 9, 9), bool)
     cube[2:7, 2:7, 2:7] = True
     assert signed_distance(cube, np.ones_like(cube))[4, 4, 4] == -2
 
+
+def test_the_boundary_loss_is_the_mean_of_probability_times_signed_distance():
+    target = torch.zeros((1, 1, 3, 3, 5))
+    target[..., 1, 1, 1:4] = 1
+    distance = signed_distance(target[0, 0].numpy() > 0, np.ones((3, 3, 5), bool))
     everything = torch.full_like(target, 50)  # logits of a probability of 1
     assert loss_of({"boundary": 1.0}, everything, target) == pytest.approx(distance.mean())
     assert loss_of({"boundary": 1.0}, everything, torch.zeros_like(target)) == 0
@@ -135,10 +150,11 @@ def test_the_boundary_loss_is_the_mean_of_probability_times_signed_distance():
     ("voxel", "expected"), [((0, 0, 0), 0), ((0, 0, 2), 1 / 4), ((2, 2, 2), 1)]
 )
 def test_the_residual_moment_loss_weighs_a_residual_by_where_it_is(voxel, expected):
-    """The loss has the squares of the coordinates and of their product: four maps."""
+    """One voxel is wrong. It costs (z² + y² + x² + (zyx)²) / 4, with coordinates from 0 to 1."""
     target = torch.zeros((1, 1, 3, 3, 3))
     logits = torch.full_like(target, -50)
     logits[0, 0][voxel] = 50
+    # The weight of 27 undoes the mean over the 27 voxels.
     assert loss_of({"residual_moment": 27.0}, logits, target) == pytest.approx(expected, abs=1e-6)
 
 
@@ -148,7 +164,7 @@ def test_deeper_outputs_count_half_of_the_one_before():
     outputs = [torch.full_like(target, value) for value in (0.0, 1.0, -1.0)]
     weights = {"cross_entropy": 1.0}
     first, second, third = (loss_of(weights, logits, target) for logits in outputs)
-    expected = (first + second / 2 + third / 4) / 1.75
+    expected = (first + second / 2 + third / 4) / (1 + 1 / 2 + 1 / 4)
     assert float(supervised_loss(weights, outputs, target, counted)) == pytest.approx(expected)
     assert float(supervised_loss(weights, outputs[0], target, counted)) == pytest.approx(first)
 

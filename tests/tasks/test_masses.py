@@ -31,24 +31,45 @@ def lung_beside_a_wall() -> Canvas:
     return make_canvas(image_hu, image_hu < 0, is_known=np.ones(image_hu.shape, bool))
 
 
-def test_masses_are_soft_tissue_and_only_replace_lung():
+def painted_arrays(steps: Steps, number: int) -> dict[str, torch.Tensor]:
+    """Return the arrays of the crops that are painted for a step's only batch."""
+    ((crops, _draw),) = steps[number].draws
+    return crops.arrays
+
+
+def test_masses_are_soft_tissue_and_some_crops_have_none():
     canvas = lung_beside_a_wall()
-    paintings = [paint_crop(canvas, (24, 24, 24), 4.0, np.random.default_rng(n)) for n in range(20)]
+    paintings = [
+        paint_crop(canvas, crop_vox=(24, 24, 24), spacing_mm=4.0, rng=np.random.default_rng(seed))
+        for seed in range(20)
+    ]
     in_masses_hu = torch.cat([each.image_hu[each.mass_share > 0.99] for each in paintings])
     assert -60 < in_masses_hu.median() < 110
-    assert 0 < sum(not painting.mass_share.any() for painting in paintings) < len(paintings)
-    assert not canvas.lung_share[..., 21:].any(), "nothing can be painted into the wall"
+    num_without_mass = sum(not painting.mass_share.any() for painting in paintings)
+    assert 0 < num_without_mass < len(paintings)
+
+
+def test_nothing_can_be_painted_into_the_wall():
+    # The canvas has half the resolution, so the wall begins at 20. Its first voxel is a margin.
+    assert not lung_beside_a_wall().lung_share[..., 21:].any()
 
 
 def test_each_step_paints_anew_and_the_same_step_paints_the_same():
     steps = Steps(tiny_task(**SETTINGS), make_scans(1), seed=0)
-    first, again, second = (steps[number].draws[0][0].arrays for number in (0, 0, 1))
-    assert torch.equal(first["image_hu"], again["image_hu"])
-    assert not torch.equal(first["mass_share"], second["mass_share"])
-    assert not first["is_known"].all(), "the scan's own nodule is ignored"
+    first, again, second = (painted_arrays(steps, number) for number in (0, 0, 1))
+    for name in ("image_hu", "mass_share"):
+        assert torch.equal(first[name], again[name]), name
+        assert not torch.equal(first[name], second[name]), name
+
+
+def test_a_scans_own_nodule_is_left_out_of_the_loss():
+    """The scan has one nodule, and the loss only counts the voxels that are `is_known`."""
+    steps = Steps(tiny_task(**SETTINGS), make_scans(1), seed=0)
+    assert not painted_arrays(steps, number=0)["is_known"].all()
 
 
 def test_scans_with_a_tumour_or_with_pasted_nodules_are_not_learned_from():
+    # Boxes z0 y0 x0 z1 y1 x1 of 8 mm and 20 mm. From 20 mm on, a lesion is a tumour.
     small, large, none = [0, 0, 0, 4, 4, 4], [0, 0, 0, 10, 10, 10], [np.nan] * 6
     samples = SimpleNamespace(
         sample_id=["small", "large", "pasted", "none"],
@@ -59,7 +80,7 @@ def test_scans_with_a_tumour_or_with_pasted_nodules_are_not_learned_from():
         },
     )
     task = tiny_task(**SETTINGS)
-    assert task.select(samples, [0, 1, 2, 3], "fold0") == [3, 0]
+    assert task.select(samples, [0, 1, 2, 3], "fold0") == [3, 0], "none and small, sorted by id"
     with pytest.raises(InputError, match="fold0 has no scan to paint masses into"):
         task.select(samples, [1, 2], "fold0")
 
@@ -92,7 +113,7 @@ def test_a_network_learns_painted_masses_and_its_table_says_so():
 
 
 @pytest.mark.slow
-def test_it_trains_on_a_gpu_in_memory_as_streamed(tmp_path):
+def test_training_on_a_gpu_has_the_same_losses_in_memory_and_streamed(tmp_path):
     task = tiny_task(**SETTINGS | SHORT)
     in_memory = make_scans(2)
     streamed = StreamedStore(ScanShards(in_memory), range(2), columns=task.columns)

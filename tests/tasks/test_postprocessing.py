@@ -19,17 +19,25 @@ def ball(shape, center, radius):
     return np.linalg.norm(offsets, axis=0) <= radius
 
 
-def test_the_component_nearest_to_the_click_is_kept():
+def two_components():
+    """Return probabilities: 0.9 near y = x = 1, 0.7 near y = x = 7, and 0.2 on the first slice."""
     probability = np.zeros((5, 9, 9), np.float32)
     probability[2, 1:3, 1:3] = 0.9
     probability[2, 6:8, 6:8] = 0.7
     probability[0] = 0.2
+    return probability
+
+
+def test_the_component_nearest_to_the_click_is_kept():
+    probability = two_components()
     component = nearest_component(probability > 0.5, (2, 7, 7))
     assert np.array_equal(component, probability == np.float32(0.7))
     assert not nearest_component(probability > 0.95, (2, 7, 7)).any()
 
+
+def test_other_components_are_erased_and_probabilities_below_the_threshold_stay():
     kept = postprocess_probability(
-        probability, None, choice="component", threshold=0.5, point=(2, 0, 0)
+        two_components(), None, choice="component", threshold=0.5, point=(2, 0, 0)
     )
     assert set(np.unique(kept)) == {0, np.float32(0.2), np.float32(0.9)}
     assert kept[2, 6, 6] == 0
@@ -43,6 +51,7 @@ def test_a_clicked_nodule_is_segmented_even_if_it_is_faint():
     faint[2, 2, 4] = 0.2
     options = {"choice": "component", "threshold": 0.7, "point": (2, 4, 4)}
     assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.3)
+    # A peak of 0.1 is too faint to be raised.
     too_faint = np.where(faint > 0, np.float32(0.1), 0)
     assert not (postprocess_probability(too_faint, None, **options) >= 0.7).any()
 
@@ -54,11 +63,14 @@ def test_holes_are_filled_and_bays_are_not():
     assert np.array_equal(postprocess_mask(hollow, "holes", center), full)
     hollow[:, 10, 10:] = False  # with an opening, the hole is a bay
     assert np.array_equal(postprocess_mask(hollow, "holes", center), hollow)
+
+
+def test_an_empty_mask_stays_empty():
     assert not postprocess_mask(np.zeros((4, 4, 4), bool), "component+holes", (2, 2, 2)).any()
 
 
 @given(st.floats(0.05, 0.95))
-def test_what_is_filled_reaches_the_threshold_in_the_stored_precision_too(threshold):
+def test_a_filled_hole_still_reaches_the_threshold_when_stored_as_float16(threshold):
     center = (4, 4, 4)
     full = ball((9, 9, 9), center, 3)
     hollow = full & ~ball(full.shape, center, 2)
@@ -72,7 +84,7 @@ def test_what_is_filled_reaches_the_threshold_in_the_stored_precision_too(thresh
 def test_choices_are_all_subsets_in_their_order():
     assert all_choices([]) == ["none"]
     assert all_choices(["holes", "component"]) == ["none", "component", "holes", "component+holes"]
-    assert len(all_choices(["crf", "component", "holes"])) == 8
+    assert len(all_choices(["crf", "component", "holes"])) == 2**3
 
 
 def test_the_random_field_smooths_and_follows_brightness():

@@ -23,20 +23,26 @@ def runs(tmp_path_factory):
 
 def test_a_distribution_over_readers_gives_their_mean_and_spread():
     values = np.array([[1, 1, 3, SCALES[name][-1]] for name in RATINGS])
+    # Ratings are (nodule, rating, reader); four of eight readers are present.
     ratings = torch.full((1, len(RATINGS), 8), torch.nan)
     ratings[0, :, :4] = torch.from_numpy(values)
     means, spreads = moments(shares_over(ratings))
     assert means[0] == pytest.approx(values.mean(1))
     assert spreads[0] == pytest.approx(values.std(1))
+
+
+def test_a_rating_that_no_reader_gave_has_no_shares():
+    ratings = torch.ones((1, len(RATINGS), 8))  # (nodule, rating, reader)
     ratings[0, 0] = torch.nan
+    # The first rating has five levels, and so the first four shares.
     assert shares_over(ratings)[0, :4].isnan().all()
 
 
-def test_pairs_are_the_area_under_the_curve_and_may_be_chosen():
+def test_the_weighted_auc_is_scikit_learns_and_nan_if_no_pair_is_allowed():
     generator = np.random.default_rng(0)
     labels = generator.random(60) < 0.5
     scores = generator.integers(0, 9, 60)
-    weights = Bootstrap(resamples=5).weights(np.arange(60) // 2)
+    weights = Bootstrap(resamples=5).weights(np.arange(60) // 2)  # two nodules per patient
     expected = [roc_auc_score(labels, scores, sample_weight=row) for row in weights]
     np.testing.assert_allclose(weighted_auc(scores, labels, weights), expected)
     no_pair = np.zeros((labels.sum(), (~labels).sum()), bool)
@@ -49,10 +55,17 @@ def test_the_most_similar_nodules_are_found_with_what_their_readers_said():
     volume_mm3 = torch.tensor([100.0, 100, 900, 105])
     known = KnownNodules(sample_id=list("abcd"), ratings=ratings, volume_mm3=volume_mm3)
     means = np.full(len(RATINGS), 3.0)
-    assert known.most_similar(means, 100.0).sample_ids[:2] == ["a", "d"]
+    assert known.most_similar(means, volume_mm3=100.0).sample_ids[:2] == ["a", "d"]
     means[SUSPICION_ROW] = 4.5
-    similar = known.most_similar(means, 100.0)
+    similar = known.most_similar(means, volume_mm3=100.0)
     assert (similar.sample_ids[0], similar.suspicion[0]) == ("b", "5,4")
+
+
+def assert_unknown_diagnosis_is_left_out(scores: pd.DataFrame) -> None:
+    diagnoses = pd.DataFrame({"patient_id": scores["patient_id"].unique()})
+    diagnoses["diagnosis"] = ["benign", "malignant, primary", "malignant, metastatic", "unknown"]
+    first_row = by_diagnosis(scores, diagnoses)[0]
+    assert first_row["num_patients"] == len(diagnoses) - 1
 
 
 def test_a_run_is_scored_with_the_masks_of_the_readers_and_of_a_model(runs, tmp_path):
@@ -68,11 +81,7 @@ def test_a_run_is_scored_with_the_masks_of_the_readers_and_of_a_model(runs, tmp_
         tables["rating_summary"].query("measure == 'auroc'").set_index(["mask_source", "subject"])
     )
     assert areas["value"]["readers", "volume"] == 1, "these phantoms are suspicious by their size"
-
-    diagnoses = pd.DataFrame({"patient_id": scores["patient_id"].unique()})
-    diagnoses["diagnosis"] = ["benign", "malignant, primary", "malignant, metastatic", "unknown"]
-    # The patient with an unknown diagnosis is left out.
-    assert by_diagnosis(scores, diagnoses)[0]["num_patients"] == 3
+    assert_unknown_diagnosis_is_left_out(scores)
 
 
 def test_masks_of_another_fold_are_refused(runs, tmp_path):
@@ -82,8 +91,11 @@ def test_masks_of_another_fold_are_refused(runs, tmp_path):
         runs.score(tmp_path / "tables", masks=[masks])
 
 
-def test_size_wins_no_pair_of_similar_volume():
-    """Nodules come in pairs of equal volume, rated 5 and 1. Volume alone can't order a pair."""
+def pairs_of_equal_volume() -> pd.DataFrame:
+    """Return the scores of 80 nodules in pairs of equal volume, rated 5 and 1.
+
+    The first nodule has three readers, and all others four.
+    """
     numbers = np.arange(80)
     levels = np.where(numbers % 2, 1, 5)
     volumes_mm3 = 100.0 + numbers // 2
@@ -103,16 +115,24 @@ def test_size_wins_no_pair_of_similar_volume():
             "reader_volumes_mm3": [[volume] * 4 for volume in volumes_mm3],
         }
     )
-    scores = scores.assign(
+    return scores.assign(
         experiment="x", data_kind="scan", fold=0, seed=0, mask_source="readers", rating="malignancy"
     )
+
+
+def test_among_nodules_of_similar_volume_the_volume_has_an_auroc_of_one_half():
+    scores = pairs_of_equal_volume()
     summary = summarize(scores, min_readers=4, resamples=100, seed=0)["rating_summary"]
     areas = summary[summary["measure"] == "auroc_like_volume"].set_index("subject")
     assert areas.loc["model", "value"] > 0.95
     assert areas.loc["volume", "value"] == pytest.approx(0.5, abs=0.02)
-    assert areas.loc["characteristics", "value"] == 0.5
+    assert areas.loc["characteristics", "value"] == 0.5, "they are constant"
     assert areas.loc["model - volume", "low"] > 0.3
     assert set(areas["num_nodules"]) == {79}, "one had three readers"
+
+
+def test_asking_for_more_readers_than_any_nodule_has_is_refused():
+    scores = pairs_of_equal_volume()
     with pytest.raises(InputError, match="no nodule was segmented by 5 readers"):
         summarize(scores, min_readers=5, resamples=100, seed=0)
 
@@ -123,7 +143,7 @@ def areas_for_other_readers(scores, bootstrap):
     return {measure.subject: measure.values for measure in measures}
 
 
-def test_intervals_beside_the_other_readers_hold_the_truth_as_often_as_they_say():
+def test_the_interval_of_model_minus_reader_has_95_percent_coverage():
     """The network is drawn like a fifth reader: the true difference from a reader is 0."""
     generator = np.random.default_rng(0)
     num_covered = 0
@@ -150,12 +170,12 @@ def test_a_diameter_is_the_longest_line_in_a_slice_of_a_readers_mask():
     readers[1, 2, 3:15, 6] |= 0b10
     readers[1, 4, 2, 2] |= 0b10
     diameters_mm = drawn_diameters(readers, spacing_mm=2.0)
-    assert diameters_mm[:, 2:].max() == 0
+    assert diameters_mm[:, 2:].max() == 0, "there are no further readers"
     np.testing.assert_allclose(diameters_mm[:, 0], 2 * (np.hypot(5, 7) + 1), rtol=0.002)
-    assert diameters_mm[:, 1].tolist() == [0, 24]
+    assert diameters_mm[:, 1].tolist() == [0, 2 * 12]
 
 
-def test_sizes_are_those_that_the_same_reader_drew():
+def test_the_auroc_of_the_diameter_is_the_mean_over_each_readers_own_diameters():
     """Two readers, of whom the second draws every suspicious nodule larger.
 
     So the diameter's AUROC is 0.5 for the first and 1 for the second. Constants have 0.5.

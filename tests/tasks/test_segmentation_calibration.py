@@ -31,7 +31,7 @@ def centred_nodules(count):
     return masks
 
 
-def test_flips_are_turned_back():
+def test_flip_sets_are_all_combinations_of_the_axes():
     flips = flip_sets(["y", "x"])
     assert flips.tolist() == [
         [False, False, False],
@@ -39,16 +39,23 @@ def test_flips_are_turned_back():
         [False, True, False],
         [False, True, True],
     ]
+
+
+def test_flips_are_turned_back():
+    """The network returns its input, so averaging over flips must change nothing."""
+    flips = flip_sets(["y", "x"])
     hu = np.random.default_rng(0).integers(-900, 300, (1, *CUBE))
     store = made_store(np.zeros_like(hu), hu)
     echo = torch.nn.Identity()
     options = {"starts": [[1, 2, 3], [4, 8, 8]], "settings": tiny_settings()}
 
-    plain, image = crop_probability(echo, store, flips=flips[:1], **options)
+    no_flip = flips[:1]
+    plain, image = crop_probability(echo, store, flips=no_flip, **options)
     averaged, same_image = crop_probability(echo, store, flips=flips, **options)
     assert torch.allclose(plain, averaged, atol=1e-6)
     assert torch.equal(image, same_image)
     assert torch.allclose(torch.sigmoid(image), plain, atol=1e-6)
+    # A temperature divides the logits of every flip.
     softer, _ = crop_probability(echo, store, flips=flips, temperature=2.0, **options)
     assert torch.allclose(softer, torch.sigmoid(image / 2), atol=1e-6)
     # The window from -1000 to 400 HU becomes -1 to 1.
@@ -58,6 +65,7 @@ def test_flips_are_turned_back():
 
 @pytest.mark.parametrize("wanted", ["none", "component", "holes", "component+holes"])
 def test_post_processing_is_chosen_where_it_helps(wanted):
+    """The truth and the image are made so that exactly the `wanted` steps raise the Dice."""
     truth = centred_nodules(1)
     if "component" not in wanted:
         # The reference has two parts, so removing one would cost Dice.
@@ -66,11 +74,13 @@ def test_post_processing_is_chosen_where_it_helps(wanted):
         truth[0, 10, 20, 20] = False  # a real hole
     bright = truth.copy()
     if "component" in wanted:
-        bright[0, 3:6, 8:11, 8:11] = True
+        bright[0, 3:6, 8:11, 8:11] = True  # a false second object
     if "holes" in wanted:
-        bright[0, 9:11, 19:21, 19:21] = False
+        bright[0, 9:11, 19:21, 19:21] = False  # a false hole
 
-    calibration = calibrate(see_brightness, made_store(truth, bright), (0.4, 0.5), flip_axes=["x"])
+    calibration = calibrate(
+        see_brightness, made_store(truth, bright), thresholds=(0.4, 0.5), flip_axes=["x"]
+    )
     assert calibration.temperature in TEMPERATURES
     for point in (calibration.plain, calibration.flipped):
         assert point.postprocess == wanted
@@ -95,7 +105,7 @@ def test_the_random_field_is_chosen_where_it_helps():
     assert dice["crf"] > dice["component"] + 0.02
 
     # Predictions use the same steps.
-    mask = truth[0, 2:18, 4:36, 4:36]
+    mask = truth[0, 2:18, 4:36, 4:36]  # the central crop
     image = np.where(mask, np.float32(1), np.float32(-1))
     probability = torch.sigmoid(predict(torch.from_numpy(image))).numpy()
     refined = postprocess_probability(
@@ -120,12 +130,12 @@ def test_post_processing_is_not_chosen_by_one_nodule(num_worse, wanted):
     assert point.validation_dice == point.dice_by_postprocess[wanted]
 
 
-def test_a_fold_whose_masks_are_empty_has_a_calibration_all_the_same():
+def test_a_fold_of_empty_masks_is_calibrated_and_the_tie_goes_to_the_component_step():
     empty = np.zeros((2, *CUBE), bool)
     assert calibrate(see_brightness, made_store(empty, empty)).plain.postprocess == "component"
 
 
-def test_the_others_are_the_majorities_without_each_reader():
+def test_each_reference_is_the_majority_without_one_reader():
     generator = np.random.default_rng(2)
     readers = generator.integers(0, 16, (3, *CUBE), dtype=np.uint8)
     readers[1] &= 0b111
@@ -142,7 +152,8 @@ def test_the_others_are_the_majorities_without_each_reader():
         for reader in range(num_readers):
             others = leave_one_out_mask(readers[row], num_readers, reader) & is_covered[row]
             assert np.array_equal(references[row, reader], others)
-    assert not references[1, 3].any()
+    assert not references[1, 3].any(), "the second nodule has no fourth reader"
+    # The third nodule has a single reader, so its only reference is the consensus.
     assert np.array_equal(references[2, 0], batch.consensus[2])
     assert not references[2, 1:].any()
 
@@ -158,11 +169,11 @@ def test_the_threshold_is_chosen_for_what_the_mask_is_compared_with():
     readers[0, 7:13, 17:23, 17:23] = 0b111
     is_narrow = readers == 0b111
     is_wide = readers > 0
-    store = made_store(readers, np.select([is_narrow, is_wide], [400, -200], -1000), 3)
+    store = made_store(readers, np.select([is_narrow, is_wide], [400, -200], -1000), num_readers=3)
 
     def point_against(reference):
         options = {"consensus": 1.0, "chosen_against": reference}
-        return calibrate(lambda inputs: 3 * inputs, store, (0.4, 0.7), **options).plain
+        return calibrate(lambda inputs: 3 * inputs, store, thresholds=(0.4, 0.7), **options).plain
 
     against_consensus = point_against("consensus")
     assert against_consensus.threshold == 0.7
@@ -173,7 +184,7 @@ def test_the_threshold_is_chosen_for_what_the_mask_is_compared_with():
     assert against_others.validation_dice == pytest.approx((2 + wide_with_narrow) / 3)
 
 
-def test_the_temperature_undoes_what_is_too_sure():
+def test_the_temperature_corrects_an_overconfident_network():
     truth = centred_nodules(1)
     bright = truth ^ (np.random.default_rng(1).random(truth.shape) < 0.1)
     store = made_store(truth, bright)
@@ -184,4 +195,4 @@ def test_the_temperature_undoes_what_is_too_sure():
     assert too_sure.temperature == 2.51
     entropies = too_sure.cross_entropy_by_temperature
     assert entropies["2.51"] < entropies["1.0"]
-    assert too_sure.flipped is None
+    assert too_sure.flipped is None, "the run has no axes to flip"

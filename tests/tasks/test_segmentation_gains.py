@@ -42,37 +42,41 @@ def nodules():
     return made_store(truth, bright)
 
 
-def test_a_step_that_helps_one_nodule_of_two_gains_half_of_what_it_gives(nodules):
+def test_a_steps_gain_is_the_mean_over_the_nodules(nodules):
     gains = gains_by_step(nodules, see_brightness)
-    assert list(gains.index) == ["temperature", "flips", "threshold", "component", "holes"]
     row = gains.loc["component"]
     assert row["is_chosen"]
     assert row["with_step"] == pytest.approx(1)
     # Two objects of one size, one of them the nodule, have a Dice of 2/3.
     assert row["without_step"] == pytest.approx((1 + 2 / 3) / 2)
-    assert row["gain"] == pytest.approx(1 / 6)
+    assert row["gain"] == pytest.approx((1 - 2 / 3) / 2)
     assert (row["num_nodules"], row["num_better"], row["num_worse"]) == (2, 1, 0)
-    for step in ("flips", "holes", "threshold"):
-        assert gains.loc[step, "gain"] == 0
-        assert gains.loc[step, "is_chosen"] == (step == "threshold")
+
+
+def test_every_step_has_a_row_even_if_it_changes_nothing(nodules):
+    gains = gains_by_step(nodules, see_brightness)
+    assert list(gains.index) == ["temperature", "flips", "threshold", "component", "holes"]
+    without_effect = gains.loc[["flips", "holes", "threshold"]]
+    assert without_effect["gain"].tolist() == [0, 0, 0]
+    assert without_effect["is_chosen"].tolist() == [False, False, True]
     assert set(gains["compared_with"].drop("temperature")) == {"consensus"}
 
 
-def test_a_step_that_was_not_chosen_is_put_in(nodules):
+def test_a_step_that_was_not_chosen_is_measured_by_adding_it(nodules):
     """Removing the other object raises the Dice from 2/3 to 1, for one nodule of two."""
     row = gains_by_step(nodules, see_brightness, postprocess="none").loc["component"]
     assert not row["is_chosen"]
-    assert row["gain"] == pytest.approx(1 / 6)
+    assert row["gain"] == pytest.approx((1 - 2 / 3) / 2)
 
 
-def test_a_threshold_may_lose(nodules):
+def test_a_bad_threshold_has_a_negative_gain(nodules):
     """Dark voxels have a probability near one half, so a lower threshold includes everything."""
     gains = gains_by_step(nodules, lambda inputs: inputs.clamp(min=-0.1), threshold=0.45)
     assert gains.loc["threshold", "gain"] < 0
     assert gains.loc["threshold", "num_worse"] == 2
 
 
-def test_flips_take_away_what_one_pass_alone_sees(nodules):
+def test_averaging_over_flips_removes_an_artefact_at_a_fixed_position(nodules):
     artefact = torch.zeros(16, 32, 32)
     artefact[8, 16, 2] = 30.0  # always at this position of the network's input
 

@@ -24,7 +24,7 @@ def test_a_classifier_is_explained_with_its_sanity_check(classifier, tmp_path):
     explain(classifier, model, tmp_path, methods=("grad_cam", "cam", "occlusion"))
     maps = Explanations(tmp_path / "maps.h5")
     assert maps.methods == ["grad_cam", "cam", "occlusion"]
-    assert len(maps.sample_id) == 2
+    assert len(maps.sample_id) == 2, "`explain` asks for two nodules"
     margin = (SHAPE[0] - CROP[0]) // 2
     for label, values in maps.of_nodule(maps.sample_id[0]):
         assert values.shape == SHAPE, label
@@ -34,8 +34,8 @@ def test_a_classifier_is_explained_with_its_sanity_check(classifier, tmp_path):
     assert set(sanity["experiment"]) == {"suspicion"}
 
 
-def test_the_class_activation_map_is_exact(classifier):
-    network = load_model(classifier.models[0]).create_task().build_network(0).eval()
+def test_the_class_activation_map_is_the_positive_part_of_what_averages_to_the_logit(classifier):
+    network = load_model(classifier.models[0]).create_task().build_network(seed=0).eval()
     class_map = ClassMap(network, 0)
     inputs = torch.randn(1, 1, *CROP)
     maps = explain_crop(
@@ -48,7 +48,7 @@ def test_the_class_activation_map_is_exact(classifier):
     assert np.allclose(maps["cam"], np.maximum(evidence, 0), atol=1e-5)
 
 
-def test_a_rating_is_explained_with_the_mask_that_it_saw(tmp_path, monkeypatch):
+def test_a_rating_network_is_explained_with_a_deletion_and_an_insertion_test(tmp_path, monkeypatch):
     def explain_all(task, scores):
         return dict.fromkeys(scores["sample_id"], SUSPICIOUS_STEP)
 

@@ -31,7 +31,12 @@ def test_each_structure_has_a_threshold_of_its_own(store):
     assert len(calibration.thresholds) == 2
     assert calibration.validation_dice > 0.9
 
-    probability = sliding_window_probability(see_liver_and_tumour, store.part(0, 1), run.settings)
+
+def test_sliding_windows_segment_every_structure_in_the_whole_image(store):
+    run = tiny_run_spec(crop_vox=[8, 16, 16], hu_window=[0.0, 255.0])
+    probability = sliding_window_probability(
+        see_liver_and_tumour, store.part(first=0, stop=1), run.settings
+    )
     truth = store.arrays["readers"][0].numpy() > 0
     assert probability.shape == truth.shape
     assert ((probability > 0.5) == truth).mean() > 0.97
@@ -39,7 +44,7 @@ def test_each_structure_has_a_threshold_of_its_own(store):
 
 def test_a_third_of_the_crops_lies_on_the_foreground(store):
     crop_vox = np.array([4, 8, 8])
-    draw = plain_draw([0] * 6, [[0, 0, 0]] * 6)
+    draw = plain_draw(sample=[0] * 6, start=[[0, 0, 0]] * 6)
     oversample_foreground(draw, store, crop_vox, np.random.default_rng([0]))
     is_moved = (draw.start > 0).any(1)
     assert is_moved.tolist() == [True, True, False, False, False, False]

@@ -21,7 +21,10 @@ def settings() -> TrainingConfig:
 
 
 def samples_of(spacing_mm, shape_vox, window=(0.0, 255.0)) -> SampleStatistics:
-    return SampleStatistics(shape_vox, shape_vox, spacing_mm, window)
+    """Return the statistics of samples that all have one shape."""
+    return SampleStatistics(
+        shape_vox=shape_vox, median_vox=shape_vox, spacing_mm=spacing_mm, window=window
+    )
 
 
 @pytest.mark.parametrize(
@@ -34,28 +37,31 @@ def samples_of(spacing_mm, shape_vox, window=(0.0, 255.0)) -> SampleStatistics:
         ((1, 1, 1), (1, 28, 28), (1, 28, 28), [[1, 2, 2], [1, 2, 2], [1, 1, 1]]),
     ],
 )
-def test_a_crop_is_as_long_along_every_axis(settings, spacing_mm, shape_vox, crop_vox, strides):
+def test_the_crop_strides_and_dimensions_follow_from_spacing_and_shape(
+    settings, spacing_mm, shape_vox, crop_vox, strides
+):
     experiment = Experiment(name="unet3d", consensus="majority", settings=settings)
     chosen = complete_experiment(experiment, samples_of(spacing_mm, shape_vox)).settings
     assert chosen.network.to_dict()["strides"] == strides
     assert chosen.crop_vox == crop_vox
     assert chosen.network.dimensions == (2 if shape_vox[0] == 1 else 3)
-    assert chosen.auto == ()
+    assert chosen.auto == (), "nothing is left to choose"
 
 
 @pytest.mark.parametrize(("background", "expected"), [(-900, (-900, 40)), (40, (40, 41))])
 def test_lesions_of_one_value_have_a_window(settings, background, expected):
+    """The lesion has 40 HU. The window reaches to the background, and is at least 1 HU wide."""
     mask = np.zeros((1, 8, 8, 8), np.uint8)
     mask[:, 2:6, 2:6, 2:6] = 1
     image = np.where(mask, 40, background).astype(np.int16)
-    window = intensity_window(Sample("a", "p", image, mask))
+    window = intensity_window(Sample(sample_id="a", patient_id="p", image=image, readers=mask))
     assert window == expected
     chosen = resolve_auto(settings, samples_of((1, 1, 1), (64, 64, 64), window))
     assert chosen.hu_window == expected
     assert chosen.intensity.noise_hu > 0
 
 
-def test_numbers_that_somebody_set_stay(settings):
+def test_explicit_settings_are_kept_and_the_automatic_ones_follow_them(settings):
     settings = settings.with_changes({"crop_vox": [16, 32, 32], "batch_size": 3}, "a test")
     chosen = resolve_auto(settings, samples_of((1, 1, 1), (64, 64, 64)))
     assert chosen.crop_vox == (16, 32, 32)

@@ -63,10 +63,17 @@ def test_a_draw_is_a_function_of_seed_number_and_rank(store, seed, number):
         draw_of(store, settings, number, seed=seed, rank=1, world_size=2),
     ]
     assert not any(is_same_draw(draw, other) for other in others)
+
+
+@hypothesis_settings(max_examples=25, deadline=None)
+@given(st.integers(0, 10**6), st.integers(0, 10**7))
+def test_a_draw_shifts_flips_and_hides_only_what_the_settings_allow(store, seed, number):
+    settings = tiny_settings(max_hidden_end_slices=2)
+    draw = draw_of(store, settings, number, seed=seed)
     # Half of what a cube (20, 40, 40) exceeds a crop (16, 32, 32) by.
     central_start = torch.tensor([2, 4, 4])
     assert ((draw.start - central_start).abs() <= torch.tensor(settings.max_shift_vox)).all()
-    assert not draw.is_flipped[:, 0].any()
+    assert not draw.is_flipped[:, 0].any(), "by default, z is not flipped"
     assert draw.hidden.max() <= 2
 
 
@@ -83,12 +90,16 @@ def test_an_epoch_visits_every_nodule_once_over_all_ranks(num_nodules, size, wor
 
 
 def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
-    ratings = torch.full((len(store), 9, 8), 5.0)
+    # Ratings are (nodule, rating, reader). A texture of 5 is solid, and 1 is ground glass.
+    ratings = torch.full((len(store), len(RATINGS), 8), 5.0)
     ratings[[1, 2], RATINGS.index("texture")] = 1
     store = replace(store, columns=store.columns | {"ratings": ratings})
     task = tiny_task(task={"favours_ground_glass": True})
     draws = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
     assert [draw.sample[0] for draw in draws] == [1, 2] * 3
+
+
+def test_favouring_ground_glass_needs_a_batch_of_two_or_more():
     with pytest.raises(InputError, match="favours_ground_glass"):
         tiny_task(task={"favours_ground_glass": True}, batch_size=1)
 
@@ -96,12 +107,12 @@ def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
 def test_a_crop_larger_than_the_cube_is_refused():
     with pytest.raises(InputError, match="larger than the samples"):
         check_size(tiny_settings(), (16, 32, 31))
-    check_size(tiny_settings(), (16, 32, 32))
+    check_size(tiny_settings(), CROP)  # a cube of the crop's own size is accepted
 
 
-def test_a_plain_crop_is_the_cube_itself(store):
+def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
     settings = tiny_settings()
-    crops = crop_batch(store, plain_draw([4], [[2, 5, 7]]), CROP, settings)
+    crops = crop_batch(store, plain_draw(sample=[4], start=[[2, 5, 7]]), CROP, settings)
     image, readers, coverage, staple = (
         array[4, ..., 2:18, 5:37, 7:39] for array in store.arrays.values()
     )
@@ -121,7 +132,7 @@ def test_channels_and_structures_are_each_cropped_as_they_would_be_alone(store, 
         "readers": torch.cat([readers, readers + 1, readers], 1),
     }
     settings = tiny_settings(**changes)
-    draw = draw_of(store, settings, 3)
+    draw = draw_of(store, settings, number=3)
     alone = crop_batch(store, draw, CROP, settings)
     crops = crop_batch(replace(store, arrays=store.arrays | several), draw, CROP, settings)
     assert crops.inputs.shape[1] == 2
@@ -138,25 +149,25 @@ def test_image_and_masks_flip_together(store, flips):
     plain = crop_batch(store, plain_draw([2], start), CROP, settings)
     is_flipped = torch.tensor([flips]).bool()
     flipped = crop_batch(store, plain_draw([2], start, is_flipped), CROP, settings)
-    axes = [axis - 3 for axis in range(3) if flips[axis]]
+    axes = [axis - 3 for axis in range(3) if flips[axis]]  # z, y and x come last
     for before, after in zip(tensors_of(plain), tensors_of(flipped), strict=True):
         assert torch.equal(after, before.flip(axes))
 
 
 def test_hidden_slices_repeat_the_last_visible_one_and_never_count(store):
-    draw = plain_draw([0], [[2, 4, 4]])
-    draw.hidden = torch.tensor([[2, 1]])
+    draw = plain_draw(sample=[0], start=[[2, 4, 4]])
+    draw.hidden = torch.tensor([[2, 1]])  # at the lower and the upper end
     inputs, _, is_valid = crop_batch(store, draw, CROP, tiny_settings())
     # Covered slices are 3 .. 16; visible 5 .. 15, in the crop 3 .. 13.
     assert is_valid[0].any(dim=(1, 2)).tolist() == [3 <= z <= 13 for z in range(16)]
     for hidden, shown in [(0, 3), (2, 3), (14, 13), (15, 13)]:
         assert torch.equal(inputs[0, 0, hidden], inputs[0, 0, shown])
     coverage = crop_batch(store, draw, CROP, tiny_settings(inputs="coverage")).inputs
-    assert torch.equal(coverage[0, 0], is_valid[0].float() * 2 - 1)
+    assert torch.equal(coverage[0, 0], is_valid[0].float() * 2 - 1)  # inputs are -1 or 1
 
 
 def test_at_least_half_of_the_slices_stay_visible(store):
-    draw = plain_draw([0], [[2, 4, 4]])
+    draw = plain_draw(sample=[0], start=[[2, 4, 4]])
     draw.hidden = torch.tensor([[99, 99]])
     is_valid = crop_batch(store, draw, CROP, tiny_settings()).is_valid
     assert is_valid[0].any(dim=(1, 2)).sum() == 8  # 14 covered, 3 hidden at each end
@@ -172,19 +183,20 @@ def test_intensity_changes_the_image_alone_and_by_its_seed(store):
         draw.is_flipped[:] = False
         return crop_batch(store, draw, CROP, settings)
 
-    assert torch.equal(crops_of(5).inputs, crops_of(5).inputs)
-    assert not torch.equal(crops_of(5).inputs, crops_of(6).inputs)
-    assert torch.equal(crops_of(5).masks["readers"], crops_of(6).masks["readers"])
+    first, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
+    assert torch.equal(first.inputs, again.inputs)
+    assert not torch.equal(first.inputs, other.inputs)
+    assert torch.equal(first.masks["readers"], other.masks["readers"])
 
 
-def test_a_photographs_contrast_changes_little_and_black_stays_black(store):
+def test_a_photographs_contrast_is_scaled_around_black(store):
     """Pixels are 0 to 255. Scaled around -1000, as HU are, they would all turn white or black."""
     grey = torch.full_like(store.arrays["image"], 50)
     store = replace(store, arrays=store.arrays | {"image": grey})
     settings = tiny_settings(intensity={"max_scale": 0.2}, hu_window=[0.0, 255.0])
-    inputs = crop_batch(store, draw_of(store, settings, 0), CROP, settings).inputs
+    inputs = crop_batch(store, draw_of(store, settings, number=0), CROP, settings).inputs
     values = (inputs + 1) / 2 * 255
-    assert 40 <= values.min() < 50 < values.max() <= 60
+    assert 40 <= values.min() < 50 < values.max() <= 60  # 50 ± 20 %
 
 
 def test_the_window_maps_to_minus_one_and_one():
@@ -228,10 +240,10 @@ def test_deformation_moves_image_and_masks_together_and_by_the_seed(store):
         draw.sample = torch.tensor([0, 1])
         return crop_batch(store, draw, CROP, settings)
 
-    crops = crops_of(5)
-    torch.testing.assert_close(tensors_of(crops), tensors_of(crops_of(5)), rtol=0, atol=0)
-    assert not torch.equal(crops.inputs, crops_of(6).inputs)
-    assert not torch.equal(crops.masks["readers"], crops_of(6).masks["readers"])
+    crops, again, other = crops_of(number=5), crops_of(number=5), crops_of(number=6)
+    torch.testing.assert_close(tensors_of(crops), tensors_of(again), rtol=0, atol=0)
+    assert not torch.equal(crops.inputs, other.inputs)
+    assert not torch.equal(crops.masks["readers"], other.masks["readers"])
 
     # A bright ball on a dark background: brightness must move with the mask.
     image = crops.inputs[:, 0]
@@ -244,9 +256,9 @@ def test_deformation_moves_image_and_masks_together_and_by_the_seed(store):
 
 def test_a_displacement_of_nothing_deforms_nothing(store):
     settings = tiny_settings()
-    draw = plain_draw([4], [[2, 5, 7]])
+    draw = plain_draw(sample=[4], start=[[2, 5, 7]])
     plain = crop_batch(store, draw, CROP, settings)
-    draw.displacement = torch.zeros((1, 3, 2, 3, 3))
+    draw.displacement = torch.zeros((1, 3, 2, 3, 3))  # (batch, axis, grid z, y, x)
     deformed = crop_batch(store, draw, CROP, settings)
     assert torch.allclose(plain.inputs, deformed.inputs, atol=1e-5)
     torch.testing.assert_close(masks_of(deformed), masks_of(plain), rtol=0, atol=0)

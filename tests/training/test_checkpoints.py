@@ -32,8 +32,9 @@ def test_the_newest_two_are_kept_and_the_newest_is_loaded(tmp_path):
     assert not list(folder.glob("*.tmp*"))
 
 
-def test_the_later_one_of_a_step_takes_the_place_of_the_one_before_its_validation(tmp_path):
+def test_a_checkpoint_after_a_validation_replaces_the_one_of_the_same_step(tmp_path):
     folder = make_folder(tmp_path, KEY)
+    # Each step is saved twice: before its validation, without a Dice, and after it.
     for step, dice in ((1, None), (1, 0.1), (2, None), (2, 0.2), (3, None), (3, 0.3)):
         save_checkpoint(folder, step, {"step": step, "dice": dice})
         assert load_newest(folder) == {"step": step, "dice": dice}
@@ -65,6 +66,9 @@ def test_another_experiment_has_another_folder_and_is_refused_when_named(tmp_pat
     assert find_checkpoint(tmp_path, KEY, resume=folder) == (folder, {"step": 1})
     with pytest.raises(InputError, match=r"another run: experiment\.name was tiny and is other;"):
         find_checkpoint(tmp_path, other_key, resume=folder)
+
+
+def test_resuming_from_a_folder_without_a_key_is_refused(tmp_path):
     with pytest.raises(InputError, match=r"key\.json"):
         find_checkpoint(tmp_path, KEY, resume=tmp_path / "nowhere")
 
@@ -75,7 +79,7 @@ def test_differences_are_named_by_their_dotted_keys():
     assert describe_differences(before, after) == ["a.b was [1] and is [2]", "d was 3 and is None"]
 
 
-def test_removal_leaves_other_runs_alone(tmp_path):
+def test_removal_leaves_other_runs_alone_and_the_last_one_removes_the_parent(tmp_path):
     mine = make_folder(tmp_path, KEY)
     other = make_folder(tmp_path, {"experiment": 1})
     remove_folder(mine)

@@ -42,13 +42,13 @@ def cohort(tmp_path_factory):
     return cohort
 
 
-def test_columns_become_channels_as_the_training_samples_have_them(cohort):
+def test_clinical_columns_are_encoded_with_the_statistics_of_the_training_samples(cohort):
     """Channels: image present, age known, age in spreads from the mean, female, male.
 
     Both training samples are 75 years old, so the spread is 1, and 35 years become -40.
     """
     samples = open_shards(cohort.shards)
-    clinical = fit_clinical(samples, ["age", "sex"], [1, 3])
+    clinical = fit_clinical(samples, ["age", "sex"], indices=[1, 3])
     assert clinical == {
         "age": NumericColumn(mean=75.0, spread=1.0),
         "sex": CategoricalColumn(values=("f", "m")),
@@ -60,17 +60,27 @@ def test_columns_become_channels_as_the_training_samples_have_them(cohort):
     assert channels[1].tolist() == [1, 1, 0, 0, 1]
     assert channels[2].tolist() == [1, 1, 0, 0, 0], "the sex is unknown"
     assert channels[-1].tolist() == [1, 1, -40, 0, 0]
+
+
+def test_an_unknown_clinical_column_is_refused(cohort):
+    samples = open_shards(cohort.shards)
     with pytest.raises(InputError, match="single values 'agee' is unknown; expected 'age'"):
-        fit_clinical(samples, ["agee"], [1])
+        fit_clinical(samples, ["agee"], indices=[1])
 
 
 @pytest.mark.parametrize("name", ["class_map", "alexnet"])
-def test_an_image_that_is_left_out_changes_nothing_any_more(name):
-    torch.manual_seed(0)
+def test_a_clinical_branch_keeps_the_names_of_the_networks_weights(name):
     network = build(name, num_inputs=2, num_outputs=3)
     weight_names = list(network.state_dict())
-    network = add_clinical_branch(network, [1, 2], 3, first_channel=1).eval()
+    network = add_clinical_branch(network, widths=[1, 2], num_outputs=3, first_channel=1)
     assert list(network.state_dict())[: len(weight_names)] == weight_names
+
+
+@pytest.mark.parametrize("name", ["class_map", "alexnet"])
+def test_an_image_that_is_flagged_as_absent_does_not_affect_the_output(name):
+    torch.manual_seed(0)
+    network = build(name, num_inputs=2, num_outputs=3)
+    network = add_clinical_branch(network, widths=[1, 2], num_outputs=3, first_channel=1).eval()
 
     # Channels: the image, whether it is there, two of a number, and a mask.
     inputs = torch.randn(1, 5, 32, 32, 32)
@@ -79,13 +89,14 @@ def test_an_image_that_is_left_out_changes_nothing_any_more(name):
     other_image[:, 0] = 0.3
     other_image[:, 4] = 0.1
     assert not torch.allclose(network(inputs), network(other_image))
+    # Flag both images as absent.
     inputs[:, 1] = 0
     other_image[:, 1] = 0
     assert torch.equal(network(inputs), network(other_image))
 
 
 @pytest.mark.slow
-def test_without_either_part_the_scores_are_worse(cohort, tmp_path):
+def test_leaving_out_the_image_or_the_age_raises_the_loss(cohort, tmp_path):
     experiment = cohort.write_experiment(
         task={"name": "classification", "label": "median_without_3"},
         network={"name": "class_map", "channels": [4, 8], "strides": [2, 2]},

@@ -21,7 +21,7 @@ from quorum.jobs import params
 from quorum.jobs.readiness import Level, check_torch
 from quorum.training import devices
 from quorum.training.devices import Gpu, Machine, choose_device, find_gpu_problem
-from quorum.training.memory import device_memory
+from quorum.training.memory import DeviceMemory, device_memory
 from quorum.training.precision import Speed, choose_speed
 
 A100 = Machine(
@@ -59,7 +59,7 @@ def choose_on(monkeypatch, caplog):
 @pytest.mark.parametrize("requested", ["auto", "cuda"])
 def test_a_usable_gpu_is_chosen_and_logged_once(choose_on, caplog, requested):
     assert choose_on(A100, requested) == "cuda"
-    choose_device()
+    choose_device()  # a second call must not log again
     assert caplog.messages == [
         "device: cuda (A100; torch 2.13.0 for CUDA 13.0; NVIDIA driver 580.65)"
     ]
@@ -71,6 +71,7 @@ def test_of_several_gpus_a_job_takes_a_free_one(choose_on, monkeypatch, tmp_path
     monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     monkeypatch.setattr(torch.cuda, "set_device", current.append)
+    # Each job keeps its lock, so the third one has to share a GPU.
     for index in (0, 1, 0):
         choose_on(replace(A100, gpus=A100.gpus * 2), "auto")
         assert choose_device() == torch.device("cuda", index)
@@ -79,9 +80,10 @@ def test_of_several_gpus_a_job_takes_a_free_one(choose_on, monkeypatch, tmp_path
 
 def test_nnunet_sees_only_the_gpu_that_its_job_took(monkeypatch, tmp_path):
     python = tmp_path / "python"
-    python.write_text("#!/bin/sh\necho cuda 2\n")
+    python.write_text("#!/bin/sh\necho cuda 2\n")  # reports the device, and the number of GPUs
     python.chmod(0o755)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    # The first job keeps its lock on GPU 2, so the second one takes GPU 5.
     for expected in ("2", "5"):
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "2,5")
         assert choose_nnunet_device(python) == "cuda"
@@ -114,7 +116,8 @@ def test_apples_gpu_is_chosen_if_it_passes_its_trial(choose_on, caplog, monkeypa
         patch.setattr(devices, "inspect_machine", lambda: MAC)
         patch.setenv("QUORUM_DEVICE", requested)
         assert choose_device() == gpu
-        assert check_torch(None)[1].outcome == "Apple's GPU"
+        _, gpu_check = check_torch(profile=None)
+        assert gpu_check.outcome == "Apple's GPU"
     assert caplog.messages == ["device: mps (Apple's GPU; torch 2.13.0 for Metal)"]
 
 
@@ -122,9 +125,13 @@ def test_apples_gpu_is_chosen_if_it_passes_its_trial(choose_on, caplog, monkeypa
 def test_an_apple_gpu_that_fails_is_passed_over_or_refused(choose_on, caplog):
     assert choose_on(MAC, "auto") == "cpu"
     assert "Apple's GPU fails in a trial" in caplog.messages[1]
-    assert check_torch(None)[1].level == Level.WARNING
+    _, gpu_check = check_torch(profile=None)
+    assert gpu_check.level == Level.WARNING
     with pytest.raises(InputError, match="QUORUM_DEVICE is mps, but Apple's GPU fails"):
         choose_on(MAC, "mps")
+
+
+def test_apples_gpu_is_refused_on_a_machine_without_one(choose_on):
     with pytest.raises(InputError, match="sees no GPU of Apple's"):
         choose_on(A100, "mps")
 
@@ -136,16 +143,19 @@ def test_an_apple_gpu_that_computes_wrongly_is_passed_over(choose_on, caplog, mo
     assert "differ in a trial" in caplog.messages[1]
 
 
-def test_apples_gpu_trains_in_fp32_within_the_memory_that_it_recommends(monkeypatch):
+def test_apples_gpu_trains_in_fp32_whatever_is_set():
     fastest = SpeedConfig(precision="bf16", is_channels_last=True, is_compiled=True)
     plain = Speed("mps", "fp32", is_channels_last=False, is_compiled=False)
     assert choose_speed(fastest, "mps") == plain
+
+
+def test_apples_gpu_has_the_memory_that_it_recommends(monkeypatch):
     monkeypatch.setattr(torch.mps, "recommended_max_memory", lambda: 10 * 2**20)
     monkeypatch.setattr(torch.mps, "driver_allocated_memory", lambda: 3 * 2**20)
-    assert device_memory("mps") == (7, 10)
+    assert device_memory("mps") == DeviceMemory(free_mb=10 - 3, total_mb=10)
 
 
-def test_on_a_mac_the_cpu_computes_what_its_gpu_lacks(monkeypatch):
+def test_importing_the_package_on_a_mac_enables_torchs_fallback_to_the_cpu(monkeypatch):
     monkeypatch.setattr(sys, "platform", "darwin")
     monkeypatch.setattr(os, "environ", {})
     runpy.run_path(str(ROOT / "scripts/quorum/__init__.py"))
@@ -192,7 +202,7 @@ def test_the_driver_and_torchs_complaint_about_it_are_read(tmp_path, monkeypatch
     assert machine.cuda_error == "The NVIDIA driver is too old (found version 12020)."
 
 
-def test_jobs_that_ask_for_a_gpu_demand_one(monkeypatch):
+def test_a_rule_with_a_gpu_resource_requests_cuda_unless_the_user_chose_a_device(monkeypatch):
     def command(**resources):
         return params.python(wildcards=None, resources=resources, threads=1)
 
@@ -205,7 +215,7 @@ def test_jobs_that_ask_for_a_gpu_demand_one(monkeypatch):
 
 
 @pytest.mark.slow
-def test_a_training_without_its_gpu_ends_in_one_line(cohort, tmp_path):
+def test_a_training_without_its_gpu_ends_with_a_one_line_error(cohort, tmp_path):
     flags = cohort.train_flags(cohort.write_experiment(), tmp_path)
     argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
     variables = os.environ | {"QUORUM_DEVICE": "cuda", "CUDA_VISIBLE_DEVICES": ""}

@@ -39,20 +39,22 @@ def ones_for_missing_values(monkeypatch):
 def test_a_task_computes_its_loss_backward_pass_and_update_on_its_device(runs, name):
     """A tensor that a task leaves on the CPU makes torch raise an error, as it would on a GPU."""
     trainer = trainer_on("meta", *runs[name])
-    do_steps(trainer, 1)
+    do_steps(trainer, count=1)
     assert {weight.device.type for weight in trainer.network.parameters()} == {"meta"}
 
 
 @pytest.mark.slow
 def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, capsys):
+    # To be quick on a CPU, time only one step, with small batches in fp32.
     monkeypatch.setattr(check_gpu, "NUM_TIMED", 1)
     monkeypatch.setattr(check_gpu, "FAST", check_gpu.PLAIN)
-    assert check_gpu.check("cpu", tmp_path, side=64) == []
+    assert check_gpu.check("cpu", tmp_path, side=64) == [], "the check lists no failure"
+    # It prints one line on the speed of each experiment.
     assert capsys.readouterr().out.count("of the peak") == len(EXPERIMENTS)
 
 
 @pytest.mark.slow
-def test_without_a_gpu_its_check_is_one_line():
+def test_without_a_gpu_the_check_for_gpus_ends_with_a_one_line_error():
     argv = [sys.executable, ROOT / "tests" / "check_gpu.py"]
     python_path = os.pathsep.join(str(ROOT / folder) for folder in ("scripts", "tests/helpers"))
     variables = os.environ | {"CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": python_path}

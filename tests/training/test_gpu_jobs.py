@@ -78,6 +78,7 @@ def cpu_predictions(cohort, experiment, cpu_run) -> Path:
 def test_a_gpu_trains_and_predicts_like_the_cpu(
     cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog, gpu_mb, loading
 ):
+    """The samples don't fit into a GPU of 1 MB, so workers stream them."""
     caplog.set_level(logging.INFO)
     with simulated_gpu(gpu_mb):
         cohort.train(experiment, tmp_path)
@@ -111,7 +112,7 @@ def test_a_job_that_is_ended_resumes_on_the_gpu(
         with sigterm_in_validation(1), pytest.raises(Preempted):
             cohort.train(experiment, tmp_path, hardware=hardware)
         cohort.train(experiment, tmp_path, hardware=hardware)
-    assert "resuming after step 3" in caplog.text
+    assert "resuming after step 3" in caplog.text  # the step of the first validation
     assert_same_losses(tmp_path, cpu_run)
 
 
@@ -158,11 +159,11 @@ def test_a_task_trains_resumes_and_scores_in_memory_and_streamed(runs, name, tmp
     for loading in LOADINGS:
         task, store = runs[loading][name]
         if "features" not in name:  # probes need all patients
-            store = store.part(0, 4)
+            store = store.part(first=0, stop=4)
         with simulated_gpu() as gpu:
             losses[loading], scores = train_resume_score(gpu.type, task, store, tmp_path / loading)
         assert len(scores) > 0
-    assert len(losses["memory"]) == 2
+    assert len(losses["memory"]) == SHORT["max_steps"]
     assert losses["workers"] == pytest.approx(losses["memory"], rel=1e-4)
 
 

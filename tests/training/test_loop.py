@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 import torch
-from model_factory import history_of, tiny_settings, tiny_task, weights_of
+from model_factory import NUM_FOLDS, history_of, tiny_settings, tiny_task, weights_of
 from task_runs import trainer_on
 
 from quorum.cohort.split import run_parts, samples_of
@@ -22,8 +22,8 @@ from quorum.training.optimizers import learning_rate
 from quorum.training.processes import ProcessGroup
 from quorum.training.store import load_store
 
-# Only the order is random; the learning rate is constant.
-PLAIN = {
+# No augmentation, dropout, schedule or averaging: only the order of the samples is random.
+WITHOUT_EXTRAS = {
     "flip_axes": [],
     "max_shift_vox": [0, 0, 0],
     "network": {"dropout": 0.0},
@@ -32,18 +32,20 @@ PLAIN = {
 }
 SGD = {"name": "sgd", "learning_rate": 1.0, "weight_decay": 0.0, "momentum": 0.99}
 # The first step of Nesterov's momentum 0.99 is 1.99 times the gradient.
-FIRST_STEP = 1.99
+FIRST_STEP_FACTOR = 1.99
 
 
 def train(cohort, out, *, max_steps, **changes) -> dict[str, torch.Tensor]:
     """Return the weights of a run that is only validated after its last step."""
-    settings = PLAIN | changes | {"max_steps": max_steps, "validate_every_steps": max_steps}
+    settings = (
+        WITHOUT_EXTRAS | changes | {"max_steps": max_steps, "validate_every_steps": max_steps}
+    )
     cohort.train(cohort.write_experiment(**settings), out)
     return weights_of(out)
 
 
 def initial_weights() -> dict[str, torch.Tensor]:
-    return tiny_task(**PLAIN).build_network(0).state_dict()
+    return tiny_task(**WITHOUT_EXTRAS).build_network(seed=0).state_dict()
 
 
 def distance_moved(weights: dict[str, torch.Tensor]) -> float:
@@ -69,8 +71,8 @@ def test_the_kept_weights_are_the_average_of_those_of_every_step(cohort, tmp_pat
 def test_a_gradient_is_clipped_to_its_bound(cohort, tmp_path):
     free = train(cohort, tmp_path / "free", max_steps=1, optimizer=SGD, max_gradient_norm=None)
     clipped = train(cohort, tmp_path / "cut", max_steps=1, optimizer=SGD, max_gradient_norm=0.01)
-    assert distance_moved(free) > 10 * FIRST_STEP * 0.01
-    assert distance_moved(clipped) == pytest.approx(FIRST_STEP * 0.01, rel=1e-3)
+    assert distance_moved(free) > 10 * FIRST_STEP_FACTOR * 0.01
+    assert distance_moved(clipped) == pytest.approx(FIRST_STEP_FACTOR * 0.01, rel=1e-3)
 
 
 def test_two_batches_that_are_accumulated_are_one_of_twice_their_size(cohort, tmp_path):
@@ -101,7 +103,7 @@ def test_a_constant_learning_rate_stays_at_its_peak():
     assert learning_rate(settings, 99) == settings.optimizer.learning_rate
 
 
-def test_a_loss_that_is_no_number_names_its_nodules_and_the_checkpoint(
+def test_a_nan_loss_is_reported_with_its_samples_and_the_last_checkpoint(
     cohort, tmp_path, monkeypatch
 ):
     loss = segmentation.supervised_loss
@@ -111,8 +113,11 @@ def test_a_loss_that_is_no_number_names_its_nodules_and_the_checkpoint(
     with pytest.raises(InputError, match="the loss became nan at step 5 on the samples") as caught:
         cohort.train(experiment, tmp_path)
 
+    # Draw the batch of step 5 again; batches count from 0.
     cubes = open_shards(cohort.shards)
-    indices = samples_of(cubes, read_table(cohort.splits, "splits"), run_parts(0, 5).train)
+    indices = samples_of(
+        cubes, read_table(cohort.splits, "splits"), run_parts(fold=0, num_folds=NUM_FOLDS).train
+    )
     store = load_store(cubes, indices)
     draw = tiny_task().sample_batch(store, BatchKey(seed=0, number=4))
     sample_ids = sorted(store.sample_id[row] for row in draw.sample.tolist())
@@ -122,7 +127,7 @@ def test_a_loss_that_is_no_number_names_its_nodules_and_the_checkpoint(
     assert checkpoint.name.startswith("step00000004-")
 
 
-def test_a_gradient_that_is_no_number_changes_no_weight(cohort, tmp_path, monkeypatch):
+def test_a_nan_gradient_stops_the_run_before_any_checkpoint(cohort, tmp_path, monkeypatch):
     monkeypatch.setattr(torch.nn.utils, "clip_grad_norm_", lambda *_, **__: torch.tensor(torch.nan))
     with pytest.raises(InputError, match="the gradient became nan at step 1 on the samples"):
         cohort.train(cohort.write_experiment(), tmp_path)
@@ -139,7 +144,7 @@ def test_a_finite_loss_that_explodes_stops_too(cohort, tmp_path):
         cohort.train(experiment, tmp_path)
 
 
-def test_the_samples_lie_on_the_device_that_the_process_was_given(cohort):
+def test_arrays_and_weights_are_on_the_trainers_device_and_columns_on_the_cpu(cohort):
     trainer = trainer_on("meta", tiny_task(), load_store(open_shards(cohort.shards), [0, 1, 2]))
     store = trainer.stores.train
     assert {array.device.type for array in store.arrays.values()} == {"meta"}
@@ -169,14 +174,14 @@ def test_the_first_processes_dice_is_what_all_go_by(cohort, monkeypatch):
 
     trainer.validate()
     assert trainer.state.history[-1]["validation_dice"] == 0.3
-    assert trainer.state.is_finished(trainer.settings)
+    assert trainer.state.is_finished(trainer.settings), "no gain, and the patience is 1"
     trainer.validate()
     assert trainer.state.best["value"] == 0.5
     assert trainer.state.num_worse == 0
 
 
 @pytest.mark.parametrize(("min_age_s", "expected"), [(0.0, [6, 12, 14]), (60.0, [14])])
-def test_an_epoch_has_its_checkpoint_unless_it_is_short(
+def test_each_epoch_ends_with_a_checkpoint_unless_the_last_one_is_too_recent(
     cohort, tmp_path, monkeypatch, min_age_s, expected
 ):
     saved_steps = []

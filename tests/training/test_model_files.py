@@ -34,7 +34,7 @@ def model() -> TrainedModel:
         temperature=1.0, plain=OperatingPoint(threshold=0.5, validation_dice=0.7)
     )
     run = task.run.replace(data_kind="scan")
-    return TrainedModel(run, task.build_network(0).state_dict(), calibration)
+    return TrainedModel(run, task.build_network(seed=0).state_dict(), calibration)
 
 
 @pytest.fixture
@@ -99,7 +99,7 @@ def test_the_pretrained_models_load(task):
         ("run/spacing_zyx_mm", [1.0, math.inf, 1.0]),
         ("run/num_channels", 10**9),
         ("calibration/plain/threshold", math.nan),
-        ("schema_version", 6),
+        ("schema_version", 6),  # not the current version
         (BIAS, torch.tensor([0.0, 1.0, math.nan, 1.0])),
         (BIAS, torch.zeros(3)),
         (BIAS, "many"),
@@ -119,7 +119,7 @@ def test_a_model_of_a_missing_extension_asks_for_that_extension(path):
         load_model(path)
 
 
-def test_files_that_are_no_model(tmp_path):
+def test_a_missing_a_garbled_and_a_foreign_file_are_refused(tmp_path):
     path = tmp_path / "model.pt"
     with pytest.raises(InputError, match="can't be read"):
         load_model(path)
@@ -144,12 +144,14 @@ def test_a_model_file_that_holds_code_is_refused_and_runs_none(path, tmp_path):
     assert not (tmp_path / "trace").exists()
 
 
-def test_a_model_is_refused_for_what_it_has_not_learned(model, path):
+def test_a_model_is_refused_for_another_task_or_kind_of_calibration(model, path):
     with pytest.raises(InputError, match="is a model for segmentation"):
         load_model(path, task="rating")
     with pytest.raises(InputError, match="a model with a WholeImageCalibration"):
         model.calibration_as(WholeImageCalibration)
 
+
+def test_models_must_match_the_experiment_and_the_data_and_be_given_once(path):
     assert len(load_models([path], tiny_experiment(), "scan")) == 1
     with pytest.raises(InputError, match="differences: max_steps"):
         load_models([path], tiny_experiment(max_steps=7), "scan")

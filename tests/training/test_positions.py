@@ -38,12 +38,14 @@ def test_positions_of_cubes_by_hand():
     """
     centers_mm = [[0, 0, -200], [100, -200, -100], [0, 0, 0]]
     positions = sample_positions(centers_mm, ["a", "a", "b"], slices=SLICES, spacing_mm=1.0)
-    np.testing.assert_allclose(positions[:, 0], [[0, 0, 0], [1, -1, 0.5], [-1, 0, 0]])
-    np.testing.assert_allclose(positions[:, 1, 0], [0.01, 0.01, 0.04])
-    np.testing.assert_allclose(positions[:, 1, 1:], 0.005)
+    centers, change_per_vox = positions[:, 0], positions[:, 1]
+    np.testing.assert_allclose(centers, [[0, 0, 0], [1, -1, 0.5], [-1, 0, 0]])
+    # Along z, the unit is half of the series' length.
+    np.testing.assert_allclose(change_per_vox[:, 0], [1 / 100, 1 / 100, 1 / 25])
+    np.testing.assert_allclose(change_per_vox[:, 1:], 1 / 200)
 
 
-def test_a_series_without_slices():
+def test_a_series_without_slices_is_refused():
     with pytest.raises(InputError, match="series c"):
         sample_positions([[0, 0, 0]], ["c"], slices=SLICES, spacing_mm=1.0)
 
@@ -54,8 +56,8 @@ def test_a_moved_crop_moves_its_position_and_a_flipped_one_mirrors_it():
     The sample has the position (0.2, 0.3, -0.4) as (z, y, x). Along z, it grows by 0.01 per voxel.
     """
     position = torch.tensor([[[0.2, 0.3, -0.4], [0.01, 0.02, 0.02]]] * 3)
-    draw = plain_draw([0, 0, 0], [[2, 4, 4], [4, 4, 4], [2, 4, 4]])
-    draw.is_flipped[2, 2] = True
+    draw = plain_draw(sample=[0, 0, 0], start=[[2, 4, 4], [4, 4, 4], [2, 4, 4]])
+    draw.is_flipped[2, 2] = True  # the third crop, along x
     expected = torch.tensor([[0.2, 0.3, -0.4], [0.22, 0.3, -0.4], [0.2, 0.3, 0.4]])
     torch.testing.assert_close(crop_positions(position, (20, 40, 40), draw, CROP), expected)
 
@@ -76,9 +78,12 @@ def test_inputs_hold_the_position_where_the_experiment_says_so(cohort, slices):
     torch.testing.assert_close(inputs_at([4, 4, 4], "position")[0, 1], torch.full(CROP, 0.02))
 
 
-def test_the_position_needs_the_table_and_a_network_that_needs_it_is_told_so(cohort):
+def test_position_inputs_need_the_table_of_slices(cohort):
     with pytest.raises(InputError, match="--slices"):
-        add_positions(open_shards(cohort.shards), tiny_settings(inputs="position"), None)
+        add_positions(open_shards(cohort.shards), tiny_settings(inputs="position"), slices=None)
+
+
+def test_the_position_network_needs_position_inputs():
     with pytest.raises(InputError, match="inputs: position"):
         tiny_experiment(network={"name": "position_unet"})
 

@@ -51,8 +51,9 @@ def test_two_processes_train_as_one_with_twice_the_batch(
     history = history_of(together)
     assert history["loss"].tolist() == pytest.approx(expected["loss"].tolist(), rel=1e-3)
     assert history["epoch"].tolist() == expected["epoch"].tolist()
-    initial = tiny_task(**shared).build_network(0).state_dict()
+    initial = tiny_task(**shared).build_network(seed=0).state_dict()
     trained = weights_of(alone)
+    # The weights have moved much further than the two runs may differ.
     assert max(float((trained[name] - initial[name]).abs().max()) for name in trained) > 0.01
     torch.testing.assert_close(weights_of(together), trained, rtol=1e-5, atol=1e-4)
 
@@ -65,7 +66,7 @@ def test_two_processes_train_as_one_with_twice_the_batch(
         (True, "4", SLURMEnvironment),
     ],
 )
-def test_several_tasks_of_slurm_are_processes_and_one_starts_its_own(
+def test_slurm_launches_the_processes_only_in_a_job_of_several_tasks(
     monkeypatch, is_slurm, num_tasks, environment_type
 ):
     fabric_type = Mock()
@@ -91,7 +92,7 @@ def stall(*_):
     time.sleep(3600)
 
 
-def test_cubes_that_never_come_are_not_waited_for(cohort, monkeypatch):
+def test_loading_samples_times_out_and_ends_the_stalled_worker(cohort, monkeypatch):
     monkeypatch.setattr(processes, "WORKER_TIMEOUT_S", 0.5)
     monkeypatch.setattr(store, "_MIN_SAMPLES_FOR_WORKERS", 1)
     monkeypatch.setattr(store, "_read_arrays", stall)
@@ -102,12 +103,12 @@ def test_cubes_that_never_come_are_not_waited_for(cohort, monkeypatch):
     assert not multiprocessing.active_children()
 
 
-def test_steps_that_never_come_are_not_waited_for(cohort, monkeypatch):
+def test_prefetching_steps_times_out_if_the_worker_stalls(cohort, monkeypatch):
     monkeypatch.setattr(processes, "WORKER_TIMEOUT_S", 0.5)
     monkeypatch.setattr(Steps, "__getitem__", stall)
     steps = Steps(tiny_task(), store.StreamedStore(open_shards(cohort.shards), [0, 1]), seed=0)
     with pytest.raises(InputError, match="returned nothing"), explaining_lost_processes():
-        next(steps.prefetch(1))
+        next(steps.prefetch(num_workers=1))
 
 
 @pytest.mark.parametrize(
@@ -117,7 +118,7 @@ def test_steps_that_never_come_are_not_waited_for(cohort, monkeypatch):
         RuntimeError("[/gloo/transport/tcp/pair.cc:547] Connection closed by peer [127.0.0.1]"),
     ],
 )
-def test_a_lost_process_is_told(error):
+def test_a_timeout_or_a_closed_connection_is_reported_as_a_lost_process(error):
     message = "another process of this run was lost"
     with pytest.raises(InputError, match=message), explaining_lost_processes():
         raise error
@@ -164,15 +165,16 @@ def die(_):
         (raise_unsendable_error, RuntimeError, "UnsendableError: the real cause"),
     ],
 )
-def test_a_workers_error_arrives_with_its_cause_and_place(read, kind, message):
+def test_a_workers_error_arrives_with_its_message_and_traceback(read, kind, message):
     with pytest.raises(kind) as raised, explaining_lost_processes():
         next(map_in_workers(read, [0], num_workers=1))
     assert str(raised.value) == message
-    assert read.__name__ in raised.value.__notes__[0]
+    worker_traceback = raised.value.__notes__[0]
+    assert read.__name__ in worker_traceback
     assert not multiprocessing.active_children(), "Python would wait for them at exit"
 
 
-def test_a_worker_that_dies_is_told_with_its_signal(monkeypatch):
+def test_a_worker_that_dies_is_reported_with_its_signal(monkeypatch):
     # torch installs its handler once per process, and the tests above have removed it.
     monkeypatch.setattr("torch.utils.data._utils.signal_handling._SIGCHLD_handler_set", False)
     monkeypatch.setattr(processes, "WORKER_TIMEOUT_S", 20.0)

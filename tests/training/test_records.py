@@ -28,16 +28,21 @@ def record_path(cohort, tmp_path_factory):
     return out / "record.json"
 
 
-def test_the_record_holds_the_changes_and_what_the_run_took(record_path):
+def test_the_record_holds_the_experiments_changes_and_the_calibration(record_path):
     record = load_record(record_path)
     assert record.run.experiment.changes == {"max_steps": 1}
-    assert record.training.training_s > 0
-    assert record.total_duration_s == record.duration_s
-    assert record.training.num_gpus == int(torch.cuda.is_available())
-    assert (record.hardware.gpu_peak_memory_mb is None) == (record.training.num_gpus == 0)
-    assert record.hardware.peak_memory_children_mb >= 0
     assert record.calibration.details["plain"]
     assert record.calibration.details["flipped"]
+
+
+def test_the_record_holds_the_runs_time_hardware_and_energy(record_path):
+    record = load_record(record_path)
+    assert record.training.training_s > 0
+    assert record.total_duration_s == record.duration_s, "the run had a single session"
+    assert record.training.num_gpus == int(torch.cuda.is_available())
+    assert (record.hardware.gpu_peak_memory_mb is None) == (record.training.num_gpus == 0)
+    assert record.hardware.peak_memory_children_mb >= 0  # it is 0 without child processes
+    # Without counters the energy is null, so only its key is certain.
     assert '"energy_j"' in record_path.read_text()
 
 
@@ -71,8 +76,8 @@ def test_energy_is_what_the_counters_moved_and_none_without_them(tmp_path):
     write_counter(tmp_path, "intel-rapl:0", 6_500_000)
     write_counter(tmp_path, "intel-rapl:1", 1_000_000)  # it wrapped around
     write_counter(tmp_path, "intel-rapl:0:0", 6_000_000)  # a part of the first package
-    assert meter.spent_j() == pytest.approx(2.5 + 7)
-    assert meter.spent_j() == 0
+    assert meter.spent_j() == pytest.approx((6.5 - 4) + (10 - 4 + 1))
+    assert meter.spent_j() == 0, "each reading counts from the one before"
 
 
 def test_energy_of_all_sessions_is_added_up(cohort, tmp_path, monkeypatch):
@@ -97,6 +102,7 @@ def test_energy_of_all_sessions_is_added_up(cohort, tmp_path, monkeypatch):
     num_in_first_job = len(saved_j)
     cohort.train(experiment, tmp_path)
     assert len(saved_j) > num_in_first_job > 0
+    # Each checkpoint adds one reading of 3 J, and the resumed job goes on counting.
     assert saved_j == [3.0 * (number + 1) for number in range(len(saved_j))]
     assert load_record(tmp_path / "record.json").training.energy_j == saved_j[-1]
 

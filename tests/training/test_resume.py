@@ -11,8 +11,9 @@ import time
 from pathlib import Path
 
 import h5py
+import pandas as pd
 import pytest
-from model_factory import EVERY_AUGMENTATION, assert_same_run, history_of
+from model_factory import EVERY_AUGMENTATION, TINY, assert_same_run, history_of
 from needs import ROOT
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
 from terminations import sigterm_in_validation
@@ -41,15 +42,17 @@ def step_of(checkpoint: Path) -> int:
 
 @pytest.mark.parametrize("number", [1, 2, 3])
 def test_sigterm_within_a_validation(cohort, tmp_path, number):
+    """The run saves the step of that validation, and resumes to the uninterrupted result."""
     experiment = cohort.write_experiment(validate_every_steps=2, patience_validations=5)
     cohort.train(experiment, tmp_path / "calm")
     folder = preempt(cohort, experiment, tmp_path / "ended", in_validation=number)
-    assert step_of(list_checkpoints(folder)[0]) == 2 * number
+    newest = list_checkpoints(folder)[0]
+    assert step_of(newest) == 2 * number
     cohort.train(experiment, tmp_path / "ended")
     assert_same_run(tmp_path / "calm", tmp_path / "ended")
 
 
-def test_the_validation_that_is_made_up_for_may_be_the_last(cohort, tmp_path):
+def test_a_validation_that_is_repeated_on_resuming_can_stop_the_run_early(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=50,
         validate_every_steps=2,
@@ -62,15 +65,28 @@ def test_the_validation_that_is_made_up_for_may_be_the_last(cohort, tmp_path):
     assert len(history_of(tmp_path)) == 4
 
 
-def test_a_run_goes_on_from_the_folder_that_is_named(cohort, tmp_path, caplog):
+def assert_other_experiment_is_refused(cohort, checkpoints: Path, out: Path) -> None:
+    another = cohort.write_experiment("another", max_steps=7)
+    with pytest.raises(InputError, match=r"another run: .*\.name was resumed and is another"):
+        cohort.train(another, out, resume=checkpoints)
+
+
+def assert_time_of_both_sessions_is_recorded(out: Path) -> None:
+    record = load_record(out / "record.json")
+    earlier_s = record.training.earlier_sessions_s
+    assert earlier_s > 0
+    assert record.total_duration_s == pytest.approx(record.duration_s + earlier_s)
+
+
+def test_a_run_resumes_from_a_named_folder_only_if_it_holds_its_own_checkpoints(
+    cohort, tmp_path, caplog
+):
     experiment = cohort.write_experiment("resumed")
     elsewhere = tmp_path / "elsewhere"
     shutil.move(preempt(cohort, experiment, tmp_path / "first"), elsewhere)
     out = tmp_path / "second"
 
-    another = cohort.write_experiment("another", max_steps=7)
-    with pytest.raises(InputError, match=r"another run: .*\.name was resumed and is another"):
-        cohort.train(another, tmp_path / "other", resume=elsewhere)
+    assert_other_experiment_is_refused(cohort, elsewhere, tmp_path / "other")
     empty = tmp_path / "empty"
     shutil.copytree(elsewhere, empty, ignore=shutil.ignore_patterns("step*.pt"))
     with pytest.raises(InputError, match="empty has no valid checkpoint"):
@@ -78,28 +94,32 @@ def test_a_run_goes_on_from_the_folder_that_is_named(cohort, tmp_path, caplog):
 
     caplog.set_level("INFO")
     cohort.train(experiment, out, resume=elsewhere)
-    assert "resuming after step 3" in caplog.text
-    record = load_record(out / "record.json")
-    earlier_s = record.training.earlier_sessions_s
-    assert earlier_s > 0
-    assert record.total_duration_s == pytest.approx(record.duration_s + earlier_s)
-    assert len(history_of(out)) == 6
+    assert "resuming after step 3" in caplog.text  # the step of the first validation
+    assert_time_of_both_sessions_is_recorded(out)
+    assert len(history_of(out)) == TINY["max_steps"]
+    # A finished run removes its checkpoints.
     assert not elsewhere.exists()
     assert not (out / "checkpoints").exists()
 
 
-@pytest.mark.parametrize("what", ["code", "data"])
-def test_other_code_or_data_is_another_run(cohort, tmp_path, monkeypatch, what):
+def test_changed_code_cannot_resume_a_run(cohort, tmp_path, monkeypatch):
+    experiment = cohort.write_experiment()
+    folder = preempt(cohort, experiment, tmp_path)
+    monkeypatch.setattr(fit, "code_digest", lambda *_: "another")
+    with pytest.raises(InputError, match=r"another run: .*code was"):
+        cohort.train(experiment, tmp_path / "second", resume=folder)
+    model = cohort.train(experiment, tmp_path / "second")
+    assert model.is_file(), "without --resume it is a run of its own"
+
+
+def test_changed_data_cannot_resume_a_run(cohort, tmp_path):
     experiment = cohort.write_experiment()
     folder = preempt(cohort, experiment, tmp_path)
     shards = list(cohort.shards)
-    if what == "code":
-        monkeypatch.setattr(fit, "code_digest", lambda *_: "another")
-    else:
-        shards[0] = shutil.copyfile(shards[0], tmp_path / "shard00.h5")
-        with h5py.File(shards[0], "r+") as file:
-            file["sha256"][...] = file["sha256"][...] + 1
-    with pytest.raises(InputError, match=f"another run: .*{what} was"):
+    shards[0] = shutil.copyfile(shards[0], tmp_path / "shard00.h5")
+    with h5py.File(shards[0], "r+") as file:
+        file["sha256"][...] = file["sha256"][...] + 1  # a run knows its samples by their digests
+    with pytest.raises(InputError, match=r"another run: .*data was"):
         cohort.train(experiment, tmp_path / "second", shards=shards, resume=folder)
     model = cohort.train(experiment, tmp_path / "second", shards=shards)
     assert model.is_file(), "without --resume it is a run of its own"
@@ -144,16 +164,19 @@ def run_interrupted(flags: list[str], out: Path, signals_by_step: dict[int, int]
 
 
 @pytest.mark.slow
-def test_worker_processes_outlive_the_signal_to_the_jobs_group(cohort, tmp_path):
+def test_a_job_with_workers_ends_cleanly_on_sigterm_to_its_process_group_and_resumes(
+    cohort, tmp_path
+):
     experiment = cohort.write_experiment(max_steps=200, checkpoint_every_steps=3)
     flags = [*cohort.train_flags(experiment, tmp_path), "--loading", "workers"]
-    assert run_interrupted(flags, tmp_path, {6: signal.SIGTERM}) == [EXIT_PREEMPTED, 0]
+    codes = run_interrupted(flags, tmp_path, signals_by_step={6: signal.SIGTERM})
+    assert codes == [EXIT_PREEMPTED, 0]
     assert "ended by SIGTERM" in (tmp_path / "job0.log").read_text()
     assert "resuming after step" in (tmp_path / "job1.log").read_text()
 
 
 @pytest.mark.slow
-def test_a_run_killed_at_random_moments_is_the_undisturbed_one(cohort, tmp_path):
+def test_a_run_killed_at_random_moments_equals_an_uninterrupted_one(cohort, tmp_path):
     seed = int(os.environ.get("QUORUM_KILL_SEED", time.time_ns() % 10**6))
     print(f"QUORUM_KILL_SEED={seed}")
     rng = random.Random(seed)
@@ -166,7 +189,7 @@ def test_a_run_killed_at_random_moments_is_the_undisturbed_one(cohort, tmp_path)
         **EVERY_AUGMENTATION,
     )
     calm = tmp_path / "calm"
-    assert run_interrupted(cohort.train_flags(experiment, calm), calm, {}) == [0]
+    assert run_interrupted(cohort.train_flags(experiment, calm), calm, signals_by_step={}) == [0]
 
     killed = tmp_path / "killed"
     flags = [*cohort.train_flags(experiment, killed), "--out-tensorboard", str(killed / "board")]
@@ -186,22 +209,34 @@ def test_a_run_killed_at_random_moments_is_the_undisturbed_one(cohort, tmp_path)
 
 
 @pytest.mark.slow
-def test_two_processes_killed_and_told_to_end_are_the_undisturbed_ones(cohort, tmp_path):
+def test_a_run_of_two_processes_resumes_exactly_after_sigkill_and_sigterm(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=160, validate_every_steps=40, checkpoint_every_steps=3
     )
     calm = tmp_path / "calm"
     flags = [*cohort.train_flags(experiment, calm), "--devices", "2"]
-    assert run_interrupted(flags, calm, {}) == [0]
+    assert run_interrupted(flags, calm, signals_by_step={}) == [0]
     killed = tmp_path / "killed"
     flags = [*cohort.train_flags(experiment, killed), "--devices", "2"]
-    codes = run_interrupted(flags, killed, {20: signal.SIGKILL, 60: signal.SIGTERM})
+    codes = run_interrupted(flags, killed, signals_by_step={20: signal.SIGKILL, 60: signal.SIGTERM})
     assert codes == [-signal.SIGKILL, EXIT_PREEMPTED, 0]
     assert_same_run(calm, killed)
 
 
+def assert_tensorboard_shows_the_history(folder: Path, history: pd.DataFrame) -> None:
+    # The files' names don't say on which machine they were written.
+    assert [path.name for path in folder.iterdir()] == ["events.out.tfevents.0"]
+    # They contain each step once, whatever was written before the kills.
+    board = EventAccumulator(str(folder), size_guidance={"scalars": 0}).Reload()  # 0 keeps all
+    losses = board.Scalars("loss")
+    assert [event.step for event in losses] == history["step"].tolist()
+    assert [event.value for event in losses] == pytest.approx(history["loss"].tolist())
+    validated_steps = history.dropna(subset="validation_dice")["step"].tolist()
+    assert [event.step for event in board.Scalars("validation_dice")] == validated_steps
+
+
 @pytest.mark.slow
-def test_a_run_killed_and_resumed_is_the_undisturbed_one(cohort, tmp_path):
+def test_a_run_killed_and_resumed_has_the_outputs_of_an_uninterrupted_one(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=100, validate_every_steps=25, checkpoint_every_steps=3
     )
@@ -209,7 +244,7 @@ def test_a_run_killed_and_resumed_is_the_undisturbed_one(cohort, tmp_path):
     cohort.train(experiment, calm)
     killed = tmp_path / "killed"
     flags = [*cohort.train_flags(experiment, killed), "--out-tensorboard", str(killed / "board")]
-    codes = run_interrupted(flags, killed, {9: signal.SIGKILL, 30: signal.SIGTERM})
+    codes = run_interrupted(flags, killed, signals_by_step={9: signal.SIGKILL, 30: signal.SIGTERM})
     assert codes == [-signal.SIGKILL, EXIT_PREEMPTED, 0]
     assert "resuming after step" in (killed / "job1.log").read_text()
     assert "resuming after step" in (killed / "job2.log").read_text()
@@ -217,17 +252,9 @@ def test_a_run_killed_and_resumed_is_the_undisturbed_one(cohort, tmp_path):
     assert_same_run(calm, killed)
     history = history_of(killed)
     assert history["step"].tolist() == list(range(1, 101))
-    assert history["validation_dice"].count() == 4
+    assert history.dropna(subset="validation_dice")["step"].tolist() == [25, 50, 75, 100]
     assert load_model(killed / "model.pt").calibration == load_model(calm / "model.pt").calibration
     digests = {load_record(out / "record.json").training.data_sha256 for out in (calm, killed)}
     assert len(digests) == 1
     assert not (killed / "checkpoints").exists()
-
-    # The files' names don't say on which machine they were written.
-    assert [path.name for path in (killed / "board").iterdir()] == ["events.out.tfevents.0"]
-    # They contain each step once, whatever was written before the kills.
-    board = EventAccumulator(str(killed / "board"), size_guidance={"scalars": 0}).Reload()
-    losses = board.Scalars("loss")
-    assert [event.step for event in losses] == list(range(1, 101))
-    assert [event.value for event in losses] == pytest.approx(history["loss"].tolist())
-    assert [event.step for event in board.Scalars("validation_dice")] == [25, 50, 75, 100]
+    assert_tensorboard_shows_the_history(killed / "board", history)

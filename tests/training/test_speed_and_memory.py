@@ -62,10 +62,13 @@ def test_channels_come_last_on_a_cpu_and_on_a_gpu_in_bf16():
     assert not choose_speed(fp32, "cuda").is_channels_last
     never = SpeedConfig(is_channels_last=False)
     assert choose_speed(never, "cpu").memory_format() == torch.contiguous_format
-    assert not choose_speed(bf16, "cuda").is_compiled, "until it is measured"
 
 
-def test_a_step_is_timed_on_a_copy_of_the_trainer(cohort):
+def test_a_network_is_not_compiled_until_the_gain_is_measured():
+    assert not choose_speed(SpeedConfig(precision="bf16"), "cuda").is_compiled
+
+
+def test_timing_a_step_leaves_the_weights_unchanged(cohort):
     trainer = make_trainer(cohort)
     before = {name: value.clone() for name, value in trainer.network.state_dict().items()}
     assert trial_steps.time_step(trainer, is_compiled=False) > 0
@@ -86,7 +89,7 @@ def test_compiling_is_only_measured_where_it_may_pay(cohort):
     # Compiling isn't tried with fewer than 2000 steps left.
     short = as_on_gpu(make_trainer(cohort, is_deterministic=False, max_steps=1999))
     nearly_done = as_on_gpu(make_trainer(cohort, **WORTH_COMPILING))
-    nearly_done.state.step = 9000 - 1999
+    nearly_done.state.step = WORTH_COMPILING["max_steps"] - 1999
     for trainer in (on_cpu, deterministic, short, nearly_done):
         trial = measure_compiling(trainer)
         assert (trial.is_faster, trial.plain_step_s, trial.compiled_step_s) == (False, None, None)
@@ -106,7 +109,9 @@ def test_a_network_that_the_compiler_refuses_runs_without(cohort, monkeypatch, c
 
 
 @pytest.mark.parametrize("is_faster", [True, False])
-def test_what_was_measured_is_done_and_recorded(cohort, tmp_path, monkeypatch, is_faster):
+def test_a_network_is_compiled_only_if_that_was_faster_and_the_trial_is_recorded(
+    cohort, tmp_path, monkeypatch, is_faster
+):
     compiled = []
 
     def note_compiling(network):
@@ -131,21 +136,24 @@ def test_the_largest_batch_is_found_by_trying_no_size_twice(limit):
         tried.append(size)
         return size <= limit
 
-    assert largest_batch(fits, 32) == min(limit, 32)
+    assert largest_batch(fits, max_size=32) == min(limit, 32)
     assert len(tried) == len(set(tried))
 
 
 @pytest.mark.slow
-def test_a_batch_that_fits_is_said_on_request_and_nothing_written(cohort, tmp_path, caplog):
+def test_finding_the_batch_size_logs_it_and_writes_nothing(cohort, tmp_path, caplog):
     caplog.set_level("INFO")
     cohort.train(cohort.write_experiment(), tmp_path, find_batch_size=True)
+    # The search ends at the number of training samples.
     assert "12 crops (up to 12 tested)" in caplog.text
     assert "in memory: 12 training samples and 4 validation samples" in caplog.text
     assert not any(tmp_path.iterdir())
 
 
-def test_a_step_that_does_not_fit_is_told_from_one_that_fails(cohort):
+def test_the_search_stops_where_memory_runs_out_and_raises_other_errors(cohort):
     class Hungry(torch.nn.Conv3d):
+        """Asks for a terabyte if a batch has more than three crops."""
+
         def forward(self, image):
             torch.empty(2**40 if len(image) > 3 else 1, dtype=torch.uint8)
             return super().forward(image)
@@ -159,20 +167,21 @@ def test_a_step_that_does_not_fit_is_told_from_one_that_fails(cohort):
         return find_batch_size(trainer)
 
     assert largest_for(Hungry(1, 1, 1)) == 3
-    assert resource.getrlimit(resource.RLIMIT_AS)[0] == resource.RLIM_INFINITY
+    soft_limit, _ = resource.getrlimit(resource.RLIMIT_AS)
+    assert soft_limit == resource.RLIM_INFINITY, "the search lifts its bound on memory again"
     with pytest.raises(RuntimeError, match="cannot be multiplied"):
-        largest_for(torch.nn.Linear(3, 2))
+        largest_for(torch.nn.Linear(3, 2))  # its shape doesn't match the crops
 
 
 def test_bounded_memory_runs_out():
-    with memory.bounded_memory(50), pytest.raises(RuntimeError) as caught:
+    with memory.bounded_memory(limit_mb=50), pytest.raises(RuntimeError) as caught:
         torch.empty(400 * 2**20, dtype=torch.uint8)
     assert memory.is_out_of_memory(caught.value)
 
 
-def test_memory_that_cannot_be_limited_is_not_searched(monkeypatch):
+def test_bounding_memory_is_refused_outside_of_linux(monkeypatch):
     monkeypatch.setattr(sys, "platform", "darwin")
-    with pytest.raises(InputError, match="Linux"), memory.bounded_memory(50):
+    with pytest.raises(InputError, match="Linux"), memory.bounded_memory(limit_mb=50):
         pass
 
 
@@ -184,10 +193,11 @@ def test_a_trial_is_two_whole_steps(cohort):
         has_gradients = all(weight.grad is not None for weight in trainer.network.parameters())
         states = trainer.optimizers[0].state.values()
         state_size = sum(value.numel() for state in states for value in state.values())
-        calls.append((len(inputs[0]), outputs.dtype, has_gradients, state_size))
+        (image,) = inputs
+        calls.append((len(image), outputs.dtype, has_gradients, state_size))
 
     trainer.network.register_forward_hook(note_call)
-    assert trial_steps._step_fits(trainer, 5)
+    assert trial_steps._step_fits(trainer, batch_size=5)
     sizes, dtypes, has_gradients, state_sizes = zip(*calls, strict=True)
     # Two steps of two batches: the second batch adds to gradients, the second step has moments.
     assert sizes == (5,) * 4
@@ -195,7 +205,7 @@ def test_a_trial_is_two_whole_steps(cohort):
     assert has_gradients == (False, True) * 2
     assert state_sizes[:2] == (0, 0)
     num_weights = sum(weight.numel() for weight in trainer.network.parameters())
-    assert min(state_sizes[2:]) >= 2 * num_weights
+    assert min(state_sizes[2:]) >= 2 * num_weights  # AdamW keeps two moments per weight
 
 
 def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
@@ -210,7 +220,9 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
     monkeypatch.setattr(trial_steps, "_step_fits", lambda _, size: size < 2)
     monkeypatch.setattr(memory, "bounded_memory", note_bound)
     monkeypatch.setattr(memory, "used_mb", lambda: 300)
-    monkeypatch.setattr(memory, "device_memory", lambda _: memory.DeviceMemory(900, 1000))
+    monkeypatch.setattr(
+        memory, "device_memory", lambda _: memory.DeviceMemory(free_mb=900, total_mb=1000)
+    )
     for limit_mb in (None, 700, 5000, 200):
         find_batch_size(trainer, limit_mb=limit_mb)
     assert bounds_mb == [900, 400, 900, 0]
@@ -225,7 +237,9 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
         pytest.param("quorum.tasks.segmentation.task.NoduleTask.calibrate", id="at the end"),
     ],
 )
-def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch, failing_function):
+def test_running_out_of_memory_is_reported_with_the_batch_and_a_remedy(
+    cohort, tmp_path, monkeypatch, failing_function
+):
     def fail(*_, **__):
         raise RuntimeError("[enforce fail] DefaultCPUAllocator: can't allocate memory: 99 bytes")
 
@@ -249,7 +263,7 @@ def test_memory_that_runs_out_says_what_was_asked(cohort, tmp_path, monkeypatch,
         pytest.param("quorum.training.task.Task.build_network", id="when the network is built"),
     ],
 )
-def test_memory_that_runs_out_before_the_first_step(
+def test_running_out_of_memory_before_the_first_step_suggests_streaming(
     cohort, tmp_path, monkeypatch, failing_function, find_batch_size
 ):
     def fail(*_, **__):
@@ -258,15 +272,19 @@ def test_memory_that_runs_out_before_the_first_step(
     monkeypatch.setattr(failing_function, fail)
     with pytest.raises(InputError) as caught:
         cohort.train(cohort.write_experiment(), tmp_path, find_batch_size=find_batch_size)
+    # The run loads 12 samples to train on, and 4 to validate on.
     for phrase in ("99 bytes", "16 samples", "enough cpu memory", "MiB free", "--loading workers"):
         assert phrase in str(caught.value)
 
 
-def test_what_is_out_of_memory():
+def test_only_a_failed_allocation_counts_as_out_of_memory():
     assert memory.is_out_of_memory(torch.OutOfMemoryError("CUDA out of memory."))
     assert not memory.is_out_of_memory(RuntimeError("shape mismatch"))
+
+
+def test_the_host_has_free_memory_but_less_than_its_total():
     host = memory.device_memory("cpu")
-    assert host.free_mb <= host.total_mb
+    assert 0 < host.free_mb < host.total_mb
 
 
 def test_the_hosts_memory_is_not_mistaken_for_the_gpus():

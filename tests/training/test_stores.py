@@ -33,6 +33,11 @@ from quorum.training.store import (
 STREAMING = Hardware(loading="workers")
 
 
+def has_read_whole_samples(store: StreamedStore) -> bool:
+    """Return whether the cached property `arrays`, which reads them, has been used."""
+    return "arrays" in vars(store)
+
+
 def test_streamed_cubes_give_the_very_same_run(cohort, tmp_path):
     experiment = cohort.write_experiment(max_steps=4, accumulate_batches=2, target="staple")
     digests = set()
@@ -61,25 +66,26 @@ def test_streamed_batches_equal_those_in_memory_and_read_only_crops(cohort, disp
     task = tiny_task(elastic=elastic, max_hidden_end_slices=4, flip_axes=["z", "x"])
     in_memory = Steps(task, load_store(cubes, indices), seed=0)
     streamed = StreamedStore(cubes, indices)
-    assert len(Steps(task, streamed, seed=0, first=2)) == 4
+    assert len(Steps(task, streamed, seed=0, first=2)) == 6 - 2
 
     for number in range(6):
         step = Steps(task, streamed, seed=0, first=number)[0]
         ((store, draw),) = step.draws
         assert step.number == number
         assert max(store.arrays["image"].shape[2:]) <= 32 + 2 * np.ceil(displacement_vox)
-        expected = task.make_batch(*in_memory[number].draws[0])
+        ((whole_store, whole_draw),) = in_memory[number].draws
+        expected = task.make_batch(whole_store, whole_draw)
         torch.testing.assert_close(task.make_batch(store, draw), expected, rtol=0, atol=0)
-    assert "arrays" not in vars(streamed)
+    assert not has_read_whole_samples(streamed)
 
 
 def test_parts_of_a_streamed_store_keep_changed_arrays(cohort):
     store = StreamedStore(open_shards(cohort.shards), [0, 1])
     store.arrays["image"] = torch.zeros_like(store.arrays["image"])
-    assert not store.part(1, 2).arrays["image"].any()
+    assert not store.part(first=1, stop=2).arrays["image"].any()
 
 
-def test_a_run_knows_its_data_without_reading_them(cohort, tmp_path):
+def test_the_digest_depends_on_the_images_and_their_order_but_reads_none(cohort, tmp_path):
     cubes = open_shards(cohort.shards)
     other_cubes = open_shards(make_shard(tmp_path / "other.h5", 12, shape=SHAPE))
     streamed = StreamedStore(cubes, [0, 1])
@@ -88,13 +94,14 @@ def test_a_run_knows_its_data_without_reading_them(cohort, tmp_path):
     digests = {store_digest(store) for store in (streamed, with_other_images, in_other_order)}
     assert len(digests) == 3
     assert store_digest(streamed) == store_digest(load_store(cubes, [0, 1]))
-    assert "arrays" not in vars(streamed)
+    assert not has_read_whole_samples(streamed)
 
 
 @pytest.mark.parametrize("workers", [0, 1])
 def test_a_damaged_cube_is_named_by_worker_processes_too(cohort, tmp_path, monkeypatch, workers):
     bad = tmp_path / "bad.h5"
     shutil.copyfile(cohort.shards[0], bad)
+    # Overwrite the start of one compressed chunk of the images.
     with h5py.File(bad) as file:
         offset = file["image"].id.get_chunk_info(3).byte_offset
     with bad.open("r+b") as file:
@@ -105,7 +112,7 @@ def test_a_damaged_cube_is_named_by_worker_processes_too(cohort, tmp_path, monke
         load_store(open_shards(bad), range(6), workers=workers)
 
 
-def test_a_cube_that_breaks_while_it_is_streamed_stays_one_sentence(cohort, tmp_path, monkeypatch):
+def test_an_input_error_in_a_streaming_worker_keeps_its_message(cohort, tmp_path, monkeypatch):
     def fail(*_):
         raise InputError("the shard bad.h5 is damaged", "a whole shard", "make it again")
 
@@ -114,7 +121,7 @@ def test_a_cube_that_breaks_while_it_is_streamed_stays_one_sentence(cohort, tmp_
         cohort.train(cohort.write_experiment(), tmp_path, hardware=STREAMING)
 
 
-def test_processes_that_read_side_by_side_read_the_same(cohort, monkeypatch):
+def test_loading_with_two_workers_gives_the_same_arrays(cohort, monkeypatch):
     cubes = open_shards(cohort.shards)
     indices = [5, 2, 17, 9]
     alone = load_store(cubes, indices, arrays=("readers", "staple"))
@@ -123,14 +130,16 @@ def test_processes_that_read_side_by_side_read_the_same(cohort, monkeypatch):
     torch.testing.assert_close(together.arrays, alone.arrays, rtol=0, atol=0)
 
 
-def test_what_fits_into_memory(monkeypatch):
-    assert fits_memory(100, (40, 80, 80), device="cpu", memory_mb=3000)
-    assert not fits_memory(897, (40, 80, 80), device="cpu", memory_mb=2000)
-    # On a GPU: 897 cubes with masks take 1.6 GB, and may use half of the free memory.
+def test_samples_may_take_half_of_the_free_memory(monkeypatch):
+    """With their masks, 897 of these cubes take 1.6 GB."""
+    cube_vox = (40, 80, 80)
+    assert fits_memory(100, cube_vox, device="cpu", memory_mb=3000)
+    assert not fits_memory(897, cube_vox, device="cpu", memory_mb=2000)
+    # `mem_get_info` returns the GPU's free bytes, and its total, which doesn't matter here.
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (3000 * 10**6, 0))
-    assert not fits_memory(897, (40, 80, 80), device="cuda")
+    assert not fits_memory(897, cube_vox, device="cuda")
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (4000 * 10**6, 0))
-    assert fits_memory(897, (40, 80, 80), device="cuda")
+    assert fits_memory(897, cube_vox, device="cuda")
 
 
 @pytest.mark.parametrize(
@@ -152,7 +161,7 @@ def test_samples_must_fit_both_the_job_and_the_gpu(
     monkeypatch.setattr(memory, "device_memory", memories.get)
     limits = {"device": "cuda", "memory_mb": job_mb, "num_processes": num_processes}
     # These scans take 14 GB.
-    assert fits_memory(500, (160, 160, 160), **limits) is fits
+    assert fits_memory(num_samples=500, shape_vox=(160, 160, 160), **limits) is fits
 
 
 @pytest.fixture
@@ -165,7 +174,9 @@ def local_disk(tmp_path, monkeypatch, caplog) -> Path:
     return folder
 
 
-def test_local_copies_hold_the_same_and_go_at_the_end(cohort, local_disk, monkeypatch, caplog):
+def test_local_copies_equal_the_shards_and_are_removed_at_exit(
+    cohort, local_disk, monkeypatch, caplog
+):
     at_exit = []
 
     def register(function, *args, **kwargs):
@@ -187,7 +198,7 @@ def test_local_copies_hold_the_same_and_go_at_the_end(cohort, local_disk, monkey
     assert list(local_disk.iterdir()) == []
 
 
-def test_nothing_is_copied_without_a_folder_of_the_nodes_own(cohort, monkeypatch, tmp_path):
+def test_nothing_is_copied_if_tmpdir_is_the_default_missing_or_unset(cohort, monkeypatch, tmp_path):
     cubes = open_shards(cohort.shards)
     for value in ("/tmp", "/tmp/", str(tmp_path / "missing")):
         monkeypatch.setenv("TMPDIR", value)
@@ -196,7 +207,9 @@ def test_nothing_is_copied_without_a_folder_of_the_nodes_own(cohort, monkeypatch
     assert copy_to_local_disk(cubes) is cubes
 
 
-def test_a_full_disk_is_left_alone(cohort, local_disk, monkeypatch, caplog):
+def test_nothing_is_copied_to_a_disk_with_only_5_percent_to_spare(
+    cohort, local_disk, monkeypatch, caplog
+):
     cubes = open_shards(cohort.shards)
     size = sum(path.stat().st_size for path in cohort.shards)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=size * 1.05))

@@ -70,13 +70,14 @@ class Adversaries(Task):
 
     def training_step(self, trainer, batches):
         (real,) = batches
+        generator_optimizer, critic_optimizer = trainer.optimizers
         fake = trainer.network["generator"](torch.randn(real.shape))
         critic = trainer.network["critic"]
         critic_loss = (softplus(-critic(real)) + softplus(critic(fake.detach()))).mean()
         losses = {"loss_critic": trainer.backward(critic_loss)}
-        trainer.update(trainer.optimizers[1])
+        trainer.update(critic_optimizer)
         losses["loss"] = trainer.backward(softplus(-critic(fake)).mean())
-        trainer.update(trainer.optimizers[0])
+        trainer.update(generator_optimizer)
         return losses
 
 
@@ -113,7 +114,11 @@ def make_run_spec(learning_rate, **changes):
 @pytest.mark.slow
 def test_a_toy_task_learns_resumes_exactly_and_scores(store, tmp_path):
     run = make_run_spec(
-        0.02, max_steps=60, validate_every_steps=15, checkpoint_every_steps=5, ema_decay=0.5
+        learning_rate=0.02,
+        max_steps=60,
+        validate_every_steps=15,
+        checkpoint_every_steps=5,
+        ema_decay=0.5,
     )
     calm = trainer_on("cpu", MeanBrightness(run), store)
     calm.fit()
@@ -127,28 +132,30 @@ def test_a_toy_task_learns_resumes_exactly_and_scores(store, tmp_path):
     expected = pd.DataFrame(calm.state.history).drop(columns="duration_s")
     pd.testing.assert_frame_equal(history, expected)
     errors = history["validation_error"].dropna()
-    assert len(errors) == 4
+    assert len(errors) == 60 // 15
     assert errors.iloc[-1] < errors.iloc[0] / 2
 
     with torch.inference_mode():
         predict = resumed.speed.predictor(resumed.average.module)
         scores = resumed.task.score(predict, store, Calibration())
     assert scores["error"].mean() == pytest.approx(errors.iloc[-1])
+    # By default, the table is named after the task in the settings.
     assert list(resumed.task.summarize(scores, resamples=1, seed=0)) == ["segmentation_scores"]
 
 
 def test_two_networks_are_updated_in_turn(store):
-    trainer = trainer_on("cpu", Adversaries(make_run_spec(0.1)), store)
+    trainer = trainer_on("cpu", Adversaries(make_run_spec(learning_rate=0.1)), store)
     steps = Steps(trainer.task, store, seed=0)
     for number in range(300):
         assert set(trainer.training_step(*steps[number])) == {"loss", "loss_critic"}
+    # The generator is linear, and its input has a mean of 0.
     generated_mean = float(trainer.network["generator"].bias.detach())
     # The real numbers of `Adversaries` are all 3.
     assert generated_mean == pytest.approx(3.0, abs=0.5)
 
 
 def test_a_task_may_set_its_gradients_itself(store):
-    trainer = trainer_on("cpu", GradientByHand(make_run_spec(0.1)), store)
+    trainer = trainer_on("cpu", GradientByHand(make_run_spec(learning_rate=0.1)), store)
     steps = Steps(trainer.task, store, seed=0)
     for number in range(50):
         trainer.training_step(*steps[number])

@@ -40,21 +40,23 @@ def test_imagenet_weights_start_a_network_in_2d_and_3d(dimensions):
         return kernel.sum(2) if dimensions == 3 else kernel
 
     settings = tiny_settings(**ExperimentFile.find("suspicion_imagenet").changes)
-    network = settings.network.replace(dimensions=dimensions).build(1, 1)
+    network = settings.network.replace(dimensions=dimensions).build(num_inputs=1, num_outputs=1)
     load_pretrained(network, settings)
     published = transfer.read_weights(transfer.find_start(settings))
 
     kernel = summed_over_z(network.features._blocks[3]._depthwise_conv.weight)
     assert torch.allclose(kernel, published["_blocks.3._depthwise_conv.weight"], atol=1e-6)
+    # The first layer adds up its three colour channels, for grey images.
     stem = summed_over_z(network.features._conv_stem.weight)
     assert torch.allclose(stem, published["_conv_stem.weight"].sum(1, keepdim=True), atol=1e-5)
 
 
-def test_weights_in_medicalnets_format_come_from_a_url_once(tmp_path, monkeypatch):
+def test_weights_from_a_url_are_verified_by_their_sha256_and_cached(tmp_path, monkeypatch):
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path / "hub"))
     features = build("resnet", depth=10).features.state_dict()
     assert len(features) == 72, "as in the published file"
     path = tmp_path / "resnet_10.pth"
+    # This is MedicalNet's format.
     torch.save({"state_dict": {f"module.{name}": value for name, value in features.items()}}, path)
     digest = sha256_file(path)
 
@@ -73,7 +75,7 @@ def test_weights_in_medicalnets_format_come_from_a_url_once(tmp_path, monkeypatc
     load_pretrained(network, starting_from(url, digest))  # the server has stopped
 
 
-def test_a_dense_network_starts_with_exactly_the_same_weights(tmp_path):
+def test_the_first_layer_of_a_dense_network_is_loaded_unchanged(tmp_path):
     settings = {"num_outputs": 10, "grid": 8, "dense": [16, 8], "dimensions": 2}
     source = build("dense", **settings).state_dict()
     torch.save(source, tmp_path / "weights.pt")
@@ -83,7 +85,7 @@ def test_a_dense_network_starts_with_exactly_the_same_weights(tmp_path):
     assert torch.equal(source[first_layer], network.state_dict()[first_layer])
 
 
-def test_what_does_not_fit_is_counted(tmp_path, monkeypatch):
+def test_weights_of_another_shape_are_counted_and_the_first_is_named(tmp_path):
     network = build("class_map", channels=[8, 16], strides=[2, 2])
     path = tmp_path / "weights.pt"
     weights = network.state_dict()
@@ -96,6 +98,10 @@ def test_what_does_not_fit_is_counted(tmp_path, monkeypatch):
     with pytest.raises(InputError, match=message):
         load_pretrained(network, starting_from(path))
 
+
+def test_an_unreadable_a_missing_and_a_too_large_file_are_refused(tmp_path, monkeypatch):
+    network = build("class_map", channels=[8, 16], strides=[2, 2])
+    path = tmp_path / "weights.pt"
     path.write_bytes(b"no weights")
     with pytest.raises(InputError, match="can't be read"):
         load_pretrained(network, starting_from(path))
@@ -113,12 +119,13 @@ def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(coho
     pretrained = load_model(transfer.find_start(model.settings), task="segmentation")
     assert model.run.encoder == pretrained.settings.network
     for name in transfer.backbone_names(model.weights):
-        torch.testing.assert_close(model.weights[name], pretrained.weights[name.split(".", 1)[1]])
-    model.load_network()
+        _, name_in_pretrained = name.split(".", maxsplit=1)
+        torch.testing.assert_close(model.weights[name], pretrained.weights[name_in_pretrained])
+    model.load_network()  # raises if the saved weights don't fit the network
 
 
 @pytest.mark.slow
-def test_features_are_frozen_then_learn_and_a_killed_run_is_the_undisturbed_one(cohort, tmp_path):
+def test_frozen_features_stay_unchanged_and_the_run_resumes_exactly(cohort, tmp_path):
     first = cohort.write_experiment("first", max_steps=2, validate_every_steps=2)
     start = cohort.train(first, tmp_path / "first")
     second = cohort.write_experiment(
@@ -130,7 +137,9 @@ def test_features_are_frozen_then_learn_and_a_killed_run_is_the_undisturbed_one(
     )
     calm = tmp_path / "calm"
     model = load_model(cohort.train(second, calm, start=start))
-    assert model.settings.start_from.weights == "experiment:first", "wherever its file was"
+    assert model.settings.start_from.weights == "experiment:first", (
+        "the name is saved, not the path"
+    )
 
     ended = tmp_path / "ended"
     with sigterm_in_validation(1), pytest.raises(Preempted):

@@ -21,7 +21,7 @@ CASES = [
 
 
 @pytest.mark.parametrize(("setting", "phrases"), quick_only(CASES, *CASES[::3]))
-def test_one_sentence_names_the_key_and_what_was_expected(project, setting, phrases):
+def test_a_bad_setting_is_a_one_line_error_that_says_what_was_expected(project, setting, phrases):
     result = snakemake(project, "--cores", "1", "--config", setting)
     assert result.returncode != 0
     errors = [line for line in result.stdout.splitlines() if line.startswith("error: ")]
@@ -35,11 +35,12 @@ def test_one_sentence_names_the_key_and_what_was_expected(project, setting, phra
 def test_a_number_inside_a_block_on_the_command_line_is_a_number(project):
     result = snakemake(project, "-n", "--config", "plan_shards={num_shards: 3}")
     assert result.returncode == 0, result.stdout
+    # Three shards are numbered 00 to 02.
     assert "shard02" in result.stdout
     assert "shard03" not in result.stdout
 
 
-def test_results_of_another_source_are_refused_and_left_alone(project):
+def test_results_of_another_source_are_kept_and_only_another_folder_is_accepted(project):
     results = project / "results"
     results.mkdir()
     marker = results / "source.json"
@@ -55,7 +56,7 @@ def test_results_of_another_source_are_refused_and_left_alone(project):
     assert result.returncode == 0, result.stdout
 
 
-def test_a_script_that_is_no_python_is_named(project):
+def test_a_step_with_a_syntax_error_is_named_without_a_traceback(project):
     (project / "scripts/quorum/steps/make_samples.py").write_text("def main(:\n")
     result = snakemake(project, "-n")
     assert result.returncode != 0
@@ -63,7 +64,7 @@ def test_a_script_that_is_no_python_is_named(project):
     assert "Traceback" not in result.stdout
 
 
-def test_a_config_file_that_does_not_exist(project):
+def test_a_missing_config_file_is_named_in_the_error(project):
     result = snakemake(project, "-n", "--configfile", "config/none.yaml")
     assert result.returncode != 0
     assert "config/none.yaml" in result.stdout

@@ -68,6 +68,7 @@ def test_a_bad_scan_is_a_row_with_its_reason(project_with_cohort):
 
 
 def test_an_unchanged_nodule_is_followed_over_both_dates(project_with_cohort):
+    # Rank 1 is a scan's first finding. Both dates have the same scan, so nothing grows.
     findings = table(project_with_cohort, "findings").query("patient_id == 'ID-A' and rank == 1")
     assert findings["date"].tolist() == ["2023-01-01", "2024-01-01"]
     timeline = table(project_with_cohort, "timelines").query("nodule == 1")
@@ -75,8 +76,9 @@ def test_an_unchanged_nodule_is_followed_over_both_dates(project_with_cohort):
     assert timeline["growth"].iloc[1] == pytest.approx(0, abs=0.01)
 
 
-def test_names_appear_only_on_request_and_a_new_scan_costs_only_itself(project_with_cohort):
+def test_a_second_run_reads_only_the_new_scan_and_shows_names_only_on_request(project_with_cohort):
     project = project_with_cohort
+    # The fixture's run didn't ask for names: its page has no name, patient ID or series UID.
     assert not any(word in page_text(project) for word in ("Doe", "ID-A", "ID-B", "2.25.2"))
     logs = project / "results/cohort/logs"
     earlier_logs = [*logs.glob("read_scans/*"), *logs.glob("follow_nodules/*")]
@@ -103,6 +105,7 @@ def test_a_killed_run_goes_on_with_the_scans_that_are_left(project):
         start_new_session=True,
     )
     logs = project / "results/cohort/logs/read_scans"
+    # On one core, the second scan's log appears once the first scan is finished.
     while len(list(logs.glob("*.log"))) < 2:
         assert first_run.poll() is None, failed_logs(project)
         time.sleep(0.1)
@@ -149,17 +152,22 @@ def index_row(folder: Path, patient_id: str) -> dict[str, object]:
     }
 
 
-def test_a_collection_is_streamed_and_a_lost_series_is_a_row(public_source, project):
+def test_a_collection_is_streamed_and_a_series_missing_on_the_server_is_listed_as_failed(
+    public_source, project
+):
     source = "source={{index: '{index}', endpoint: '{endpoint}'}}".format(**public_source)
     run(project, "cohort", "--collection", "chests", "--config", source)
     scans = table(project, "scans").set_index("series_uid")
     statuses = {name: scans["status"][uid] for name, uid in PUBLIC_UIDS.items()}
+    # Of a study's two series, only the one with thinner slices is read.
     assert statuses == {"thin": "read", "thick": "not chosen", "lost": "failed"}
     assert "couldn't be downloaded" in scans["reason"][PUBLIC_UIDS["lost"]]
     assert not list((project / "results").rglob("*.dcm"))
 
 
-def test_one_public_series_is_fetched_by_its_uid(public_source, tmp_path):
+def test_a_public_series_is_fetched_by_its_uid_and_an_unknown_uid_is_refused(
+    public_source, tmp_path
+):
     folder = fetch_public_series(PUBLIC_UIDS["thin"], tmp_path, **public_source)
     original = public_source["index"].with_name("thin")
     assert {path.name for path in folder.iterdir()} == {path.name for path in original.iterdir()}

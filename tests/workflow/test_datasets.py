@@ -88,7 +88,7 @@ def public_collection(folder, collection: str, port: int):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_new", [True, False], ids=["a new entry", "lung_tumours"])
-def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new):
+def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, tmp_path, is_new):
     """Six patients are served, each with three slices and a mask.
 
     With `is_new`, they are a collection that the user has added, and the masks are SEG. Otherwise
@@ -129,6 +129,7 @@ def test_a_collection_is_downloaded_a_shard_at_a_time(project, tmp_path, is_new)
     agreement = read_tables(
         results.glob("make_samples/*.structure_agreement.csv"), "structure_agreement"
     )
+    # A voxel has 0.7 x 0.7 x 1 mm.
     assert agreement["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)
     shards = sorted(results.glob("make_samples/*.h5"))
     assert open_shards(shards).image_unit == "HU"
@@ -145,6 +146,7 @@ def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_pa
     results = project / "results/studies/lidc_scans"
     assert not list(results.glob("download_images/**/*.dcm"))
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
+    # One scan with one nodule. Its box is the first index (z, y, x), then the exclusive end.
     ((box,),) = samples.columns["nodules"]
     center = samples.geometry(0).index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
@@ -156,6 +158,7 @@ def test_brain_tumours_run_from_the_public_collection_to_their_report(project, t
     for patient in range(1, 9):
         series = ["t1 axial", "t1 axial stealth-post ", "Axial T2 tse", "t2_Flair_axial"]
         write_brain(tmp_path / "made", patient, series, SeriesDescription="AIMI tumour")
+    # Each SEG moves to a folder of its own, since `public_collection` serves folders.
     for path in (tmp_path / "made").glob("*.seg.dcm"):
         folder = path.with_name(path.name.removesuffix(".seg.dcm") + ".9")
         folder.mkdir()
@@ -176,7 +179,9 @@ def test_brain_tumours_run_from_the_public_collection_to_their_report(project, t
 
 
 @pytest.mark.slow
-def test_nlst501_is_streamed_and_the_pretrained_model_stands_beside_its_readers(project, tmp_path):
+def test_nlst501_is_streamed_and_the_pretrained_model_is_compared_with_its_readers(
+    project, tmp_path
+):
     """Three patients have three nodules each, of which one is dropped for its single reader."""
     made = tmp_path / "made"
     shared = [Ball((14, 16, 32), 5), Ball((32, 34, 16), 4)]
@@ -186,6 +191,7 @@ def test_nlst501_is_streamed_and_the_pretrained_model_stands_beside_its_readers(
         for read, error_mm in enumerate((-0.6, -0.2, 0.2, 0.6)):
             masks = [ball._replace(radius_mm=ball.radius_mm + error_mm) for ball in shared]
             write_read(slices, patient, read, [seen_by_one, *masks] if read == 0 else masks)
+    # A further series of the first patient has no annotations, and mustn't be downloaded.
     unread = {"SeriesInstanceUID": "1.2.9", "StudyInstanceUID": "1.2.840.4.100001"}
     write_series(made / "1.2.9", [0.0, 1.0], SeriesNumber=3, **unread)
 
@@ -201,6 +207,7 @@ def test_nlst501_is_streamed_and_the_pretrained_model_stands_beside_its_readers(
     assert manifest["series_uid"].nunique() == 3 * (1 + 4), "each scan that was read, and its reads"
     assert not list(results.glob("download_images/**/*.dcm"))
     tables = results / "score_external_model/pretrained"
+    # The endpoint "others" is the Dice with the consensus of the other readers.
     dice = (
         read_table(tables / "verdict.csv", "benchmark_verdict").set_index("endpoint").loc["others"]
     )
@@ -213,7 +220,9 @@ def test_nlst501_is_streamed_and_the_pretrained_model_stands_beside_its_readers(
 
 @pytest.mark.parametrize("keep_dicom", ["true", "false"])
 @pytest.mark.slow
-def test_every_download_counts_whether_its_images_are_kept_or_not(project, keep_dicom):
+def test_a_download_job_takes_one_of_the_resource_downloads_with_or_without_keep_dicom(
+    project, keep_dicom
+):
     settings = f"source={{kind: idc, keep_dicom: {keep_dicom}}}"
     (project / "config" / "few.yaml").write_text("plan_shards: {num_shards: 1}\n")
     flags = ("--configfile", "config/few.yaml", "--config", settings)

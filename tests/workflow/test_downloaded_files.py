@@ -77,6 +77,7 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
     with serve_folder(published) as url:
         use_local_server(path, url, {"sha256": "unknown"})
         ours = run_to_page(project, path)
+    # The one test patient has two crops. An untrained network only allows checks of ranges.
     assert (ours["test images"], ours["test patients"]) == (2, 1)
     assert 0 <= ours["Hungarian-matched IoU"] <= 1
     assert 0 < ours["GED²"] <= 2
@@ -93,10 +94,11 @@ def test_a_study_on_medmnist_plans_its_own_download(project, study):
 
 @pytest.mark.slow
 def test_a_study_on_medmnist_runs_from_its_download_to_its_report(project, tmp_path_factory):
-    """The one in colour, with seven classes, for a few steps."""
+    """DermaMNIST, in colour and with seven classes, for a few steps."""
     published = tmp_path_factory.mktemp("published")
     images_per_part = 35
     md5 = write_medmnist(published, "dermamnist", images_per_part)
+    # The project's copy is made to expect the checksum of the generated file.
     sets = project / "scripts/quorum/datasets/medmnist/sets.py"
     sets.write_text(sets.read_text().replace(SETS["dermamnist"].md5, md5))
     change(project / "config/experiments/classes.yaml", FEW_STEPS)
@@ -110,6 +112,7 @@ def test_a_study_on_medmnist_runs_from_its_download_to_its_report(project, tmp_p
     results = project / "results/studies/medmnist_skin"
     assert_trained_on_gpu(results)
     splits = read_table(results / "split_patients/splits.csv", "splits")
+    # The test set is the published one; each of its images counts as a patient.
     locked = set(splits.loc[splits["part"] == "test", "patient_id"])
     assert locked == {f"test{number:06d}" for number in range(images_per_part)}
     assert "melanoma" in "".join(page.read_text() for page in results.glob("write_report/*.html"))

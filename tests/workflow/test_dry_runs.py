@@ -33,27 +33,29 @@ def test_the_sample_plans_a_local_copy_instead_of_its_download(project, tmp_path
 def test_a_classifier_is_scored_and_explained_and_segments_nothing(project):
     flags = ("-n", "write_report", "--config", "experiments=[unet3d, suspicion]")
     jobs = planned_jobs(snakemake(project, *flags))
-    runs = {job.split(":")[0] for job in jobs if "suspicion" in job}
-    assert runs == {"plan_experiment", "train_model", "score_experiment", "explain_predictions"}
+    rules = {job.split(":")[0] for job in jobs if "suspicion" in job}
+    assert rules == {"plan_experiment", "train_model", "score_experiment", "explain_predictions"}
 
 
-def test_the_network_in_the_analysis_plan_sees_the_test_set_first(project):
+def test_the_planned_network_is_scored_on_the_test_set_before_a_baseline(project):
+    """Only the baseline `ball` is requested. Ensembles are what is scored on the test set."""
     result = snakemake(project, "-n", "results/score_predictions/ball/ensemble.csv")
     scored = re.findall(r"output: results/score_predictions/(.*?)\.csv", result.stdout)
     assert scored == ["unet3d/ensemble", "ball/ensemble"]
 
 
 @pytest.mark.slow
-def test_the_whole_collection_plans_one_job_a_shard(project, tmp_path):
+def test_all_of_lidc_plans_a_job_per_shard_and_a_training_per_fold_and_seed(project, tmp_path):
     flags = ("-n", "--configfile", "config/lidc.yaml", "--config")
     result = snakemake(project, *flags, f"source={{kind: local, root: {tmp_path}}}")
+    # config/lidc.yaml has 32 shards.
     assert len([job for job in planned_jobs(result) if job.startswith("make_samples:")]) == 32
     assert re.search(r"^train_model +15$", result.stdout, re.M), "1 network, 5 folds, 3 seeds"
     assert re.search(r"^fit_baseline +30$", result.stdout, re.M), "2 baselines"
 
 
-def test_every_rule_is_listed_with_its_docstring(project):
+def test_list_rules_names_the_main_rules(project):
     result = snakemake(project, "--list-rules")
     assert result.returncode == 0, result.stdout
-    for phrase in ("make_samples", "write_report"):
-        assert phrase in result.stdout
+    for rule in ("make_samples", "write_report"):
+        assert rule in result.stdout

@@ -95,7 +95,7 @@ def with_dependencies(names) -> set[str]:
     return packages
 
 
-def test_every_package_that_is_installed_is_pinned():
+def test_every_required_package_is_pinned():
     assert with_dependencies(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
     assert with_dependencies(required("requirements-export")) <= set(CONSTRAINTS)
     lines = (ROOT / "envs" / "requirements-test.txt").read_text().splitlines()
@@ -111,41 +111,62 @@ def test_what_is_installed_is_what_is_pinned():
         assert installed == CONSTRAINTS[name], name
 
 
+def pip_pins(environment) -> dict[str, str]:
+    """Return the versions of the packages that a conda environment installs with pip."""
+    pip = next(entry["pip"] for entry in environment["dependencies"] if isinstance(entry, dict))
+    return read_pins(pip)
+
+
 @pytest.mark.parametrize("path", sorted((ROOT / "envs").glob("*.yaml")), ids=lambda path: path.stem)
 def test_conda_environments_carry_the_same_versions(path):
-    environment = yaml.safe_load(path.read_text())
-    pip = next(entry["pip"] for entry in environment["dependencies"] if isinstance(entry, dict))
-    pins = read_pins(pip)
+    pins = pip_pins(yaml.safe_load(path.read_text()))
     assert pins == {name: CONSTRAINTS[name] for name in pins}
-    if path.stem == "quorum":
-        # The file is for Python 3.11, which needs one backport more.
-        backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
-        assert set(pins) - LEFT_OUT - backports == with_dependencies(required(*WORKFLOW_LISTS))
-        assert environment["channels"][0] == "conda-forge"
 
 
-def test_what_scripts_import_is_required():
+def test_the_main_conda_environment_has_exactly_the_workflows_packages():
+    pins = pip_pins(yaml.safe_load((ROOT / "envs/quorum.yaml").read_text()))
+    # The file is for Python 3.11, which needs one backport more.
+    backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
+    assert set(pins) - LEFT_OUT - backports == with_dependencies(required(*WORKFLOW_LISTS))
+
+
+def test_the_main_conda_environment_prefers_conda_forge():
+    environment = yaml.safe_load((ROOT / "envs/quorum.yaml").read_text())
+    assert environment["channels"][0] == "conda-forge"
+
+
+def packages_available_to(path) -> set[str]:
+    """Return the packages that are required for the environment in which a source file runs."""
+    if path.name == "nnunet_job.py":
+        return required("requirements-nnunet")
+    packages = required(*WORKFLOW_LISTS)
+    if path in EXPORTS or path.parent in EXPORTS:
+        packages |= required("requirements-export")
+    if path.name == "radiomics.py":
+        packages |= required("requirements-radiomics")
+    if "quorum_federated" in path.parts:
+        packages |= FLOWER_PACKAGES
+    return packages
+
+
+def imported_modules(path) -> set[str]:
+    """Return the top-level modules that a source file imports."""
+    names = []
+    for node in ast.walk(ast.parse(path.read_text())):
+        if isinstance(node, ast.Import):
+            names += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            names.append(node.module)
+    return {name.split(".")[0] for name in names}
+
+
+def test_every_package_that_the_code_imports_is_required():
     ours = {"quorum", *(path.name for path in ROOT.glob("workflow/extensions/*/quorum_*"))}
     for path in SOURCE_FILES:
-        needed = required(*WORKFLOW_LISTS)
-        if path in EXPORTS or path.parent in EXPORTS:
-            needed = needed | required("requirements-export")
-        if path.name == "radiomics.py":
-            needed = needed | required("requirements-radiomics")
-        if "quorum_federated" in path.parts:
-            needed = needed | FLOWER_PACKAGES
-        if path.name == "nnunet_job.py":
-            needed = required("requirements-nnunet")
-        for node in ast.walk(ast.parse(path.read_text())):
-            names = []
-            if isinstance(node, ast.Import):
-                names = [alias.name for alias in node.names]
-            elif isinstance(node, ast.ImportFrom) and node.module:
-                names = [node.module]
-            for top in {name.split(".")[0] for name in names} - ours - STANDARD_MODULES:
-                assert normalized(DISTRIBUTIONS.get(top, top)) in needed, (
-                    f"{path.name} imports {top}"
-                )
+        available = packages_available_to(path)
+        for module in imported_modules(path) - ours - STANDARD_MODULES:
+            package = normalized(DISTRIBUTIONS.get(module, module))
+            assert package in available, f"{path.name} imports {module}"
 
 
 def test_what_is_required_is_used():
@@ -153,7 +174,7 @@ def test_what_is_required_is_used():
     paths = (*SOURCE_FILES, *(ROOT / "config" / "experiments").iterdir())
     source = "".join(path.read_text() for path in paths)
     modules = {normalized(name): module for module, name in DISTRIBUTIONS.items()}
-    modules["pydantic"] = "pydantic"
+    modules["pydantic"] = "pydantic"  # not pydantic_core, which is in the same package
     for name in (
         required(*WORKFLOW_LISTS) - PLUGINS - {"snakemake", "snakemake-executor-plugin-slurm"}
     ):
@@ -161,7 +182,7 @@ def test_what_is_required_is_used():
         assert re.search(rf"\b{module}\b", source, re.I), f"nothing uses {name}"
 
 
-def test_no_file_names_an_index_of_packages():
+def test_no_installation_file_names_a_package_index_or_url():
     for path in [*(ROOT / "envs").iterdir(), ROOT / "Makefile", ROOT / ".ci" / "run"]:
         text = path.read_text()
         assert not re.search(r"index-url|extra-index|https?://", text), path
@@ -203,6 +224,7 @@ def test_the_installed_command_runs_the_workflow_in_any_folder(installed, tmp_pa
     result = call(tmp_path, *command, target, PYTHONPATH=str(installed))
     assert result.returncode == 0, result.stdout
     assert (tmp_path / target).is_file()
+    # The extensions are installed too: the rule learn_gates belongs to one.
     dry_run = call(tmp_path, *command, "--study", "digits", "-n", PYTHONPATH=str(installed))
     assert "learn_gates" in dry_run.stdout
 
@@ -216,15 +238,17 @@ def test_the_environment_of_nnunet_is_pinned_and_leaves_torchvision_out():
     assert "--no-deps -r envs/requirements-nnunet.txt -c envs/constraints.txt" in recipe
 
 
-def test_nnunet_gets_torch_with_the_libraries_of_its_build():
+def test_nnunets_environment_installs_torch_with_its_own_gpu_libraries():
     commands = call(ROOT, "make", "--dry-run", "--always-make", "env-nnunet").stdout.splitlines()
     installs = [command for command in commands if "pip install" in command]
-    assert "torch" in installs[0].split()
-    assert "--no-deps" not in installs[0]
+    first_install = installs[0]
+    assert "torch" in first_install.split()
+    assert "--no-deps" not in first_install
+    # Pins of these libraries would override those that torch's build asks for.
     assert not [name for name in CONSTRAINTS if name.startswith(GPU_LIBRARIES)]
 
 
-def test_what_snakemakes_report_needs_is_required():
+def test_the_packages_of_snakemakes_extra_reports_are_required():
     needs = map(Requirement, importlib.metadata.requires("snakemake"))
     extra = {"extra": "reports"}
     names = {normalized(need.name) for need in needs if need.marker and need.marker.evaluate(extra)}

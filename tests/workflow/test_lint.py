@@ -14,7 +14,7 @@ def test_snakemakes_own_linter(project):
     assert "good condition" in result.stdout
 
 
-def test_the_linter_agrees_for_a_local_source(project):
+def test_snakemakes_linter_passes_with_a_local_source(project):
     root = project / "files"
     root.mkdir()
     result = snakemake(project, "--lint", "--config", f"source={{kind: local, root: {root}}}")
@@ -46,7 +46,7 @@ def test_strict_types():
     assert result.returncode == 0, result.stdout[-4000:]
 
 
-def test_layers():
+def test_imports_respect_the_packages_layers():
     lint_imports = Path(sys.executable).with_name("lint-imports")
     result = call(ROOT, lint_imports, "--no-cache", PYTHONPATH=str(ROOT / "scripts"))
     assert result.returncode == 0, result.stdout[-4000:]

@@ -10,7 +10,7 @@ from workflow_copy import ROOT, call
 
 @pytest.fixture
 def folder(tmp_path):
-    """A folder with the Makefile, the lists of packages, and a complete environment."""
+    """A folder with the Makefile and the lists of packages."""
     for part in (
         "Makefile",
         "envs/requirements-read.txt",
@@ -36,24 +36,31 @@ def calls(folder) -> list[str]:
     return path.read_text().splitlines() if path.exists() else []
 
 
+def test_an_installation_gets_the_pinned_packages_then_quorum_then_the_pages_files(folder):
+    fake_environment(folder)
+    assert call(folder, "make", "env").returncode == 0
+    requirements, highdicom, package, fetch = calls(folder)
+    assert "-r envs/requirements.txt -c envs/constraints.txt" in requirements
+    assert "--no-deps highdicom -c envs/constraints.txt" in highdicom
+    assert package.endswith("-e .")
+    assert fetch == "-m quorum fetch --page True"
+
+
 def test_the_environment_is_installed_once_and_again_when_a_pin_changes(folder):
     fake_environment(folder)
     assert call(folder, "make", "env").returncode == 0
-    # An installation is the four calls below.
-    assert len(calls(folder)) == 4
-    assert "-r envs/requirements.txt -c envs/constraints.txt" in calls(folder)[0]
-    assert "--no-deps highdicom -c envs/constraints.txt" in calls(folder)[1]
-    assert calls(folder)[2].endswith("-e .")
-    assert calls(folder)[3] == "-m quorum fetch --page True"
+    installation = calls(folder)
+    assert installation
     assert call(folder, "make", "env").returncode == 0
-    assert len(calls(folder)) == 4
+    assert calls(folder) == installation
+    # To make, a file with a later time has changed.
     later = time.time() + 5
     os.utime(folder / "envs" / "constraints.txt", (later, later))
     assert call(folder, "make", "env").returncode == 0
-    assert len(calls(folder)) == 8
+    assert len(calls(folder)) == 2 * len(installation)
 
 
-def test_a_failed_installation_is_not_taken_for_a_whole_one(folder):
+def test_a_failed_installation_is_not_marked_as_installed(folder):
     fake_environment(folder)
     binary = folder / ".venv" / "bin" / "python"
     binary.write_text("#!/bin/sh\nexit 1\n")
@@ -68,7 +75,8 @@ def test_a_failed_installation_is_not_taken_for_a_whole_one(folder):
         ('case "$*" in *ensurepip*) exit 1;; *) exit 0;; esac', "python3-venv"),
     ],
 )
-def test_a_python_that_will_not_do_is_one_sentence(folder, program, phrase):
+def test_an_unsuitable_python_is_a_one_line_error(folder, program, phrase):
+    """The fake Python fails either the check of its version, or only that for ensurepip."""
     python = folder / "python"
     python.write_text(f"#!/bin/sh\n{program}\n")
     python.chmod(0o755)
@@ -80,7 +88,7 @@ def test_a_python_that_will_not_do_is_one_sentence(folder, program, phrase):
     assert "to fix it" in errors[0]
 
 
-def test_run_hands_flags_on(folder):
+def test_make_run_passes_args_to_quorum_train(folder):
     fake_environment(folder)
     assert call(folder, "make", "run", "ARGS=--configfile config/sample.yaml").returncode == 0
     assert calls(folder)[-1] == "-m quorum train --configfile config/sample.yaml"

@@ -27,17 +27,23 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     for name in ("nnunet_small", "nnunet_native_small"):
         for path in ("train_nnunet/{}/fold0_seed0.h5", "score_predictions/{}/fold0_seed0.csv"):
             assert path.format(name) in report
+    # That table is an extra, which is only made on request.
     assert "compare_networks" not in {job.split(":")[0] for job in jobs}
 
 
-def test_ten_networks_are_of_ten_kinds():
+def test_the_study_has_at_least_ten_different_architectures():
     names = load_yaml(ROOT / "config" / "networks.yaml")["experiments"]
     networks = set()
     for name in names:
-        diff = load_yaml(ROOT / "config" / "experiments" / f"{name}.yaml")
-        if diff.get("method", "network") == "network":
-            networks.add(diff.get("network", {"name": "unet3d"})["name"])
+        changes = load_yaml(ROOT / "config" / "experiments" / f"{name}.yaml")
+        # An experiment that doesn't say otherwise trains a network, and that is unet3d.
+        if changes.get("method", "network") == "network":
+            networks.add(changes.get("network", {"name": "unet3d"})["name"])
     assert len(networks) >= 10
-    budget = load_yaml(ROOT / "config" / "networks.yaml")["train_model"]["max_steps"]
-    first = (ROOT / "config" / "networks.yaml").read_text().split("source:")[0]
-    assert re.search(rf"\b{budget} steps", first), "the budget is said at the top"
+
+
+def test_the_comment_at_the_top_of_the_study_states_its_number_of_steps():
+    path = ROOT / "config" / "networks.yaml"
+    max_steps = load_yaml(path)["train_model"]["max_steps"]
+    header = path.read_text().partition("source:")[0]
+    assert re.search(rf"\b{max_steps} steps", header)

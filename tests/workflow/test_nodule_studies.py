@@ -42,7 +42,7 @@ QUICK = {
     "compare_experiments": {"bootstrap_resamples": 100},
     "write_report": {"max_viewer_nodules": 2},
 }
-# Of studies with many alike, some experiments. test_gpu_jobs.py tries every network.
+# Studies with many similar experiments run only these. test_gpu_jobs.py tries every network.
 FEWER_EXPERIMENTS = {
     "augmentations": ["augmented"],
     "ladder": ["encoder_autoencoder", "few_ratings", "few_nodule_masks"],
@@ -50,6 +50,7 @@ FEWER_EXPERIMENTS = {
     "painted_nodules": ["painted_nodules_gan", "painted_nodules"],
     "suspicion": ["suspicion", "suspicion_imagenet"],
 }
+# Whether a study's samples fit on its simulated GPU, or have to be streamed to it.
 IN_MEMORY = ("sample", "networks", "ladder", "prototypes", "painted_nodules")
 STREAMED = ("augmentations", "rating", "suspicion")
 
@@ -95,6 +96,7 @@ def test_a_study_runs_to_its_report(study, shared_project, real_data):
     results = shared_project / RESULTS
     assert_trained_on_gpu(results)
     runs = read_table(results / "list_runs/runs.csv", "runs")
+    # The experiments of a sweep have a suffix that starts with ~.
     trained = {name.partition("~")[0] for name in runs["experiment"]}
     assert trained >= set(settings["experiments"])
     pages = "".join(page.read_text() for page in results.glob("write_report/*.html"))

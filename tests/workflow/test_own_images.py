@@ -19,9 +19,16 @@ from workflow_copy import (
 from quorum.core.tables import read_table
 
 SHAPE = (8, 40, 36)
+# The widths of the two readers' masks. Bob's lies inside Ann's.
+ANN_WIDTH_VOX = 12
+BOB_WIDTH_VOX = 9
+# The start of every DICOM series' UID and patient ID.
+HOSPITAL_ID_PREFIX = "1.2.826.77"
+# Named after the folder of images, "mine".
+RESULTS = "results/studies/mine"
 
 
-def make_case(number: int, width: int = 12) -> tuple[np.ndarray, np.ndarray]:
+def make_case(number: int, width: int = ANN_WIDTH_VOX) -> tuple[np.ndarray, np.ndarray]:
     """Return a noisy CT with a bright box, and the box's mask."""
     mask = np.zeros(SHAPE, np.uint8)
     mask[2:6, 10:22, 10 : 10 + width] = 1
@@ -36,7 +43,8 @@ def table_of_two_readers(root):
         image, mask = make_case(number)
         write(root / f"{number}.nii.gz", image)
         write(root / f"{number}_ann.nii.gz", mask)
-        write(root / f"{number}_bob.nii.gz", make_case(number, width=9)[1])
+        _, narrow_mask = make_case(number, width=BOB_WIDTH_VOX)
+        write(root / f"{number}_bob.nii.gz", narrow_mask)
         names = f"{number}.nii.gz,p{number},{number}_ann.nii.gz,{number}_bob.nii.gz"
         rows.append(f"{names},{('cyst', 'solid')[number % 2]},{40 + number}")
     (root / "images.csv").write_text("\n".join(rows))
@@ -45,7 +53,7 @@ def table_of_two_readers(root):
 def series_with_segmentations(root):
     """Write eight DICOM series with a SEG each. The last one lacks a slice."""
     for number in range(8):
-        uid = f"1.2.826.77.{number + 1}"
+        uid = f"{HOSPITAL_ID_PREFIX}.{number + 1}"
         tags = {"SeriesInstanceUID": uid, "PatientID": uid, "FrameOfReferenceUID": "1.2.4"}
         image, mask = make_case(number)
         paths = write_series(root / uid, range(0, 24, 3), image, **tags)
@@ -58,50 +66,102 @@ def folder_per_class(root):
     for number in range(12):
         image, mask = make_case(number)
         name = root / ("benign", "malignant")[number % 2] / f"{number}"
+        # A slice through the box, with its HU scaled to grey values.
         write(name.with_name(f"{number}.png"), (image[3] + 900) / 4)
         write(name.with_name(f"{number}_mask.png"), mask[3] * 255)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("fill", "num_images", "experiments"),
-    [
-        (table_of_two_readers, 8, {"unet3d", "classes"}),
-        (series_with_segmentations, 8, {"unet3d"}),
-        (folder_per_class, 12, {"unet3d", "classes"}),
-    ],
-)
-def test_a_folder_is_enough(fill, num_images, experiments, project, tmp_path):
-    fill(tmp_path / "mine")
+def train_briefly(project, folder) -> str:
+    """Run `quorum train --data` for a few steps, check that it succeeds, and return its output."""
     small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     change(project / "config" / "experiments" / "classes.yaml", FEW_STEPS)
-    argv = ("train", "--data", tmp_path / "mine", "--cores", "2")
-    result = quorum(project, *argv, **ON_SIMULATED_GPU)
+    result = quorum(project, "train", "--data", folder, "--cores", "2", **ON_SIMULATED_GPU)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
-    results = project / "results/studies/mine"
-    assert_trained_on_gpu(results)
-    assert result.stdout.splitlines()[-1].endswith("results/studies/mine/write_report/index.html")
+    return result.stdout
+
+
+def assert_trained(results, experiments: set[str]):
+    """Check that exactly these experiments were planned, and that training used the GPU."""
     assert {path.stem for path in (results / "plan_experiment").glob("*.yaml")} == experiments
-    assert len(read_table(results / "check_samples/samples.csv", "samples")) == num_images
-    assert f"{num_images} of {num_images} cases used" in result.stdout
-    is_dicom = fill is series_with_segmentations
-    assert ("who is who: results/studies/mine/list_samples/names.csv" in result.stdout) == is_dicom
-    assert ("1 used after repairs: see" in result.stdout) == is_dicom
-    assert ("left uncovered" in (results / "write_report/data.html").read_text()) == is_dicom
+    assert_trained_on_gpu(results)
+
+
+def assert_all_cases_used(results, output: str, num_cases: int):
+    assert len(read_table(results / "check_samples/samples.csv", "samples")) == num_cases
+    assert f"{num_cases} of {num_cases} cases used" in output
+
+
+def assert_report_written(results, output: str):
+    """Check that the output ends with the report's path, and that it suggests the full training."""
+    assert output.splitlines()[-1].endswith(f"{RESULTS}/write_report/index.html")
     assert "--configfile config/full.yaml" in (results / "write_report/index.html").read_text()
-    # Neither where the files are, nor a hospital's ids.
-    secrets = [str(tmp_path).encode(), b"1.2.826.77"]
+
+
+def assert_report_hides_paths_and_ids(results, private_folder):
+    secrets = [str(private_folder).encode(), HOSPITAL_ID_PREFIX.encode()]
     for path in (path for path in (results / "write_report").rglob("*") if path.is_file()):
         assert not [secret for secret in secrets if secret in path.read_bytes()], path
+
+
+def notices(results, output: str) -> set[str]:
+    """Return what the user is told about: pseudonyms, a repaired case, or a gap between slices."""
+    is_told = {
+        "pseudonyms": f"who is who: {RESULTS}/list_samples/names.csv" in output,
+        "repair": "1 used after repairs: see" in output,
+        "gap": "left uncovered" in (results / "write_report/data.html").read_text(),
+    }
+    return {topic for topic in is_told if is_told[topic]}
+
+
+def dice_between_readers(results) -> list[float]:
+    """Return the Dice of the first two readers, for each case of fold 0 that has two."""
     scores = read_table(results / "score_predictions/unet3d/fold0_seed0.csv", "scores")
-    between_readers = scores[(scores["subject"] == "reader1") & (scores["reference"] == "reader2")]
-    # Bob's mask is three quarters of Ann's; the other folders have one reader.
-    # The fold has three of the eight patients.
-    np.testing.assert_allclose(
-        between_readers["dice"], [6 / 7] * 3 if fill is table_of_two_readers else []
-    )
+    is_between_readers = (scores["subject"] == "reader1") & (scores["reference"] == "reader2")
+    return scores.loc[is_between_readers, "dice"].tolist()
+
+
+@pytest.mark.slow
+def test_a_table_of_volumes_with_two_readers_runs_to_the_report(project, tmp_path):
+    table_of_two_readers(tmp_path / "mine")
+    output = train_briefly(project, tmp_path / "mine")
+    results = project / RESULTS
+    assert_trained(results, experiments={"unet3d", "classes"})
+    assert_all_cases_used(results, output, num_cases=8)
+    assert_report_written(results, output)
+    assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
+    assert notices(results, output) == set()
+    dice = 2 * BOB_WIDTH_VOX / (ANN_WIDTH_VOX + BOB_WIDTH_VOX)
+    # Fold 0 has three of the eight patients.
+    np.testing.assert_allclose(dice_between_readers(results), [dice] * 3)
+
+
+@pytest.mark.slow
+def test_dicom_series_with_segmentations_run_to_the_report(project, tmp_path):
+    series_with_segmentations(tmp_path / "mine")
+    output = train_briefly(project, tmp_path / "mine")
+    results = project / RESULTS
+    assert_trained(results, experiments={"unet3d"})
+    assert_all_cases_used(results, output, num_cases=8)
+    assert_report_written(results, output)
+    assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
+    # DICOM's patient IDs are replaced, and one series lacks a slice.
+    assert notices(results, output) == {"pseudonyms", "repair", "gap"}
+    assert dice_between_readers(results) == [], "there is only one reader"
+
+
+@pytest.mark.slow
+def test_png_files_in_a_folder_per_class_run_to_the_report(project, tmp_path):
+    folder_per_class(tmp_path / "mine")
+    output = train_briefly(project, tmp_path / "mine")
+    results = project / RESULTS
+    assert_trained(results, experiments={"unet3d", "classes"})
+    assert_all_cases_used(results, output, num_cases=12)
+    assert_report_written(results, output)
+    assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
+    assert notices(results, output) == set()
+    assert dice_between_readers(results) == [], "there is only one reader"
 
 
 @pytest.mark.slow
@@ -119,6 +179,7 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     result = quorum(project, *argv, "--config", "train_nnunet={schedules: [small]}")
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     results = project / "results/studies/mine"
+    # Each case is a fold of its own, and none is left for a test set.
     assert set(read_table(results / "split_patients/splits.csv", "splits")["part"]) == {
         f"fold{number}" for number in range(5)
     }
@@ -130,9 +191,13 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("few", "has_classes"), [("few_classes", True), ("few_masks", False)])
-def test_encoders_learn_from_any_folder(few, has_classes, project, tmp_path):
+def test_encoders_are_pretrained_on_a_folder_and_probed_only_if_it_has_classes(
+    few, has_classes, project, tmp_path
+):
+    """`few` is the experiment that fine-tunes the encoders on a part of the labels."""
     folder_per_class(tmp_path / "mine")
     if not has_classes:
+        # A table without a column of classes overrides the folders' names.
         names = [f"{('benign', 'malignant')[number % 2]}/{number}" for number in range(12)]
         rows = "\n".join(f"{name}.png,{name}_mask.png" for name in names)
         (tmp_path / "mine" / "images.csv").write_text(f"image,mask\n{rows}")

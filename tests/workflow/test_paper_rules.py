@@ -8,6 +8,7 @@ from workflow_copy import ROOT, failed_logs, planned_jobs, snakemake
 from quorum.core.tables import read_table
 from quorum.papers.paper import find_paper, select_papers
 
+# A row's groups: the paper's name, the figure's name, the published value, ours, and the status.
 README_ROW = re.compile(
     r"^\| \[.+\]\(\S*config/papers/(\w+)\.yaml\)[^|]*"
     r" \| (.+) \| ([\d.]+) \| ([\d.]+|-) \| ([\w ]+) \|$",
@@ -36,14 +37,14 @@ def test_an_added_paper_gets_its_files_from_the_named_copy(project, tmp_path):
         ("read_annotations={source: xml, xml: Snakefile}", "is reproduced from pylidc"),
     ],
 )
-def test_a_wrong_setting_ends_in_one_line(project, setting, message):
+def test_a_wrong_setting_is_a_one_line_error(project, setting, message):
     result = snakemake(project, "-n", "reproduce_papers", "--config", setting)
     assert result.returncode
     assert re.search(f"^error: .*{message}", result.stdout, re.MULTILINE), result.stdout
     assert "Traceback" not in result.stdout
 
 
-def test_the_readme_quotes_the_papers_files():
+def test_the_readme_lists_every_paper_with_the_published_value_of_its_yaml_file():
     assert {name for name, *_ in README_ROWS} == set(select_papers("all"))
     for name, figure_name, published, _, _ in README_ROWS:
         figures = {figure.name: figure for figure in find_paper(name).figures}
@@ -51,10 +52,11 @@ def test_the_readme_quotes_the_papers_files():
 
 
 @pytest.mark.slow
-def test_a_fresh_clone_finds_what_the_readme_says(project):
+def test_a_fresh_clone_reproduces_the_values_and_statuses_in_the_readme(project):
     result = snakemake(project, "--cores", "2", "reproduce_papers")
     assert result.returncode == 0, result.stdout + failed_logs(project)
     results = read_table(project / "results/reproduce_papers/results.csv", "paper_figures")
+    # Every figure that differs from the published one has a note that explains it.
     assert results.loc[results["status"] == "differs", "note"].notna().all()
 
     results = results.set_index(["paper", "figure"])

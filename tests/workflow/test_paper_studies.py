@@ -63,21 +63,26 @@ def run_paper(project: Path, name: str) -> pd.DataFrame:
     return figures[figures["paper"] == name].set_index("figure")
 
 
-def test_a_scan_of_luna16_has_its_subset_its_nodule_and_its_doubtful_nodule(tmp_path):
-    source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, 2))})
+def test_the_subsets_of_luna16_are_its_folds(tmp_path):
+    source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, num_subsets=2))})
     listed = source.list_samples({})
     assert [sample.published_part for sample in listed] == ["fold0", "fold1"]
 
-    scan = source.read_sample(listed[0], ReadContext())
-    nodule, doubtful = [(box[:3] + box[3:] - 1) / 2 for box in scan.labels["nodules"]]
+
+def test_a_scan_of_luna16_has_its_nodule_and_an_excluded_one_outside_the_coverage(tmp_path):
+    source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, num_subsets=2))})
+    first_listed, _ = source.list_samples({})
+    scan = source.read_sample(first_listed, ReadContext())
+    # The boxes' centres. A box is its first index (z, y, x), then its exclusive end.
+    nodule, excluded = [(box[:3] + box[3:] - 1) / 2 for box in scan.labels["nodules"]]
     assert scan.geometry.index_to_lps(nodule) == pytest.approx(NODULE_LPS_MM, abs=1e-6)
-    assert scan.geometry.index_to_lps(doubtful) == pytest.approx(IN_RIGHT_LUNG_MM, abs=1e-6)
+    assert scan.geometry.index_to_lps(excluded) == pytest.approx(IN_RIGHT_LUNG_MM, abs=1e-6)
     assert scan.coverage[*nodule.astype(int)]
-    assert not scan.coverage[*doubtful.astype(int)]
+    assert not scan.coverage[*excluded.astype(int)]
 
 
 def test_an_incomplete_copy_of_luna16_is_refused(tmp_path):
-    source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, 2))})
+    source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, num_subsets=2))})
     next(tmp_path.glob("subset1/*.mhd")).unlink()
     with pytest.raises(InputError, match=r"hold 1 scans.*the 2 of seriesuids"):
         source.list_samples({})
@@ -88,12 +93,14 @@ def test_all_papers_plan_every_fold_of_the_studies_whose_files_are_there(project
     flags = ("-n", "reproduce_papers", "--config", "papers=all")
     without_luna16 = snakemake(project, *flags)
     assert "run_paper:luna16" not in planned_jobs(without_luna16)
+    # Snakemake's job counts: config/recipe2021.yaml has 5 folds and 32 shards.
     assert re.search(r"^recipe2021_train_model +5$", without_luna16.stdout, re.M)
     assert re.search(r"^recipe2021_download_images +32$", without_luna16.stdout, re.M)
 
     copy = f"fetch_paper_files={{copies: {{luna16: {tmp_path}}}}}"
     with_luna16 = snakemake(project, *flags, copy)
     assert "run_paper:luna16" in planned_jobs(with_luna16)
+    # LUNA16 has ten folds.
     assert re.search(r"^luna16_train_model +10$", with_luna16.stdout, re.M)
 
 
@@ -117,6 +124,7 @@ def test_luna16_runs_from_the_challenges_files_to_its_cpm(project):
 
     tables = project / "results/studies/luna16/score_experiment/pretrained_detection"
     detections = read_table(tables / "detections.csv", "detections")
+    # Each of the two scans is scored only by the model of its own fold.
     assert detections.groupby("sample_id")["fold"].unique().map(list).tolist() == [[0], [1]]
 
 
@@ -136,8 +144,10 @@ def test_the_recipe_runs_from_dicom_files_to_its_figures(project):
     (figure,) = run_paper(project, "recipe2021").itertuples()
 
     results = project / "results/studies/recipe2021"
+    # The one figure is the number of nodules: the phantoms have fewer than the published 897.
     assert figure.ours == len(read_table(results / "select_nodules/nodules.csv", "nodules"))
     assert figure.status == "differs"
+    # The caveat quotes the study's Dice of one reader with the other readers.
     summary = read_table(results / "compare_experiments/summary.csv", "summary")
     (dice,) = summary.query("experiment == 'recipe2021' and measure == 'reader_dice'").query(
         "reference == 'others' and subset == 'whole'"

@@ -21,7 +21,7 @@ def files(project):
     return folder
 
 
-def test_the_default_counts_without_the_xml(project):
+def test_the_default_plans_the_counting_rules_but_not_those_of_the_xml(project):
     rules = rules_of(snakemake(project, "-n"))
     assert rules >= COUNTING_RULES
     assert not rules & XML_RULES
@@ -40,7 +40,7 @@ def test_with_pylidc_as_the_source_the_xml_is_still_compared(project, files):
     assert rules >= COUNTING_RULES | XML_RULES
 
 
-def test_by_reader_without_the_xml_is_one_sentence(project):
+def test_grouping_by_reader_without_the_xml_is_refused(project):
     result = snakemake(project, "-n", "--config", "group_annotations={method: by_reader}")
     assert result.returncode != 0
     assert "by_reader but read_annotations.source is pylidc" in result.stdout

@@ -67,9 +67,11 @@ def step_of(rule: str):
 def dry_run_of_a_cohort(project: Path) -> subprocess.CompletedProcess:
     """Return a dry run with one public scan, and the timeline of its patient."""
     listed = project / "results" / "list_scans"
-    shard_by_scan_id = assign_shards({"scan": ListedScan()}, ListedScan, listed / "scans", 1)
+    shard_by_scan_id = assign_shards(
+        {"scan": ListedScan()}, ListedScan, listed / "scans", max_items=1
+    )
     patients = {"timeline": ListedPatient(patient_id="P1", shard_by_scan_id=shard_by_scan_id)}
-    shard = assign_shards(patients, ListedPatient, listed / "patients", 1)["timeline"]
+    shard = assign_shards(patients, ListedPatient, listed / "patients", max_items=1)["timeline"]
     config = ["--config", "list_scans={collection: rider_lung_ct}"]
     timelines = f"results/follow_nodules/{shard}.parquet"
     return snakemake(project, "-n", "-p", *config, "--", "all", timelines)
@@ -88,7 +90,7 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
     """The rule and flags of every job in dry runs of sources that cover all rules."""
     folder = copy_project(tmp_path_factory.mktemp("rules") / "project")
     (folder / "annotations.xml").touch()
-    images = folder / "my {x} & images"
+    images = folder / "my {x} & images"  # a name that commands must quote
     images.mkdir()
     (folder / "needed.yaml").write_text("pathvars: {results: other}\nfinal_models: [unet3d]\n")
     settings = [
@@ -118,13 +120,16 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
     return jobs
 
 
-def test_scripts_holds_one_script_per_rule_and_nothing_else():
+def test_every_rule_has_a_script_and_the_scripts_folder_has_no_others():
     assert set(SCRIPTS) >= RULES
     assert {path.stem for path in ROOT.glob("scripts/*.py")} <= RULES
 
 
-def test_each_job_gives_its_step_the_flags_that_it_takes(commands):
+def test_the_dry_runs_cover_every_rule(commands):
     assert {rule for rule, _ in commands} == RULES
+
+
+def test_each_jobs_flags_are_accepted_by_its_step_and_name_an_output(commands):
     for rule, flags in commands:
         # Before a checkpoint has run, Snakemake leaves out what depends on it.
         flags = [flag.replace("<TBD>", "1") for flag in flags]
@@ -133,12 +138,18 @@ def test_each_job_gives_its_step_the_flags_that_it_takes(commands):
 
 
 @pytest.mark.parametrize("rule", SCRIPTS)
-def test_a_steps_help_describes_each_parameter(rule, capsys):
+def test_a_steps_help_succeeds_and_shows_its_docstring(rule, capsys):
     step = step_of(rule)
     with pytest.raises(SystemExit) as stop:
         parse_flags(step, ["--help"])
     assert not stop.value.code
-    assert step.__doc__.split()[0] in capsys.readouterr().out
+    first_word = step.__doc__.split()[0]
+    assert first_word in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("rule", SCRIPTS)
+def test_a_steps_docstring_describes_each_parameter(rule):
+    step = step_of(rule)
     for parameter in step.__annotations__.keys() - {"return"}:
         assert f"{parameter}: " in step.__doc__, parameter
 
@@ -146,6 +157,7 @@ def test_a_steps_help_describes_each_parameter(rule, capsys):
 def test_a_dry_run_imports_nothing_slow(project):
     snakefile = Path(project, "Snakefile")
     check = "assert not {'torch', 'scipy', 'pydicom', 'matplotlib', 'h5py'} & set(sys.modules)"
+    # The check runs inside Snakemake, as the Snakefile's last line.
     snakefile.write_text(f"{snakefile.read_text()}\n{check}\n")
     result = snakemake(project, "-n")
     assert result.returncode == 0, result.stdout

@@ -21,7 +21,8 @@ from quorum.jobs.console import outcome_lines
 from quorum.jobs.launch import SnakemakeCall
 from quorum.jobs.locks import live_processes
 
-# Two steps; the second waits for a file, so that a test can stop during it.
+# Two steps; the second waits for a file, so that a test can stop during it. With the rule `all`,
+# Snakemake counts three.
 SNAKEFILE = """\
 import sys
 sys.path.insert(0, "scripts")
@@ -159,6 +160,7 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     page = folder / "results" / "write_report" / "index.html"
     lines = first.stdout.splitlines()
     assert len(lines) == 4, "one per rule, one for the whole run, and the report"
+    # The line of the rule `second` quotes its docstring in SNAKEFILE.
     assert re.fullmatch(r"\d of 3 steps done.*: The page, after a while \(second\)", lines[1])
     assert lines[-1] == f"report: {page}"
     before = page.stat().st_mtime_ns
@@ -189,7 +191,7 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
     kill_in_the_middle(folder, job_too=False)
     assert live_jobs(folder)
     starter = start(folder)
-    time.sleep(1.5)
+    time.sleep(1.5)  # time in which the new run could wrongly start the step
     assert starter.poll() is None
     assert num_starts(folder) == 1, "nothing may start beside a job that still writes"
     (folder / "go").touch()
@@ -201,7 +203,7 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
 
 
 @pytest.mark.slow
-def test_a_job_that_does_not_end_is_one_sentence(folder):
+def test_a_leftover_job_that_does_not_end_is_an_error_that_says_how_to_kill_it(folder):
     kill_in_the_middle(folder, job_too=False)
     pids = " ".join(str(job.pid) for job in live_jobs(folder))
     result = train(folder, "--wait-s", "0.2")
@@ -212,7 +214,7 @@ def test_a_job_that_does_not_end_is_one_sentence(folder):
 
 
 @pytest.mark.slow
-def test_a_live_run_is_refused_and_left_alone(folder):
+def test_a_second_run_is_refused_and_leaves_the_active_one_alone(folder):
     starter = start(folder)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
     locks = sorted((folder / ".snakemake" / "locks").iterdir())
@@ -228,7 +230,7 @@ def test_a_live_run_is_refused_and_left_alone(folder):
 
 
 @pytest.mark.slow
-def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_shown(folder):
+def test_a_snakemake_started_by_hand_blocks_a_second_run_and_is_shown_by_status(folder):
     with open(folder / "output.txt", "w") as stream:
         by_hand = subprocess.Popen(
             [sys.executable, "-m", "snakemake", "--cores", "1", "--quiet", "rules"],
@@ -243,6 +245,7 @@ def test_a_live_snakemake_that_was_started_by_hand_is_refused_and_its_status_sho
         assert f"error: another run is active in {folder} (process {by_hand.pid})" in result.stdout
         status = quorum(folder, "status").stdout.splitlines()
         assert status[0].startswith("1 of 3 steps done")
+        # The running job with its docstring, and one waiting job of the rule `all`.
         assert status[2:] == ["  The page, after a while (second)", "waiting: all 1"]
         (folder / "go").touch()
         assert by_hand.wait() == 0
@@ -266,6 +269,7 @@ logging.getLogger("snakemake.logging").addHandler(Ending())
 @pytest.mark.parametrize("is_group", [True, False])
 @pytest.mark.slow
 def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_group):
+    """With `is_group`, `ENDING` signals the process group; otherwise only `quorum` gets it."""
     if is_group:
         (folder / "Snakefile").write_text(SNAKEFILE + ENDING)
     starter = start(folder)
@@ -317,7 +321,7 @@ def test_a_step_that_crashes_names_its_log(folder):
 
 
 @pytest.mark.slow
-def test_a_step_that_was_killed_says_what_kills(folder):
+def test_a_step_ended_by_sigkill_is_reported_as_probably_out_of_memory(folder):
     (folder / "scripts" / "step.py").write_text("import os\nos.kill(os.getpid(), 9)\n")
     assert "was killed, probably because memory ran out" in train(folder).stdout.splitlines()[-1]
 
@@ -339,7 +343,7 @@ def attach_terminal():
 
 
 @pytest.mark.slow
-def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
+def test_in_a_terminal_progress_is_redrawn_and_ctrl_c_ends_a_run_that_can_be_continued(folder):
     terminal, child_terminal = pty.openpty()
     starter = subprocess.Popen(
         TRAIN,
@@ -352,13 +356,13 @@ def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
     )
     os.close(child_terminal)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
-    time.sleep(1.5)
-    os.write(terminal, b"\x03")
+    time.sleep(1.5)  # time for the progress to be redrawn
+    os.write(terminal, b"\x03")  # Ctrl-C
     shown = b""
     with contextlib.suppress(OSError):  # reading returns this once the other side has closed
         while part := os.read(terminal, 4096):
             shown += part
-    assert starter.wait() == 130
+    assert starter.wait() == 130  # 128 + SIGINT
     text = shown.decode()
     assert "1 of 3 steps done" in text
     assert "\x1b[1A\x1b[2K" in text, "the cursor goes up, and clears a line"
@@ -370,7 +374,7 @@ def test_in_a_terminal_the_run_is_shown_in_place_and_ctrl_c_is_one_line(folder):
 
 
 @pytest.mark.slow
-def test_a_full_disk_is_one_line(folder):
+def test_a_full_disk_is_a_one_line_error(folder):
     """The disk with Snakemake's own files, which it writes after each step."""
     notes = folder / ".snakemake" / "metadata"
     notes.mkdir(parents=True)
@@ -387,10 +391,14 @@ def test_a_full_disk_is_one_line(folder):
     assert "Traceback" not in result.stdout
 
 
-def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tmp_path):
+def test_an_empty_results_folder_has_no_last_lines(tmp_path):
     assert outcome_lines(tmp_path) == []
+
+
+def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tmp_path):
     for name, count in (("samples", 312), ("dropped", 7)):
         (tmp_path / "check_samples").mkdir(exist_ok=True)
+        # Each row spans two lines, so counting lines would give a wrong number.
         rows = ["sample_id,detail", *(f'a{k},"two\nlines"' for k in range(count))]
         (tmp_path / "check_samples" / f"{name}.csv").write_text("\n".join(rows) + "\n")
     table = tmp_path / "check_samples" / "dropped.csv"
@@ -398,7 +406,7 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
 
 
 @pytest.mark.slow
-def test_a_home_that_nobody_may_write_to_is_one_line(folder, monkeypatch):
+def test_a_read_only_cache_folder_is_a_one_line_error(folder, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", "/sys/cache")
     result = train(folder)
     assert result.returncode == 1
@@ -417,13 +425,13 @@ def test_a_home_that_nobody_may_write_to_is_one_line(folder, monkeypatch):
         (["--configfile", "own.yaml", "--cores", "1"], "mine"),
     ],
 )
-def test_the_results_folder_is_the_one_of_the_flags(flags, results, folder, monkeypatch):
+def test_the_results_folder_follows_the_config_flags(flags, results, folder, monkeypatch):
     monkeypatch.chdir(folder)
     Path("own.yaml").write_text("pathvars: {results: mine}\n")
     assert SnakemakeCall.build(flags).load_study().config.pathvars.results == results
 
 
-def test_a_profile_bounds_its_own_jobs():
+def test_cores_all_is_added_only_without_a_profile_or_executor():
     """`--cores all` would limit a whole cluster to this machine's cores."""
     assert SnakemakeCall.build(["--configfile", "x.yaml"]).cores_flags() == ["--cores", "all"]
     for flags in (["--workflow-profile", "p"], ["--profile=p"], ["--executor", "slurm"]):

@@ -29,7 +29,7 @@ rule count_patients:
 """
 
 
-def test_another_working_directory_gets_all_files(project, tmp_path):
+def test_with_the_flag_directory_results_are_written_there_and_not_to_the_clone(project, tmp_path):
     elsewhere = tmp_path / "my work"
     target = "results/freeze_plan/plan.json"
     result = snakemake(project, "--cores", "1", "--directory", elsewhere, target)
@@ -70,7 +70,7 @@ def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
     assert model in re.search(r"^rule train_model:\n    input: (.*)", result.stdout, re.M)[1]
 
 
-def test_files_that_happen_to_exist_dont_change_the_dag(project):
+def test_optional_results_join_the_dag_on_request_and_not_because_their_files_exist(project):
     before = planned_jobs(snakemake(project, "-n"))
     for path in ("compare_networks/networks.csv", "reproduce_papers/results.csv"):
         (project / "results" / path).parent.mkdir(parents=True)
@@ -83,7 +83,7 @@ def test_files_that_happen_to_exist_dont_change_the_dag(project):
     assert "results/compare_networks/networks.csv" in asked.stdout
 
 
-def test_the_catalogues_files_are_there():
+def test_the_files_that_snakemakes_workflow_catalogue_needs_exist():
     usage = yaml.safe_load((ROOT / ".snakemake-workflow-catalog.yml").read_text())["usage"]
     assert usage["software-stack-deployment"]["conda"]
     assert (ROOT / "config" / "README.md").is_file()
@@ -95,12 +95,18 @@ def test_with_sdm_conda_a_job_runs_in_the_rules_environment(project, tmp_path):
     require(shutil.which("conda") is not None, "conda is not installed")
     environment = {"channels": ["conda-forge"], "dependencies": ["coreutils"]}
     (project / "envs/quorum.yaml").write_text(yaml.safe_dump(environment))
+    # The step is replaced by one that writes its environment's path as its output.
     (project / "scripts/freeze_plan.py").write_text(
-        "import os, sys\n"
+        "import os, sys, quorum\n"
         "open(sys.argv[sys.argv.index('--out-plan') + 1], 'w').write(os.environ['CONDA_PREFIX'])\n"
     )
     target = "results/freeze_plan/plan.json"
-    flags = ["--cores", "1", "--sdm", "conda", "--conda-prefix", tmp_path / "envs", "--", target]
-    result = snakemake(project, *flags)
+    flags = ["--cores", "1", "--sdm", "conda", "--conda-prefix", tmp_path / "envs"]
+    result = snakemake(project, *flags, "--", target)
     assert result.returncode == 0, result.stdout + failed_logs(project)
     assert (project / target).read_text().startswith(str(tmp_path / "envs"))
+
+    # An extension's script finds its package only if Snakemake keeps PYTHONPATH.
+    flags.append("--conda-not-block-search-path-envvars")
+    result = snakemake(project, *flags, "--", "results/learn_gates/gates.csv")
+    assert result.returncode == 0, result.stdout + failed_logs(project)

@@ -14,7 +14,7 @@ def test_snakemakes_own_report_holds_tables_and_figures_and_says_phantom(tiny_co
 
 
 @pytest.mark.slow
-def test_a_report_before_any_result_is_one_sentence(project):
+def test_a_report_before_any_result_fails_and_names_a_missing_file(project):
     result = snakemake(project, "--report", "report.html")
     assert result.returncode != 0
     (sentence,) = [line for line in result.stdout.splitlines() if "marked for report" in line]

@@ -27,6 +27,7 @@ from quorum.samples.shards import open_shards
 
 # These run on a GPU that is too small for their samples.
 STREAMED = ("detection", "fundus", "ultrasound")
+# Each study's name with the flags of each `make run` in its file's comments.
 COMMANDS = [
     (name, command)
     for name, path in study_paths().items()
@@ -73,7 +74,7 @@ SELF_CONTAINED = [name for name in study_paths() if name not in (*STUDIES_WITH_F
 
 
 @pytest.mark.parametrize("name", study_paths())
-def test_no_study_reads_the_folder_of_the_tests(name):
+def test_no_study_depends_on_the_tests_real_data(name):
     assert "QUORUM_REAL_DATA" not in str(load_yaml(study_paths()[name]))
 
 
@@ -84,14 +85,14 @@ def test_a_study_that_gets_its_own_data_plans_in_a_fresh_clone(project, name):
 
 
 @pytest.mark.parametrize("name", STUDIES_WITH_FILES)
-def test_any_other_study_says_where_its_files_go_and_is_listed_apart(name):
+def test_a_study_that_needs_the_users_files_names_their_folder_in_its_header_and_the_guide(name):
     header = study_paths()[name].read_text().partition("pathvars:")[0]
     guide = (ROOT / "docs/guides/public-data.md").read_text()
-    listed_apart = guide.partition("## Images that you fetch yourself")[2]
+    guide_section = guide.partition("## Images that you fetch yourself")[2]
     for path in paths_to_provide(name):
-        folder = "/".join(Path(path).parts[:2])
+        folder = "/".join(Path(path).parts[:2])  # data/<collection>
         assert folder in header
-        assert re.search(rf"^\| `{name}` .*`{folder}`", listed_apart, re.M)
+        assert re.search(rf"^\| `{name}` .*`{folder}`", guide_section, re.M)
 
 
 @pytest.mark.parametrize("name", quick_only(["fundus", "readers"], "fundus"))
@@ -101,23 +102,25 @@ def test_a_study_without_its_files_says_where_to_get_them(project, name):
 
 
 @pytest.mark.parametrize(("name", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
-def test_the_command_at_the_head_of_a_configuration_runs_after_the_default(project, name, command):
+def test_the_commands_in_a_studys_comments_plan_jobs_beside_the_default_runs_results(
+    project, name, command
+):
     provide_empty_data(project)
+    # As after the default run: `results` belongs to the phantoms, and other sources are refused.
     (project / "results").mkdir()
     (project / "results/source.json").write_text(
         '{"kind": "phantom", "root": null, "volumes": null}'
     )
     result = snakemake(project, "-n", *shlex.split(command))
     assert planned_jobs(result)
+    # So every study but the default, config.yaml, has a results folder of its own.
     if f"/{name}.yaml" in command and name != "config":
         assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
 
 
 @pytest.mark.slow
-def test_one_patients_samples_alone_outside_the_clone_without_an_activated_environment(
-    project, tmp_path
-):
-    """The results are behind a link to another disk, if there is one."""
+def test_samples_are_made_outside_the_clone_without_an_activated_environment(project, tmp_path):
+    """The results are behind a symbolic link, and PATH has only the system's folders."""
     (tmp_path / "scratch").symlink_to(tmp_path / "disk")
     (tmp_path / "disk").mkdir()
     results = tmp_path / "scratch" / "results"
@@ -140,12 +143,15 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     (project / "data").symlink_to(real_data)
     run_on_gpu(project, study)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
+    # The report warns of a small sample, in the study's own unit; for chest_xray it doesn't.
     units_by_study = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
     assert re.findall(r"Too few (\w+) for conclusions", page) == units_by_study.get(study, [])
 
 
 @pytest.mark.slow
-def test_networks_of_three_manufacturers_meet_in_one_report(project, real_data):
+def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_training(
+    project, real_data
+):
     """With some of the patients and few steps."""
     config = study_file(project, "sites")
     change(config, {"train_model": FEW_STEPS, "select_nodules": {"num_patients": 80}})
@@ -187,7 +193,7 @@ def test_a_study_without_files_runs_to_its_report(study, changes, phrase, projec
 
 
 @pytest.mark.slow
-def test_digits_are_read_as_well_as_by_scikit_learn(project):
+def test_digits_are_classified_as_accurately_as_by_scikit_learn(project):
     """Five folds; the RBM's features are probed with a linear model on all labels."""
     # Measured with scikit-learn's own estimators on the same digits, also in five folds.
     known = {"perceptron": 0.934, "softmax": 0.969, "hidden_units": 0.978, "rbm": 0.954}
@@ -205,9 +211,10 @@ def test_digits_are_read_as_well_as_by_scikit_learn(project):
         if name == "rbm":
             rows = rows[rows["features"] == "learned"].nlargest(1, "num_labels")
         else:
+            # The row without a fold summarises all folds.
             rows = rows[rows["fold"].isna() & (rows["class"] == "all")]
         (accuracy[name],) = rows["value"]
-    # Five folds of 1797 digits: an accuracy of 0.95 has a standard error of 0.005.
+    # Five folds of 1797 digits: an accuracy of 0.95 has a standard error of 0.005. Allow three.
     assert all(accuracy[name] > known[name] - 0.015 for name in known), (
         f"{accuracy}, known: {known}"
     )

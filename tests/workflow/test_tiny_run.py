@@ -48,13 +48,13 @@ def add_a_constant(path: Path):
     path.write_text(path.read_text() + "\nNEVER_USED = 1\n")
 
 
-def test_every_rule_left_its_log_and_its_benchmark(tiny_run):
+def test_the_main_rules_left_a_log_and_a_benchmark(tiny_run):
     for folder in ("logs", "benchmarks"):
         rules = {path.name for path in (tiny_run / "results" / folder).iterdir()}
         assert {"list_series", "make_samples", "train_model", "write_report"} <= rules
 
 
-def test_nothing_is_left_that_no_rule_declares(tiny_run):
+def test_no_temporary_file_dicom_file_or_checkpoint_is_left(tiny_run):
     stray = [
         path
         for path in results_of(tiny_run)
@@ -65,19 +65,19 @@ def test_nothing_is_left_that_no_rule_declares(tiny_run):
     assert [path for path in tiny_run.glob("results/.checkpoints/**/*") if path.is_file()] == []
 
 
-def test_each_table_names_what_made_it(tiny_run):
+def test_each_tables_metadata_names_its_script_and_its_columns(tiny_run):
     # The report's downloadable copies aren't tables of the pipeline.
     tables = [p for p in results_of(tiny_run) if p.suffix == ".csv" and "assets" not in p.parts]
     assert len(tables) > 15
     for path in tables:
         metadata = json.loads(path.with_name(f"{path.name}-metadata.json").read_text())
-        assert metadata["made_by"]["script"] == path.relative_to(tiny_run / "results").parts[0]
-        assert [column["name"] for column in metadata["columns"]] == list(
-            pd.read_csv(path, nrows=0)
-        )
+        rule_folder = path.relative_to(tiny_run / "results").parts[0]
+        assert metadata["made_by"]["script"] == rule_folder
+        header = list(pd.read_csv(path, nrows=0).columns)
+        assert [column["name"] for column in metadata["columns"]] == header
 
 
-def test_the_results_belong_to_their_source(tiny_run):
+def test_the_results_folder_records_its_source(tiny_run):
     owner = json.loads((tiny_run / "results" / "source.json").read_text())
     assert owner["kind"] == "phantom"
 
@@ -104,10 +104,14 @@ def test_no_nodule_is_lost(tiny_run):
     assert len(selected) > 0
 
 
-def test_the_report_opens_without_network_and_says_what_it_is(tiny_run):
+def test_the_report_says_that_its_data_are_phantoms(tiny_run):
+    page = (tiny_run / "results" / "write_report" / "index.html").read_text()
+    assert re.search("phantom", page, re.I)
+
+
+def test_the_report_opens_without_network(tiny_run):
     folder = tiny_run / "results" / "write_report"
     page = (folder / "index.html").read_text()
-    assert re.search("phantom", page, re.I)
     loaded = re.findall(r'<(?:script|img|link|iframe)[^>]*?(?:src|href)="([^"]+)"', page)
     for target in loaded:
         assert not re.match(r"(https?:)?//", target), target
@@ -120,7 +124,7 @@ def test_a_second_run_finds_nothing_to_do(tiny_run):
 
 
 @pytest.mark.slow
-def test_touched_files_and_edited_comments_rerun_nothing(tiny_copy):
+def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     for path in (tiny_copy / "scripts").rglob("*.py"):
         path.write_text("# A comment.\n" + path.read_text())
     for path in (tiny_copy / "workflow" / "rules").glob("*.smk"):
@@ -146,7 +150,7 @@ def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
 
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
     networks = tiny_copy / "scripts" / "quorum" / "networks"
-    add_a_constant(networks / "segresnet.py")
+    add_a_constant(networks / "segresnet.py")  # which no experiment of this run uses
     assert dry_run(tiny_copy) == set()
     add_a_constant(networks / "unet3d.py")
     jobs = dry_run(tiny_copy)
@@ -178,6 +182,7 @@ def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy
         shard: pd.read_parquet(results / "plan_shards" / f"{shard}.parquet")["patient_id"]
         for shard in SHARDS
     }
+    # One patient is removed from the fuller shard; the other shard keeps its patients.
     changed = max(SHARDS, key=lambda shard: patients_by_shard[shard].nunique())
     kept = next(shard for shard in SHARDS if shard != changed)
     assert patients_by_shard[changed].nunique() > 1
@@ -201,6 +206,7 @@ def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy
 def test_a_shard_that_fails_leaves_the_others_unharmed(tiny_copy):
     results = tiny_copy / "results"
     shutil.rmtree(results / "make_samples")
+    # The plan of shard01 is no longer a Parquet file.
     (results / "plan_shards" / "shard01.parquet").write_text("sample_id\ntorn")
     targets = [f"results/make_samples/{shard}.h5" for shard in SHARDS]
     result = tiny(tiny_copy, "--keep-going", *targets)

@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+import SimpleITK as sitk
+from chest_factory import write_chest
 from cohort_factory import write_chest_series
 
 from quorum.core.errors import InputError
@@ -56,8 +58,8 @@ def test_each_study_is_read_once_and_only_several_dates_make_a_timeline(scans):
         OTHER_PATIENTS_UID: "chosen",
     }
     assert series["reason"].notna().all()
-    assert len(shards.shard_by_scan_id) == 3
-    assert len(shards.shard_by_timeline_id) == 1
+    assert len(shards.shard_by_scan_id) == 3, "the chosen series"
+    assert len(shards.shard_by_timeline_id) == 1, "only P1 has two dates"
 
 
 def test_a_new_scan_opens_only_its_own_files_and_changes_no_other_shard(scans, monkeypatch):
@@ -80,6 +82,7 @@ def test_a_new_scan_opens_only_its_own_files_and_changes_no_other_shard(scans, m
     _, after = list_folder(scans)
 
     assert set(identified) == set(surveyed) == set(new_files)
+    # A proper subset: each earlier scan keeps its shard.
     assert before.shard_by_scan_id.items() < after.shard_by_scan_id.items()
     assert len(after.scan_shards) == len(before.scan_shards) + 1
     assert after.shard_by_timeline_id == before.shard_by_timeline_id
@@ -87,10 +90,11 @@ def test_a_new_scan_opens_only_its_own_files_and_changes_no_other_shard(scans, m
 
 def test_a_changed_scan_is_read_again_with_its_timeline_and_a_removed_one_is_dropped(scans):
     series_before, before = list_folder(scans)
-    next((scans / "c").iterdir()).touch()
-    shutil.rmtree(scans / "d")
+    next((scans / "c").iterdir()).touch()  # a file of P1's follow-up gets a new time
+    shutil.rmtree(scans / "d")  # P2
     series, after = list_folder(scans)
 
+    # A scan is read again if it has a new id.
     assert series["scan_id"][THIN_UID] == series_before["scan_id"][THIN_UID]
     assert series["scan_id"][FOLLOW_UP_UID] not in before.shard_by_scan_id
     assert OTHER_PATIENTS_UID not in series.index
@@ -98,7 +102,7 @@ def test_a_changed_scan_is_read_again_with_its_timeline_and_a_removed_one_is_dro
     assert after.patient_shards != before.patient_shards
 
 
-def test_archives_are_listed_and_damaged_scans_are_rows(scans):
+def test_a_series_in_an_archive_is_chosen_and_damaged_scans_are_listed_as_unusable(scans):
     shutil.make_archive(str(scans / "cd"), "zip", scans / "d")
     shutil.rmtree(scans / "d")
     (scans / "broken.zip").write_bytes((scans / "cd.zip").read_bytes()[:1000])
@@ -111,7 +115,7 @@ def test_archives_are_listed_and_damaged_scans_are_rows(scans):
     assert series.loc["cut", ["status", "patient_id"]].tolist() == ["unusable", "P3"]
 
 
-def test_a_list_overrules_the_choice_and_what_is_missing_is_a_row(scans, tmp_path):
+def test_a_list_of_uids_overrules_the_choice_and_a_missing_series_gets_a_row(scans, tmp_path):
     (tmp_path / "list.txt").write_text(f"{THICK_UID}\n2.25.404\n")
     series, _ = list_folder(scans, series=tmp_path / "list.txt")
     assert series.index[series["status"] == "chosen"].tolist() == [THICK_UID]
@@ -126,7 +130,7 @@ def test_a_list_overrules_the_choice_and_what_is_missing_is_a_row(scans, tmp_pat
         "StudyInstanceUID,SeriesInstanceUID\n1.2.3.4.9,1.2.3.4.5\n1.2.3.4.9,1.2.3.4.6\n",
     ],
 )
-def test_lists_of_series_are_read_as_people_have_them(text, tmp_path):
+def test_series_uids_are_read_from_plain_text_a_tcia_manifest_or_a_csv(text, tmp_path):
     (tmp_path / "list").write_text(text)
     assert read_series_uids(tmp_path / "list") == ["1.2.3.4.5", "1.2.3.4.6"]
 
@@ -138,7 +142,22 @@ def test_a_folder_without_series_is_an_error(tmp_path):
         list_folder(tmp_path / "scans")
 
 
-def test_one_patients_cd_is_no_cohort(scans):
+def test_a_ct_with_its_mask_is_no_cohort(tmp_path):
+    write_chest(tmp_path / "ct.nii")
+    sitk.WriteImage(sitk.ReadImage(tmp_path / "ct.nii") > 0, tmp_path / "mask.nii")
+    assert not has_several_patients(tmp_path)
+    write_chest(tmp_path / "other_ct.nii")
+    assert has_several_patients(tmp_path)
+
+
+def test_studies_without_a_patient_id_are_a_cohort(tmp_path):
+    write_chest_series(tmp_path / "a", patient_id="", series_uid="2.25.1", date="20230101")
+    assert not has_several_patients(tmp_path)
+    write_chest_series(tmp_path / "b", patient_id="", series_uid="2.25.2", date="20240101")
+    assert has_several_patients(tmp_path)
+
+
+def test_a_folder_of_several_patients_is_told_from_several_series_of_one(scans):
     assert has_several_patients(scans)
     shutil.rmtree(scans / "d")
     assert not has_several_patients(scans)

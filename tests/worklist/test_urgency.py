@@ -14,6 +14,7 @@ UNMEASURED = {"rank": None, "diameter_mm": None, "tight_volume_mm3": None, "lung
 
 
 def test_patients_are_sorted_by_category_then_growth_then_size():
+    """`FINDING` has category 3. Patients with an unknown category or a doubtful scan precede it."""
     failed_series = replace(READ_SERIES, status="failed")
     most_urgent_first = [
         patient_with(Nodule(replace(FINDING, lung_rads="4B", diameter_mm=16))),
@@ -44,6 +45,7 @@ def test_patients_are_sorted_by_category_then_growth_then_size():
     ],
 )
 def test_a_nodule_keeps_its_category_until_a_later_scan_shows_otherwise(later, urgency):
+    """The nodule had category 3. `later` is what differs in its row a year later."""
     assert patient_with(followed_nodule(**later)).urgency == urgency
 
 
@@ -64,7 +66,7 @@ def test_the_headline_names_the_kind(kind, headline):
     assert row_of(patient_with(Nodule(finding))).headline == headline
 
 
-def test_the_headline_says_if_its_size_is_not_of_the_latest_scan():
+def test_the_headline_says_if_the_size_is_from_an_earlier_scan():
     nodule = followed_nodule(**UNMEASURED, in_scan="not registered")
     headline = row_of(patient_with(nodule)).headline
     assert headline.endswith("on 2024-01-01: the latest scan couldn’t be compared")
@@ -76,7 +78,7 @@ def test_a_later_study_without_a_usable_series_is_named():
     assert row.limitations == ["A later study, of 2025-01-01, wasn’t read; scans.csv says why."]
 
 
-def test_pseudonyms_stay_within_a_cohort_and_differ_between_cohorts(tmp_path):
+def test_a_pseudonym_is_stable_and_differs_between_patients_and_between_keys(tmp_path):
     pseudonym = Pseudonyms(tmp_path / "one.key").of("P1")
     assert Pseudonyms(tmp_path / "one.key").of("P1") == pseudonym
     assert Pseudonyms(tmp_path / "one.key").of("P2") != pseudonym

@@ -40,7 +40,7 @@ def run_search(cohort, experiment, folder):
 
 
 def test_every_candidate_of_three_levels_and_two_iterations():
-    supernet = BiXNetConfig(**NETWORK).with_all_skips(2)
+    supernet = BiXNetConfig(**NETWORK).with_all_skips(num_iterations=2)
     assert supernet.decoder_skips == (((0, 1, 2), (0, 1, 2)),) * 2
     assert supernet.encoder_skips == (((0, 1),) * 3,)
     # Four nodes of the decoder have three sources each, and three of the encoder have two.
@@ -53,7 +53,10 @@ def test_closed_gates_give_the_network_without_those_skips():
     run = tiny_run_spec(network=NETWORK)
     task = SupernetTask(run, run.settings.network)
     supernet = task.build_network(seed=0).eval()
-    skips = {Skip("decoder_skips", 0, 0, 1), Skip("encoder_skips", 0, 2, 0)}
+    skips = {
+        Skip("decoder_skips", iteration=0, target=0, source=1),
+        Skip("encoder_skips", iteration=0, target=2, source=0),
+    }
     small = task.supernet.with_only(skips).build(1, 1).eval()
     small.load_state_dict({name: supernet.state_dict()[name] for name in small.state_dict()})
 
@@ -61,21 +64,23 @@ def test_closed_gates_give_the_network_without_those_skips():
     image = torch.randn(1, 1, 8, 16, 16)
     with torch.no_grad():
         torch.testing.assert_close(supernet(image), small(image))
-        supernet.gates = {}
+        supernet.gates = {}  # opens all gates again
         assert not torch.allclose(supernet(image), small(image))
 
 
 def test_the_first_phase_keeps_the_two_best_of_each_node():
-    second, worst, best = (Skip("decoder_skips", 0, 0, source) for source in range(3))
-    alone = Skip("encoder_skips", 0, 0, 1)
+    second, worst, best = (
+        Skip("decoder_skips", iteration=0, target=0, source=source) for source in range(3)
+    )
+    alone = Skip("encoder_skips", iteration=0, target=0, source=1)
     preferences = {second: 0.1, worst: -1.0, best: 2.0, alone: 0.0}
     assert preferred_skips(preferences) == [best, second, alone]
 
 
-def test_of_equal_architectures_the_one_of_fewest_skips_is_chosen():
-    large = Trial(0, 0.8, frozenset({1, 2}))
-    small = Trial(0, 0.7995, frozenset({1}))
-    poor = Trial(0, 0.7, frozenset())
+def test_of_architectures_with_nearly_the_best_dice_the_one_with_fewest_skips_is_chosen():
+    large = Trial(generation=0, dice=0.8, skips=frozenset({1, 2}))
+    small = Trial(generation=0, dice=0.7995, skips=frozenset({1}))
+    poor = Trial(generation=0, dice=0.7, skips=frozenset())
     assert choose_trial([large, small, poor]) == small
     assert choose_trial([large, small._replace(dice=0.79)]) == large
 
@@ -122,17 +127,17 @@ def test_the_search_refuses_another_network(tmp_path):
         run_search(cohort, cohort.write_experiment("tiny"), tmp_path)
 
 
-def test_nodules_that_score_are_drawn_once_and_never_more_than_there_are():
-    assert choose_nodules([5, 6, 7], 9, seed=0) == [5, 6, 7]
+def test_nodules_for_scoring_are_drawn_by_seed_without_replacement():
+    assert choose_nodules([5, 6, 7], count=9, seed=0) == [5, 6, 7]
     nodules = list(range(50))
-    drawn = choose_nodules(nodules, 8, seed=0)
+    drawn = choose_nodules(nodules, count=8, seed=0)
     assert len(set(drawn)) == 8
-    assert drawn == choose_nodules(nodules, 8, seed=0)
-    assert drawn != choose_nodules(nodules, 8, seed=1)
+    assert drawn == choose_nodules(nodules, count=8, seed=0)
+    assert drawn != choose_nodules(nodules, count=8, seed=1)
 
 
 @pytest.mark.parametrize("name", ["bixnas", "bixnas_searched"])
-def test_every_committed_architecture_can_be_trained(name):
+def test_every_weight_of_a_committed_architecture_gets_a_gradient(name):
     config = NETWORKS.parse(yaml.safe_load((EXPERIMENTS / f"{name}.yaml").read_text())["network"])
     torch.manual_seed(0)
     network = config.build(1, 1)

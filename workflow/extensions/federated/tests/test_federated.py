@@ -69,12 +69,12 @@ def test_a_killed_run_resumes_after_its_last_round(train_two_sites, tmp_path, mo
         patch.setattr(NoduleTask, "training_step", step_with_sigterm)
         with pytest.raises(Preempted):
             train_two_sites("killed")
-    assert list((tmp_path / "killed").rglob("step00000001-*.pt"))
+    assert list((tmp_path / "killed").rglob("step00000001-*.pt")), "round 1 was saved"
     resumed = train_two_sites("killed")
     torch.testing.assert_close(weights_of(resumed), weights_of(whole), rtol=0, atol=0)
 
 
-def test_an_exploding_loss_at_a_site_is_one_sentence(cohort, tmp_path):
+def test_an_exploding_loss_at_a_site_is_an_input_error(cohort, tmp_path):
     experiment = cohort.write_experiment(
         **federated(rounds=2), optimizer={"learning_rate": 1e30}, max_gradient_norm=None
     )
@@ -96,7 +96,7 @@ def test_the_mean_is_weighted_by_the_number_of_samples():
     assert mean.tolist() == [1.25, 7.5]
 
 
-def test_in_turn_each_site_goes_on_from_the_one_before():
+def test_in_turn_each_site_starts_from_the_previous_sites_weights():
     turns = []
 
     def add_one(sites, weights):

@@ -26,7 +26,7 @@ SECTION = README.partition("## Train with other hospitals")[2]
 PREPARATION, RECIPE = re.findall(r"```bash\n(.*?)```", SECTION, re.DOTALL)
 
 
-def test_the_preparation_names_what_exists(tmp_path):
+def test_the_make_and_snakemake_targets_of_the_preparation_exist(tmp_path):
     make_target, workflow_target = re.fullmatch(
         r'make (\S+)\nmake run ARGS="(\S+)"\n', PREPARATION
     ).groups()

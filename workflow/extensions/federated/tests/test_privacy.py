@@ -63,6 +63,7 @@ def test_one_sample_changes_the_weights_by_a_bounded_amount():
         max_grad_norm=1.0,
         expected_batch_size=2,
     )
+    # Skip the constructor: `update` needs only the network and each sample's gradients.
     trainer = PrivateTrainer.__new__(PrivateTrainer)
     trainer.network = network
     trainer._sample_gradients = [
@@ -74,7 +75,7 @@ def test_one_sample_changes_the_weights_by_a_bounded_amount():
     assert float((network.weight.detach() - before).norm()) == pytest.approx(0.5, rel=1e-3)
 
 
-def test_batches_by_chance_have_the_expected_size():
+def test_poisson_batches_have_a_binomial_size_and_at_most_one_sample_per_patient():
     patients = np.arange(300) // 3  # 100 patients of three samples
     store = SimpleNamespace(columns={"patient": torch.from_numpy(patients)})
     batches = [poisson_sampler(store, 8, BatchKey(0, number)) for number in range(500)]
@@ -114,7 +115,7 @@ def test_batch_normalisation_is_refused(cohort, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_model_that_learned_by_heart_gives_its_patients_away(cohort, tmp_path):
+def test_membership_inference_succeeds_on_an_overfitted_model(cohort, tmp_path):
     """Nothing keeps the network from overfitting, so membership inference beats chance, 0.5."""
     experiment = cohort.write_experiment(
         network={"channels": [16, 32], "dropout": 0.0},

@@ -151,6 +151,7 @@ def training_with_faults(keys) -> Training:
 @pytest.mark.slow
 @pytest.mark.parametrize(("site", "reason"), FAULTS.items())
 def test_a_site_that_fails_later_is_left_out_and_knows_why(training_with_faults, site, reason):
+    # The sound site finishes: its weights start at 1, and each of four rounds adds 1.
     assert training_with_faults.sites["a"] == [5.0]
     assert reason in training_with_faults.record["left_out"][site]
     assert reason in training_with_faults.sites[site]
@@ -169,13 +170,14 @@ def test_a_killed_site_is_left_out_long_before_the_time_limit(keys, tmp_path):
         running(SCRIPTED_SITES, address, keys, "a=adds_one") as survivor,
         running(SCRIPTED_SITES, address, keys, "b=is_killed"),
     ):
+        # The weights start at 1, and each of four rounds adds 1.
         assert json.loads(outcome(survivor).stdout) == {"a": [5.0]}
         assert outcome(server).returncode == 0
     assert list(json.loads((tmp_path / "record.json").read_text())["left_out"]) == ["b"]
 
 
 @pytest.mark.slow
-def test_a_site_that_loses_its_server_ends_in_one_line(keys, tmp_path):
+def test_a_site_that_loses_its_server_ends_without_a_traceback(keys, tmp_path):
     address = free_address()
     with (
         serving(keys, address, {"a": 10}, tmp_path / "record.json") as server,
@@ -193,6 +195,7 @@ def test_the_server_ends_if_no_site_is_left(keys):
 
 @pytest.mark.slow
 def test_only_the_sites_named_beforehand_can_join(keys):
+    # The certificate of "signed" was signed by site a. The invited site b never starts.
     behaviours = dict.fromkeys(["a", "stranger", "signed"], "adds_one")
     training = train(keys, behaviours, invited=["a", "b"], minutes=SHORT_LIMIT_MINUTES)
     assert "can't be joined" in training.sites["stranger"]
@@ -263,7 +266,7 @@ def test_a_site_refuses_another_server(keys):
 @pytest.mark.slow
 def test_a_site_refuses_a_response_that_is_too_large(keys):
     with impostor(keys, "server") as (accept, site), accept() as connection:
-        connection.recv(1 << 16)
+        connection.recv(1 << 16)  # waits for the site's request
         connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 1000000000\r\n\r\n")
         assert "the server's response is too large" in outcome(site).stdout
 
@@ -338,12 +341,12 @@ def serve_in_this_process(tmp_path, sites):
 
 
 @pytest.mark.parametrize("sites", [["a.pem"], ["a.pem=0"], ["a.pem=x"], ["a.pem=1", "b/a.pem=1"]])
-def test_a_wrong_site_is_one_line(tmp_path, sites):
+def test_a_malformed_or_duplicate_site_is_an_input_error(tmp_path, sites):
     with pytest.raises(InputError, match=re.escape(f"--sites has {sites[-1]!r}")):
         serve_in_this_process(tmp_path, sites)
 
 
-def test_the_wrong_python_names_the_right_one(tmp_path, monkeypatch):
+def test_without_flower_the_error_says_how_to_install_it(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "flwr", None)
     with pytest.raises(InputError, match="make env-federated"):
         serve_in_this_process(tmp_path, ["a.pem=1"])

@@ -70,9 +70,11 @@ def test_the_report_shows_each_networks_measure_at_each_site():
     by_site = {row["site"]: row["value"] for row in content.tables[0].rows}
     assert by_site == {"a": 1.0, "b": 0.5}
     assert content.tables[0].rows[0]["trained_on"] == "a"
+    # If the experiment names no site, the study's setting counts.
     tables["runs"]["diff"] = "{}"
     study = StudyConfig.parse({"train_model": {"training_samples": {"site": ["b"]}}}, "a test")
     content = Sites(ReportInputs(study, tables)).build()
     assert content.tables[0].rows[0]["trained_on"] == "b"
+    # With only one site, there is no section.
     tables["splits"]["site"] = "a"
     assert Sites(ReportInputs(tables=tables)).build() is None

@@ -71,6 +71,7 @@ def test_a_generated_nodule_has_the_diameter_that_was_asked_for(flow_tables):
     asked_mm = np.stack(generated["said"])[:, 0]
     measured_mm = np.stack(generated["measured"])[:, 0]
     assert abs(measured_mm - asked_mm).max() < 4, (asked_mm, measured_mm)
+    # 9 mm separates the cohort's small nodules, of 6 mm, from its large ones, of 11 mm.
     assert measured_mm[asked_mm > 9].min() > measured_mm[asked_mm < 9].max()
 
 
@@ -105,7 +106,7 @@ def report_section(tables):
 
 
 @pytest.mark.slow
-def test_the_report_says_that_a_generated_nodule_is_no_patients(flow_tables):
+def test_the_report_labels_a_generated_nodule_as_not_a_patient(flow_tables):
     assert "not a patient" in report_section(flow_tables).values["strips"][1].picture
 
 

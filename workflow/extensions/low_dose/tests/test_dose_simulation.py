@@ -58,7 +58,12 @@ def test_known_discs_are_reconstructed(kernel):
 @pytest.mark.parametrize("kernel", quick_only(KERNELS, "sharp"))
 def test_a_quarter_of_the_dose_has_twice_the_noise(phantom_hu, kernel):
     low = simulate_dose(
-        phantom_hu, VOXEL_MM, 0.25, np.random.default_rng(0), kernel, electronic_noise=0.0
+        phantom_hu,
+        VOXEL_MM,
+        dose=0.25,
+        rng=np.random.default_rng(0),
+        kernel=kernel,
+        electronic_noise=0.0,
     )
     assert (low.shape, low.dtype) == (phantom_hu.shape, np.int16)
     assert noise_hu(phantom_hu, low) / noise_hu(phantom_hu, phantom_hu) == pytest.approx(2, rel=0.1)
@@ -66,17 +71,22 @@ def test_a_quarter_of_the_dose_has_twice_the_noise(phantom_hu, kernel):
 
 @pytest.mark.parametrize("kernel", ["sharp", "soft"])
 @pytest.mark.slow
-def test_a_tenth_of_the_dose_has_the_noise_of_such_a_scan(kernel):
-    """Its noise is that of the same scanner at full dose: neither white nor the same everywhere."""
+def test_a_tenth_of_the_dose_multiplies_the_noise_by_the_root_of_ten(kernel):
+    """The scan at full dose has a scanner's noise: neither white nor the same everywhere."""
     rng = np.random.default_rng(0)
     disc = water_disc(rod_hu=0.0)
     rays = project(disc, PIXEL_MM)
     noise = [
-        reconstruct(count_photons(rays, 1.5e6, rng, 0.0) - rays, disc.shape, PIXEL_MM, kernel)
+        reconstruct(
+            count_photons(rays, photons=1.5e6, rng=rng, electronic_noise=0.0) - rays,
+            disc.shape,
+            PIXEL_MM,
+            kernel,
+        )
         for _ in range(12)
     ]
     full = np.rint(disc + noise).astype(np.int16)
-    low = simulate_dose(full, VOXEL_MM, 0.1, rng, kernel, electronic_noise=0.0)
+    low = simulate_dose(full, VOXEL_MM, dose=0.1, rng=rng, kernel=kernel, electronic_noise=0.0)
     is_water = disc == 0
     ratio = (low - disc)[:, is_water].std() / (full - disc)[:, is_water].std()
     assert ratio == pytest.approx(np.sqrt(10), rel=0.1)
@@ -86,7 +96,14 @@ def test_a_tenth_of_the_dose_has_the_noise_of_such_a_scan(kernel):
 def test_electronic_noise_matters_at_a_very_low_dose(phantom_hu):
     def noise_with(electronic_noise):
         rng = np.random.default_rng(0)
-        low = simulate_dose(phantom_hu, VOXEL_MM, 0.01, rng, "sharp", electronic_noise)
+        low = simulate_dose(
+            phantom_hu,
+            VOXEL_MM,
+            dose=0.01,
+            rng=rng,
+            kernel="sharp",
+            electronic_noise=electronic_noise,
+        )
         return noise_hu(phantom_hu, low)
 
     assert noise_with(30.0) > 1.1 * noise_with(0.0)

@@ -38,9 +38,11 @@ def read_version(version, num_found):
 
 def test_the_share_given_back_counts_nodules():
     """Of four nodules, low dose loses two; one of them is given back, and one candidate is new."""
-    restored = read_version(RESTORED, 3)
+    restored = read_version(RESTORED, num_found=3)
     invented = restored.query("subject == 'network'")[:1].assign(center_y_mm=300.0)
-    scores = pd.concat([read_version(FULL, 4), read_version(LOW, 2), restored, invented])
+    scores = pd.concat(
+        [read_version(FULL, num_found=4), read_version(LOW, num_found=2), restored, invented]
+    )
     scores = scores.assign(center_z_mm=0.0, error_hu=1.0, patient_id="a", sample_id="a")
     scores = scores.assign(experiment="a", data_kind="phantom", seed=0)
     # On the test set, the models of several folds read the same scan.
@@ -86,6 +88,7 @@ def test_a_nodule_is_segmented_in_its_ball_at_1_mm():
     distance_mm = np.linalg.norm(np.indices((30, 30, 30)) * 2.0 - 30, axis=0)
     image_hu = np.where(distance_mm <= 6, 0, -900)
     image_hu[:, 22:24] = 0
+    # The nodule's box in voxels, and a row of padding.
     boxes = np.array([[12, 12, 12, 19, 19, 19], [np.nan] * 6])
     cubes = cut_nodules(image_hu, boxes, (2.0, 2.0, 2.0))
     assert cubes.image_hu.shape == cubes.masks.shape == (1, FIELD_MM, FIELD_MM, FIELD_MM)

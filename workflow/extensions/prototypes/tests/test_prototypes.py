@@ -40,7 +40,7 @@ def runs(tmp_path_factory):
     )
 
 
-def test_no_patient_stands_twice_for_a_class():
+def test_the_prototypes_of_a_class_come_from_different_patients_if_possible():
     """Each prototype takes its class's most similar sample, of another patient if there is one."""
     # Three samples by four prototypes, of which the first two are for the negative class.
     similarities = torch.tensor([[0.9, 0.8, 0.9, 0.0], [0.5, 0.7, 0.0, 0.0], [0.1, 0.2, 0.3, 0.4]])
@@ -51,7 +51,8 @@ def test_no_patient_stands_twice_for_a_class():
     assert nearest_samples(similarities, target, one_patient).tolist() == [0, 0, 2, 2]
 
 
-def test_similarity_to_a_class_never_speaks_against_it():
+def test_a_prototypes_weight_has_the_sign_of_its_class_or_is_zero():
+    # Each sample's similarities to two negative and then two positive prototypes.
     negatives = [[0.9, 0.1, 0.1, 0.9], [0.8, 0.2, 0.2, 0.8]]
     positives = [[0.1, 0.9, 0.9, 0.1]] * 2
     target = torch.tensor([[0.0], [0.0], [1.0], [1.0]])
@@ -68,13 +69,13 @@ def test_a_run_is_scored_like_any_classifier(runs, tmp_path):
 
 def test_the_logit_is_the_weighted_sum_of_the_similarities(runs):
     model = load_model(runs.models[0], "prototypes")
-    assert len(set(model.calibration.prototypes[:2])) == 2
+    assert len(set(model.calibration.prototypes[:2])) == 2, "the negative prototypes differ"
     network = model.load_network()
     images = torch.randn(3, 1, *CROP)
     with torch.no_grad():
         evidence = network.evidence(images)
         rest = network(images)[:, 0] - (evidence.similarities * network.last.weight[0]).sum(1)
-    assert evidence.maps.shape == (3, 4, 4, 6, 6)
+    assert evidence.maps.shape == (3, 4, 4, 6, 6)  # images, prototypes, z, y, x
     assert rest.abs().max() < 1e-5
 
 

@@ -55,13 +55,14 @@ def test_energies_and_conditionals_are_those_of_the_enumerated_machine(dense):
         weights = probabilities[others_match]
         expected = weights @ state[others_match] / weights.sum()
         torch.testing.assert_close(machine.conditional(given, layer)[0], expected)
+    # Only a machine with one hidden layer has a free energy in closed form.
     if len(dense) == 1:
         expected = -logits[is_as_given[0]].logsumexp(0)
         torch.testing.assert_close(machine.free_energy(given[0], 0)[0], expected)
 
 
 def test_each_pair_of_layers_of_a_deep_belief_network_is_a_restricted_machine():
-    """By enumeration; and only the pair whose turn it is learns."""
+    """The free energy of the upper pair matches the one found by enumeration."""
     machine = make_machine([3, 2], weight_std=1.0, is_joint=False)
     lower, upper = all_states([3, 2])
     coupling = (lower @ machine.weights[1] * upper).sum(1)
@@ -70,13 +71,17 @@ def test_each_pair_of_layers_of_a_deep_belief_network_is_a_restricted_machine():
         expected = -(-energy[(lower == state).all(1)]).logsumexp(0)
         torch.testing.assert_close(machine.free_energy(state[None], 1)[0], expected)
 
-    machine.self_supervised_loss(torch.rand(8, 1, 1, 2, 2), 0.9).backward()
+
+def test_late_in_training_only_the_upper_pair_of_a_deep_belief_network_learns():
+    machine = make_machine([3, 2], weight_std=1.0, is_joint=False)
+    progress = 0.9
+    machine.self_supervised_loss(torch.rand(8, 1, 1, 2, 2), progress).backward()
     assert machine.down[0].weight.grad is None
     assert machine.down[1].weight.grad.any()
 
 
 @pytest.mark.parametrize("dense", [[4], [4, 2]])
-def test_training_raises_the_likelihood_of_the_data(dense):
+def test_a_trained_machine_makes_the_patterns_likely_and_reconstructs_and_generates_them(dense):
     """The data are two of sixteen patterns, so the log likelihood can reach log(1 / 2)."""
     machine = make_machine(dense)
     assert log_likelihood(machine, dense).item() == pytest.approx(np.log(1 / 16), abs=0.05)
@@ -98,7 +103,7 @@ def test_training_raises_the_likelihood_of_the_data(dense):
 
 
 @pytest.mark.parametrize("dense", [[4], [4, 2]])
-def test_the_gradient_points_where_that_of_the_enumerated_likelihood_does(dense):
+def test_the_sampled_gradient_is_aligned_with_the_exact_one(dense):
     machine = make_machine(dense, weight_std=0.3, num_sweeps=30)
     weights = [layer.weight for layer in machine.down]
 

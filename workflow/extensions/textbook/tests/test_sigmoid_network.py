@@ -18,22 +18,24 @@ def test_a_step_follows_the_numerical_gradient_of_the_quadratic_cost():
     def cost() -> float:
         return ((network.activations(inputs)[-1] - targets) ** 2).sum() / (2 * len(inputs))
 
+    learning_rate = 3.0
+    epsilon = 1e-7
     expected = []
     for values in network.weights + network.biases:
         after_step = values.copy()
         for index in np.ndindex(values.shape):
             before = cost()
-            values[index] += 1e-7
-            after_step[index] -= 3.0 * (cost() - before) / 1e-7
-            values[index] -= 1e-7
+            values[index] += epsilon
+            after_step[index] -= learning_rate * (cost() - before) / epsilon
+            values[index] -= epsilon
         expected.append(after_step)
 
-    network.descend(inputs, targets, learning_rate=3.0)
+    network.descend(inputs, targets, learning_rate=learning_rate)
     for values, after_step in zip(network.weights + network.biases, expected, strict=True):
         assert values == pytest.approx(after_step, abs=1e-6)
 
 
-def test_the_best_of_all_scores_stands_beside_the_mean():
+def test_runs_are_summarised_by_their_best_mean_and_worst_accuracy():
     """Two runs of three epochs; the numbers are how many of 100 digits were right."""
     measurements = summarize_runs(np.array([[90, 96, 94], [70, 80, 86]]), num_digits=100)
     assert {name: each.value for name, each in measurements.items()} == pytest.approx(
@@ -54,6 +56,7 @@ def test_a_short_run_on_mnist_learns_and_repeats_itself(real_data, tmp_path):
     protocol = paper.protocol.replace(num_training_digits=5000, num_epochs=2, seeds=[0, 0])
     measurements = protocol.measure(PaperInputs(files=tmp_path / "mnist"))
     mean = measurements["mean_run.last_epoch"]
+    # Both runs have the same seed, so the worst equals the best.
     assert mean.low == mean.high > 0.5
     names = [figure.measurement for figure in paper.figures]
     names += [name for caveat in paper.caveats for name in caveat.measurements.values()]

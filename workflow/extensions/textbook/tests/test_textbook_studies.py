@@ -35,9 +35,11 @@ def test_perceptrons_learn_the_gates_that_a_line_separates(tmp_path):
     experiment = write_experiment(StudyConfig.read(DIGITS).experiment("gates"), tmp_path / "a.yaml")
     learn_gates(experiment=experiment, out_gates=tmp_path / "gates.csv")
     gates = read_table(tmp_path / "gates.csv", "gates").set_index("gate")
+    # A gate has four cases, and only XOR isn't linearly separable.
     assert gates["num_right"].drop("XOR").tolist() == [4, 4, 4]
     assert gates.loc["XOR", "num_right"] < 4
     first, second, bias = gates.loc["AND", ["first_weight", "second_weight", "bias"]]
+    # AND fires for two active inputs, but not for one.
     assert first + second + bias > 0
     assert max(first, second) + bias <= 0
 
