@@ -230,14 +230,14 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(r
 
 
 @pytest.mark.parametrize(
-    ("lungs", "decoder", "num_files"),
+    ("lungs", "decoder"),
     [
-        ("lidc-dicom/*1", "quorum.images.dicom_pixels._read_file", 133),
-        ("chest-ct/*0028.nii.gz", "quorum.images.volume_files.read_voxels", 1),
+        ("lidc-dicom/*1", "quorum.sources.any_series.read_dicom_stack"),
+        ("chest-ct/*0028.nii.gz", "quorum.sources.any_series.read_ct_stack"),
     ],
 )
 @pytest.mark.slow
-def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, decoder, num_files):
+def test_a_scan_is_decoded_once(real_data, monkeypatch, lungs, decoder):
     """The scan and all its copies share one decoding. In a varied copy, the nodule moves along."""
     spy = mock.Mock(wraps=pkgutil.resolve_name(decoder))
     monkeypatch.setattr(decoder, spy)
@@ -248,6 +248,4 @@ def test_each_file_of_a_scan_is_decoded_once(real_data, monkeypatch, lungs, deco
         assert sample.labels["only_trained"] == listed.recipe.is_varied
         own_nodule = center_voxel(sample.labels["nodules"][-1])
         assert sample.image[0][own_nodule] > -100, "there is tissue, not lung"
-    # The files in lidc-vois are the pasted nodules, not the scan.
-    paths = [call.args[0] for call in spy.call_args_list if "lidc-vois" not in str(call.args[0])]
-    assert len(paths) == len(set(paths)) == num_files
+    assert spy.call_count == 1

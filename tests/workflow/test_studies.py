@@ -44,7 +44,7 @@ def experiment_file(project, name):
     return project / experiment_paths()[name].relative_to(ROOT)
 
 
-def run_on_gpu(project: Path, study: str) -> None:
+def run_on_simulated_gpu(project: Path, study: str) -> None:
     """Run a study to its report on the simulated GPU, and check that it was trained there."""
     gpu = ON_SMALL_SIMULATED_GPU if study in STREAMED else ON_SIMULATED_GPU
     result = snakemake(project, "--configfile", study_file(project, study), "--cores", "2", **gpu)
@@ -141,7 +141,7 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     for name in load_yaml(config)["experiments"]:
         change(experiment_file(project, name), FEW_STEPS)
     (project / "data").symlink_to(real_data)
-    run_on_gpu(project, study)
+    run_on_simulated_gpu(project, study)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
     # The report warns of a small sample, in the study's own unit; for chest_xray it doesn't.
     units_by_study = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
@@ -162,7 +162,7 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
             change(path, {"strategy": {"rounds": 2}})
     volumes = {"root": str(real_data), "volumes": "lidc-vois/volumes.csv"}
     change(config, {"source": volumes, "plan_shards": {"num_shards": 8}})
-    run_on_gpu(project, "sites")
+    run_on_simulated_gpu(project, "sites")
     page = (project / "results/studies/sites/write_report/models.html").read_text()
     for phrase in ("Who trained on whom", "GE, Siemens, Philips, federated", "per patient, delta"):
         assert phrase in page
@@ -182,12 +182,12 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
         ("waveforms", {}, "What networks learned"),
     ],
 )
-def test_a_study_without_files_runs_to_its_report(study, changes, phrase, project):
+def test_a_study_that_needs_no_data_folder_runs_to_its_report(study, changes, phrase, project):
     config = study_file(project, study)
     change(config, {"train_model": FEW_STEPS, "run_folds": [0], **changes})
     for name in load_yaml(config)["experiments"]:
         change(experiment_file(project, name), FEW_STEPS)
-    run_on_gpu(project, study)
+    run_on_simulated_gpu(project, study)
     pages = (project / "results/studies" / study / "write_report").glob("*.html")
     assert any(phrase in page.read_text() for page in pages)
 

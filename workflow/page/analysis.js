@@ -89,6 +89,7 @@ export class NoduleAnalysis {
     };
   }
 
+  /** Return the masses. The lungs are segmented again if this model needs another voxel size. */
   async #findMasses() {
     const model = MODELS.masses;
     if (!model) return [];
@@ -118,6 +119,7 @@ export class NoduleAnalysis {
   }
 
   /**
+   * Return a detection as a finding. If nothing was segmented there, it has no mask and no size.
    * @param {Detection} detection
    * @returns {Promise<Finding>}
    */
@@ -147,6 +149,8 @@ export class NoduleAnalysis {
   }
 
   /**
+   * Return a segmented nodule as a finding: with its side, its ratings, and its masks on the scan's
+   * grid. Its detection probability is null if the user clicked on it.
    * @param {Nodule} nodule
    * @param {number | null} probability
    * @returns {Promise<Finding>}
@@ -168,7 +172,7 @@ export class NoduleAnalysis {
 }
 
 /**
- * Return what a lesion of some size is called.
+ * Return "mass" for a lesion that is too large for a nodule, otherwise "nodule".
  * @param {Size} size
  * @returns {Kind}
  */

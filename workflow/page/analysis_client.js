@@ -44,6 +44,7 @@ export class AnalysisClient {
     return /** @type {Awaited<ReturnType<Service[Name]>>} */ (result);
   }
 
+  /** Start the worker, and send it the page's embedded scripts and networks. */
   async #start() {
     const assets = await takeAssets({ withWebGpu: await hasGpu() });
     const worker = startWorker(assets, "analysis_worker.js");
@@ -52,7 +53,10 @@ export class AnalysisClient {
     return worker;
   }
 
-  /** @param {Message} message */
+  /**
+   * Show the worker's progress, or settle the promise of the call that the message answers.
+   * @param {Message} message
+   */
   #receive(message) {
     if ("progress" in message) {
       this.#reportProgress(message.progress);

@@ -103,7 +103,10 @@ export class Service {
     return this.#opened;
   }
 
-  /** It is made when it is first needed: a saved reading is shown without looking for the lungs. */
+  /**
+   * The open scan's analysis. It is created on first use, so that a saved reading can be shown
+   * without segmenting the lungs.
+   */
   get #analysis() {
     const opened = this.#current;
     opened.analysis ??= this.#analyze(opened.scan);
@@ -117,6 +120,7 @@ export class Service {
     return new NoduleAnalysis(scan, this.#networks);
   }
 
+  /** The open scan's analysis, which must be a `NoduleAnalysis`. */
   get #nodules() {
     const analysis = this.#analysis;
     if (analysis instanceof NoduleAnalysis) return analysis;

@@ -42,7 +42,10 @@ export class RoughChest {
     });
   }
 
-  /** Return whether the lungs are too tall, or whole and too flat. */
+  /**
+   * Return whether the lungs' proportions suggest a wrong voxel size: they are too tall, or they
+   * lie wholly within the scan and are too short for their width.
+   */
   hasImpossibleShape() {
     if (!this.#hasLungs) return false;
     const [slices, , columns] = this.#lungPlanes;
@@ -54,13 +57,17 @@ export class RoughChest {
     return isTooFlat || heightMm > MAX_LUNG_HEIGHT_MM;
   }
 
-  /** Return whether the bone between the lungs is where the heart should be. */
+  /**
+   * Return whether the scan seems to have front and back swapped: between the lungs, there is much
+   * more bone in front, where the heart should be, than at the back.
+   */
   hasSpineInFront() {
     if (!this.#hasLungs) return false;
     const lungRows = spanOf(this.#lungPlanes[1]);
     const [nearest, farthest] = SPINE_RANGE;
     const [frontMl, backMl] = [-1, 1].map((towardsBack) => {
       const rows = range(this.#image.shape[1]).filter((row) => {
+        // From the lungs' middle row (0) to their front or back edge (1).
         const depth = (towardsBack * (row - lungRows.middle)) / (lungRows.length / 2);
         return depth > nearest && depth < farthest;
       });
@@ -69,7 +76,10 @@ export class RoughChest {
     return frontMl > Math.max(MIN_BONE_ML, MIN_FRONT_PER_BACK_BONE * backMl);
   }
 
-  /** @param {number[]} rows Those to look in. */
+  /**
+   * Return the volume of bone in some rows, near the lungs' middle column and within their slices.
+   * @param {number[]} rows Those to look in.
+   */
   #boneBetweenLungsMl(rows) {
     const { data, shape, spacingMm } = this.#image;
     const [slices, , lungColumns] = this.#lungPlanes;
@@ -95,7 +105,8 @@ export class RoughChest {
 }
 
 /**
- * Return where slices show lung or gas, with the body above and below in their column.
+ * Return a mask of the lung and gas inside the body: the voxels of low density that have at least a
+ * chest wall's thickness of tissue both before and after them in their image column.
  * @param {Int16Array} hu
  * @param {Zyx} shape
  * @param {number} rowSpacingMm

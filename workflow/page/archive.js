@@ -15,7 +15,8 @@ const FIRST_COLUMNS = ["rank", "probability", "center_lps_mm", "diameter_mm", "v
 const LABELS = ["background", ...(MODELS.wholeImage?.structures ?? ["nodule"])];
 
 /**
- * Return the archive.
+ * Return a zip archive with the scan, its label map, the table of findings and the session. For a
+ * DICOM series with at least one mask, it also has a DICOM SEG.
  *
  * Unpacked into one folder, the archives of several scans and readers are a data set for
  * `make run DATA=folder`.
@@ -54,6 +55,7 @@ function describeDataset(scan) {
 }
 
 /**
+ * Return all masks in one array of the scan's shape. A voxel's value is an index into `LABELS`.
  * @param {Scan} scan
  * @param {Finding[]} findings
  */
@@ -77,7 +79,10 @@ function toCsv(rows) {
   return [names, ...records].map((cells) => `${cells.map(toCsvCell).join(",")}\n`).join("");
 }
 
-/** @param {unknown} value */
+/**
+ * Return a value as a CSV cell. Text that a spreadsheet would run as a formula gets a leading '.
+ * @param {unknown} value
+ */
 function toCsvCell(value) {
   let text = Array.isArray(value) ? value.join(" ") : String(value ?? "");
   const looksLikeFormula = /^([=+@]|-\D)/.test(text);

@@ -149,7 +149,8 @@ export function cropWithEdgePadding(data, shape, box) {
 }
 
 /**
- * Return an array whose sides are multiples of a number, with its edge repeated at their far ends.
+ * Pad an array at the end of each axis, by repeating its edge, until each side is a multiple of
+ * `divisor`.
  * @template {VoxelArray} Data
  * @param {Data} data
  * @param {Zyx} shape

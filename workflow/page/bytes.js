@@ -73,7 +73,7 @@ export async function readUnpacked(file) {
 }
 
 /**
- * Return bytes as text with a character each, without the zeros and spaces that pad it.
+ * Decode bytes as Latin-1 text, without the trailing null bytes and spaces that pad it.
  * @param {Uint8Array} bytes
  */
 export function latin1(bytes) {

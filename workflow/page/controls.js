@@ -16,6 +16,7 @@ function isPainting() {
 }
 
 /**
+ * Add the voxels that the brush covers between two positions to the viewer's current stroke.
  * @param {Viewer} viewer
  * @param {Pane} pane
  * @param {Zyx} from
@@ -32,7 +33,8 @@ function finishStroke(editor) {
 }
 
 /**
- * Handle mouse, pen and finger alike.
+ * Let a mouse, pen or finger on the canvas move the cursor, paint, or add a finding, depending on
+ * the chosen tool. The wheel steps through the slices.
  * @param {Viewer} viewer
  * @param {Editor} editor
  */
@@ -77,6 +79,7 @@ export function connectPointer(viewer, editor) {
 }
 
 /**
+ * Connect the keys that navigate and edit on the canvas, and the shortcuts for undo and redo.
  * @param {Viewer} viewer
  * @param {Editor} editor
  */

@@ -4,7 +4,8 @@ import { TOLERANCE_VOX } from "./geometry.js";
 /** @typedef {{x: number, y: number}} Pixel */
 
 /**
- * Return each row's first and last pixel in the convex hull; no rows if the hull is thin or a line.
+ * Return the first and last pixel of each row of some pixels' convex hull. There are no rows if the
+ * hull is a line, or spans fewer than 3 rows or columns.
  * @param {Pixel[]} pixels Sorted by y, then by x.
  * @returns {{y: number, firstX: number, lastX: number}[]}
  */

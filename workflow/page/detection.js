@@ -51,6 +51,7 @@ export async function detectCandidates(lungs, model, networks, reportProgress) {
   const [heatMap, ...logitMaps] = split(output, product(shape));
 
   const peaks = findPeaks(heatMap, shape, lungs);
+  // For each stage after the first, the probability of each peak.
   const laterStages = logitMaps.map((map) =>
     adjustForClutter(peaks.map(({ offset }) => map[offset])),
   );
@@ -124,7 +125,10 @@ function refinePeak({ index }, heatMap, paddedShape, imageShape) {
 }
 
 /**
- * Return the probabilities of a scan's candidates, relative to the highest of those below 0.5.
+ * Turn the logits of a scan's candidates into probabilities, corrected for the scan's clutter.
+ *
+ * The clutter level is the mean of the highest negative logits, those of the strongest rejected
+ * candidates. All logits are shifted by the typical level minus this one.
  *
  * A faint spot means more in a clear lung than among scars or noise, as in radar (Rohling 1983,
  * doi 10.1109/TAES.1983.309350).
@@ -138,7 +142,8 @@ function adjustForClutter(logits) {
 }
 
 /**
- * Return the probability that a candidate is a nodule; without weights, the last stage's.
+ * Return the probability that a candidate is a nodule, by a logistic regression on the logits of
+ * the detector's stages. Without weights, it is the last stage's probability.
  * @param {number[]} probabilities One per stage.
  * @param {number[] | null} weights One per stage, then the intercept.
  */

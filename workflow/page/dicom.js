@@ -95,6 +95,7 @@ export function writeCompressedDicom(dataset, transferSyntax, codestream) {
 }
 
 /**
+ * Return the attributes as data elements with explicit VRs, in ascending order of their tags.
  * @param {Dataset} dataset
  * @returns {Bytes}
  */

@@ -22,7 +22,8 @@ const JPEG_2000_SIZE = { marker: 0x51, precisionOffset: 40 };
 const JPEG_2000_PRECISION_BITS = 0x7f;
 
 /**
- * Return CT slices of one size in whole HU, with `OUTSIDE_HU` for padding: z, y, x.
+ * Return CT slices of one size as one flat array (z, y, x) of HU, rounded to integers. Padding
+ * pixels are `OUTSIDE_HU`.
  * @param {SliceHeader[]} slices Without a rescale, the stored values are taken.
  * @param {Assets} assets
  * @throws If they can't be decoded.
@@ -58,7 +59,10 @@ export async function readNormalizedSlices(slices, assets) {
   return normalizeValues(values);
 }
 
-/** @param {SliceHeader} header */
+/**
+ * Return a slice's rescale slope and intercept; 1 and 0 if they are missing (NaN).
+ * @param {SliceHeader} header
+ */
 function rescaleOf({ slope, intercept }) {
   return { slope: slope || 1, intercept: intercept || 0 };
 }
@@ -71,7 +75,7 @@ function paddingRange({ attributes }) {
   const value = attributes.number("PixelPaddingValue");
   const limit = attributes.number("PixelPaddingRangeLimit");
   if (Number.isNaN(value)) return [value, value];
-  // Scanners store them unsigned even for signed pixels.
+  // Both attributes are read as unsigned, so they are converted if the pixels are signed.
   const isSigned = attributes.number("PixelRepresentation") === 1;
   const ends = [value, Number.isNaN(limit) ? value : limit];
   const bits = attributes.number("BitsStored") || attributes.number("BitsAllocated");
@@ -93,6 +97,7 @@ async function* readStored(slices, assets) {
     const decoded = await decode(compressed, assets);
     for (const frame of frames) {
       const { header, bytes } = frame;
+      // An uncompressed frame has the index -1, so its samples are read from its own bytes.
       const samples = decoded[compressed.indexOf(frame)] ?? plainSamples(header, bytes);
       const isSigned = header.attributes.number("PixelRepresentation") === 1;
       yield { header, stored: lowestBits(samples, countValueBits(header, bytes), isSigned) };
@@ -101,7 +106,8 @@ async function* readStored(slices, assets) {
 }
 
 /**
- * Return the samples of compressed frames, whose sign means nothing yet.
+ * Decompress frames in a new worker. Return their raw samples, to which PixelRepresentation (signed
+ * or unsigned) hasn't been applied yet.
  * @param {{header: SliceHeader, bytes: Bytes}[]} frames
  * @param {Assets} assets
  * @returns {Promise<ArrayLike<number>[]>}
@@ -124,6 +130,7 @@ async function decode(frames, assets) {
 }
 
 /**
+ * Return the raw samples of an uncompressed frame, read as unsigned integers.
  * @param {SliceHeader} header
  * @param {Bytes} bytes
  */
@@ -151,7 +158,8 @@ function countValueBits({ attributes, transferSyntax }, bytes) {
 }
 
 /**
- * Return the numbers in the lowest bits of samples; old scanners keep overlays in the bits above.
+ * Return the integer that the lowest `numBits` bits of each sample hold. The higher bits are
+ * dropped, since old scanners keep overlays there.
  * @param {ArrayLike<number>} samples
  * @param {number} numBits
  * @param {boolean} isSigned Whether the highest of these bits is the sign.

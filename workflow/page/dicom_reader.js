@@ -87,7 +87,10 @@ export class Attributes {
     return this.sequences.get(DICTIONARY[keyword].tag) ?? [];
   }
 
-  /** @returns {DicomHeader} */
+  /**
+   * Return the attributes' bytes by tag, as plain arrays that JSON can hold; without sequences.
+   * @returns {DicomHeader}
+   */
   toHeader() {
     return Object.fromEntries([...this.values].map(([tag, bytes]) => [tag, [...bytes]]));
   }
@@ -126,7 +129,8 @@ export async function readDicom(file) {
 }
 
 /**
- * Return whether a file starts with its first element, as old exports do.
+ * Return whether a file's first bytes look like a DICOM data element. Old exports begin that way,
+ * without a preamble.
  * @param {Bytes} start
  */
 function isBareDataSet(start) {
@@ -138,6 +142,7 @@ function isBareDataSet(start) {
 }
 
 /**
+ * Decompress the data set of a file with the deflated transfer syntax.
  * @param {Blob} deflated It may end with a byte of padding, which browsers don't accept.
  * @returns {Promise<Bytes>}
  */
@@ -172,7 +177,9 @@ class Parser {
   }
 
   /**
-   * Return the attributes up to a position, the end of their item, or the end of the pixels.
+   * Read data elements until the position `end`, an item delimiter, or the file's own PixelData.
+   *
+   * Only the values of attributes in the dictionary are kept, and of pixels only their place.
    * @param {number} end
    */
   readAttributes(end) {
@@ -185,6 +192,7 @@ class Parser {
       if (tag === DICTIONARY.PixelData.tag) {
         const isCompressed = length === UNDEFINED_LENGTH;
         attributes.pixelSpans = isCompressed ? this.#readFragments() : [this.#skip(length)];
+        // Stop after the file's own pixels, but not after those in an item, such as an icon.
         if (end === this.bytes.length) break;
       } else if (length === UNDEFINED_LENGTH || VR_BY_TAG.get(tag) === "SQ") {
         attributes.sequences.set(tag, this.#readItems(length));
@@ -218,7 +226,10 @@ class Parser {
     return { tag, length: this.#uint32() };
   }
 
-  /** @param {number} length The sequence's. */
+  /**
+   * Read the items of the sequence whose value starts at the current position.
+   * @param {number} length The sequence's.
+   */
   #readItems(length) {
     const items = [];
     const end = this.#endOf(length);
@@ -230,6 +241,7 @@ class Parser {
     return items;
   }
 
+  /** Move past encapsulated pixel data; return the spans of its offset table and fragments. */
   #readFragments() {
     const spans = [];
     while (true) {
@@ -239,7 +251,10 @@ class Parser {
     }
   }
 
-  /** @param {number} length Of the value that starts here. */
+  /**
+   * Return the position at which a value ends; Infinity if a delimiter marks its end instead.
+   * @param {number} length Of the value that starts here.
+   */
   #endOf(length) {
     return length === UNDEFINED_LENGTH ? Infinity : this.position + length;
   }

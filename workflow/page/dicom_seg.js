@@ -122,7 +122,8 @@ export function keepSourceAttributes(header) {
 }
 
 /**
- * Return the file. Each finding with a mask is a segment, with one frame for each of its slices.
+ * Return a DICOM SEG file. Each finding with a mask is a segment, with one frame per slice of the
+ * mask's box.
  * @param {Grid} scan
  * @param {Finding[]} findings
  * @param {DicomHeader[]} headers Of the scan's slices.
@@ -177,7 +178,9 @@ export function writeDicomSeg(scan, findings, headers, reader) {
 }
 
 /**
- * The file has the study's character set, which may lack other letters. A backslash ends a value.
+ * Return a text as a short DICOM name in ASCII, which is valid in any study's character set.
+ *
+ * Accents are dropped. Other non-ASCII characters and backslashes (separators) become "_".
  * @param {string} text
  */
 function toAscii(text) {
@@ -185,7 +188,10 @@ function toAscii(text) {
   return withoutAccents.replace(/[^ -~]|\\/g, "_").slice(0, MAX_NAME_LENGTH);
 }
 
-/** @param {DicomHeader} header */
+/**
+ * Return the patient and study attributes of a slice, with malformed values left empty.
+ * @param {DicomHeader} header
+ */
 function patientAndStudy(header) {
   /** @type {Dataset} */
   const dataset = {};
@@ -267,7 +273,8 @@ function describeSegment(segmentNumber, rank, { structure, kind, probability, is
 }
 
 /**
- * Return the functional groups for each slice of a mask's box.
+ * Return the per-frame functional groups for each slice of a mask's box: its segment, its position,
+ * and a reference to the nearest of the scan's DICOM slices.
  * @param {number} segmentNumber
  * @param {BoxMask} mask
  * @param {Grid} scan

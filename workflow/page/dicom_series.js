@@ -11,7 +11,7 @@ import { roundTo } from "./numbers.js";
 import { checkSize, perpendicularDirections } from "./regular_volume.js";
 
 /**
- * Return the selected slices of a series.
+ * Read the pixels of a series' selected slices, and return them with their geometry.
  * @param {SliceSelection} selection
  * @param {boolean} isHu Otherwise, the values are normalized.
  * @param {Assets} assets
@@ -36,13 +36,15 @@ export async function readDicomStack(selection, isHu, assets) {
 }
 
 /**
- * Return the phrase for a series that has fewer images than their numbers say; none if it is whole.
+ * Return a list with one warning if a series has fewer images than their InstanceNumbers imply. It
+ * is empty if the series is complete or a phantom.
  * @param {SliceHeader[]} images
  */
 export function describeMissingImages(images) {
   const numbers = images.map((image) => image.instanceNumber);
   const lowest = Math.min(...numbers);
-  // Numbers from 1 on count a series' slices; others may count a whole examination.
+  // Numbering is taken to start at 1. If the lowest number exceeds the number of images, it may
+  // continue from an earlier series, so only gaps count.
   const firstNumber = lowest > numbers.length ? lowest : 1;
   const numExpected = Math.max(...numbers) - firstNumber + 1;
   const isPartial = images.length < numExpected && !isPhantom(images[0]);
@@ -70,7 +72,10 @@ export function referenceHeader({ attributes, frameIndex, positionLpsMm }) {
   };
 }
 
-/** @param {SliceSelection} selection */
+/**
+ * Return warnings about a missing RescaleIntercept, non-axial slices, and gaps between slices.
+ * @param {SliceSelection} selection
+ */
 function remarksOnCtSlices({ slices, isAxial, thicknessMm, spacingMm }) {
   const remarks = [];
   if (slices.some(({ intercept }) => Number.isNaN(intercept))) {

@@ -45,6 +45,7 @@ export async function readSliceHeaders(file) {
   const hasPixels = attributes.number("Rows") > 0 && attributes.pixelSpans.length > 0;
   const numDescribed = attributes.items("PerFrameFunctionalGroupsSequence").length;
   const numFrames = attributes.number("NumberOfFrames") || 1;
+  // A multi-frame image without per-frame attributes, such as a cine loop, is no stack of slices.
   const isFilm = numFrames > 1 && numDescribed === 0;
   if (!hasPixels || isFilm) return [];
   if (numDescribed > 0 && numDescribed !== numFrames) throw new Error("its frames don't add up");
@@ -108,7 +109,7 @@ function functionalGroup(attributes, frameIndex, name) {
 }
 
 /**
- * Return some numbers if there are as many as expected, otherwise as many NaN.
+ * Return `numbers` if there are exactly `count` of them, otherwise `count` times NaN.
  * @param {number} count
  * @param {number[]} numbers
  * @returns {number[]}

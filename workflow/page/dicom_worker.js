@@ -30,7 +30,7 @@ const DCM2NIIX_ARGUMENTS = [
 ].flat();
 
 /**
- * Return the samples of each frame: y, x.
+ * Decompress frames with dcm2niix, and return each one's samples as a flat array (y, x).
  * @param {Request} request
  */
 async function decodeFrames({ frames, assets }) {
@@ -56,7 +56,8 @@ async function decodeFrames({ frames, assets }) {
 }
 
 /**
- * Return a DICOM file with one frame.
+ * Wrap a compressed frame in a DICOM file with a series of its own and a dummy geometry, so that
+ * dcm2niix converts it to a separate NIfTI file.
  * @param {CompressedFrame} frame
  * @param {number} seriesNumber
  */
@@ -102,7 +103,8 @@ function readResult(fileSystem, { shape, transferSyntax }, seriesNumber) {
   const numBytes = product(shape) * type.BYTES_PER_ELEMENT;
   const samples = Int32Array.from(readNumbers(bytes.subarray(0, numBytes), type, isLittleEndian));
 
-  // dcm2niix writes the last row first. Reversing all samples also mirrors each row.
+  // dcm2niix writes the last row first. Reversing all samples restores the order of the rows, but
+  // mirrors each row, which the loop undoes.
   samples.reverse();
   const [, numColumns] = shape;
   for (let start = 0; start < samples.length; start += numColumns) {

@@ -45,6 +45,8 @@ export async function showEarlierScan(present, canvas, checkbox) {
 }
 
 /**
+ * Move the earlier scan's viewer to the anatomy that the present one shows, with the same zoom,
+ * plane, window and slab.
  * @param {Viewer} present
  * @param {Viewer} earlier
  * @param {Landmark[]} landmarks

@@ -21,7 +21,11 @@ function setPageState(state) {
   document.body.dataset.state = state;
 }
 
-/** Its actions take turns: each begins when all that the user asked for before is done. */
+/**
+ * Holds the findings of the open scan, and carries out the user's edits with undo and redo.
+ *
+ * Actions are queued: each begins when the one before it is done.
+ */
 export class Editor {
   #viewer;
   #analysis;
@@ -74,7 +78,8 @@ export class Editor {
   }
 
   /**
-   * Paint or erase the viewer's brush stroke in the selected finding; without one, in a new one.
+   * Add the viewer's brush stroke to the selected finding's mask, or erase it from that mask. If
+   * nothing is selected, the brush starts a new finding, unless the page is for structures.
    * @param {"brush" | "eraser"} tool
    */
   applyBrushStroke(tool) {
@@ -123,12 +128,18 @@ export class Editor {
     return this.#history.current;
   }
 
-  /** @param {() => void | Promise<void>} action */
+  /**
+   * Run an action after all earlier ones. If it fails, show its error in the status line.
+   * @param {() => void | Promise<void>} action
+   */
   #enqueue(action) {
     this.#queue = this.#queue.then(action).catch((error) => showStatus(errorMessage(error)));
   }
 
-  /** @param {File[] | Promise<File[]>} files */
+  /**
+   * Open and show the scan in some files, then list its saved or newly detected findings.
+   * @param {File[] | Promise<File[]>} files
+   */
   async #load(files) {
     ELEMENTS.workspace.hidden = true;
     if (ELEMENTS.dropZone) ELEMENTS.limitations.replaceChildren();
@@ -149,7 +160,7 @@ export class Editor {
   }
 
   /**
-   * Begin a new history.
+   * Replace the findings, forget the undo history, and go to the first finding.
    * @param {Finding[]} findings
    */
   #startWith(findings) {
@@ -166,7 +177,10 @@ export class Editor {
     return { ...finding, id: this.#nextId++ };
   }
 
-  /** @param {Zyx} voxel */
+  /**
+   * Segment the nodule at a voxel and add it to the list, or select the finding that is there.
+   * @param {Zyx} voxel
+   */
   async #addAt(voxel) {
     const existing = this.#findings.find(({ mask }) => mask && containsVoxel(mask, voxel));
     if (existing) {
@@ -194,6 +208,8 @@ export class Editor {
   }
 
   /**
+   * Paint or erase voxels in the selected finding, or paint a new one, and measure the result.
+   * Erasing a whole mask is the same as removing its finding.
    * @param {Zyx[]} voxels
    * @param {"brush" | "eraser"} tool
    */
@@ -210,7 +226,7 @@ export class Editor {
       this.#removeSelected();
       return;
     }
-    // Of the old columns, only those stay that don't describe the old mask.
+    // Only `probability` and `structure` are kept: the other columns described the old mask.
     /** @type {Columns} */
     const columns = {
       probability: selected?.columns.probability ?? null,
@@ -249,7 +265,8 @@ export class Editor {
   }
 
   /**
-   * Move through the history. If nothing is selected, a finding that comes back is.
+   * Undo or redo by calling `move`, and show the result. If no finding was selected, select the one
+   * that this step brought back, if any.
    * @param {() => void} move
    * @param {string} status
    */
@@ -293,7 +310,7 @@ export class Editor {
     const items = findings.map((finding, i) =>
       renderListItem(rows[i], i === position, () => {
         this.#goTo(finding);
-        // That replaced the button that was clicked.
+        // `#goTo` rebuilds the list, so the focus is given to the clicked button's replacement.
         ELEMENTS.list.querySelectorAll("button")[i].focus();
       }),
     );

@@ -13,7 +13,10 @@ function embeddedFiles() {
   return [...elements].map((element) => ({ name: element.dataset.file ?? "", element }));
 }
 
-/** @param {HTMLScriptElement} element */
+/**
+ * Return an embedded file's bytes, still compressed, and remove its element from the page.
+ * @param {HTMLScriptElement} element
+ */
 function takeGzip(element) {
   const binary = atob(element.text);
   element.remove();
@@ -40,6 +43,7 @@ export function takeEarlierFile(wantedName) {
 }
 
 /**
+ * Decompress the embedded scripts, libraries and networks, and return them by name.
  * @param {{withWebGpu: boolean}} options
  * @returns {Promise<Assets>}
  */

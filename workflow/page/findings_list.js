@@ -35,7 +35,8 @@ export function toRows(findings) {
     const row = { ...columns, rank: i + 1 };
     if (!columns.is_segmented || columns.structure) return row;
     for (const [name, guideline] of Object.entries(GUIDELINES)) {
-      // Python's category knows the nodule's course.
+      // If the nodule was compared with an earlier scan, keep the report's Lung-RADS category:
+      // it takes growth into account, which this page can't.
       if (name === "lung_rads" && columns.in_earlier) continue;
       const { answer, rule } = applyGuideline(guideline, columns, isSingle);
       Object.assign(row, { [name]: answer, [`${name}_rule`]: rule });
@@ -67,7 +68,10 @@ function describeSize({ is_segmented, structure, volume_mm3, diameter_mm }) {
   return `${formatNumber(diameter_mm, 1)} mm`;
 }
 
-/** @param {Row} row */
+/**
+ * Return a list item's second line: the finding's kind, category, probability and suspicion.
+ * @param {Row} row
+ */
 function summarize(row) {
   const phrases = [];
   if (row.kind === "mass") phrases.push("mass");
@@ -88,7 +92,10 @@ function describeRating(row, name) {
   return `${formatNumber(row[`rating_${name}`], 1)} of ${RATING_LEVELS[name]}`;
 }
 
-/** @param {Row} row */
+/**
+ * Return in words how a finding has changed since the earlier scan.
+ * @param {Row} row
+ */
 function describeChange({ in_earlier, growth, growth_limit, is_beyond_error }) {
   if (!in_earlier)
     return "This mask wasn't compared with the earlier scan: the category ignores growth.";

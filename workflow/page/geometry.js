@@ -65,7 +65,8 @@ export function cropVolume(volume, box) {
 }
 
 /**
- * Return a grid of cubic voxels that is parallel to another one, and has a point at an index.
+ * Return a grid of cubic voxels with the axes of `reference`, placed so that its voxel `index` lies
+ * at `point`.
  * @param {Grid} reference
  * @param {{shape: Zyx, spacingMm: number, point: Lps, index: Zyx}} placement
  * @returns {Grid}

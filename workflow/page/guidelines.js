@@ -65,6 +65,7 @@ function firstMatchingRule(guideline, facts) {
 }
 
 /**
+ * Return whether a fact meets a condition, which is either a value or a range [from, below).
  * @param {Condition} condition
  * @param {Facts[string]} fact
  */

@@ -107,7 +107,7 @@ function numbersIn(text) {
 }
 
 /**
- * Return the steps to the next column, row and slice.
+ * Return the three vectors [mm] from a voxel to the next column, row and slice.
  * @param {string} spacingText A number for each axis.
  * @param {string} directionText A unit vector for each axis.
  */
@@ -122,7 +122,7 @@ function stepsOf(spacingText = "1 1 1", directionText = "1 0 0 0 1 0 0 0 1") {
 }
 
 /**
- * Return the properties of a `VolumeFile` that both formats get in the same way.
+ * Return a `VolumeFile`'s shape, geometry and number type from an NRRD or MetaImage header.
  * @param {number[]} lengths Of the axes, the fastest first.
  * @param {Affine} affine
  * @param {string} typeName

@@ -88,7 +88,8 @@ export function fillConvexHulls(lungs, { shape }, midline) {
 }
 
 /**
- * Return the lungs with all that has lung both above and below it, such as a mass across a lung.
+ * Return the lung mask with its gaps along z filled: every voxel with lung both above and below it
+ * is added, such as those of a mass that spans a lung.
  * @param {Uint8Array} lungs
  * @param {Zyx} shape
  */
@@ -148,7 +149,7 @@ function withinBody({ data, coverage, shape }) {
   const numSides = new Uint8Array(data.length);
 
   /**
-   * Count a side for each voxel of a ray from where it meets the body.
+   * Walk along a line of voxels, and add 1 to `numSides` from the first voxel of the body on.
    * @param {number} start
    * @param {number} stride
    * @param {number} length
@@ -177,7 +178,8 @@ function withinBody({ data, coverage, shape }) {
 }
 
 /**
- * Return the number of voxels of each region of air; 0 for gas, and outside the body.
+ * Return the number of voxels of each region of air, by label. It is set to 0 for a region that
+ * can't be lung: one that is mostly outside the body, or is gas with too little parenchyma.
  * @param {Components} regions
  * @param {Volume} image
  * @param {Uint8Array} inBody
@@ -203,7 +205,8 @@ function lungLikeSizes({ labels, sizes }, image, inBody) {
 }
 
 /**
- * Return the largest region, and the large ones that reach above its base, as the bowel doesn't.
+ * Return a mask of the regions that are lung: the largest, and those that are large compared with
+ * it and reach above its base. Bowel gas lies below that base.
  * @param {Components} regions
  * @param {Uint8Array} openAir The air that is connected to that outside the body.
  * @param {Zyx} shape
@@ -225,12 +228,16 @@ function selectLungs({ labels, sizes }, openAir, shape) {
 }
 
 /**
- * Remove the air at the lungs' base that is nearer to gas than to lung, in place.
+ * Remove bowel gas that is joined to the base of the lung mask, in place.
+ *
+ * Erosion splits the base into cores. A large core with too little parenchyma is bowel, and the
+ * voxels that are nearer to such a core than to a lung's core are removed.
  * @param {Uint8Array} lungs
  * @param {Volume} image
  */
 function removeBowel(lungs, image) {
   const [, height, width] = image.shape;
+  // Only the base is examined: slices 0 to `topSlice`, which are the start of the flat array.
   const topSlice = quantileIndex(countAlong(lungs, image.shape, 0), LUNG_BASE_FRACTION);
   const shape = [topSlice + 1, height, width];
   const cores = erode(lungs.slice(0, product(shape)), shape, LUNG_WALL_VOX);
@@ -259,6 +266,8 @@ function removeBowel(lungs, image) {
 }
 
 /**
+ * Return the first slice above the lungs' apices. It lies `APEX_HEIGHT_MM` above the slice where
+ * the mask, followed upwards from its largest cross-section, narrows to the neck's airway.
  * @param {Uint8Array} lungs
  * @param {Grid} grid
  */
@@ -271,7 +280,7 @@ function firstSliceAboveLungs(lungs, { shape, spacingMm }) {
 }
 
 /**
- * Return a mask closed with a ball, which takes in vessels and nodules.
+ * Return a mask after a morphological closing with a ball, which adds vessels and nodules to it.
  *
  * The closing works on every other voxel, which takes an eighth of the time.
  * @param {Uint8Array} mask
@@ -290,7 +299,10 @@ function closeGaps(mask, { shape, spacingMm }) {
   );
   const coarseShape = toCoarse.map((indices) => indices.length);
 
-  /** @param {Uint8Array} coarseMask */
+  /**
+   * Return the voxels outside a mask's dilation by the ball. Applied twice, this is a closing.
+   * @param {Uint8Array} coarseMask
+   */
   function farFrom(coarseMask) {
     const { squaredMm2 } = distanceTransform(coarseMask, coarseShape, coarseSpacingMm);
     return maskWhere(squaredMm2, (squared) => squared > LUNG_CLOSING_RADIUS_MM ** 2);

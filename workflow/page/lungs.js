@@ -41,6 +41,7 @@ const NO_LUNGS =
  */
 
 /**
+ * Find a scan's lungs, and return the region to search, the detector's input, and any warnings.
  * @param {Volume} scan
  * @param {{spacingMm: number} | undefined} model The lungs are found on its grid.
  * @returns {Lungs}
@@ -126,7 +127,8 @@ function doubtsAboutLungs(lungs, midline) {
 }
 
 /**
- * Return what else limits the reading of a scan, a sentence each.
+ * Return a warning each for thick slices, for lungs that continue beyond the scan's ends, and for
+ * lungs that the field of view cuts.
  * @param {Grid} scan
  * @param {Volume<Uint8Array>} lungs On a grid of cubes.
  */

@@ -28,7 +28,7 @@ export function boundingBox(mask, shape, marginVox = 0) {
 }
 
 /**
- * Return the index in a box of a voxel of the larger grid.
+ * Convert a voxel's index in the larger grid to its index relative to a box's start.
  * @param {Box} box
  * @param {Zyx} voxel
  * @returns {Zyx}

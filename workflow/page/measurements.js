@@ -23,6 +23,7 @@ export function measureSize(mask) {
 }
 
 /**
+ * Return the mean HU within a mask, and the mean axial diameter of its solid part.
  * @param {Volume<Uint8Array>} mask Not empty.
  * @param {Int16Array} imageHu On the mask's grid.
  * @returns {Density}

@@ -24,7 +24,10 @@ class Runner {
     this.backend = backend;
   }
 
-  /** @param {Input} input */
+  /**
+   * Run a network on a batch of one input, and return its first output as a flat array.
+   * @param {Input} input
+   */
   async run({ network, data, shape }) {
     this.#runtime ??= await this.#loadRuntime();
     this.#sessions[network] ??= await this.#runtime.InferenceSession.create(

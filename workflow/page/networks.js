@@ -40,6 +40,7 @@ class WorkerPool {
    * @returns {Promise<Float32Array>}
    */
   async run(input) {
+    // Take an idle worker, or wait until a finishing call hands its worker over.
     /** @type {Worker} */
     const worker =
       this.#idle.pop() ?? (await new Promise((resolve) => this.#waiting.push(resolve)));

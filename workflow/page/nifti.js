@@ -85,6 +85,7 @@ class Header {
   constructor(file) {
     if (file.byteLength <= DATA_OFFSET) throw new Error("it is not a NIfTI file");
     const view = new DataView(file);
+    // The first field is the header's length, which tells the version and the byte order.
     const lengths = [view.getInt32(0, true), view.getInt32(0, false)];
     const version = [NIFTI_1, NIFTI_2].find(({ headerBytes }) => lengths.includes(headerBytes));
     if (!version) throw new Error("it is not a NIfTI file");
@@ -94,7 +95,8 @@ class Header {
   }
 
   /**
-   * Return the values of a field, and of those that follow it.
+   * Return `count` consecutive numbers of a field's type, starting at that field. They may run on
+   * into the next fields, as from quatern_b to quatern_d.
    * @param {string} name
    * @param {number} count
    */
@@ -142,8 +144,10 @@ export function readNifti(file) {
 }
 
 /**
- * Return the affine to RAS, and the doubt about it. The sform comes first, unless it is a
- * placeholder.
+ * Return the voxel-to-RAS affine, and a warning if it may be wrong.
+ *
+ * The sform is preferred to the qform, unless it is an identity matrix, which counts as a
+ * placeholder. If the header has neither, the affine comes from pixdim.
  * @param {Header} header
  * @returns {{affine: Affine, doubt?: string}}
  */
@@ -156,6 +160,7 @@ function chooseAffine(header) {
   const forms = stated.filter((form) => !isIdentity(form));
   if (forms.length === 0) return { affine: stated[0], doubt: GEOMETRY_DOUBTS.sizeUnknown };
 
+  // A single form is compared with itself, and so agrees.
   const [affine, other = affine] = forms;
   const [steps, otherSteps] = [affine, other].map((form) => form.slice(0, 3).flat());
   const doAgree = steps.every((mm, i) => Math.abs(mm - otherSteps[i]) <= FORM_TOLERANCE_MM);
@@ -166,7 +171,7 @@ function chooseAffine(header) {
 }
 
 /**
- * Return an affine that starts at 0 and steps along the axes.
+ * Return a diagonal affine: it has these voxel sizes, no rotation, and its origin at 0.
  * @param {number[]} spacings Along i, j and k.
  * @returns {Affine}
  */

@@ -75,7 +75,7 @@ export function normalized(vector) {
 }
 
 /**
- * Return `start + count * step` of two vectors.
+ * Return the vector `start + count * step`.
  * @param {number[]} start
  * @param {number[]} step
  * @param {number} count

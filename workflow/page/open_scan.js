@@ -110,6 +110,7 @@ async function openSaved(volumes, sessions) {
 }
 
 /**
+ * Open the most suitable DICOM series, with remarks on why it was chosen over the others.
  * @param {Series[]} allSeries At least one is usable.
  * @param {Assets} assets
  */
@@ -125,6 +126,7 @@ async function openBestSeries(allSeries, assets) {
 }
 
 /**
+ * Read a DICOM series as a scan, check it, and collect what the user should know about it.
  * @param {UsableSeries} series
  * @param {Assets} assets
  * @returns {Promise<OpenedScan>}
@@ -153,7 +155,8 @@ async function openSeries({ info, images, selection }, assets) {
 }
 
 /**
- * Return the only volume that isn't a mask or damaged.
+ * Open the one usable scan among some volume files, skipping masks and damaged files. Throw if
+ * there is none, or more than one.
  * @param {File[]} volumes
  * @param {File[]} files All that the user chose.
  */
@@ -161,6 +164,7 @@ async function openOnlyVolume(volumes, files) {
   let usable;
   const faults = [];
   for (const file of volumes) {
+    // If the file can't be used, `content` is the error's message.
     const content = await readVolumeFile(file, files).catch(errorMessage);
     if (typeof content === "string") faults.push(content);
     else if (usable) throw new Error("there are several scans; choose one at a time");
@@ -171,6 +175,7 @@ async function openOnlyVolume(volumes, files) {
 }
 
 /**
+ * Read an NRRD, MetaImage or NIfTI file, chosen by its suffix, and check its header.
  * @param {File} file
  * @param {File[]} files All that the user chose.
  * @throws If its header shows that it isn't a scan for this page.
@@ -223,6 +228,8 @@ function describeRepairs(phrases) {
 }
 
 /**
+ * Return a volume as a scan, with a name that is safe for files. The patient's left and right count
+ * as unknown if one of the sentences is a doubt about the geometry.
  * @param {Volume} volume
  * @param {string} name
  * @param {string[]} sentences What is said about it.

@@ -4,7 +4,8 @@ import { GUIDELINES, UNSEGMENTED_CATEGORY } from "./constants.js";
 import { applyGuideline } from "./guidelines.js";
 
 /**
- * Return findings by their highest possible Lung-RADS category, their diameter, and probability.
+ * Sort findings in descending order of their highest possible Lung-RADS category, then of their
+ * diameter, then of their probability.
  * @param {Finding[]} findings
  */
 export function inOrderOfConcern(findings) {

@@ -36,7 +36,7 @@ export function showsBody(grid) {
 }
 
 /**
- * Return every few voxels of a volume along each axis.
+ * Return a coarse copy of a volume, with every `SAMPLE_STEP_VOX`th voxel along each axis.
  * @param {Volume} volume
  * @returns {Volume}
  */
@@ -60,7 +60,10 @@ function sortedExtentsMm({ shape, spacingMm }) {
   return AXES.map((axis) => shape[axis] * spacingMm[axis]).sort((a, b) => a - b);
 }
 
-/** @param {Grid} grid */
+/**
+ * Throw if the voxels' size, or the extent of the whole image, is impossible for a CT.
+ * @param {Grid} grid
+ */
 function checkVoxelSize(grid) {
   const [smallestMm, largestMm] = VOXEL_RANGE_MM;
   const isVoxelPossible = grid.spacingMm.every((mm) => mm >= smallestMm && mm <= largestMm);
@@ -72,7 +75,10 @@ function checkVoxelSize(grid) {
   );
 }
 
-/** @param {Volume} volume */
+/**
+ * Throw unless enough of the values are those of air, and enough those of soft tissue, in HU.
+ * @param {Volume} volume
+ */
 function checkHu(volume) {
   const measured = sampled(volume).data.filter((value) => value !== OUTSIDE_HU);
   if (measured.length === 0) throw new Error("its values aren't HU: all are padding");
@@ -80,7 +86,8 @@ function checkHu(volume) {
   const shareWithin = ([low, high]) =>
     measured.filter((value) => value >= low && value <= high).length / measured.length;
   const hasAir = shareWithin(AIR_RANGE_HU) >= MIN_AIR_SHARE;
-  // The padding of such an image can pass for air, and its air for soft tissue.
+  // If RescaleIntercept wasn't applied, padding can pass for air and air for soft tissue. Such an
+  // image is recognized by its tissue, which still has the stored values.
   const lacksIntercept = shareWithin(STORED_TISSUE_RANGE) > MAX_STORED_TISSUE_SHARE;
   const hasTissue = !lacksIntercept && shareWithin(TISSUE_RANGE_HU) >= MIN_TISSUE_SHARE;
   if (hasAir && hasTissue) return;

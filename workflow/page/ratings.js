@@ -77,12 +77,12 @@ function ordinalMoments(fractionsAbove) {
   // E[N] = Σ P(N > k), E[N²] = Σ (2k + 1) P(N > k).
   let meanSteps = 0;
   let meanSquaredSteps = 0;
-  let fraction = Infinity;
+  let fractionAbove = Infinity;
   for (const [k, predicted] of fractionsAbove.entries()) {
-    // The true fractions can only fall.
-    fraction = Math.min(fraction, predicted);
-    meanSteps += fraction;
-    meanSquaredSteps += (2 * k + 1) * fraction;
+    // P(N > k) can't rise with k, but the network's predictions may.
+    fractionAbove = Math.min(fractionAbove, predicted);
+    meanSteps += fractionAbove;
+    meanSquaredSteps += (2 * k + 1) * fractionAbove;
   }
   const variance = Math.max(0, meanSquaredSteps - meanSteps ** 2);
   return { mean: 1 + meanSteps, spread: Math.sqrt(variance) };

@@ -54,7 +54,8 @@ const LPS_COMPONENTS = [2, 1, 0];
  */
 
 /**
- * Return at least two slices as a volume with axes to the head, the back and the left.
+ * Turn a stack of at least two slices into an evenly spaced volume whose axes point to the head,
+ * the back and the left. Also return the phrases that say what was repaired.
  * @param {SliceStack} storedStack
  * @returns {{volume: Volume, repairs: string[]}}
  * @throws If their positions are so far apart that the volume would be too large.
@@ -129,7 +130,8 @@ function sliceOf({ shape, data }, index) {
 }
 
 /**
- * Return a stack with its slices shifted above each other, on a grid that holds them all.
+ * Undo a gantry tilt or other displacement: shift each slice within its plane until all line up
+ * along their normal. The grid is enlarged to hold them all.
  * @param {SliceStack} stack
  * @returns {SliceStack}
  */
@@ -175,7 +177,8 @@ function upright(stack) {
 }
 
 /**
- * Return a slice's value between its pixels; padding if it touches padding or lies outside.
+ * Interpolate a slice bilinearly at a fractional row and column. Return `OUTSIDE_HU` if the pixels
+ * that contribute include padding or lie outside the slice.
  * @param {Int16Array} pixels
  * @param {Zyx} shape That of the slice's stack.
  * @param {number} row
@@ -237,7 +240,10 @@ function evenlySpaced(stack) {
 }
 
 /**
- * Return evenly spaced positions within uneven ones, that meet the finest of them.
+ * Return evenly spaced slice positions [mm] for the range of some uneven ones.
+ *
+ * The new spacing is one of the shortest steps (`FINE_STEP_QUANTILE`). The positions are aligned
+ * with that step's two slices, so that these need no interpolation.
  * @param {number[]} storedMm
  * @param {number[]} stepsMm The distances between them.
  */
@@ -286,7 +292,8 @@ function describeSteps(stepsMm, maxStepMm) {
  * @returns {Volume}
  */
 function canonical(stored) {
-  /** @type {(axes: number[]) => number[]} How each axis in an order runs along its LPS axis. */
+  /** @type {(axes: number[]) => number[]} For a candidate order of the stored axes, their
+   *   cosines with the directions to the head, the back and the left. */
   const cosinesOf = (axes) => AXES.map((axis) => stored.axes[axes[axis]][LPS_COMPONENTS[axis]]);
   const [order] = sortedByKeys(AXIS_ORDERS, (candidate) => {
     const closeness = sum(cosinesOf(candidate).map(Math.abs));

@@ -53,7 +53,8 @@ function kernelsBetween(source, target) {
 }
 
 /**
- * Return the weights of a triangle, which prevents aliasing; null if it covers no voxel.
+ * Return the normalized weights of a triangular filter, which prevents aliasing in downsampling,
+ * and the first source voxel that they apply to; null if the filter covers no voxel.
  * @param {number} position Its tip, in source voxels.
  * @param {number} radiusVox
  * @param {number} length The number of source voxels.
@@ -131,7 +132,8 @@ function sliceResampler({ shape: [, height, width] }, rowKernels, columnKernels)
 }
 
 /**
- * Return the weighted sums of a volume's voxels. It is read one slice at a time, to save memory.
+ * Resample a volume with separable kernels along z, y and x: each target voxel is a weighted sum of
+ * source voxels. The source is read one slice at a time, to save memory.
  * @param {Grid} source
  * @param {Kernel[][]} kernels
  * @param {(z: number) => VoxelArray | null} readSlice Returns null for a slice of ones.
@@ -165,7 +167,7 @@ export function interpolate(volume, target) {
 }
 
 /**
- * Return where a slice was measured, or null if it has no padding.
+ * Return a mask of a slice's pixels that aren't padding; null if none of them is padding.
  * @param {Int16Array} slice
  */
 function measuredPixels(slice) {
@@ -274,6 +276,7 @@ export function resampleMask(mask, target) {
   const fractions = interpolate(padded, subgrid(target, box));
   const levels = fractions.map((fraction) => Math.round(MASK_LEVELS * fraction));
 
+  // Instead of a fixed threshold, keep as many of the best-covered voxels as preserve the volume.
   const volumeMm3 = sum(mask.data) * product(mask.spacingMm);
   const numVoxels = Math.max(1, Math.round(volumeMm3 / product(target.spacingMm)));
   const kept = new Set(rankVoxels(levels, box.shape).slice(0, numVoxels));
@@ -281,7 +284,8 @@ export function resampleMask(mask, target) {
 }
 
 /**
- * Return the offsets of the voxels above 0: the highest first, then the nearest to the centroid.
+ * Return the offsets of the nonzero voxels, the highest level first. Of voxels with the same level,
+ * the one nearest to the centroid comes first.
  * @param {Float32Array} levels
  * @param {number[]} shape
  */

@@ -20,7 +20,7 @@ export function rulerLengthMm({ spacingMm }, { from, to }) {
 }
 
 /**
- * Let a drag on a viewer's canvas draw its ruler, while that is the tool.
+ * Let the user draw a ruler by dragging on a viewer's canvas, while the ruler tool is chosen.
  * @param {Viewer} viewer
  * @param {HTMLCanvasElement} canvas
  */
@@ -52,6 +52,7 @@ export function setRulerEndAtCursor(viewer) {
   const { cursor, ruler } = viewer.state;
   const { normal } = viewer.mainPane;
   const isInSlice = ruler?.normal === normal && ruler.from[normal] === cursor[normal];
+  // The first key press leaves a ruler of length 0, which waits for its second end.
   const isBegun = isInSlice && rulerLengthMm(viewer.scan, ruler) === 0;
   showRuler(viewer, { normal, from: isBegun ? ruler.from : cursor, to: cursor });
 }

@@ -99,7 +99,8 @@ export class NoduleSegmenter {
   }
 
   /**
-   * Segment each candidate, except those that lead to the nodule of an earlier one.
+   * Segment the candidates, and return one detection per lesion. A candidate that belongs to the
+   * nodule of an earlier one is merged with it, and the higher probability is kept.
    * @param {(Mass | Candidate)[]} candidates The masses first, then the most probable.
    * @param {ReportProgress} reportProgress
    * @returns {Promise<Detection[]>}
@@ -126,7 +127,10 @@ export class NoduleSegmenter {
   }
 
   /**
-   * Return the whole nodule at a candidate; for a mass that it doesn't match, the mass's own mask.
+   * Segment the nodule at a candidate. A result that is truncated or too small is discarded.
+   *
+   * A mass brings a coarse mask of its own. If no nodule of a similar volume is segmented there,
+   * that coarse mask is used, and the detection is marked as unexplained.
    * @param {Mass | Candidate} candidate
    * @returns {Promise<Detection>}
    */
@@ -141,6 +145,7 @@ export class NoduleSegmenter {
   }
 
   /**
+   * Run the segmentation network on a crop around a point, and threshold its output to a mask.
    * @param {Lps} point The crop's centre.
    * @param {number} scale The voxels are this many times as long as in training.
    * @param {SegmentationModel} model
@@ -169,7 +174,7 @@ export class NoduleSegmenter {
     if (model.fillsHoles) mask = fillHoles(mask, shape);
     return {
       image,
-      // Voxels that were added to the mask just reach the threshold.
+      // A faint nodule or a filled hole has voxels below the threshold: they are raised to it.
       probability: probability.map((value) => Math.max(value, threshold)),
       mask: mask.map((value, offset) => value & image.coverage[offset]),
     };
@@ -188,7 +193,8 @@ function centralNodule(prediction) {
 }
 
 /**
- * Return a prediction whose mask is one connected component as a nodule; null if it is empty.
+ * Measure a prediction whose mask is one connected component. Return its columns, its mask and its
+ * tight mask, both cropped to the mask's box; null if the mask is empty.
  * @param {Prediction} prediction
  * @param {number} tightThreshold The lowest probability in the tight mask.
  * @returns {Nodule | null}
@@ -228,7 +234,8 @@ function isWhole({ columns }) {
 }
 
 /**
- * Return whether a nodule is neither a fragment of a mass, nor has leaked far beyond it.
+ * Return whether a nodule's volume is close enough to a mass's for both to be the same lesion. A
+ * much smaller mask is a fragment, and a much larger one has leaked.
  * @param {Nodule} nodule
  * @param {Nodule} mass
  */

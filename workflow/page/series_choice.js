@@ -63,7 +63,7 @@ export async function estimateLungMl({ slices, spacingMm }, assets) {
   );
   const [numRows, numColumns] = slices[0].shape;
   const [rowMm, columnMm] = slices[0].pixelSpacingMm;
-  // Every column counts by itself, so a few of them will do.
+  // `airInBody` treats each image column independently, so a sample of the columns is enough.
   const allColumns = await readWholeSlices(sampledSlices, assets);
   const hu = allColumns.filter((_, offset) => (offset % numColumns) % SAMPLE_STEP_VOX === 0);
   const shape = [NUM_SAMPLED_SLICES, numRows, Math.ceil(numColumns / SAMPLE_STEP_VOX)];
@@ -72,7 +72,10 @@ export async function estimateLungMl({ slices, spacingMm }, assets) {
 }
 
 /**
- * Return what speaks against a series, the weightiest first: how much, and the words for that.
+ * Return the criteria by which series are ranked, the most important first.
+ *
+ * Each has an `amount` (a flag or a number; lower is better), and the `reason` that the user is
+ * given if the series loses on this criterion.
  * @param {UsableSeries} series
  * @param {number} mostLungMl
  */
@@ -102,7 +105,8 @@ function drawbacksOf({ info, selection, lungMl }, mostLungMl) {
 }
 
 /**
- * Return whether the first of some texts that names a part of the body doesn't name the chest.
+ * Return whether some texts name a part of the body other than the chest. The first text that names
+ * any part decides.
  * @param {string[]} texts
  */
 function namesOtherPart(texts) {
@@ -113,7 +117,10 @@ function namesOtherPart(texts) {
   return false;
 }
 
-/** @param {UsableSeries} series */
+/**
+ * Return the good properties of a series as a phrase, such as "axial, thin slices".
+ * @param {UsableSeries} series
+ */
 function meritsOf({ info, selection, lungMl }) {
   const merits = {
     "shows the lungs": lungMl >= MIN_ROUGH_LUNG_ML,

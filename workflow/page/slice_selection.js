@@ -67,7 +67,8 @@ export function selectSlices(images, isHu) {
 }
 
 /**
- * Return whether a pattern occurs in a text's words, which are in capitals and between spaces.
+ * Return whether a regular expression matches a text's words. The text is first reduced to its
+ * words in upper case, with a space before and after each, so " MIP " matches only a whole word.
  * @param {string} text
  * @param {string} pattern
  */
@@ -103,7 +104,8 @@ function whyNoMrOrPet({ attributes, imageType }) {
 }
 
 /**
- * Return why an image is no grey slice with a place in the patient, if it isn't.
+ * Return why an image can't be a slice of a volume: it is in colour, or lacks a valid position,
+ * orientation or pixel spacing. Return undefined if it can.
  * @param {SliceHeader} image
  */
 function whyNoSlice({ attributes, positionLpsMm, orientation, pixelSpacingMm }) {
@@ -182,7 +184,8 @@ function inStorageOrder(slices) {
 }
 
 /**
- * Return the slices of the longest pass, and of other passes where they show more.
+ * Return the slices of the scanner's pass (acquisition) with the most slices. Of the other passes,
+ * keep only the slices outside the ranges of positions that are already covered.
  *
  * Two passes differ in breath, contrast or kernel, so their slices must never alternate.
  * @param {SliceHeader[]} stack
@@ -206,7 +209,8 @@ function withoutRepeatedPasses(stack) {
 }
 
 /**
- * Return slices by ascending position; of several at one, that with the lowest number.
+ * Return one slice per position, in ascending order. Of several at the same position, the one with
+ * the lowest InstanceNumber is kept.
  * @param {SliceHeader[]} slices
  */
 function onePerPosition(slices) {
@@ -236,7 +240,10 @@ function describeSlices(slices) {
   };
 }
 
-/** @param {SliceSelection} selection */
+/**
+ * Return whether the slices are thick, derived slabs that overlap by half or more, as in a MIP.
+ * @param {SliceSelection} selection
+ */
 function isSlidingSlab({ isDerived, thicknessMm, spacingMm }) {
   const overlapsByHalf = thicknessMm >= 2 * roundTo(spacingMm, 2);
   return isDerived && thicknessMm >= MIN_SLAB_MM && overlapsByHalf;

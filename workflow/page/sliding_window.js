@@ -135,6 +135,7 @@ async function predictLogits(image, cropVox, networks, reportProgress) {
   const logitSums = [];
 
   /**
+   * Add a window's values, times their Gaussian weights, to the sums at the window's place.
    * @param {Float32Array} sums Of the whole image.
    * @param {Float32Array} values Of the window.
    * @param {Zyx} start
@@ -152,7 +153,10 @@ async function predictLogits(image, cropVox, networks, reportProgress) {
     }
   }
 
-  /** @param {Zyx} start */
+  /**
+   * Run the network on one window, and add its result to `logitSums` and `weightSums`.
+   * @param {Zyx} start
+   */
   async function addWindow(start) {
     const values = cropWithEdgePadding(image.data, image.shape, { start, shape: cropVox });
     const data = new Float32Array(values);

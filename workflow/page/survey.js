@@ -113,7 +113,7 @@ export function chooseLargestSeries(usable) {
 }
 
 /**
- * Return which series was read and why, and why the others weren't; nothing without others.
+ * Return sentences on which series was read and why the others weren't; none if it is the only one.
  * @param {Series} chosen
  * @param {Series[]} others
  */
@@ -153,7 +153,7 @@ function inListingOrder(allSeries) {
 }
 
 /**
- * Return how people know a series, such as `"Lung" (133 slices of 2.5 mm)`.
+ * Return a series' name for messages, such as `"Lung" (133 slices of 2.5 mm)`.
  * @param {SeriesInfo} info
  */
 function labelOf({ description, seriesUid, numSlices, resolutionMm }) {
@@ -163,7 +163,8 @@ function labelOf({ description, seriesUid, numSlices, resolutionMm }) {
 }
 
 /**
- * Return a series with its slices, or with the reason why it has none.
+ * Return a series with the slices selected for measuring. If it can't be measured, it has no
+ * `selection`, and its `reason` says why.
  * @param {SliceHeader[]} images
  * @param {boolean} isHu
  * @returns {Series}

@@ -19,7 +19,8 @@ const TAR_LONG_NAMES = { L: /^(.*)$/, x: /^\d+ path=(.*)$/m };
  */
 
 /**
- * Return some files, with those of each archive in its place, and without macOS's resource files.
+ * Replace each archive among some files by its members, recursively, and report the archives that
+ * can't be read. macOS's resource files ("._name") are dropped.
  * @param {File[]} files
  * @param {number} depth How many archives they lie in.
  * @returns {Promise<UnpackedFiles>}

@@ -10,7 +10,8 @@ import { clamp } from "./numbers.js";
 const MAX_INT16 = 32767;
 
 /**
- * Write stored values as whole HU, with `OUTSIDE_HU` in place of padding and NaN.
+ * Rescale stored values to HU, round them, and write them into `target`. Padding and NaN become
+ * `OUTSIDE_HU`.
  * @param {ArrayLike<number>} stored
  * @param {{slope: number, intercept: number}} rescale
  * @param {Int16Array} target As long as `stored`.
@@ -23,7 +24,8 @@ export function writeWholeHu(stored, { slope, intercept }, target) {
 }
 
 /**
- * Return values without a unit, scaled by their percentiles as in quorum.datasets.folder.
+ * Scale values without a unit, such as MR, to integers, as quorum.datasets.folder does: the lower
+ * of `NORMALIZATION_PERCENTILES` becomes 0, and the upper one `NORMALIZED_RANGE`.
  * @param {Float32Array} values
  */
 export function normalizeValues(values) {

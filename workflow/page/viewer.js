@@ -96,7 +96,7 @@ function contextOf(canvas) {
   return context;
 }
 
-/** It sends the event "change" whenever its state does. */
+/** Shows a scan and its masks on a canvas. It dispatches a "change" event after each `update`. */
 export class Viewer extends EventTarget {
   /** @type {Readonly<ViewState>} Change it with `update`. */
   state = {
@@ -220,6 +220,7 @@ export class Viewer extends EventTarget {
   }
 
   /**
+   * Return a plane's pane: its area on the canvas, and the matrix from voxel indices to pixels.
    * @param {Plane} plane
    * @param {Rectangle} layout In fractions of the canvas.
    * @returns {Pane}
@@ -292,7 +293,10 @@ export class Viewer extends EventTarget {
     context.restore();
   }
 
-  /** @param {Plane} plane */
+  /**
+   * Return a canvas with the plane's slice or slab at the cursor. It is cached per plane.
+   * @param {Plane} plane
+   */
   #currentSlice(plane) {
     const { displayWindow } = this.state;
     const slab = this.#slab(plane.normal);
@@ -310,7 +314,8 @@ export class Viewer extends EventTarget {
   }
 
   /**
-   * Return whether the cursor's slice exists. It may not in a scan that follows another.
+   * Return whether the cursor lies within the scan along an axis. In the earlier scan's viewer it
+   * may not, since that cursor follows the present scan's.
    * @param {number} normal
    */
   #isInScan(normal) {
@@ -425,7 +430,7 @@ export class Viewer extends EventTarget {
 }
 
 /**
- * Return the highest values in a slab in shades of grey, with one pixel per voxel.
+ * Return a slab's maximum intensity projection as a grey image, with one pixel per voxel.
  * @param {Volume} scan
  * @param {Plane} plane
  * @param {Slab} slab

@@ -70,7 +70,8 @@ export function swapRasLps([x, y, z]) {
 }
 
 /**
- * Return whether an affine has steps of 1 along the axes, and starts at 0.
+ * Return whether an affine is the identity, apart from signs: steps of 1 mm along the axes, and its
+ * origin at 0.
  * @param {Affine} affine
  */
 export function isIdentity(affine) {
@@ -80,7 +81,8 @@ export function isIdentity(affine) {
 }
 
 /**
- * Check what a file's header can show.
+ * Check that a file's header describes a 3D volume with a possible geometry, and for a CT, a number
+ * type that can hold HU.
  * @param {VolumeFile} file
  * @param {boolean} isHu Whether a CT is wanted.
  * @throws If it holds no such volume. The message is for the user.
@@ -125,7 +127,8 @@ export function readVolumeStack(file, isHu) {
 }
 
 /**
- * Return the first volume's values: in HU, as they are if they have 8 bits, or else normalized.
+ * Return the first volume's values as int16, with slope and intercept applied. If no CT is wanted,
+ * they are also normalized by their percentiles, unless they are stored as uint8.
  * @param {VolumeFile} file
  * @param {boolean} isHu
  */

@@ -120,13 +120,14 @@ async function readDirectory(archive) {
 }
 
 /**
- * Return where an entry's file starts, and its length in the archive.
+ * Return the offset of an entry's local header in the archive, and its compressed size.
  * @param {DataView} fields Of its directory entry.
  * @param {DataView} extraFields What doesn't fit into 32 bits is in one of these.
  */
 function readPlace(fields, extraFields) {
   const { size, compressedSize, localHeaderOffset } = DIRECTORY_ENTRY;
   const values = [size, compressedSize, localHeaderOffset].map((at) => fields.getUint32(at, true));
+  // The ZIP64 extra field has 64 bits for each value that is `SEE_ZIP64`, in this same order.
   if (values.includes(SEE_ZIP64)) {
     let position = 0;
     while (extraFields.getUint16(position, true) !== ZIP64_EXTRA_FIELD_ID) {
@@ -143,6 +144,7 @@ function readPlace(fields, extraFields) {
 }
 
 /**
+ * Return one file of an archive, decompressed.
  * @param {File} archive
  * @param {Entry} entry
  */

@@ -17,7 +17,7 @@ function queryAll(selector, type, parent = document) {
 }
 
 /**
- * Return the first such element, which must be there.
+ * Return the first element that matches a selector. Throw if it is missing or of another type.
  * @template {Element} Type
  * @param {string} selector
  * @param {new () => Type} type
@@ -125,7 +125,8 @@ function slugOf(text) {
 }
 
 /**
- * Return the heading with a name, or else the first whose name or text begins with it.
+ * Return the heading of the column called `name`. If there is none, return the first heading whose
+ * column name or visible text begins with `name`.
  * @param {HTMLTableElement} table
  * @param {string} name
  */
@@ -138,7 +139,8 @@ function findHeading(table, name) {
 }
 
 /**
- * Return the test of a row for a search term: a comparison, or a word anywhere in the row.
+ * Return a function that tells whether a row matches a search term. The term is a comparison such
+ * as diameter>20, or else text to find anywhere in the row.
  * @param {HTMLTableElement} table
  * @param {string} term In lower case.
  * @returns {(row: HTMLTableRowElement) => boolean}
@@ -255,7 +257,8 @@ const ARROW_DIRECTIONS = {
 const SIDEWAYS_PENALTY = 3;
 
 /**
- * Make a chart's links, such as the cells of a confusion matrix, one tab stop. Arrow keys lead on.
+ * Let the arrow keys move the focus between a chart's links, such as the cells of a confusion
+ * matrix. The Tab key stops only at the first link.
  * @param {Element} chart
  */
 function setUpArrowKeys(chart) {
@@ -264,6 +267,7 @@ function setUpArrowKeys(chart) {
   const positionOf = (link) => link.getBBox();
 
   /**
+   * Return the nearest link in a direction, or `from` itself if there is none.
    * @param {SVGAElement} from
    * @param {{x: number, y: number}} direction
    */
@@ -305,7 +309,8 @@ const cardHtml = new Map();
 window.quorumCard = (sampleId, html) => cardHtml.set(sampleId, html);
 
 /**
- * Return the HTML of some samples' cards.
+ * Return the HTML of some samples' cards. A card that is missing from `cardHtml` is loaded as a
+ * script, which adds it there by calling `window.quorumCard`.
  * @param {string[]} sampleIds
  */
 async function loadCards(sampleIds) {
@@ -315,7 +320,8 @@ async function loadCards(sampleIds) {
 }
 
 /**
- * Show cards outside the gallery. They lose their ids, which belong to the gallery's.
+ * Show some samples' cards in a container outside the gallery. Their HTML ids are removed, since
+ * the gallery's own cards have the same ones.
  * @param {HTMLElement} container
  * @param {string[]} sampleIds
  */
@@ -352,7 +358,8 @@ function setUpGallery(cards, table) {
   }
 
   async function showNextPage() {
-    const requestedVersion = tableVersion;
+    // A newer request replaces this one, so that a double click doesn't add the same cards twice.
+    const requestedVersion = ++tableVersion;
     const sampleIds = shownSampleIds(table).slice(numShown, numShown + CARDS_PER_PAGE);
     const html = await loadCards(sampleIds);
     if (requestedVersion !== tableVersion) return;
@@ -406,6 +413,7 @@ class SampleDialog {
   }
 
   /**
+   * Show a sample's card, and disable each arrow that has no sample to lead to.
    * @param {string} sampleId
    * @param {string[]} sampleIds Those that the arrows lead to.
    */

@@ -133,7 +133,8 @@ function cropToRegion(voxels, cubeShape, { start, shape }) {
 }
 
 /**
- * Interpolate linearly along the middle axis of an array.
+ * Upsample one axis of a flat array by linear interpolation. The array is viewed as 3D, with that
+ * axis in the middle.
  * @param {Voxels} voxels
  * @param {number[]} shape The product of the sides before the axis, its length, and that after it.
  * @param {number} factor
@@ -249,7 +250,8 @@ function upsampledGrid(region) {
 }
 
 /**
- * Return the box around the readers' masks, or the whole cube.
+ * Return the part of a cube to draw, with its upsampling factor: the box around the readers' masks
+ * plus a margin, or the whole cube.
  * @param {Cube} cube
  * @param {Voxels} readerBits
  * @param {boolean} showsWholeCube
@@ -357,7 +359,10 @@ window.quorumCube = (sampleId, cube) => {
   loadedCubes[sampleId] = cube;
 };
 
-/** @param {string} sampleId */
+/**
+ * Return a sample's cube. Its script adds it to `loadedCubes` by calling `window.quorumCube`.
+ * @param {string} sampleId
+ */
 async function loadCube(sampleId) {
   if (!Object.hasOwn(loadedCubes, sampleId)) await loadScript(`viewer/${sampleId}.js`);
   return loadedCubes[sampleId];
@@ -370,6 +375,7 @@ async function loadNiivue() {
 }
 
 /**
+ * Return a layer with its voxels, decoded from base64 and decompressed.
  * @param {CubeLayer} layer
  * @returns {Promise<CubeLayer & {voxels: Voxels}>}
  */
@@ -392,6 +398,7 @@ function entropyBits(probability) {
 }
 
 /**
+ * Decode a cube's layers, and turn them into the image, contours and heat maps of the region shown.
  * @param {Cube} cube
  * @param {boolean} showsWholeCube
  * @returns {Promise<Scene>}
@@ -441,7 +448,7 @@ async function buildScene(cube, showsWholeCube) {
 }
 
 /**
- * Return red, green and blue of the colour that the style sheet gives a class as `--tone: #rrggbb`.
+ * Return [red, green, blue] of a CSS class's colour, which is its property `--tone: #rrggbb`.
  * @param {string} className
  */
 function colourOf(className) {
@@ -467,7 +474,8 @@ function paintContours({ contours, region }) {
 }
 
 /**
- * Return the region's voxel in the middle of the consensus, or else in its own middle.
+ * Return the voxel of the region at the centre of the consensus mask's bounding box. If that mask
+ * is empty, return the region's centre.
  * @param {Scene} scene
  * @returns {Zyx}
  */
@@ -595,7 +603,8 @@ function createViewControls(niivue, wholeCubeCheckbox) {
 }
 
 /**
- * Return sliders that move the planes and follow them, and move the planes to the consensus.
+ * Return three sliders for the crosshair's slice, row and column, kept in sync with NiiVue both
+ * ways. Also move the crosshair to the centre of the consensus mask.
  * @param {Niivue} niivue
  * @param {Scene} scene
  * @param {HTMLElement} caption It gets the position and the value where the planes meet.
@@ -662,6 +671,7 @@ function createContourControls(niivue, scene) {
 function createHeatMapControls(niivue, heatMaps) {
   const checkboxes = heatMaps.map(({ label }, i) =>
     createCheckbox({ label }, (isChecked) => {
+      // Volume 0 is the image.
       const volumeIndex = 1 + i;
       niivue.setOpacity(volumeIndex, isChecked ? HEAT_MAP_OPACITY : 0);
     }),

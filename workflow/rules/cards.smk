@@ -152,7 +152,7 @@ rule write_summary:
 
 
 rule write_reader:
-    """Collect the pretrained models: final ones, with what was measured on held-out patients."""
+    """Package final models as the pretrained models, with a model card."""
     input:
         "<results>/write_report",
         reports_of_needed_study(),

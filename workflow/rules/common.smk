@@ -108,7 +108,10 @@ def all_shards(pattern):
 
 
 def shard_assignment(wildcards):
-    """Return the path of a shard's list of samples. Behind the checkpoint, an unchanged list reruns nothing."""
+    """Return the path of a shard's list of samples, once the checkpoint plan_shards has run.
+
+    Waiting for the checkpoint means that a shard whose list is unchanged isn't made again.
+    """
     checkpoints.plan_shards.get()
     return f"<results>/plan_shards/{wildcards.shard}.parquet"
 
@@ -125,7 +128,10 @@ def source_files_digest():
 
 
 def volumes_digest():
-    """Return a digest of the list of volumes. If that is missing, the script says so."""
+    """Return the SHA-256 of the file `source.volumes`, or None if it isn't set or doesn't exist.
+
+    A missing file is reported by the script of find_images, not here.
+    """
     if not (ROOT and SOURCE.volumes):
         return None
     path = Path(ROOT, SOURCE.volumes)
@@ -166,7 +172,7 @@ REPORT_TABLES = []
 
 
 def one_of(names):
-    """Return a wildcard constraint that matches only these names, or nothing if there are none."""
+    """Return a wildcard constraint for exactly these names. Without names, it never matches."""
     return "|".join(re.escape(name) for name in names) or "(?!)"
 
 
@@ -194,7 +200,7 @@ def scored_runs(pattern):
 
 
 def explanations(suffix):
-    """Return one path per run whose network gets heat maps."""
+    """Return the explain_predictions file with this suffix for each run that gets heat maps."""
     if not CONFIG.explain_predictions.methods:
         return []
     # A segmentation's heat maps are of crops, not of whole images.
@@ -209,14 +215,17 @@ def experiment_files():
 
 
 def experiment_flag(wildcards):
-    """Return an experiment as one JSON flag, with its settings as written, so `auto` stays."""
+    """Return an experiment as one JSON flag. Settings that are `auto` are left unresolved."""
     experiment = STUDY.experiment(wildcards.experiment)
     content = experiment.to_dict() | {"settings": experiment.settings.as_written()}
     return format_flags(experiment=content)
 
 
 def plugins_code(wildcards):
-    """Return the digest of the plugins that an experiment uses. Others trigger no rerun."""
+    """Return the digest of the code of an experiment's plugins.
+
+    As a param, it reruns the experiment when one of them changes, but not when other plugins do.
+    """
     return code_digest(*settings_of(wildcards.experiment).plugin_modules())
 
 
@@ -225,10 +234,10 @@ def plugin_modules(registry):
 
 
 def num_threads(wildcards):
-    """Return the threads of an experiment's jobs.
+    """Return the number of threads for an experiment's jobs.
 
-    Baselines and tiny images have little to share out. Short runs, on cubes or of a sweep, are
-    faster side by side.
+    Baselines and tiny images gain little from a second thread. Short runs (of a sweep, or few steps
+    on cubes) finish sooner if more of them run at once, with one thread each.
     """
     experiment = STUDY.experiment(wildcards.experiment)
     is_light = experiment.settings.method != "network" or SOURCE.is_tiny
@@ -272,7 +281,7 @@ def predictions_of(wildcards):
 
 
 def masks_of_run(wildcards):
-    """Return a run's predicted masks, if that is its task."""
+    """Return the file of a run's predicted masks, or no input if its task predicts none."""
     if not settings_of(wildcards.experiment).task.predicts_masks:
         return []
     return "<results>/predict_samples/{experiment}/fold{fold}_seed{seed}.h5"
@@ -322,14 +331,15 @@ def external_model_files(wildcards):
 
 
 def frozen_plan(wildcards):
-    """Return the frozen analysis plan, without which no ensemble sees the test set."""
+    """Return the frozen analysis plan if the run is "ensemble", which sees the test set."""
     return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
 
 
 def frozen_plan_if_opened(wildcards):
     """Return the frozen analysis plan if a task other than segmentation is scored on the test set.
 
-    One that needs predicted masks isn't: these cover only the held-out folds.
+    A task that needs another experiment's predicted masks is never scored there, because those
+    masks exist only for the held-out folds.
     """
     if CONFIG.compare_with_readers.opens_test_set and not masks_for_scoring(wildcards):
         return "<results>/freeze_plan/plan.json"
@@ -337,7 +347,11 @@ def frozen_plan_if_opened(wildcards):
 
 
 def scores_of_planned_network(wildcards):
-    """Return the test scores of the analysis plan's network, which must see the test set first."""
+    """Return the test scores of the network that the analysis plan names, as an input.
+
+    This makes every other experiment's scoring on the test set wait until that network is scored.
+    The rule for tasks other than segmentation has no wildcard `run`.
+    """
     if wildcards.get("run"):
         is_on_test_set = wildcards.run == "ensemble"
     else:
@@ -388,7 +402,11 @@ def paper_inputs(wildcards):
 
 
 def results_of_paper_study(paper):
-    """Return the results folder of a paper's study, whose rules only a selected paper brings."""
+    """Return the results folder of the study that a paper names.
+
+    That study's rules are loaded only if the setting `papers` selects the paper; otherwise, this
+    stops with an error.
+    """
     if paper in STUDY.paper_studies.ready:
         return STUDY.paper_studies.ready[paper].config.results
     with one_line_errors():
@@ -406,7 +424,10 @@ def paper_study_flag(wildcards):
 
 
 def require_pylidc(paper):
-    """A study's other settings don't reach a paper, but this one would change its cohort."""
+    """Raise an InputError if annotations are read from XML, since the paper needs pylidc's.
+
+    Papers ignore a study's other settings, but this one would change their cohort.
+    """
     if IS_XML:
         raise InputError(
             f"the paper {paper} is reproduced from pylidc, but read_annotations.source is xml",
@@ -420,9 +441,14 @@ def paper_files_flag(wildcards):
 
 
 def paper_copy_flag(wildcards, resources):
-    """Return the folder of a copy, if any. It is untracked, since the checksums are the same."""
+    """Return the flag with the folder of a local copy of a paper's files, or "" without one.
+
+    The unused argument `resources` keeps Snakemake from tracking this param: a copy has the same
+    checksums as the download, so changing it should rerun nothing.
+    """
     copies = CONFIG.fetch_paper_files.copies
     with one_line_errors():
+        # `find_paper` raises an error for a name that is no paper's.
         for name in copies:
             find_paper(name)
         folder = optional_path(copies.get(wildcards.paper), "fetch_paper_files.copies")
@@ -449,6 +475,7 @@ def paper_files():
 
 
 def context_files():
+    """Return the files of published numbers in config/published."""
     return [project_file(path) for path in sorted(PROJECT.glob("config/published/*.yaml"))]
 
 
@@ -519,5 +546,5 @@ def final_models_of_needed_study():
 
 
 def reports_of_needed_study():
-    """Return its report, which exists once all its scores do."""
+    """Return the needed study's report, if any. It is written after all that study's scores."""
     return [str(STUDY.needed.config.results / "write_report")] if STUDY.needed else []

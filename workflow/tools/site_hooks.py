@@ -31,14 +31,18 @@ _LOG = logging.getLogger("mkdocs.hooks")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Add the documents from outside `docs`."""
+    """MkDocs hook: add the documents from outside `docs` to the site's files, as pages."""
     for document, page in _PAGE_BY_DOCUMENT.items():
         files.append(File.generated(config, page, abs_src_path=str(_PROJECT / document)))
     return files
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
-    """Point a page's links at the site's pages, and check that all other targets exist."""
+    """MkDocs hook: return a page's Markdown with its relative links adapted to the site.
+
+    A link to a file of the site is pointed at that file. Any other relative link becomes plain
+    text, with a warning if its target doesn't exist in the repository.
+    """
     page_path = page.file.src_uri
     document = _DOCUMENT_BY_PAGE.get(page_path, f"docs/{page_path}")
 

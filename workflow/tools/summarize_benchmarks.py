@@ -46,7 +46,10 @@ def summarize_benchmarks(*, results: list[Path], out_costs: Path) -> None:
 
 
 def summarize_jobs(jobs: pd.DataFrame) -> pd.DataFrame:
-    """Return table `costs` for the rows of `read_benchmarks`, with `num_items` and `data_kind`."""
+    """Return the table `costs`: time and memory by rule, experiment and kind of images.
+
+    `jobs` are the rows of `read_benchmarks`, with the added columns `num_items` and `data_kind`.
+    """
     costs = jobs.groupby(["rule", "experiment", "data_kind"], as_index=False).agg(
         num_jobs=("job", "size"),
         num_items=("num_items", "sum"),
@@ -96,6 +99,7 @@ def _count_items(results: Path, rule: str, experiment: str, job: str) -> int:
     item = _ITEM_BY_RULE.get(rule)
     if rule in ("predict_baseline", "predict_samples", "score_predictions"):
         splits = read_table(results / "split_patients" / "splits.csv", "splits")
+        # Such a job's name starts with its fold as the split names it, such as `fold0_`.
         fold = job.partition("_")[0]
         return int(splits.loc[splits["part"] == fold, "num_nodules"].sum())
     if item == "step":

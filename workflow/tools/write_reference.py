@@ -93,7 +93,10 @@ def config_schema() -> JsonSchema:
         return target
 
     training = definitions[TrainingConfig.__name__]["properties"]
+    # The field `auto` is internal: it records which of `AUTO_KEYS` a user set to "auto".
     del training["auto"]
+    # Allow "auto" as the value of these settings. A dotted key lies in a nested block, and a key of
+    # the block `network` can belong to any network.
     for key in AUTO_KEYS:
         block, _, name = key.rpartition(".")
         if block == "network":
@@ -127,6 +130,7 @@ class _PartialSchemaGenerator(GenerateJsonSchema):
 
 
 def _or_auto(setting: JsonSchema) -> JsonSchema:
+    """Return a setting's schema extended to allow "auto", with the same default and description."""
     notes: JsonSchema = {
         key: value for key, value in setting.items() if key in ("default", "description")
     }
@@ -135,7 +139,11 @@ def _or_auto(setting: JsonSchema) -> JsonSchema:
 
 
 def _select_plugin_by_name(block: JsonSchema, key: str, plugins: Mapping[str, JsonSchema]) -> None:
-    """Check a block as the plugin that it names. A user's own plugin may have any keys."""
+    """Change a block's schema in place, so that the plugin named by its `key` validates the block.
+
+    `plugins` has a reference to each plugin's schema, by name. A block that names none of them,
+    such as a user's own plugin, may have any further keys.
+    """
     del block["additionalProperties"]
     block["properties"][key]["examples"] = list(plugins)
     block["allOf"] = [
@@ -300,7 +308,10 @@ def _described_files(paths: Mapping[str, Path]) -> Iterator[Sequence[str]]:
 
 
 def _leading_comment(path: Path) -> str:
-    """Return the first sentences of a file's comment, up to an example or an empty line."""
+    """Return the first paragraph of a file's comments as one line that ends in a full stop.
+
+    It stops at the first line that is empty, indented (an example), or no comment.
+    """
     lines: list[str] = []
     for line in path.read_text(encoding="utf-8").splitlines():
         is_prose = line.startswith("# ") and not line.startswith(("#  ", "# yaml-language-server"))
@@ -448,8 +459,9 @@ def _cell(text: str) -> str:
 
 
 def _escape_html(text: str) -> str:
-    """Keep placeholders such as <name> visible. Between backticks they are anyway."""
+    """Return Markdown with `<` escaped outside backticks, so that a <name> stays visible."""
     pieces = text.split("`")
+    # Every second piece, from the first on, lies outside backticks.
     pieces[::2] = [piece.replace("<", "&lt;") for piece in pieces[::2]]
     return "`".join(pieces)
 

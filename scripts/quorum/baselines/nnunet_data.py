@@ -46,7 +46,8 @@ class LabelScheme:
     def describe(self) -> dict[str, object]:
         """Return what nnU-Net's dataset.json says about the labels.
 
-        A structure has one label or, if structures overlap, a list of those that contain it.
+        A structure has one label or, if structures overlap, a list: the labels of all combinations
+        that include the structure. nnU-Net calls such a list a region.
         """
         regions = {
             name: [label for combination, label in self.labels.items() if combination >> bit & 1]
@@ -99,7 +100,7 @@ def write_dataset(raw_folder: Path, inputs: SampleInputs, indices: Sequence[int]
 
 
 def _normalization(image: Array, is_hu: bool) -> str:
-    """Return the name of a channel by which nnU-Net chooses how to normalise it."""
+    """Return the channel name for dataset.json. nnU-Net chooses the normalisation by this name."""
     if image.dtype == np.uint8:
         return "rgb_to_0_1"
     return "CT" if is_hu else "zscore"

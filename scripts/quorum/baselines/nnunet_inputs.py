@@ -163,7 +163,7 @@ class NativeInputs(SampleInputs):
         return Example(PlacedImage(image_hu[None], grid), mask[None], coverage)
 
     def structure_combinations(self, index: int) -> set[int]:
-        """Return {1}: the nodule is the only structure, so its mask needn't be drawn to know."""
+        """Return {1}, the combination of the nodule alone: there is no other structure."""
         return {1}
 
     def _scan(self, index: int) -> Scan:
@@ -183,7 +183,10 @@ class NativeInputs(SampleInputs):
             ) from dropped
 
     def _consensus_on(self, grid: Geometry, scan: Scan, index: int) -> BoolArray:
-        """Return the consensus (z, y, x) of a nodule's contours, drawn on its scan, on a grid."""
+        """Return the readers' consensus mask of a nodule, (z, y, x) on `grid`.
+
+        The contours are filled on the pixels of `scan`, resampled to `grid`, and then combined.
+        """
         annotation_ids = self._nodules[str(self.samples.sample_id[index])].annotation_ids
         contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
         drawn = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))

@@ -115,7 +115,8 @@ def _train(job: Job) -> Trainer:
     checkpoint = final or next(results.rglob("checkpoint_latest.pth"), None)
 
     trainer = _create_trainer(job, is_resumed=checkpoint is not None)
-    # The planner uses this as a number of threads, the trainer as a number of processes.
+    # 0 makes the trainer augment the data without worker processes. It can't be set earlier,
+    # because the planner reads the same variable as its number of threads.
     os.environ["nnUNet_n_proc_DA"] = "0"  # noqa: SIM112, nnU-Net's own spelling
     trainer.initialize()
     if checkpoint:
@@ -179,7 +180,8 @@ def _predict(trainer: Trainer, job: Job) -> None:
 def _without_background(softmax: FloatArray) -> FloatArray:
     """Return the structures' probabilities, such that a threshold gives nnU-Net's own mask.
 
-    nnU-Net chooses the most probable class. Its probability is raised to the threshold.
+    nnU-Net gives each voxel its most probable class, even if that probability is below
+    `_THRESHOLD`. In such a voxel, the winning class's probability is raised to `_THRESHOLD`.
 
     Args:
         softmax: (class, z, y, x), with the background first. The result lacks that class.

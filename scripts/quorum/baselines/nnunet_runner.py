@@ -117,8 +117,9 @@ def check_environment(python: Path) -> None:
 def choose_nnunet_device(python: str | Path) -> str:
     """Return the device for nnU-Net, `cpu`, `cuda` or `mps`, and log it.
 
-    Its environment has its own build of torch, so the choice is made there. nnU-Net always takes
-    the first GPU that it sees, so of several, this process's children get to see only one.
+    nnU-Net's environment has its own build of torch, so the choice is made by running `python`.
+    nnU-Net always takes the first GPU that it sees. So if there are several, this claims one and
+    sets `CUDA_VISIBLE_DEVICES`, which the processes started later inherit.
 
     Raises:
         InputError: If the job asks for a GPU that this build can't use, or torch doesn't start.

@@ -96,7 +96,10 @@ def load_cases(
 
 
 def fit_baseline(method: str, cases: Sequence[TrainingCase]) -> BaselineNumbers:
-    """Return the parameters with the best mean Dice on the cases, and that as `training_dice`."""
+    """Fit a baseline to the cases, and return its parameters by name.
+
+    The result has one more entry, `training_dice`: the fitted baseline's mean Dice on these cases.
+    """
     baseline = BASELINES[method].fit(cases)
     return baseline.to_dict() | {_TRAINING_DICE: baseline.mean_dice(cases)}
 
@@ -257,14 +260,16 @@ def fit_axes(cases: Sequence[TrainingCase]) -> FloatArray:
         (4, 3), in voxels: a row of constants, then one per side of the box; a column for each
         extent along z, y, x.
     """
-    sides = []
+    regression_terms = []
     extents = []
     for case in cases:
         voxels = np.argwhere(case.reference)
         if len(voxels):
-            sides.append(_regression_terms(case))
+            regression_terms.append(_regression_terms(case))
             extents.append(voxels.max(0) - voxels.min(0) + 1.0)
-    coefficients: FloatArray = np.linalg.lstsq(np.array(sides), np.array(extents), rcond=None)[0]
+    coefficients: FloatArray = np.linalg.lstsq(
+        np.array(regression_terms), np.array(extents), rcond=None
+    )[0]
     return coefficients
 
 
@@ -281,7 +286,8 @@ def ellipsoid_dice(
         thresholds_hu: The lowest values inside the masks, ascending: (threshold,).
     """
     radii = _ellipsoid_radius(case, coefficients)[case.coverage]
-    # For each covered voxel: the first factor that includes it, and the thresholds that it reaches.
+    # For each covered voxel: the index of the smallest factor whose ellipsoid includes it, and the
+    # number of thresholds that its HU value reaches.
     first_factor = np.searchsorted(FACTORS, radii, side="left")
     num_reached = np.searchsorted(thresholds_hu, case.image[case.coverage], side="right")
 

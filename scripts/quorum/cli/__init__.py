@@ -40,7 +40,10 @@ class Subcommand:
         return function
 
     def complete(self, flags: list[str]) -> list[str]:
-        """Return the flags, with `first_flag` before a first value that has none."""
+        """Return the arguments, with `first_flag` put in front if they start with a bare value.
+
+        So `quorum read scan` means `quorum read --image scan`.
+        """
         if self.first_flag and flags and not flags[0].startswith("-"):
             return [self.first_flag, *flags]
         return flags
@@ -188,7 +191,7 @@ def _run(name: str, flags: list[str]) -> None:
 
 
 def _names_a_cohort(flags: list[str]) -> bool:
-    """Return whether the flags of `read` name a folder of several patients, and no one series."""
+    """Return whether `--image` is a folder of several patients, and `--series-uid` is absent."""
     value_by_flag = dict(itertools.pairwise(flags))
     has_series = any(flag.startswith("--series-uid") for flag in flags)
     if has_series or "--image" not in value_by_flag:
@@ -213,6 +216,7 @@ def _show_overview(argv: list[str]) -> None:
     _, unknown = parser.parse_known_args(argv)
     parser.print_help()
     command = " ".join(argument for argument in unknown[:2] if not argument.startswith("-"))
+    # A group, such as `export`, is the first word of several commands. It may be asked for help.
     is_group = any(name.startswith(f"{command} ") for name in SUBCOMMANDS)
     if command and not (is_group and "--help" in argv):
         parser.exit(2, f"\nerror: {command!r} is no command; choose one of those above.\n")

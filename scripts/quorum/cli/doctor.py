@@ -40,6 +40,7 @@ def doctor(
 
 def _run_checks(call: SnakemakeCall) -> Iterator[Check]:
     """Yield the checks of Python, torch, the disk, the images' server and SLURM for a run."""
+    # Flags for Snakemake show that the user means to run a study, and not only to read scans.
     yield readiness.check_python(must_train=bool(call.flags))
     profile = call.load_profile()
     yield from readiness.check_torch(profile)

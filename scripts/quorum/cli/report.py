@@ -125,7 +125,11 @@ class _CohortScans:
         return CohortReadingConfig.model_validate_json(settings_file.read_bytes())
 
     def path_of(self, series_uid: str) -> Path:
-        """Return a series as `quorum read` takes it: a folder of links, a volume, or a UID."""
+        """Return what `quorum read` takes as `--image` to read one series of the cohort.
+
+        For a public series, this is its UID, and for a volume its file. For DICOM files, it is a
+        temporary folder with links to them, which is created here.
+        """
         if self._assignment.folder is None:
             return Path(series_uid)
         scan_id = self._scan_id_by_uid[series_uid]

@@ -151,7 +151,10 @@ def cluster_lines(submitted_ids: set[str], queue: dict[str, QueuedJob]) -> list[
 
 
 def find_leftovers(results: Path) -> list[Path]:
-    """Return the files and folders below `results` that no rule declares."""
+    """Return the checkpoints, partial and temporary files, and orphaned metadata below `results`.
+
+    Metadata are orphaned if their table is gone. Nothing inside a returned folder is listed too.
+    """
     leftovers = {path for pattern in _LEFTOVER_PATTERNS for path in results.rglob(pattern)}
     for metadata in results.rglob(f"*{_METADATA_SUFFIX}"):
         table = metadata.with_name(metadata.name.removesuffix(_METADATA_SUFFIX))

@@ -99,10 +99,11 @@ def select_cohort(
 
 
 def inside_volumes(nodules: pd.DataFrame, files: pd.DataFrame, slices: pd.DataFrame) -> pd.Series:
-    """Return whether the local images contain each nodule's centre, given the tables so named.
+    """Return whether the local images contain each nodule's centre.
 
-    A series with DICOM files or a full volume contains all its nodules; a cut-out volume contains
-    those with their centre within its rows, columns and slices.
+    The arguments are the tables `nodules`, `files` and `slices`. A series with DICOM files or a
+    full volume contains all its nodules; a cut-out volume contains those with their centre within
+    its rows, columns and slices.
     """
     is_cut_out = files["is_cut_out"].astype(bool)
     has_whole_series = nodules["series_uid"].isin(files.loc[~is_cut_out, "series_uid"])
@@ -116,7 +117,8 @@ def inside_volumes(nodules: pd.DataFrame, files: pd.DataFrame, slices: pd.DataFr
     ]
     is_inside = np.ones(len(pairs), bool)
     for axis in ("row", "column", "slice"):
-        # A voxel extends half its size to both sides of its centre.
+        # `row0` and so on are the cut-out's first voxel in the series. A voxel extends half its
+        # size to both sides of its centre.
         offset = (pairs[f"center_{axis}_px"] - pairs[f"{axis}0"] + 0.5).to_numpy(float)
         is_inside &= (offset >= 0) & (offset < pairs[f"num_{axis}s"].to_numpy(float))
     return has_whole_series | nodules.index.isin(pairs.loc[is_inside, "nodule"])

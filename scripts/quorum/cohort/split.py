@@ -152,14 +152,14 @@ def run_samples(
 
     validate = samples_of(samples, splits, parts.validate)
     if has_validation:
-        # A run that knows some sites only is also validated there.
+        # If training is restricted, such as to some sites, validation is restricted likewise.
         validate = with_values(samples, validate, settings.training_samples)
     validate = usable(parts.validate, validate)
 
     train = samples_of(samples, splits, parts.train, is_training=True)
     train = usable(parts.train, with_values(samples, train, settings.training_samples))
     train = _draw_patients(samples, train, settings.training_patients, seed)
-    # Again, because few patients may lack a class.
+    # The task filters again, because the drawn patients may lack a class.
     train = usable(parts.train, train)
 
     if not has_validation:
@@ -209,7 +209,9 @@ def patient_order(patient_ids: ArrayLike, seed: int) -> IntArray:
 
 
 def among_first(order: IntArray, amount: float | None) -> BoolArray:
-    """Return which samples belong to the first patients, so that more patients include fewer.
+    """Return whether each sample's patient is among the first `amount` patients of an order.
+
+    With the same order, a larger amount thus includes all the patients of a smaller one.
 
     Args:
         order: The result of `patient_order`, (n,).
@@ -235,6 +237,9 @@ def _add_sites(samples: SampleSet, splits: pd.DataFrame) -> None:
 def _draw_patients(
     samples: SampleSet, indices: list[int], amount: float | None, seed: int
 ) -> list[int]:
-    """Return the indices of a random part of the patients; `amount` is as for `among_first`."""
+    """Draw some patients at random, and return those of the indices that are their samples.
+
+    `amount` is a number of patients, a share of them up to 1, or None for all.
+    """
     order = patient_order([samples.patient_id[k] for k in indices], seed)
     return [k for k, is_drawn in zip(indices, among_first(order, amount), strict=True) if is_drawn]

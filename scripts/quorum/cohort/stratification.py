@@ -75,6 +75,7 @@ def assign_parts(counts: pd.DataFrame, shares: Mapping[str, float], seed: int) -
         # (surplus + added)^2 - surplus^2, relative to the expected count
         cost = (added * (2 * surplus + added) / expected).sum(axis=1)
         num_patients_left = len(patients) - len(part_of)
+        # The last patients must go to the parts that are still empty.
         if num_patients_left <= is_empty.sum():
             cost[~is_empty] = np.inf
         best = int(np.argmin(cost))
@@ -136,7 +137,7 @@ def _divide_at_median(values: pd.Series) -> pd.Series:
         is_high = values > median
         names = {False: f"up_to_{median:g}", True: f"above_{median:g}"}
     else:
-        # As in 1, 2, 2.
+        # The median is also the maximum, as in 1, 2, 2, so it has to count as high.
         is_high = values >= median
         names = {False: f"below_{median:g}", True: f"from_{median:g}"}
     if is_high[values.notna()].all():

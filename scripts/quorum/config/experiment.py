@@ -77,7 +77,10 @@ class ExperimentFile(Settings):
         return list(expand_sweep(self.name, self.sweep))
 
     def changes_of(self, experiment: str) -> Block:
-        """Return the changes of one point; for the file's own name, those that all points share.
+        """Return the settings that an experiment of this file changes.
+
+        A point of the sweep gets the file's changes merged with its own values. The file's own name
+        gets only the file's changes.
 
         Raises:
             InputError: If the sweep has no such point.

@@ -63,10 +63,15 @@ class NetworkConfig(Settings):
 
     @abstractmethod
     def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
-        """Return the layers, in `dimensions` dimensions. Import torch in here; call `build`."""
+        """Return the network's layers, in 2D or 3D as `dimensions` says.
+
+        An implementation imports torch inside this method. Callers use `build` instead.
+        """
 
     def total_stride(self) -> int | Shape:
-        """Return by how much the deepest level is coarser than the input: once, or per axis.
+        """Return the factor by which the deepest level is coarser than the input.
+
+        It is one number for all axes, or one for each of z, y and x.
 
         Raises:
             InputError: If settings that describe the levels contradict each other.
@@ -93,10 +98,12 @@ class NetworkConfig(Settings):
         return network
 
     def for_crop(self, crop_vox: Sequence[int]) -> Self:
-        """Return these settings with the `dimensions` of a crop (z, y, x), unless they are given.
+        """Return these settings with `dimensions` 2 for a crop (z, y, x) of one slice, else 3.
+
+        A value of `dimensions` that was set explicitly is kept.
 
         Raises:
-            InputError: If the network doesn't support them.
+            InputError: If the network doesn't support that number of dimensions.
         """
         if "dimensions" in self.model_fields_set:
             return self

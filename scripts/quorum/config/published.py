@@ -223,7 +223,10 @@ def read_published_scores(paths: Iterable[str | Path]) -> dict[ScoreTopic, list[
 
 
 def _has_results_on(file: PublishedFile, source: SourceConfig) -> bool:
-    """Return whether a file is about a data set. One that names none is about LIDC-IDRI."""
+    """Return whether a file holds published results on the data set `source`.
+
+    A guideline holds no results. A file that names no data sets is about LIDC-IDRI's nodules.
+    """
     if isinstance(file, Guideline):
         return False
     if isinstance(file, PublishedScores) and file.data_sets:

@@ -136,14 +136,14 @@ class SourceConfig(Settings):
         return self.series_rule == "download_images" and not self.keep_dicom
 
     def watched_folders(self) -> list[Path]:
-        """Return the folders in which a new or changed file has the samples listed again."""
+        """Return the folders to watch: if a file in them changes, the samples are listed again."""
         root = self.root_folder
         if root is None or self.series_rule is not None:
             return []
         return [root]
 
     def study_defaults(self) -> Block:
-        """Return the settings of a study that suit the user's files, as in a configuration file.
+        """Return study settings that suit the user's files, nested as in a configuration file.
 
         They replace the defaults of `StudyConfig`, and what the user sets replaces them. A data
         set that overrides this may import slow things.

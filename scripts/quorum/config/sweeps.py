@@ -78,7 +78,10 @@ def _are_all_filled(containers: list[object], kind: type) -> bool:
 
 
 def _label_keys(dotted_keys: set[str]) -> dict[str, str]:
-    """Return each key's label in a name: its last part, unless another key ends alike."""
+    """Return the short label that stands for each dotted key in the names of a sweep's points.
+
+    It is the key's last part. If several keys share that, it is the whole key, with `_` for `.`.
+    """
     last_parts = {key: key.rpartition(".")[2] for key in dotted_keys}
     counts = Counter(last_parts.values())
     return {
@@ -88,7 +91,11 @@ def _label_keys(dotted_keys: set[str]) -> dict[str, str]:
 
 
 def _format_value(value: object) -> str:
-    """Return a value as part of a point's name: `32x64x64`, `none`, or a model's experiment."""
+    """Return a setting's value as text for the name of a sweep's point.
+
+    A list becomes `32x64x64`, and None and booleans are in lower case. A reference to another
+    experiment's model is shortened to that experiment's name.
+    """
     if isinstance(value, list):
         return "x".join(_format_value(item) for item in value)
     if value is None or isinstance(value, bool):

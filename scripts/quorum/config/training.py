@@ -319,6 +319,7 @@ class TrainingConfig(Settings):
             if new_name in (None, plugin.name):
                 content[key] = {"name": plugin.name, **content.get(key, {})}
             else:
+                # Another plugin is named, so the old one's settings are discarded.
                 content[key] = {}
         try:
             return TrainingConfig.parse(merge(content, changes), origin)
@@ -341,7 +342,7 @@ class TrainingConfig(Settings):
     def _set_auto_aside(cls, content: object) -> object:
         """Remove the settings whose value is `auto`, and list their keys in the field `auto`.
 
-        So no other field's type has to allow that word.
+        The removed settings get their defaults, so their types needn't allow the word `auto`.
         """
         if not isinstance(content, Mapping):
             return content
@@ -356,14 +357,15 @@ class TrainingConfig(Settings):
     @field_validator("losses")
     @classmethod
     def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
-        # Sorted, so that the order in a file can't change the last digits of their sum.
+        """Return the weights of the loss terms, with the default terms added where missing."""
+        # Sorted, so that the order in a file can't change the last digits of the total loss.
         return dict(sorted((_DEFAULT_LOSSES | losses).items()))
 
     @field_validator("losses")
     @classmethod
     def _check_loss_names(cls, losses: dict[str, float]) -> dict[str, float]:
         for name in losses:
-            LOSSES.get(name)
+            LOSSES.get(name)  # raises an error for an unknown name
         return losses
 
     @model_validator(mode="after")

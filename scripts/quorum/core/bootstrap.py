@@ -95,7 +95,9 @@ class Bootstrap:
         return _draw_patients(num_patients, self.resamples, self.seed)
 
     def weights(self, patients: ArrayLike) -> IntArray:
-        """Return how often each sample counts: once in the first row, then as in each resample.
+        """Return how often each sample counts in each resample of the patients.
+
+        Row 0 isn't a resample: it is all ones, and gives the statistic of the data as they are.
 
         Args:
             patients: Each sample's patient.
@@ -137,7 +139,7 @@ class Bootstrap:
         return float(low), float(high)
 
     def mean(self, values: ArrayLike, patients: ArrayLike) -> CohortEstimate:
-        """Return the mean over samples. Values that are nan are left out, and not counted."""
+        """Return the mean over samples, with its interval. It leaves out nan and infinity."""
         is_known = np.isfinite(np.asarray(values, float))
         known_values = np.asarray(values, float)[is_known]
         known_patients = np.asarray(patients)[is_known]
@@ -153,16 +155,17 @@ class Bootstrap:
         )
 
     def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
-        """Return the mean of paired differences, one per sample."""
+        """Return the mean of paired differences, one per sample, with its interval and p value."""
         weights = self.weights(patients)
         return Difference.from_resamples(weights @ np.asarray(differences) / weights.sum(1))
 
 
 def two_sided_p(differences: FloatArray) -> float:
-    """Return the p value of no difference; nan without resamples.
+    """Return the two-sided p value for a true difference of 0; nan without resamples.
 
-    That is twice the share of resamples on the other side of 0. If there is none, the normal
-    distribution says how far away 0 is, because many comparisons need small p values.
+    It is about twice the share of resamples on the rarer side of 0. If all are on one side,
+    counting can't give less than 2 / (resamples + 1). A correction for many comparisons needs
+    smaller values, so the p value then comes from a normal distribution fitted to the resamples.
 
     Args:
         differences: (1 + resamples,): the observed difference, then that of each resample.

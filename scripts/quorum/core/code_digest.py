@@ -88,7 +88,10 @@ def _package_folders() -> dict[str, Path]:
 
 @functools.cache
 def _summarize(path: Path) -> _FileSummary:
-    """Return a Python file's digest and imports, from the cache if it has the same content."""
+    """Return the digest of a Python file's syntax tree without docstrings, and what it imports.
+
+    A file with the same content as in an earlier process is looked up in the cache, not parsed.
+    """
     source = path.read_bytes()
     key = hashlib.sha256(_own_digest() + source).hexdigest()
     cache = _load_cache()
@@ -137,13 +140,16 @@ def _imported_names(node: ast.AST) -> Iterator[str]:
 
 @functools.cache
 def _own_digest() -> bytes:
-    """Return the digest of this file: summaries made by another version of it are void."""
+    """Return the digest of this module's source, so that editing it invalidates the cache."""
     return hashlib.sha256(Path(__file__).read_bytes()).digest()
 
 
 @functools.cache
 def _load_cache() -> dict[str, _FileSummary]:
-    """Return the summaries from earlier processes, and have new ones saved at exit."""
+    """Return the cached summaries of files, by a digest of their content.
+
+    Every call returns the same dict. What callers add to it is saved when the process exits.
+    """
     try:
         entries = json.loads(_CACHE_FILE.read_bytes())
     except (OSError, ValueError):

@@ -63,7 +63,7 @@ def parse_flags(
     program: str | None = None,
     unknown_to: str | None = None,
 ) -> dict[str, Any]:
-    """Return the arguments that `call_with_flags` would pass to a step.
+    """Parse command-line flags into a step's keyword arguments, without calling the step.
 
     Args:
         step: A function with typed parameters.
@@ -112,7 +112,11 @@ def json_flag(parse: Callable[[object], object]) -> object:
 
 @contextlib.contextmanager
 def as_command() -> Iterator[None]:
-    """Run a block as a whole program: log to stderr, and end expected errors in one line."""
+    """Run a block as a whole program, which logs to stderr.
+
+    An `InputError`, SIGTERM's `Preempted` or Ctrl-C ends the process with a one-line message and
+    its own exit status, instead of a traceback.
+    """
     logging.basicConfig(level=logging.INFO, format="%(message)s", stream=sys.stderr)
     gc.set_threshold(_NEW_OBJECTS_PER_COLLECTION)
     try:
@@ -137,7 +141,10 @@ def as_command() -> Iterator[None]:
 
 
 def _separate_flags(argv: list[str], own_flags: set[str]) -> tuple[list[str], list[str]]:
-    """Return the `own_flags` of a command line with their values and `--help`, then the rest."""
+    """Split a command line in two: `own_flags` with their values and `--help`, and all the rest.
+
+    Each of `own_flags` takes exactly one value, as `--flag value` or `--flag=value`.
+    """
     matching: list[str] = []
     others: list[str] = []
     remaining = iter(argv)

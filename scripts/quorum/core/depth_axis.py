@@ -26,21 +26,24 @@ def add_depth(maps: Tensor) -> Tensor:
 
 
 def accept_depth_axis(network: nn.Module) -> None:
-    """Make a call of a 2D network take and return maps with z = 1.
+    """Change a 2D network in place, so that it takes and returns (batch, channel, 1, y, x).
 
-    Hooks do this, because a wrapping module would change the names of the weights.
+    Forward hooks remove the z axis from its inputs and add it to its output. A wrapping module
+    would change the names of the weights.
     """
     network.register_forward_pre_hook(_drop_depth_of_inputs)
     network.register_forward_hook(_add_depth_to_output)
 
 
 def _drop_depth_of_inputs(network: nn.Module, inputs: tuple[Tensor, ...]) -> tuple[Tensor, ...]:
+    """Remove the z axis from a 2D network's inputs, as its forward pre-hook."""
     return tuple(drop_depth(maps, dimensions=2) for maps in inputs)
 
 
 def _add_depth_to_output(
     network: nn.Module, inputs: tuple[Tensor, ...], output: Tensor | list[Tensor]
 ) -> Tensor | list[Tensor]:
+    """Add the z axis to a 2D network's output, or to each of a list, as its forward hook."""
     if isinstance(output, list):
         return [add_depth(maps) for maps in output]
     return add_depth(output)

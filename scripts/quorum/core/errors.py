@@ -74,7 +74,10 @@ def reading(
 
 @contextlib.contextmanager
 def one_line_errors() -> Iterator[None]:
-    """Exit with an `InputError` as one line. In a Snakefile, Snakemake would add a traceback."""
+    """Turn an `InputError` in the block into an exit with a one-line message.
+
+    This is for Snakefiles, where Snakemake would print the error with a traceback.
+    """
     try:
         yield
     except InputError as error:

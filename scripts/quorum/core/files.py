@@ -115,7 +115,10 @@ def remove(path: Path) -> None:
 
 
 def raise_for_disk_error(error: Exception, path: str | Path) -> None:
-    """Explain an error with `path` that a full disk or a missing permission caused.
+    """Raise an InputError if a full disk or a missing permission caused an error with `path`.
+
+    Some libraries don't report a full disk as such. So any error but an `InputError` counts as one
+    if the disk has almost no space left.
 
     Raises:
         InputError: If it had one of these causes. Otherwise nothing happens.

@@ -85,7 +85,10 @@ def current_provenance() -> Provenance:
 
 
 def record_inputs(**files: Path) -> None:
-    """Add files that the running step finds by itself, such as a package's, to its provenance."""
+    """Add input files to the running step's provenance that aren't among its arguments.
+
+    These are files that the step finds by itself, such as those of an installed package.
+    """
     if call := _running_step.get():
         _running_step.set(dataclasses.replace(call, arguments={**call.arguments, **files}))
 
@@ -94,7 +97,7 @@ def record_inputs(**files: Path) -> None:
 def without_input_digests() -> Iterator[None]:
     """Leave the input files out of the provenance of the outputs that a block writes.
 
-    Such an output stays the same file as long as its content does, whatever else has changed.
+    The bytes of such an output then don't change merely because an input file has changed.
     """
     call = _running_step.get()
     if call:
@@ -130,7 +133,7 @@ class _Call:
 
     @functools.cached_property
     def provenance(self) -> Provenance:
-        """What its outputs record: files among the arguments by digest, the others as flags."""
+        """What the step's outputs record: its input files' digests, and its other arguments."""
         flags: dict[str, JsonValue] = {}
         input_sha256: dict[str, str] = {}
         for name, value in sorted(self.arguments.items()):

@@ -160,9 +160,12 @@ def _locate(
 ) -> tuple[list[str], type[BaseModel], FieldInfo | None]:
     """Follow the location of one of pydantic's errors through nested models.
 
+    `location` is the error's `loc`: field names, list indices and the names of a union's members.
+
     Returns:
         The keys on the way, such as `["train_model", "batch_size"]`; the innermost model; and the
-        last field, which is None at the top level. Places inside a plain value add no key.
+        last field, which is None at the top level. Once a field holds no nested model, such as a
+        list of numbers, the rest of the location adds no key.
     """
     keys: list[str] = []
     field = None
@@ -188,7 +191,10 @@ def _nested_model(annotation: Any) -> type[BaseModel] | None:
 
 
 def _meaning(field: FieldInfo | None) -> str:
-    """Return the first paragraph of a field's docstring, as part of a sentence."""
+    """Return what a setting means, worded to follow "expected" in an error message.
+
+    It is the first paragraph of the field's docstring, or else of its nested model's docstring.
+    """
     if field is None:
         return "a valid value"
     block = _nested_model(field.annotation)

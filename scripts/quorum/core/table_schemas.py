@@ -68,7 +68,11 @@ class TableSchema:
     columns: tuple[Column, ...]
 
     def columns_for(self, names: Iterable[str]) -> list[Column]:
-        """Return the columns of a table with these names; each match of a `*` is a column."""
+        """Return the schema's columns, with its wildcards expanded for a table's column `names`.
+
+        A column with `*` in its name becomes one column per matching name. All others are returned
+        whether `names` has them or not.
+        """
         names = list(names)
         columns = []
         for column in self.columns:

@@ -82,6 +82,7 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
         if column.name not in frame:
             continue
         if column.dtype in _TEXT_TYPES:
+            # Removes the quote that `_write_csv` put before texts that look like formulas.
             frame[column.name] = _replace_at_start(frame[column.name], _QUOTED_FORMULA, "")
         if column.dtype in _ITEM_TYPES:
             frame[column.name] = _split_lists(frame[column.name], column, path.name)
@@ -179,7 +180,10 @@ def csv_text(frame: pd.DataFrame) -> str:
 
 
 def _frame_from_rows(rows: Sequence[Mapping[str, object]], table: str) -> pd.DataFrame:
-    """Return the rows as a frame with the columns of the table's schema, in its order."""
+    """Return the rows as a frame with the columns of the table's schema, in its order.
+
+    A key that a row lacks becomes a missing value. Keys that the schema lacks are dropped.
+    """
     frame = pd.DataFrame(rows)
     columns = load_schema(table).columns_for(frame.columns)
     return frame.reindex(columns=[column.name for column in columns])
@@ -202,12 +206,17 @@ def _check_column(values: pd.Series, column: Column, origin: str, fix: str) -> p
 
 
 def _read_csv(path: str | Path, **options: object) -> pd.DataFrame:
-    # Only empty cells are missing. To pandas, so are texts such as "None", "NA" and "null".
+    """Read a CSV file with pandas' `options`, taking only empty cells for missing values."""
+    # By default, pandas also takes texts such as "None", "NA" and "null" for missing.
     return pd.read_csv(path, keep_default_na=False, na_values=[""], **options)
 
 
 def _write_csv(frame: pd.DataFrame, path: Path, columns: list[Column], table: str) -> None:
-    """Write a CSV file and its metadata. The frame's lists and formulas are made plain text."""
+    """Write a CSV file, and its metadata beside it.
+
+    `frame` is changed in place: lists are joined by spaces, and a text that a spreadsheet would run
+    as a formula gets a leading quote.
+    """
     for column in columns:
         if column.dtype in _ITEM_TYPES:
             frame[column.name] = [_join_list(value) for value in frame[column.name]]

@@ -32,7 +32,7 @@ class NoduleBoxes(NamedTuple):
 
     @staticmethod
     def unread(boxes: ArrayLike, texture: ArrayLike = np.nan) -> "NoduleBoxes":
-        """Return nodules that are known without readers, such as pasted ones."""
+        """Return nodules known without readers, such as pasted ones: `marked_by` is nan."""
         nodules = np.asarray(boxes, float).reshape(-1, 6)
         return NoduleBoxes(nodules, np.full(len(nodules), np.nan), np.full(len(nodules), texture))
 
@@ -46,6 +46,7 @@ class NoduleBoxes(NamedTuple):
 
     def doubtful_voxels(self, shape_vox: Sequence[int]) -> BoolArray:
         """Return the voxels in or near a nodule that too few readers marked."""
+        # A nodule without readers has nan, which compares as False: it is never doubtful.
         return near_boxes(self.nodules[self.marked_by < MIN_READERS], shape_vox, MARGIN_VOX)
 
 

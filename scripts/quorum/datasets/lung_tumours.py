@@ -43,5 +43,5 @@ class LungTumoursSource(CaseSource):
         return (_TUMOUR,)
 
     def sample_fields(self) -> tuple[SampleField, ...]:
-        """Say that the images are in HU."""
+        """Return the field that declares the images to be CT, in HU."""
         return (CT_IMAGE,)

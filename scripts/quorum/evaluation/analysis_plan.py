@@ -137,7 +137,7 @@ class FrozenPlan(Settings):
         write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
 
     def check_predictions(self, analysis_plan_sha256: str | None) -> None:
-        """Check the digest that predictions of the test set carry.
+        """Check that predictions of the test set were made under this plan, given their digest.
 
         Raises:
             InputError: If they were made under another plan, or under none.
@@ -214,8 +214,9 @@ def log_test_set_access(
 def read_test_set_accesses(folder: Path | None) -> pd.DataFrame:
     """Return the log as the table `test_set_accesses`, oldest first; empty if there is none.
 
-    Scoring the same predictions again is the same access. Only the first of all is not exploratory,
-    and only if it is by the network that the plan names.
+    Accesses are numbered from 1. If an experiment's same predictions are scored again, they keep
+    their number. Every access is exploratory, except number 1 if it is by the experiment that the
+    plan names as its `network`.
 
     Raises:
         InputError: If an entry is damaged.
@@ -233,13 +234,17 @@ def read_test_set_accesses(folder: Path | None) -> pd.DataFrame:
 
 
 def content_digest(path: Path) -> str:
-    """Return a file's SHA-256; for HDF5, that of its arrays, not of when and how it was made."""
+    """Return a file's SHA-256.
+
+    Of an HDF5 file, only the arrays are hashed, so its metadata, such as when and how it was made,
+    don't change the digest.
+    """
     import h5py
 
     if not h5py.is_hdf5(path):
         return sha256_file(path)
     digest = hashlib.sha256()
-    # Without locking, like `open_hdf5`, which may have it open.
+    # No locking, as in `open_hdf5`, which may have the same file open.
     with h5py.File(path, "r", locking=False) as file:
         for name in sorted(file):
             for row in file[name]:

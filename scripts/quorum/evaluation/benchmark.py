@@ -109,15 +109,15 @@ def nodules_digest(nodules: pd.DataFrame) -> str:
 
 
 def indices_of(nodules: pd.DataFrame, samples: SampleSet) -> list[int]:
-    """Return the indices of those rows of a table `benchmark_nodules` that the samples have."""
+    """Return the index in `samples` of each nodule of `benchmark_nodules`; skip absent ones."""
     return [samples.index_of[name] for name in nodules["sample_id"] if name in samples.index_of]
 
 
 def read_patient_ids(path: Path) -> set[str]:
-    """Return the patients in a CSV's column patient_id, with LIDC-IDRI's under their own IDs.
+    """Return the IDs in a CSV's column patient_id, with LIDC-IDRI's spelled as `LIDC-IDRI-0001`.
 
     Copies of that collection spell them otherwise, as in `lidc_idri_0001.nii.gz`, or name their
-    series, as LUNA16 does. Such a patient mustn't count as unseen.
+    series, as LUNA16 does. A patient whom a model learned from must be recognised all the same.
 
     Raises:
         InputError: If the table can't be read, or a patient is only a short number.

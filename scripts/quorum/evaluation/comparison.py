@@ -110,7 +110,11 @@ def require_same_cohort(scores: pd.DataFrame, distributions: pd.DataFrame | None
 
 
 def central_clicks(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return the model's rows with the smallest click offset, and all rows of readers."""
+    """Return the scores without the model's rows for off-centre clicks.
+
+    The model may be scored at several distances (`offset_mm`) between the click and the nodule's
+    centre. Only its rows with the smallest distance are kept. All rows of readers are kept.
+    """
     is_model = scores["subject"] == MODEL
     is_central = scores["offset_mm"] == scores.loc[is_model, "offset_mm"].min()
     return scores[~is_model | is_central]
@@ -175,9 +179,10 @@ def pair_with_readers(
 ) -> dict[MeasureKey, pd.DataFrame]:
     """Return the model's results beside the readers', on the same samples and references.
 
-    Against `others`, the majority without one reader, every measure is paired. Against `readers`,
-    one at a time, only Dice is: between two readers, a volume error has no sign, and a distance
-    no reference. A reference that no sample has is absent.
+    There are two kinds of reference. `others` is the majority of all readers but one; against it,
+    all `measures` are paired. `readers` is one reader at a time; against it, only Dice is paired,
+    because neither of two readers is the truth, so an error such as the volume's has no direction.
+    If no sample has a kind of reference, the result has no key for it.
 
     Args:
         scores: One experiment's `central_clicks`.
@@ -200,9 +205,9 @@ def pair_with_readers(
 
 
 def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
-    """Return everything that the summary averages, from one experiment's two tables.
+    """Return each measure's `run_means` for the summary, from one experiment's two tables.
 
-    STAPLE is only compared where it differs from the majority vote.
+    The measures against STAPLE only include samples where STAPLE differs from the majority vote.
     """
     rows = central_clicks(scores)
     rows = rows.assign(**{rate: rows[column] for rate, column in _RATES.items()})
@@ -219,7 +224,7 @@ def split_measure(name: str) -> tuple[Side, str]:
 
 
 def _model_values(rows: pd.DataFrame) -> SampleValues:
-    """Return every measure and rate of the model against the consensus, and a phantom's truth."""
+    """Return the model's `run_means` against the consensus and, for phantoms, the true mask."""
     values = {}
     for reference in (CONSENSUS, LATENT):
         model = model_against(rows, reference)
@@ -244,7 +249,10 @@ def _paired_values(rows: pd.DataFrame) -> SampleValues:
 
 
 def _distribution_values(distributions: pd.DataFrame) -> SampleValues:
-    """Return the measures against all readers at once, and against STAPLE where it differs."""
+    """Return the `run_means` against all readers at once, and against STAPLE.
+
+    The latter only include samples where STAPLE's mask differs from the majority vote.
+    """
     values = {}
     for measure in _AGAINST_ALL_READERS:
         values[MeasureKey(measure, "readers")] = run_means(distributions, measure)

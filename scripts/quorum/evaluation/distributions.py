@@ -90,6 +90,9 @@ def score_distribution(
 ) -> DistributionScores:
     """Return the calibration and the energy distance of one structure.
 
+    Calibration compares the model's probability with the share of readers, in the band of voxels
+    in and around the readers' masks. Without a probability, the band is empty and the scores nan.
+
     Args:
         probability: The model's, (z, y, x); None if only its mask was kept.
         masks: The masks that the model sampled, or its only one: (masks, z, y, x).

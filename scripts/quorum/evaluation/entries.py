@@ -45,7 +45,7 @@ class Entry:
     num_absent_nodules: int = 0
 
     def write(self, folder: Path, plan: AnalysisPlan) -> None:
-        """Write the tables `scores`, `benchmark_summary` and `benchmark_verdict`, and log them."""
+        """Write `scores`, `benchmark_summary` and `benchmark_verdict`, and log the verdict."""
         results = measure_endpoints(self.scores, plan)
         reasons = self._reasons_against_a_verdict(results, plan)
         names = self.scores[["experiment", "data_kind"]].iloc[0].to_dict()
@@ -114,7 +114,7 @@ def score_masks(
 
 
 def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
-    """Return each measure's mean over the whole nodules, as rows of `benchmark_summary`."""
+    """Return each measure's mean over the untruncated nodules, as rows of `benchmark_summary`."""
     rows = []
     for key, paired in pair_with_readers(untruncated(scores), MEASURES).items():
         for side in ("model", "reader", "difference"):
@@ -145,7 +145,8 @@ def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> list[Row]:
 
 
 def _endpoint_row(result: EndpointResult) -> Row:
+    """Return an endpoint's columns of the table `benchmark_verdict`."""
     row = result.as_row()
-    # An entry is one set of masks.
+    # An entry is one set of masks, so it has no range over training seeds.
     del row["seed_smallest"], row["seed_largest"]
     return row

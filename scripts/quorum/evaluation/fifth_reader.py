@@ -142,7 +142,11 @@ class AveragingGain:
 
 
 def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[EndpointResult]:
-    """Return the endpoints of one experiment's table `scores`, except those that no nodule has."""
+    """Compare the model with the readers by each endpoint of the plan, for non-inferiority.
+
+    `scores` is one experiment's table `scores`. An endpoint is left out if no untruncated nodule
+    has enough readers for it.
+    """
     num_whole = untruncated(scores)["sample_id"].nunique()
     num_truncated = scores["sample_id"].nunique() - num_whole
     paired = _pair_nodules(scores, plan.nodules.num_readers)
@@ -154,6 +158,7 @@ def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[Endpoint
         is_error = key.measure == _VOLUME_SHARE
         margin = plan.margin_volume if is_error else plan.margin_dice
         runs = runs.assign(advantage=-runs["difference"] if is_error else runs["difference"])
+        # An ensemble's rows have `ENSEMBLE` in place of a training seed.
         single_runs = runs[runs["seed"] != ENSEMBLE]
         nodules = average_seeds(runs, ("advantage", "model", "reader"))
         advantage = plan.bootstrap.mean(nodules["advantage"], nodules["patient_id"])
@@ -177,7 +182,11 @@ def measure_endpoints(scores: pd.DataFrame, plan: AnalysisPlan) -> list[Endpoint
 
 
 def judge_endpoints(results: Sequence[EndpointResult], reasons: Iterable[str | None]) -> Row:
-    """Return the columns `verdict` and `no_verdict_reason`, given any reasons against a verdict."""
+    """Return the columns `verdict` and `no_verdict_reason` for all endpoints together.
+
+    The verdict is `none` if any of `reasons` is a text (the first is reported), or if an endpoint
+    is missing. Otherwise it is `not_inferior` if every endpoint passes, and `not_shown` if not.
+    """
     reason = next(filter(None, reasons), None)
     if reason is None and len(results) < len(_ENDPOINTS):
         reason = "one of the endpoints has no value"
@@ -205,6 +214,7 @@ def non_inferiority_p(
         margin: How much worse it may be; positive.
         bootstrap: The resampling.
     """
+    # Row 0 stands for the data as they are; only the resamples are needed.
     weights = bootstrap.weights(patients)[1:]
     if not len(weights):
         return np.nan
@@ -230,7 +240,10 @@ def averaging_gain(rows: Iterable[Mapping[str, object]]) -> AveragingGain | None
 
 
 def _pair_nodules(scores: pd.DataFrame, min_readers: int) -> dict[MeasureKey, pd.DataFrame]:
-    """Return `pair_with_readers` of Dice and of the volume's error, where readers are enough."""
+    """Return the model's and the readers' Dice and relative volume error, by `pair_with_readers`.
+
+    Only nodules with at least `min_readers` readers are included.
+    """
     rows = central_clicks(scores)
     errors_mm3 = rows["volume_error_mm3"].astype(float)
     # The error is a share of the mean of both volumes, so that segmenting too little costs as much
@@ -238,6 +251,7 @@ def _pair_nodules(scores: pd.DataFrame, min_readers: int) -> dict[MeasureKey, pd
     means_mm3 = rows["volume_mm3"].astype(float) - errors_mm3 / 2
     rows = rows.assign(**{_VOLUME_SHARE: errors_mm3.abs() / means_mm3})
 
+    # The model is scored against each reader, so its references tell the number of readers.
     model_rows = against_single_readers(rows[rows["subject"] == MODEL])
     num_readers = model_rows.groupby("sample_id")["reference"].nunique()
     included = num_readers.index[num_readers >= min_readers]

@@ -35,7 +35,7 @@ def score_lesions(
     num_readers: int,
     consensus: Consensus = "majority",
 ) -> LesionSummary:
-    """Match a series' findings with its lesions.
+    """Match a series' findings with its lesions, and return the counts and scores of detection.
 
     Only lesions that at least half of the readers marked are to be found. Findings that overlap
     only other lesions don't count. A finding and a lesion belong together if their IoU is at least
@@ -67,7 +67,7 @@ def score_lesions(
     num_found = len(hit_ious)
     num_false = num_counted - num_found
     num_missed = num_lesions - num_found
-    hit_dices = 2 * hit_ious / (1 + hit_ious)
+    hit_dices = 2 * hit_ious / (1 + hit_ious)  # Dice follows from IoU
     denominator = num_found + num_false / 2 + num_missed / 2
     return LesionSummary(
         num_findings=len(findings),
@@ -88,7 +88,11 @@ class _Lesions(NamedTuple):
 
 
 def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consensus) -> _Lesions:
-    """Return the connected components of all readers' masks (z, y, x), each as its consensus."""
+    """Return the lesions in the readers' masks (z, y, x), and which of them must be found.
+
+    A lesion is a connected component of the union of all masks. Only the voxels of its consensus
+    get its label.
+    """
     components, num_lesions = ndimage.label(readers > 0, structure=TOUCHING)
     labels = np.zeros(readers.shape, np.int32)
     is_required = np.zeros(num_lesions, bool)
@@ -96,7 +100,7 @@ def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consens
     for number, window in enumerate(ndimage.find_objects(components), start=1):
         lesion = np.where(components[window] == number, readers[window], 0)
         num_marking = int(np.bitwise_or.reduce(lesion, axis=None)).bit_count()
-        # As for a region's scores, a majority is one of the readers who marked the lesion.
+        # As in a nodule's scores, the majority is taken among the readers who marked the lesion.
         num_voters = num_readers if is_one_reader else num_marking
         mask = consensus_mask(lesion, num_voters, None, consensus)
         labels[window][mask] = number

@@ -103,7 +103,7 @@ class GridMask:
 
     @functools.cached_property
     def _query_surface(self) -> Callable[[FloatArray], tuple[FloatArray, Array]]:
-        """Finds the nearest surface voxel of points (n, 3) [mm]: its distance and its index."""
+        """A function from points (n, 3) [mm] to the nearest surface voxel's distance and index."""
         from scipy.spatial import cKDTree
 
         return cKDTree(self.surface_points_mm).query  # type: ignore[no-any-return]
@@ -169,7 +169,7 @@ class Measure:
 
     @property
     def unit(self) -> str | None:
-        """Its unit. Lengths and volumes of photographs are in pixels all the same."""
+        """Its unit in the table's schema. For photographs, the values are in pixels despite it."""
         return self._column.unit
 
     @property

@@ -72,17 +72,18 @@ def sign_flip_test(
     patient_sums = np.zeros((len(names), values.shape[1]))
     np.add.at(patient_sums, patient_numbers, values)
     observed = np.abs(patient_sums.sum(0))
-    extreme = observed - _TIE_TOLERANCE * np.maximum(1, observed)
+    min_extreme_sums = observed - _TIE_TOLERANCE * np.maximum(1, observed)
 
     def count_extreme(signs: FloatArray) -> FloatArray:
-        """Count, per column, the flips (flips, patients) with a sum as extreme as observed."""
-        counts: FloatArray = (np.abs(signs @ patient_sums) >= extreme).sum(0, dtype=float)
+        """Count, per column, the rows of signs (flips, patients) whose sum is extreme too."""
+        counts: FloatArray = (np.abs(signs @ patient_sums) >= min_extreme_sums).sum(0, dtype=float)
         return counts
 
     if 2 ** len(names) <= max_flips:
         all_signs = np.array(list(itertools.product((1, -1), repeat=len(names))), np.float32)
         return SignFlipResult(count_extreme(all_signs) / len(all_signs), len(all_signs))
     counts = [count_extreme(signs) for signs in _random_signs(len(names), max_flips, seed)]
+    # The observed signs count as one more flip, so that p is never 0.
     return SignFlipResult((np.sum(counts, axis=0) + 1) / (max_flips + 1), max_flips)
 
 
@@ -104,7 +105,7 @@ def compare_pairs(
 
     # ASSUME: all these tests are corrected together, because readers of the table look for
     # differences in any pair and measure (choice; Holm 1979 needs no independence).
-    is_tested = table["p_value"].notna()
+    is_tested = table["p_value"].notna()  # a pair with too few patients has no p value
     table["p_adjusted"] = np.nan
     if is_tested.any():
         p_values = table["p_value"][is_tested]
@@ -249,7 +250,7 @@ def _pair_rows(
 def _rank(means: FloatArray, measure: str) -> FloatArray:
     """Rank a measure's means (..., experiments), from 1 for the best; ties share a rank."""
     rounded = np.round(means, _RANK_DECIMALS)
-    # Of the measures that don't compare two masks, the lowest is best.
+    # For measures outside `MEASURES`, the Brier score and the energy distance, lower is better.
     larger_is_better = measure in MEASURES and MEASURES[measure].larger_is_better
     ranks: FloatArray = rankdata(-rounded if larger_is_better else rounded, axis=-1)
     return ranks

@@ -147,7 +147,7 @@ class OurRuns:
         }
 
     def _protocol(self) -> dict[str, str]:
-        """Return our own `Protocol`, from what was scored."""
+        """Describe how our results were obtained, as a `Protocol` derived from the scores."""
         scores = self.scores
         readers = scores[scores["subject"].str.startswith("reader")]
         num_readers = _join_distinct(readers.groupby("sample_id")["subject"].nunique(), " or ")
@@ -194,7 +194,9 @@ def detection_row(paper: PublishedDetection) -> Row:
 
 
 def nearest_definition(stated: Sequence[float | None], ours: Mapping[str, float]) -> ReaderResult:
-    """Return our readers' result that is closest to a paper's, with its definition of agreement.
+    """Return the definition of readers' agreement by which our value is nearest to a paper's.
+
+    The result holds our value too. It is empty if the paper or we have no value.
 
     Args:
         stated: The paper's result for its readers; several if it is ambiguous.

@@ -44,7 +44,10 @@ class FeatureTable:
         return np.asarray(self._means[list(names)])
 
     def stable_features(self, is_used: BoolArray) -> list[str]:
-        """Return the features whose ICC between readers reaches `MIN_ICC` on some nodules."""
+        """Return the features whose ICC between readers is at least `MIN_ICC`.
+
+        The ICC is computed over the nodules for which `is_used` (nodules,) is true.
+        """
         return [
             name
             for name, terms in self._icc_terms.items()
@@ -78,7 +81,9 @@ class CrossValidation(NamedTuple):
 
 
 def predict_ratings(features: FeatureTable, nodules: RatedNodules, parts: Array) -> CrossValidation:
-    """Predict each fold from the others, which also choose the features.
+    """Predict the ratings of each fold's nodules from their features, by cross-validation.
+
+    Only the other folds are used to choose the stable features and to fit the model.
 
     Args:
         features: The nodules' features.
@@ -108,9 +113,10 @@ def predict_ratings(features: FeatureTable, nodules: RatedNodules, parts: Array)
 def _predict_fold(
     values: FloatArray, nodules: RatedNodules, is_held_out: BoolArray
 ) -> pd.DataFrame:
-    """Fit a ridge regression to the other nodules, and score the held-out ones.
+    """Fit a ridge regression to the training nodules; return `rating_scores` of held-out ones.
 
-    `values` is (nodules, features). Nodules that lack a feature are left out.
+    It predicts the share of the readers above each level of each rating. `values` is (nodules,
+    features). Nodules that lack a feature are left out.
     """
     from sklearn.linear_model import RidgeCV
     from sklearn.pipeline import make_pipeline

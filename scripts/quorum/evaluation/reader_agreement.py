@@ -51,10 +51,10 @@ _STRATA = {
 def add_reader_values(
     nodules: pd.DataFrame, agreement: pd.DataFrame, annotations: pd.DataFrame, series: pd.DataFrame
 ) -> pd.DataFrame:
-    """Return the table `nodules` with what `agreement_table` needs of the three others.
+    """Return the table `nodules` with the further columns that `agreement_table` needs.
 
-    That is each nodule's mean overlap over pairs of readers, its slice spacing, and the lists of
-    its readers' diameters and volumes.
+    These are each nodule's mean overlap over pairs of readers, its slice spacing, and the lists
+    of its readers' diameters and volumes.
     """
     table = nodules.set_index("sample_id", drop=False).join(_mean_overlaps(agreement))
     slice_spacing_mm = series.set_index("series_uid")["slice_spacing_mm"].astype(float)
@@ -132,7 +132,10 @@ def _mean_overlaps(agreement: pd.DataFrame) -> pd.DataFrame:
 
 
 def _strata(cohort: pd.DataFrame) -> Iterator[tuple[str, str, pd.DataFrame]]:
-    """Yield stratum, level and nodules: first all of them, then each level that has any."""
+    """Yield the cohort's subgroups as (column, level, nodules), starting with the whole cohort.
+
+    A level is a range of a column's values in `_STRATA`. Levels without nodules are skipped.
+    """
     yield _OVERALL, _OVERALL, cohort
     for column, limits in _STRATA.items():
         edges = [-np.inf, *limits.values()]
@@ -169,13 +172,18 @@ def _icc_of_size(nodules: pd.DataFrame, size: str, bootstrap: Bootstrap) -> Coho
     """Return the intraclass correlation of one of `_SIZES`, where two readers or more drew."""
     patients = nodules["patient_id"].to_numpy(str)
     terms = reliability.icc_terms(nodules[f"{size}_values"].tolist())
-    has_pair = terms.any(axis=1)
+    has_pair = terms.any(axis=1)  # all terms are 0 for a nodule with fewer than two values
     icc = reliability.intraclass_correlation
     return _estimate(terms[has_pair], patients[has_pair], icc, bootstrap)
 
 
 def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
-    """Yield the agreement on whether there is a nodule of at least 3 mm, or anything at all."""
+    """Yield rows on how well the readers agree that a nodule exists.
+
+    `existence_drawn` counts a reader who drew it as a nodule of at least 3 mm, and
+    `existence_any_mark` one who marked it in any way. The latter needs each reader's status.
+    `share_marked_by_<n>` is the share of the nodules that exactly n readers drew.
+    """
     patients = nodules["patient_id"].to_numpy(str)
     num_drawing = nodules["num_annotations"].clip(upper=NUM_READERS).astype(int).tolist()
     statuses = [list(readers) for readers in nodules["reader_status"]]
@@ -184,8 +192,9 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
         terms = reliability.marking_pairs(num_marking, num_readers)
         return _estimate(terms, patients, reliability.share_both_marked, bootstrap)
 
-    has_sessions = bool(statuses) and all(statuses)
-    if has_sessions:
+    # A nodule's list of statuses is empty if it isn't known what each reader did.
+    has_statuses = bool(statuses) and all(statuses)
+    if has_statuses:
         num_readers = [len(readers) for readers in statuses]
         yield _row("existence_drawn", agreement_on(num_drawing, num_readers), _EXISTENCE_NOTE)
         any_mark = (ReaderStatus.MARKED, ReaderStatus.OTHER_MARK)

@@ -40,7 +40,7 @@ class DrawnNodule:
 def drawn_nodules(
     nodules: pd.DataFrame, series: pd.DataFrame, slices: pd.DataFrame, contours: pd.DataFrame
 ) -> list[DrawnNodule]:
-    """Return each nodule with its readers' contours, given the tables so named."""
+    """Return each nodule with its readers' contours. Each argument is the table of its name."""
     contours_of = contours_by_annotation(contours, set(nodules["annotation_ids"].explode()))
     slice_z_mm = z_by_series(slices[slices["series_uid"].isin(nodules["series_uid"])])
     spacing_mm = {
@@ -91,7 +91,7 @@ def overlap_rows(nodule: DrawnNodule) -> list[Row]:
 
 
 def majority_of_others(masks: BoolArray, left_out: int) -> BoolArray:
-    """Return where at least half of the masks (readers, z, y, x) agree, without one of them."""
+    """Return the voxels in at least half of the masks (readers, z, y, x) other than `left_out`."""
     # ASSUME: majority of the others means at least half of them: 2 of 3 (Dice 0.808 on LIDC-IDRI).
     others = np.delete(masks, left_out, axis=0)
     is_majority: BoolArray = others.sum(axis=0) * 2 >= len(others)

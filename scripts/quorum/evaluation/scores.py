@@ -59,7 +59,9 @@ def reference_masks(
 
 
 def reader_comparisons(references: Iterable[str]) -> list[tuple[str, str]]:
-    """Return the subject and the reference of each score that readers get.
+    """Return the (subject, reference) names of all comparisons in which a reader is scored.
+
+    `references` are the names of `reference_masks`; the readers' numbers are taken from these.
 
     Each reader is compared with the majority of the others, and with the consensus (which includes
     that reader). Then comes every pair of readers, once.
@@ -74,7 +76,7 @@ def reader_comparisons(references: Iterable[str]) -> list[tuple[str, str]]:
 
 
 def diagonal_mm(shape: ArrayLike, spacing_mm: ArrayLike) -> float:
-    """Return the diagonal of a grid. A 2D image has no depth."""
+    """Return the length of a grid's diagonal. An axis of one voxel, as z in 2D, doesn't count."""
     sides_mm = np.multiply(shape, spacing_mm, dtype=float)
     return float(np.linalg.norm(sides_mm[np.array(shape) > 1]))
 

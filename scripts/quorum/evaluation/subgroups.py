@@ -34,9 +34,10 @@ _LEVEL = ["group", "level_order", "level"]
 
 
 def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return one experiment's rows of the table `sample_results`, without its name and part.
+    """Return one experiment's table `sample_results`, without the experiment's name and part.
 
-    Failures come first, then the samples on which the model lost most against a reader.
+    Failures come first: samples that the model missed in at least half of its runs. The others
+    follow, starting with the one where the model's Dice is furthest below the readers'.
     """
     by_structure = [_structure_results(rows) for _, rows in scores.groupby("structure", sort=False)]
     results = pd.concat(by_structure)
@@ -50,8 +51,9 @@ def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
 def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     """Sort samples into subgroups.
 
-    If the samples have any of the planned numbers, other numbers make no groups. Otherwise each
-    number is divided into thirds. Texts are divided by value.
+    A numeric column that the plan names is divided at the plan's edges. If the samples have no
+    such column, every numeric column is divided into thirds; otherwise the unplanned ones are
+    skipped. A text column gets one level per value, unless it has more than `_MAX_TEXT_LEVELS`.
 
     Args:
         samples: The table `samples`.
@@ -89,7 +91,10 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
 
 
 def level_label(edges: Sequence[float], order: int) -> str:
-    """Return the name of the group above `order` edges: below 6, 6 to 8, ..., 30 or more."""
+    """Return the name of a bin between edges, such as `below 6`, `6 to 8` or `30 or more`.
+
+    `order` is the bin's number from 0, which is how many of the edges it has passed.
+    """
     if order == 0:
         return f"below {edges[0]:g}"
     if order == len(edges):
@@ -100,8 +105,8 @@ def level_label(edges: Sequence[float], order: int) -> str:
 def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return one experiment's rows of the table `by_group`, without its name and part.
 
-    If readers can be left out, only the samples where that is possible count. Truncated nodules
-    form a group of their own.
+    If any sample has enough readers to compare the model with a left-out reader, only such samples
+    are included. Truncated nodules appear only in the extra group `is_truncated`.
 
     Args:
         scores: The experiment's table `scores`.
@@ -126,7 +131,11 @@ def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap)
 
 
 def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
-    """Return model_dice, reader_dice and difference by sample; empty if no reader is left out."""
+    """Return the model's and a left-out reader's Dice with the other readers' majority.
+
+    The columns are model_dice, reader_dice and difference, indexed by sample. The table is empty
+    if no sample has enough readers.
+    """
     columns = ["model_dice", "reader_dice", "difference"]
     paired = pair_with_readers(central).get(MeasureKey("dice", "others"))
     if paired is None:
@@ -149,7 +158,7 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
         diameter_mm=("diameter_mm", "first"),
     )
     results = results.reset_index("patient_id")
-    # Only if the model's own mask is empty, not the reference.
+    # `is_penalized` means that exactly one of the two masks is empty; here it must be the model's.
     empty_predictions = model[model["is_penalized"] & (model["volume_mm3"] == 0)]
     results["is_empty"] = results.index.isin(empty_predictions["sample_id"])
 
@@ -176,7 +185,10 @@ def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
 
 
 def _thirds(values: pd.Series) -> list[float]:
-    """Return edges that divide numbers into thirds, to three digits; fewer for equal numbers."""
+    """Return the edges that divide values into thirds, rounded to three significant digits.
+
+    If many values are equal, there may be only one edge.
+    """
     tertiles = np.quantile(values.astype(float), [1 / 3, 2 / 3])
     rounded = {float(f"{edge:.3g}") for edge in tertiles}
     edges = sorted(edge for edge in rounded if edge > values.min())

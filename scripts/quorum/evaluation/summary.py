@@ -36,7 +36,8 @@ def summary_rows(
 ) -> list[Row]:
     """Return one experiment's rows of the table `summary`.
 
-    Its subsets are the whole samples, the truncated ones, and each structure if there are several.
+    There are rows for the untruncated samples (subset `whole`), for the truncated ones, and for
+    each structure if there are several.
 
     Args:
         scores: The experiment's table `scores`.
@@ -105,7 +106,10 @@ def spread_rows(values: SampleValues) -> list[Row]:
 
 
 def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
-    """Return one experiment's rows of `bland_altman`: how its volumes agree, and the readers'.
+    """Return one experiment's rows of `bland_altman`: the bias and spread of volume errors.
+
+    The model is compared with the consensus, and both the model and a left-out reader with the
+    other readers' majority. Errors are in mm3, and in percent of the mean of the two volumes.
 
     Source: Bland and Altman 1986, doi 10.1016/S0140-6736(86)90837-8.
     """
@@ -178,7 +182,11 @@ def _subset_rows(
 
 
 def _penalized_samples(scores: pd.DataFrame) -> defaultdict[tuple[str, str], set[str]]:
-    """Return the samples whose distance is the penalty in any run, by side and reference."""
+    """Return the samples for which one of two compared masks was empty in any run.
+
+    Their distances are a penalty, not a measurement. The keys are (side, reference) as in the
+    summary, so `others1`, `others2` and so on are merged into `others`.
+    """
     central = central_clicks(scores)
     penalized = central.loc[central["is_penalized"], ["subject", "reference", "sample_id"]]
     samples = defaultdict(set)

@@ -78,7 +78,7 @@ class CheckDataKindd:
 
 
 class CropAtPointd(Cropd):  # type: ignore[misc]
-    """Crop around a point, but inside the image as far as possible.
+    """Crop around a point. Near the image's border, the crop is shifted to stay inside.
 
     Args:
         keys: Those of the images (channel, z, y, x).

@@ -52,7 +52,7 @@ _SR_SERIES_NUMBER = 9200
 def write_findings(findings: Sequence[Finding], scan: Scan, folder: Path) -> list[str]:
     """Write `finding-<rank>.seg.dcm` for each finding, and `finding.sr.dcm` with their sizes.
 
-    Each has two segments: the mask as readers would draw it, and the tight one.
+    Each SEG has two segments: the mask as readers would draw it, and the tight one.
 
     Args:
         findings: At least one, and all with a segmentation.
@@ -107,21 +107,21 @@ def write_dicom(
         path = folder / f"{nodule.name}.seg.dcm"
         with _recording_failure(path, failures):
             touched_headers, masks = _on_stored_slices(nodule, headers)
-            not_empty = [index for index, mask in enumerate(masks) if mask.any()]
-            if not not_empty:
+            nonempty_indices = [index for index, mask in enumerate(masks) if mask.any()]
+            if not nonempty_indices:
                 continue
-            shown = [subjects[index] for index in not_empty]
+            nonempty_subjects = [subjects[index] for index in nonempty_indices]
             seg = make_seg(
                 touched_headers,
-                masks[not_empty],
-                shown,
+                masks[nonempty_indices],
+                nonempty_subjects,
                 sample_id=nodule.name,
                 number=number,
                 kind=nodule.kind,
             )
             seg.save_as(path)
             segs.append(seg)
-            for segment_number, index in enumerate(not_empty, start=1):
+            for segment_number, index in enumerate(nonempty_indices, start=1):
                 name = f"{nodule.name} {subjects[index].label}"
                 groups.append(_measurement_group(seg, segment_number, name, nodule.sizes[index]))
 
@@ -181,7 +181,7 @@ def make_seg(
 
 @contextlib.contextmanager
 def _recording_failure(path: Path, failures: list[str]) -> Iterator[None]:
-    """If the block can't make a file from its headers, remove it, and add a line that says why."""
+    """Catch a header error in the `with` block, delete `path`, and add the reason to `failures`."""
     try:
         yield
     except _HEADER_ERRORS as error:
@@ -232,7 +232,7 @@ def _new_uid() -> UID:
 
 
 def _phantom_prefix(label: str) -> str:
-    """Return what a description starts with if it describes something with this label."""
+    """Return `PHANTOM_PREFIX` if a label starts with it, and otherwise an empty string."""
     return PHANTOM_PREFIX if label.startswith(PHANTOM_PREFIX) else ""
 
 
@@ -262,7 +262,8 @@ def _measurement_group(
     seg: highdicom.seg.Segmentation, segment_number: int, identifier: str, size: MaskSize
 ) -> highdicom.sr.VolumetricROIMeasurementsAndQualitativeEvaluations:
     """Return the measurements of one segment (TID 1411)."""
-    # highdicom's `from_segmentation` looks for each frame's segment; a single one is stated once.
+    # The reference is built by hand. highdicom's `from_segmentation` looks for a segment number in
+    # each frame, but a SEG with a single segment states it only once, for all frames.
     series_uid = seg.ReferencedSeriesSequence[0].SeriesInstanceUID
     segment = highdicom.sr.ReferencedSegment(
         seg.SOPClassUID,

@@ -87,16 +87,16 @@ def series_headers(header_rows: pd.DataFrame, series_uid: str) -> list[Dataset]:
             "pass --format nifti, or convert the series to single slices",
         )
 
-    first = stored_headers[0]
+    first_header = stored_headers[0]
     corners_lps_mm = np.array([stored.ImagePositionPatient for stored in stored_headers], float)
     spacing_mm = float(np.median(np.linalg.norm(np.diff(corners_lps_mm, axis=0), axis=1)))
-    common = _valid_identity(first)
+    common = _valid_identity(first_header)
     _set_layout(
         common,
-        shape=(first.Rows, first.Columns),
-        orientation=first.ImageOrientationPatient,
-        pixel_spacing_mm=first.PixelSpacing,
-        thickness_mm=float(first.get("SliceThickness") or spacing_mm),
+        shape=(first_header.Rows, first_header.Columns),
+        orientation=first_header.ImageOrientationPatient,
+        pixel_spacing_mm=first_header.PixelSpacing,
+        thickness_mm=float(first_header.get("SliceThickness") or spacing_mm),
     )
     return [
         _slice_header(common, stored.SOPInstanceUID, stored.ImagePositionPatient)
@@ -113,18 +113,18 @@ def scan_headers(scan: Scan) -> list[Dataset]:
     Raises:
         InputError: If the files lack a UID that ties them to their study.
     """
-    first = scan.first_row
+    first_row = scan.first_row
     keywords = (*_UID_KEYWORDS, *_TYPE_2_KEYWORDS, *_OPTIONAL_KEYWORDS, "PatientSex")
     with (
-        reading(first["path"], "a complete DICOM file", FETCH_AGAIN, BadFile),
-        open_header(first["path"], keywords) as (_, stored),
+        reading(first_row["path"], "a complete DICOM file", FETCH_AGAIN, BadFile),
+        open_header(first_row["path"], keywords) as (_, stored),
     ):
         common = _valid_identity(stored)
     _set_layout(
         common,
-        shape=(int(first["num_rows"]), int(first["num_columns"])),
-        orientation=first["orientation"],
-        pixel_spacing_mm=first["pixel_spacing_mm"],
+        shape=(int(first_row["num_rows"]), int(first_row["num_columns"])),
+        orientation=first_row["orientation"],
+        pixel_spacing_mm=first_row["pixel_spacing_mm"],
         thickness_mm=scan.info.slice_thickness_mm or scan.info.resolution_mm,
     )
     headers = []
@@ -165,6 +165,7 @@ def stored_files(headers: Sequence[Dataset]) -> list[Dataset]:
     files = {}
     for header in headers:
         file = _copy_of(header)
+        # Only a made-up slice for a frame has this sequence. Its one item names the real file.
         for frame in header.get("SourceImageSequence", []):
             file.SOPClassUID = frame.ReferencedSOPClassUID
             file.SOPInstanceUID = frame.ReferencedSOPInstanceUID
@@ -173,12 +174,14 @@ def stored_files(headers: Sequence[Dataset]) -> list[Dataset]:
 
 
 def on_stored_slice(masks: BoolArray, geometry: Geometry, header: Dataset) -> BoolArray:
-    """Return masks on the pixels of a slice, however it lies; on the same grid they are unchanged.
+    """Resample 3D masks onto the pixels of one DICOM slice, which may have any orientation.
+
+    If the slice's pixels coincide with voxels of the masks, their values are unchanged.
 
     Args:
         masks: (subjects, z, y, x).
-        geometry: Theirs.
-        header: The slice's.
+        geometry: Where the masks lie in the patient.
+        header: The slice's header, with its position, orientation and size.
 
     Returns:
         (subjects, rows, columns).
@@ -193,7 +196,8 @@ def on_stored_slice(masks: BoolArray, geometry: Geometry, header: Dataset) -> Bo
     steps = np.column_stack([row_step, column_step])
 
     stored = np.zeros((len(masks), header.Rows, header.Columns), bool)
-    # Along the masks' axis that is nearest to the slice's normal, the slice may miss them.
+    # Stop early if the slice lies before or behind the masks. This is judged by its first pixel,
+    # along the masks' axis that is nearest to the slice's normal.
     normal_axis = int(np.argmax(np.abs(np.cross(row_step, column_step))))
     if not -1 < corner[normal_axis] < masks.shape[1 + normal_axis]:
         return stored
@@ -218,7 +222,11 @@ def on_stored_slice(masks: BoolArray, geometry: Geometry, header: Dataset) -> Bo
 
 
 def _valid_identity(stored: Dataset) -> Dataset:
-    """Return what a header says of patient, study and series, as far as it is valid."""
+    """Return a new header with the valid attributes of patient, study and series in `stored`.
+
+    An invalid value is left empty if DICOM requires the attribute, and is otherwise left out. A
+    missing or invalid UID raises an `InputError`.
+    """
     header = Dataset()
     header.SpecificCharacterSet = _UTF_8
     for keyword in _UID_KEYWORDS:

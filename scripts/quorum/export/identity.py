@@ -71,8 +71,9 @@ class _Value(NamedTuple):
 def deidentify(dataset: Dataset, pseudonym: str) -> list[ElementChange]:
     """Remove what identifies the patient, in place, and return what was changed.
 
-    What the standard's profile keeps is searched for the patient's name, numbers and birth date.
-    UIDs are replaced consistently within a process.
+    First the standard's confidentiality profile is applied. Then any remaining text element that
+    contains the patient's name, an ID or the birth date is removed. Within one process, the same
+    UID always gets the same replacement.
 
     Args:
         dataset: An image.
@@ -105,9 +106,10 @@ def deidentify(dataset: Dataset, pseudonym: str) -> list[ElementChange]:
 
 
 def has_text(pixels: Array) -> bool:
-    """Return whether an image (y, x) has a line of letters in its brightest value.
+    """Return whether an image (y, x) seems to have burned-in text.
 
-    Letters are separate components of similar height, side by side.
+    Only the pixels with the image's highest value are examined. Text is several connected
+    components of a letter's size, similar in height and side by side on one baseline.
     """
     components, _ = ndimage.label(pixels == pixels.max(), np.ones((3, 3)))
     boxes = [(y.start, y.stop, x.start, x.stop) for y, x in ndimage.find_objects(components)]
@@ -158,7 +160,12 @@ def _is_known(element: DataElement) -> bool:
 
 
 def _store_bare_pixels(dataset: Dataset) -> None:
-    """Store the pixels without unused bits, a compression's comments, and what follows them."""
+    """Rewrite `PixelData` in place, so that it holds nothing but the pixels' values.
+
+    A name could hide in three other places. Decompressing drops the comments in a compressed
+    stream, such as JPEG's. Bytes after the last pixel are cut off, and each pixel's unused bits are
+    cleared.
+    """
     if dataset.file_meta.TransferSyntaxUID.is_encapsulated:
         dataset.decompress(as_rgb=False, generate_instance_uid=False)
     content = dataset.PixelData[: get_expected_length(dataset)]
@@ -200,7 +207,10 @@ def _delete(dataset: Dataset, location: _Location) -> None:
 
 
 def _identity_pattern(dataset: Dataset) -> re.Pattern[str]:
-    """Return what finds a part of the patient's name, a number or the birth date in folded text."""
+    """Return a regular expression that finds the patient's identity in a text after `_fold`.
+
+    It matches each part of the name, and the values of `_NUMBER_KEYWORDS`: IDs and the birth date.
+    """
     terms = re.split(r"[\s^=,.]+", _fold(str(dataset.get("PatientName", ""))))
     for keyword in _NUMBER_KEYWORDS:
         value = dataset.get(keyword) or ""

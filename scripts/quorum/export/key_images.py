@@ -38,8 +38,8 @@ _JPEG_QUALITY = 85
 def key_image(scan: Scan, finding: Finding) -> bytes:
     """Return a JPEG of three panels in a row: a finding's axial slice, and two close-ups.
 
-    The close-ups are axial and coronal, with the outline of the mask and a scale bar. If they can't
-    be drawn, the picture says so: that must not cost the finding, or the report.
+    The close-ups are axial and coronal, with the outline of the mask and a scale bar. If drawing
+    fails, the result is a black picture with a notice, so that the report is still written.
     """
     try:
         return _as_jpeg(_panels_in_a_row(scan, finding))

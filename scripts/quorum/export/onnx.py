@@ -68,7 +68,7 @@ def export_onnx(
     assert program is not None, "only the tracing exporter returns nothing"
 
     for node in program.model.graph.all_nodes():
-        # It says which line of which file on this machine made the node.
+        # A node's metadata hold paths on this machine: the source lines that made the node.
         node.metadata_props.clear()
     program.save(path, external_data=False)
     return _compare(module, path, shape, threads)
@@ -86,7 +86,7 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
         RuntimeError: If the module has a layer that ONNX lacks.
         ModuleNotFoundError: If the package onnx isn't installed.
     """
-    # The exporter would report its absence like a layer that it lacks.
+    # Without the package onnx, the exporter would raise the same error as for an unsupported layer.
     importlib.import_module("onnx")
     stream = io.BytesIO()
     with _silenced_exporter():

@@ -103,8 +103,8 @@ def write_page(path: Path, models: Mapping[str, TrainedModel]) -> None:
 def write_report(path: Path, reading: ScanReading) -> None:
     """Write the page with a scan and its findings inside, and the findings in pictures and words.
 
-    It holds only the voxels around the lungs: those of the scan, and of the latest earlier one. If
-    the networks can't be exported, the report is written without them, with a warning.
+    The page embeds the voxels around the lungs, of this scan and of the latest earlier one, if any.
+    If the networks can't be exported, the report is written without them, with a warning.
     """
     scan = reading.scan
     findings = reading.findings
@@ -221,6 +221,7 @@ def _gzip_base64(content: bytes) -> str:
 
 def _model_label(model: TrainedModel) -> str:
     run = model.run
+    # A final model holds out no fold. It is marked by the number after the last fold's.
     training_data = "all patients" if run.fold == run.num_folds else f"fold {run.fold}"
     return f"{run.experiment.name}, {training_data}"
 
@@ -245,6 +246,7 @@ def _display_windows(whole_image_model: TrainedModel | None) -> list[_DisplayWin
 
 def _severity(row: _Row) -> tuple[str, float]:
     """Return the key that sorts findings by their highest possible category, then by diameter."""
+    # An uncertain category reads like "3 or 4A", lowest first. Categories sort like their names.
     possible_categories = row["lung_rads"].split(" or ")
     return possible_categories[-1], row["diameter_mm"]
 
@@ -259,6 +261,7 @@ def _saved_finding(finding: Finding, grid: Geometry) -> dict[str, object]:
         if not mask.any():
             continue
         on_grid = to_series(mask, segmentation.geometry, grid)
+        # For JSON, the mask becomes a string with one character per voxel, "0" or "1".
         digits = on_grid.mask.astype(np.uint8) + ord("0")
         saved[name] = {
             "start": [int(position) for position in on_grid.start],
@@ -269,7 +272,10 @@ def _saved_finding(finding: Finding, grid: Geometry) -> dict[str, object]:
 
 
 def _reference_headers(scan: Scan) -> list[dict[int, list[int]]]:
-    """Return each slice's attributes as bytes by tag; none unless each slice is a DICOM file."""
+    """Return for each slice the attributes that a SEG refers to, as lists of bytes by tag.
+
+    The list is empty unless the scan is DICOM with one file per slice.
+    """
     if "ImagePositionPatient" not in header_of(scan, _REFERENCE_KEYWORDS):
         return []
     headers = [header_of(scan, _REFERENCE_KEYWORDS, index) for index in range(len(scan.rows))]
@@ -293,11 +299,11 @@ def _nifti_around_lungs(scan: Scan, lungs: Lungs) -> bytes:
     grid = geometry.canonical()
 
     corners = [grid.lps_to_index(corner) for corner in lungs.box_lps_mm(_LUNG_MARGIN_MM)]
-    first, last = np.rint(corners).clip(min=0).astype(int)
+    first_voxel, last_voxel = np.rint(corners).clip(min=0).astype(int)
     for axis in range(3):
         slices_along_axis = image.swapaxes(0, axis)
-        slices_along_axis[: first[axis]] = OUTSIDE_HU
-        slices_along_axis[last[axis] + 1 :] = OUTSIDE_HU
+        slices_along_axis[: first_voxel[axis]] = OUTSIDE_HU
+        slices_along_axis[last_voxel[axis] + 1 :] = OUTSIDE_HU
 
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "scan.nii")

@@ -33,7 +33,11 @@ def bundle_script(entry_module: str, constants: Mapping[str, object]) -> str:
 
 
 def _define_module(name: str, definitions: dict[str, str]) -> None:
-    """Add an expression for a module's exports, after those of the modules that it imports."""
+    """Add a JavaScript module to `definitions`, after all the modules that it imports.
+
+    Its definition is an expression that runs the module's code in a function of its own, and
+    evaluates to an object with the module's exports.
+    """
     if name in definitions:
         return
     source = (PAGE / f"{name}.js").read_text(encoding="utf-8")

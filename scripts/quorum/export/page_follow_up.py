@@ -71,7 +71,7 @@ def _caption(record: ScanRecord, follow_up: FollowUp) -> str:
 
 
 def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
-    """Return points all over the present scan's lungs, each with its place in the scan before."""
+    """Return a grid of points over the present lungs, each with its place in the previous scan."""
     *_, earlier, present = follow_up.scans.records
     registration = follow_up.scans.registration(present, earlier)
     grid = present.overview.geometry

@@ -69,7 +69,7 @@ def export_models(
 
 
 class _PageNetwork(nn.Module):
-    """A model's network between an image's raw values and what the page needs of its output."""
+    """A model's network with its pre- and post-processing, to be exported as one ONNX graph."""
 
     def __init__(self, role: str, model: TrainedModel) -> None:
         super().__init__()
@@ -78,7 +78,11 @@ class _PageNetwork(nn.Module):
         self.model = model
 
     def forward(self, image: Tensor) -> Tensor:
-        """Take (1, channels, z, y, x): the image, and for ratings also the mask, as 0 and 1."""
+        """Return probabilities or logits, as the page needs them for this model's role.
+
+        `image` is (1, channels, z, y, x), with raw values such as HU. For a rating model, its
+        second channel is the nodule's mask, as 0 and 1.
+        """
         if self.role == "masses":
             return predict_masses(self.network, image, self.model.settings.hu_window)
         inputs = normalize(image[:, :1].clone(), self.model.settings.hu_window)
@@ -137,7 +141,10 @@ def _model_settings(role: str, model: TrainedModel) -> dict[str, object]:
 
 
 def _postprocessing_settings(model: TrainedModel) -> dict[str, object]:
-    """Return what was chosen for a segmentation model on its validation fold."""
+    """Return the page's settings for a segmenter's threshold, post-processing and flips.
+
+    They are those that were chosen on the model's validation fold.
+    """
     operating_point = model.calibration_as(NoduleCalibration).operating_point()
     steps = steps_of(operating_point.postprocess)
     if "crf" in steps:
@@ -152,5 +159,6 @@ def _postprocessing_settings(model: TrainedModel) -> dict[str, object]:
         "fillsHoles": "holes" in steps,
     }
     if not operating_point.is_flipped:
+        # Each entry lists the axes to flip in one pass. This is a single pass without any flip.
         settings["flips"] = [[]]
     return settings

@@ -61,7 +61,10 @@ class RoughChest:
         self._columns = _planes_with_lung(is_lung, summed_axes=(0, 1))
 
     def has_impossible_shape(self) -> bool:
-        """Return whether the lungs are too tall, or whole and too flat."""
+        """Return whether no lungs have this shape, which suggests a wrong spacing.
+
+        They are too tall, or too flat although the scan cuts off neither their top nor their base.
+        """
         if not self._has_lungs:
             return False
         slice_mm, _, column_mm = self._spacing_mm
@@ -72,7 +75,10 @@ class RoughChest:
         return bool(is_too_flat or height_mm > MAX_HEIGHT_MM)
 
     def has_spine_in_front(self) -> bool:
-        """Return whether the bone between the lungs is where the heart should be."""
+        """Return whether much more bone lies between the lungs at the front than at the back.
+
+        The spine belongs at the back, so the file's directions are then probably wrong.
+        """
         if not self._has_lungs:
             return False
         _, num_rows, num_columns = self._hu.shape

@@ -220,17 +220,19 @@ def _edges_of(contours: Sequence[Contour], first_row: int, first_column: int) ->
 def _crossed_columns(edges: _Edges, num_columns: int) -> tuple[IntArray, IntArray]:
     """Return where edges cross the columns of pixels from 0 to before `num_columns`.
 
+    There is one crossing for each pair of an edge and a column of pixels that it passes.
+
     Returns:
         The index of the edge, and the column: (crossings,) each.
     """
-    # An edge crosses the columns above its smaller end, up to its larger end.
-    first = np.maximum(np.minimum(edges.start_column, edges.end_column) + 1, 0)
-    stop = np.minimum(np.maximum(edges.start_column, edges.end_column) + 1, num_columns)
-    counts = np.maximum(stop - first, 0)
+    # An edge crosses the columns after that of its left end, up to and with that of its right end.
+    first_column = np.maximum(np.minimum(edges.start_column, edges.end_column) + 1, 0)
+    stop_column = np.minimum(np.maximum(edges.start_column, edges.end_column) + 1, num_columns)
+    counts = np.maximum(stop_column - first_column, 0)
     edge = np.repeat(np.arange(len(counts)), counts)
     first_crossing = np.cumsum(counts) - counts
     number_within_edge = np.arange(len(edge)) - first_crossing[edge]
-    return edge, first[edge] + number_within_edge
+    return edge, first_column[edge] + number_within_edge
 
 
 def _last_row_before_crossing(edges: _Edges, edge: IntArray, column: IntArray) -> IntArray:

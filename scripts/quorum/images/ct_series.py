@@ -43,7 +43,10 @@ _MAX_AGE_YEARS = 110
 
 
 def read_series_info(path: Path) -> SeriesInfo:
-    """Return what one file says about its series, but nothing on the slices; raises BadFile."""
+    """Return a series' patient, study and description, from the header of one of its files.
+
+    The fields about the slices stay empty; `with_slices` fills them in. Raises BadFile.
+    """
     with open_header(path, _INFO_KEYWORDS) as (_, header):
         study_date = _first_date(header, ["StudyDate", "SeriesDate", "AcquisitionDate"])
         birth_date = _first_date(header, ["PatientBirthDate"])
@@ -75,7 +78,9 @@ def with_slices(info: SeriesInfo, selection: SliceSelection) -> SeriesInfo:
 
 
 def read_dicom_stack(selection: SliceSelection) -> SliceStack:
-    """Return the selected slices of a series in HU. Their headers must have whole paths.
+    """Read the selected slices of a series, in HU.
+
+    Each header's `path` is opened as it is, not relative to a root folder.
 
     Raises:
         BadFile: If they have too many pixels.
@@ -96,6 +101,7 @@ def read_dicom_stack(selection: SliceSelection) -> SliceStack:
 
 
 def _remarks_on_slices(selection: SliceSelection) -> list[str]:
+    """Return a phrase for each property of the slices that makes measurements less reliable."""
     remarks = []
     if any(math.isnan(header.intercept) for header in selection.slices):
         remarks.append("it has no RescaleIntercept, so its values were taken for HU")
@@ -115,7 +121,7 @@ def _text(header: Dataset, keyword: str) -> str:
 
 
 def _first_date(header: Dataset, keywords: Sequence[str]) -> datetime.date | None:
-    """Return the first valid date among some attributes; old files write it with dots."""
+    """Return the first valid date among some DICOM elements, as YYYYMMDD or YYYY.MM.DD."""
     for keyword in keywords:
         digits = re.sub(r"\D", "", _text(header, keyword))
         try:

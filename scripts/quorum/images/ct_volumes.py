@@ -143,6 +143,7 @@ def _nifti_header(path: Path) -> VolumeHeader:
         affine_ras, doubt = _choose_affine(header)
     check_size(lengths)
     is_number = dtype.kind in "iuf"
+    # Without a rescale, 8 bits are too few for HU.
     if not is_number or (dtype.itemsize == 1 and slope in (None, 1)):
         raise _no_hu()
     mm_per_unit = _MM_PER_UNIT.get(int(header["xyzt_units"]) & _SPACE_UNIT_BITS, 1.0)
@@ -158,22 +159,25 @@ def _nifti_header(path: Path) -> VolumeHeader:
 def _choose_affine(header: "Nifti1Header") -> tuple[FloatArray, str | None]:
     """Return a NIfTI file's affine (3, 4) to RAS, and the doubt about it.
 
-    The sform comes before the qform, as in nibabel, unless it is a mere placeholder.
+    A NIfTI header can state two affines, the sform and the qform. As in nibabel, the sform is
+    preferred, unless it is only a placeholder (`_is_identity`). If the header states neither, the
+    affine is made from the voxel size. The doubt is a sentence for the user, or None.
     """
-    stated = []
+    stated_affines = []
     if header["sform_code"] > 0 and header.get_sform()[:3].any():
-        stated.append(header.get_sform()[:3])
+        stated_affines.append(header.get_sform()[:3])
     if header["qform_code"] > 0:
-        stated.append(header.get_qform()[:3])
-    if not stated:
-        stated.append(np.eye(3, 4) * [*header["pixdim"][1:4], 0])
-    forms = [form for form in stated if not _is_identity(form)]
-    if not forms:
-        return stated[0], SIZE_UNKNOWN
+        stated_affines.append(header.get_qform()[:3])
+    if not stated_affines:
+        stated_affines.append(np.eye(3, 4) * [*header["pixdim"][1:4], 0])
+    informative = [form for form in stated_affines if not _is_identity(form)]
+    if not informative:
+        return stated_affines[0], SIZE_UNKNOWN
 
-    affine = forms[0]
+    affine = informative[0]
     steps = affine[:, :3]
-    if np.abs(steps - forms[-1][:, :3]).max() > FORM_TOLERANCE_MM and not _is_sheared(steps):
+    # With both forms, the last is the qform. It can't hold a shear, so a sheared sform may differ.
+    if np.abs(steps - informative[-1][:, :3]).max() > FORM_TOLERANCE_MM and not _is_sheared(steps):
         return affine, FORMS_DISAGREE
     # As from `np.diag([*spacing, 1])`. No scanner's slices have this direction and place.
     is_only_spacing = np.array_equal(affine, np.eye(3, 4) * np.abs(affine))

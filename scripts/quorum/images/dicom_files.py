@@ -177,7 +177,7 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
 
     Args:
         path: The file.
-        name: What the headers call it.
+        name: The `path` to record in the headers, such as one relative to a root folder.
 
     Raises:
         BadFile: If it is damaged, too large, or ends before its pixels do.
@@ -189,6 +189,7 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
         if "PerFrameFunctionalGroupsSequence" not in header:
             if num_frames > 1:
                 raise BadFile("film", f"{num_frames} pictures without positions")
+            # `check_pixel_bytes` has left the stream at the first byte of uncompressed pixels.
             raw_pixels = _raw_pixels(header, offset=stream.tell())
             return [replace(slice_header(header, name, None), raw_pixels=raw_pixels)]
         num_described = len(header.PerFrameFunctionalGroupsSequence)
@@ -207,11 +208,15 @@ def read_dicom(path: str | Path) -> FileDataset:
 def open_header(
     path: str | Path, keywords: Iterable[str]
 ) -> Iterator[tuple[BinaryIO, FileDataset]]:
-    """Yield a file's stream, left at the pixels, and the requested elements before them.
+    """Open a DICOM file, check its start and size, and read some elements of its header.
+
+    It yields the stream, positioned at the PixelData element, and a data set with the elements that
+    `keywords` names.
 
     Raises:
-        BadFile: If the file starts neither like DICOM (PS3.10) nor like a bare data set, and for
-            errors of pydicom: also within the block, because it parses an element when it is used.
+        BadFile: If the file starts neither like DICOM (PS3.10) nor like a bare data set, is too
+            large, or can't be parsed. pydicom parses an element only when it is used, so errors
+            inside the caller's `with` block become a BadFile too.
     """
     with unreadable(), open(path, "rb") as stream:
         start = stream.read(_PREAMBLE_BYTES + len(_PREFIX))
@@ -309,7 +314,11 @@ def slice_header(header: Dataset, name: str, frame: int | None) -> SliceHeader:
 
 
 def count_expected_images(images: Sequence[SliceHeader]) -> int:
-    """Return how many images a series should have by their numbers; 0 for a phantom, a slab."""
+    """Return how many images a series should have, judging by their InstanceNumbers.
+
+    The count starts at 1, unless the lowest number exceeds the number of images: then it starts at
+    that number. A phantom gives 0, because it simulates only a part of a series.
+    """
     if images[0].is_phantom:
         return 0
     # ASSUME: numbers from 1 on count a series' slices; others may count a whole examination.
@@ -319,7 +328,10 @@ def count_expected_images(images: Sequence[SliceHeader]) -> int:
 
 
 def frame_value(header: Dataset, frame: int | None, group: str, keyword: str) -> Any:
-    """Return an element's value, or None.
+    """Return the value of a DICOM element for one frame; None if it is missing or invalid.
+
+    In an enhanced multi-frame file, the frame's own functional groups are searched first, then
+    those that all frames share, then the top level of the data set.
 
     Args:
         header: A file's data set.
@@ -392,9 +404,10 @@ def _twos_complement(value: int, bits: int) -> int:
 
 
 def _is_bare_data_set(start: bytes) -> bool:
-    """Return whether a file starts with its first element, as old exports do.
+    """Return whether a file's first bytes look like DICOM without a preamble, as in old exports.
 
-    That element is short, and of group 0002 or 0008. Its length follows its tag, or its VR.
+    Such a file starts with a short element of group 0002 or 0008: four bytes of tag, then two
+    letters of value representation (VR) if that is explicit, then the length.
     """
     group = start[:2]
     element_high_byte = start[3:4]
@@ -429,7 +442,11 @@ def _padding(header: Dataset, keyword: str) -> int | None:
 
 
 def _raw_pixels(header: Dataset, offset: int) -> RawPixels | None:
-    """Return how to read a file's only slice from an offset; None if that takes a decoder."""
+    """Return where and how a file stores its only slice, so that NumPy can read it directly.
+
+    `offset` is the position of the first pixel in the file [bytes]. The result is None unless the
+    pixels are uncompressed, little endian and 16 bits wide.
+    """
     plain_syntaxes = (uid.ImplicitVRLittleEndian, uid.ExplicitVRLittleEndian)
     if header.file_meta.TransferSyntaxUID not in plain_syntaxes or header.BitsAllocated != 16:
         return None

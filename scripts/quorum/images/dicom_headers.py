@@ -48,7 +48,7 @@ class Demographics:
 
 
 def header_table(slices: pd.DataFrame, root: str | Path) -> pd.DataFrame:
-    """Return the table `headers` for rows of `series_slices`; volumes have no header.
+    """Return the table `headers`: each DICOM file's header as JSON. Volume files are skipped.
 
     Args:
         slices: Rows of the table `series_slices`.
@@ -124,7 +124,11 @@ def _remove_bulk_data(dataset: Dataset) -> None:
 
 
 def _pop_independent_elements(dataset: Dataset) -> Block:
-    """Remove the elements that can be converted on their own, and return them in DICOM JSON."""
+    """Remove the elements that can be converted on their own, and return them in DICOM JSON.
+
+    This is for speed: `_element_json` caches their conversion across files. The caller converts
+    what remains in the data set.
+    """
     character_set = dataset.original_character_set
     encodings = (character_set,) if isinstance(character_set, str) else tuple(character_set)
     content: Block = {}
@@ -133,6 +137,7 @@ def _pop_independent_elements(dataset: Dataset) -> Block:
         # A private element, or one without a VR, can only be understood with its data set.
         is_independent = not tag.is_private and getattr(element, "VR", None) not in (None, "UN")
         if isinstance(element, RawDataElement) and is_independent:
+            # Without its position in the file, an equal element of another file hits the cache.
             content |= _element_json(element._replace(value_tell=0), encodings)
             del dataset[tag]
     return content

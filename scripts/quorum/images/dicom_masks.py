@@ -119,7 +119,10 @@ class _Plane(NamedTuple):
 
 @contextlib.contextmanager
 def _open_masks(path: Path) -> Iterator[Dataset]:
-    """Yield a SEG or RTSTRUCT file. Any fault found in it, now or later, is raised as `Dropped`."""
+    """Yield the data set of a SEG or RTSTRUCT file.
+
+    A fault in the file is raised as `Dropped`, also if it only shows in the caller's `with` block.
+    """
     try:
         with open_header(path, _SIZE_KEYWORDS) as (_, header):
             if header.get("Modality") == "SEG":
@@ -152,7 +155,7 @@ def _segment_planes(seg: Dataset, geometry: Geometry, names: Mapping[int, str]) 
 
     A frame of a label map holds all segments, by number. Any other frame belongs to one segment.
     """
-    described = [int(segment.SegmentNumber) for segment in seg.SegmentSequence]
+    described_numbers = [int(segment.SegmentNumber) for segment in seg.SegmentSequence]
     is_label_map = seg.SegmentationType == "LABELMAP"
     threshold = _MIN_INSIDE_SHARE * float(seg.get("MaximumFractionalValue") or 1)
     for frame in range(count_frames(seg)):
@@ -162,7 +165,7 @@ def _segment_planes(seg: Dataset, geometry: Geometry, names: Mapping[int, str]) 
             numbers = [
                 frame_value(seg, frame, "SegmentIdentificationSequence", "ReferencedSegmentNumber")
             ]
-        if not set(numbers) <= set(described):
+        if not set(numbers) <= set(described_numbers):
             raise BadFile("unreadable", f"its frame {frame + 1} belongs to no segment")
         wanted_numbers = [number for number in numbers if number in names]
         if not wanted_numbers:
@@ -175,7 +178,11 @@ def _segment_planes(seg: Dataset, geometry: Geometry, names: Mapping[int, str]) 
 
 
 def _read_frame(seg: Dataset, frame: int) -> Array:
-    """Return the stored values (y, x) of a SEG's frame; pydicom can't find packed bits of one."""
+    """Return the stored values (y, x) of one frame of a SEG.
+
+    Uncompressed frames of one bit per pixel are unpacked here instead of by pydicom, because such a
+    frame may start in the middle of a byte.
+    """
     if seg.BitsAllocated > 1 or seg.file_meta.TransferSyntaxUID.is_encapsulated:
         return next(iter_pixels(seg, indices=[frame], raw=True))
     num_pixels = seg.Rows * seg.Columns
@@ -207,7 +214,8 @@ def _move_to_grid(
     """
     points = _to_grid(frame_points, geometry)
     corner = points[0]
-    # Rows: z, row and column in the series. Columns: one step down and right in the frame.
+    # (3, 2): how one pixel down (column 0) and one pixel right (column 1) in the frame change the
+    # position along the normal (row 0), the row and the column in the series.
     steps = (points[1:] - corner).T
     if np.abs(steps[0]).max() * max(mask.shape) > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
         raise BadFile("mask on other planes", "its slices aren't parallel to those of the series")
@@ -265,7 +273,11 @@ def _toggle_polygon(mask: BoolArray, corners_px: FloatArray) -> None:
 
 
 def _to_grid(points_lps_mm: ArrayLike, geometry: Geometry) -> FloatArray:
-    """Return points (n, 3) on a series' grid: position along its slices' normal, row, column."""
+    """Convert LPS points (n, 3) to a series' coordinates, (n, 3), which mix two units.
+
+    Column 0 is the position along the slices' normal [mm]. Columns 1 and 2 are the fractional row
+    and column [pixels].
+    """
     offsets_mm: FloatArray = np.asarray(points_lps_mm, float) - geometry.origin_lps_mm
     points = (offsets_mm @ geometry.direction)[:, ::-1]
     for index, axis in enumerate(geometry.axes[1:], start=1):
@@ -274,7 +286,11 @@ def _to_grid(points_lps_mm: ArrayLike, geometry: Geometry) -> FloatArray:
 
 
 def _slice_at(position_mm: float, geometry: Geometry) -> int | None:
-    """Return which stored slice lies at a position along the slices' normal, if any."""
+    """Return the index of the slice at a position along the slices' normal.
+
+    The result is None if the series has no slice there: about half a spacing or more from the
+    nearest one. A position that is nearer than that, but not on the slice, raises BadFile.
+    """
     axis = geometry.axes[0]
     index = int(axis.nearest(position_mm))
     offset = abs(axis.centers_mm[index] - position_mm) / axis.spacing_mm

@@ -143,10 +143,11 @@ def shift_slice(
 
 
 def read_whole_slices(slices: Sequence[SliceHeader]) -> NDArray[np.int16]:
-    """Return CT slices of one size in whole HU: (slices, y, x), with `OUTSIDE_HU` for padding.
+    """Read CT slices of one size, rounded to HU: (slices, y, x). Padding is `OUTSIDE_HU`.
 
     Args:
-        slices: Their headers, with whole paths. Without a rescale, the stored values are taken.
+        slices: Their headers. Each `path` is opened as it is, not relative to a root folder.
+            Without a rescale, the stored values are taken for HU.
 
     Raises:
         InputError: If a file is damaged.
@@ -188,9 +189,9 @@ def read_picture(path: Path) -> tuple[Array, Geometry]:
 
 
 def read_picture_header(path: Path) -> tuple[SliceHeader, Geometry]:
-    """Return header and geometry of a file's only picture, like `read_picture`.
+    """Return the header and geometry of a 2D DICOM image, without decoding its pixels.
 
-    Its spacing is 1 if the header has none.
+    The spacing is 1 if the header has none. Raises BadFile if the file has several frames.
     """
     headers = read_headers(path, path.name)
     if len(headers) > 1:

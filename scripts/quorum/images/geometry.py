@@ -111,7 +111,10 @@ class Axis:
         )
 
     def continued(self, first: int, length: int) -> "Axis":
-        """Return `length` regular voxels from index `first` on, which may lie beyond the ends."""
+        """Return a regular axis of `length` voxels that starts at this axis' index `first`.
+
+        It has the same spacing, and may reach beyond either end: `first` can be negative.
+        """
         first_mm = self.centers_mm[0] + first * self.spacing_mm
         return Axis.regular(int(length), self.spacing_mm, first_mm=float(first_mm))
 
@@ -247,7 +250,10 @@ class Geometry:
         return Geometry(axes, self.origin_lps_mm, self.direction)
 
     def continued(self, first: Iterable[int], shape: Iterable[int]) -> "Geometry":
-        """Return a regular grid's geometry from index `first` (z, y, x) on, with a new shape."""
+        """Return a box of this regular grid that may reach beyond its ends, unlike `part`.
+
+        The box starts at the index `first` (z, y, x), which can be negative, and has `shape`.
+        """
         parts = zip(self.axes, first, shape, strict=True)
         axes = _triple(axis.continued(start, length) for axis, start, length in parts)
         return Geometry(axes, self.origin_lps_mm, self.direction)
@@ -319,9 +325,10 @@ def nearest_index(values: ArrayLike, ascending: ArrayLike) -> IntArray:
 
 
 def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
-    """Return the slices of the box around masks of one shape, plus a margin within the array.
+    """Return the bounding box of masks of one shape, with a margin, as one `slice` per axis.
 
-    If all masks are empty, it is the box around the first voxel.
+    No start is below 0, but a stop may exceed the array's size. If all masks are empty, it is the
+    box around the first voxel.
     """
     union = np.logical_or.reduce(masks)
     box = []
@@ -351,7 +358,9 @@ def flip_array(array: NDArray[_Scalar], flips: Flips) -> NDArray[_Scalar]:
 def cube_geometry(
     series: Geometry, center_lps_mm: ArrayLike, *, shape: Sequence[int], spacing_mm: float
 ) -> Geometry:
-    """Return the grid of a cube centred on a point, along the series' axes, but canonical.
+    """Return the grid of a cube centred on a point, parallel to a series.
+
+    Its axes point towards +z, +y and +x, even where those of the series point backwards.
 
     Args:
         series: The grid whose axes the cube follows.

@@ -101,7 +101,7 @@ def _open_photograph(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geometry
 def _read_page(image: ImageFile.ImageFile, page: int) -> Array:
     """Return one page of an open file as (channel, y, x)."""
     image.seek(page)
-    # Pillow would drop half the bits.
+    # Pillow would read 16-bit colour as 8 bits. Only its decoder's raw mode shows the true depth.
     if image.mode == "RGB" and ";16" in str(image.tile[0].args):
         raise BadFile("16-bit colour", "8 bits per channel expected")
     if image.mode not in _PLAIN_MODES and image.mode not in _CONVERTED_MODES:

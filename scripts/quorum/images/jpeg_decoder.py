@@ -63,7 +63,7 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
     if runner.transfer_syntax in uid.JPEGLSTransferSyntaxes:
         pixels = imagecodecs.jpegls_decode(encoded, out=buffer)
     else:
-        # pydicom converts colours itself. The same space on both sides keeps libjpeg from it.
+        # pydicom converts colours itself. With equal input and output spaces, libjpeg doesn't.
         space = "GRAYSCALE" if runner.samples_per_pixel == 1 else "RGB"
         pixels = imagecodecs.jpeg8_decode(
             encoded, colorspace=space, outcolorspace=space, out=buffer

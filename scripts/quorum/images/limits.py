@@ -141,7 +141,11 @@ def check_bounds(header: Dataset) -> None:
 
 
 def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> None:
-    """Raise BadFile if a file ends before its pixels do; the stream is at its PixelData element."""
+    """Raise BadFile if a file ends before its pixels do.
+
+    The stream must be at the PixelData element. If the pixels are uncompressed, it is left at their
+    first byte.
+    """
     syntax = UID(header.file_meta.TransferSyntaxUID)
     if syntax == DeflatedExplicitVRLittleEndian:
         inflated = pydicom.dcmread(stream.name)

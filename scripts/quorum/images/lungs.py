@@ -160,7 +160,10 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
 
 
 def body_middle(image_hu: Image) -> int:
-    """Return the column in the middle of the body: a lung can be missing."""
+    """Return the column that divides the body's tissue into a left and a right half.
+
+    It is found from the tissue and not from the lungs, because one lung can be missing.
+    """
     return _quantile_index((image_hu > SOFT_HU).sum(axis=(0, 1)), 0.5)
 
 
@@ -181,9 +184,10 @@ def fill_sides(lungs: Mask, middle: int) -> Mask:
 
 
 def bridge_gaps(lungs: Mask) -> Mask:
-    """Return lungs (z, y, x) with all that has lung both above and below it.
+    """Return a lung mask (z, y, x), plus every voxel that has lung both above and below it.
 
-    A mass that fills a lung's whole width in some slices is then inside, unlike the diaphragm.
+    This adds a mass that fills a lung's whole width in some slices. It doesn't add the diaphragm,
+    which has no lung below it.
     """
     has_lung_below = np.logical_or.accumulate(lungs, axis=0)
     has_lung_above = np.logical_or.accumulate(lungs[::-1], axis=0)[::-1]
@@ -207,7 +211,11 @@ def _connected_to_sides(mask: Mask) -> Mask:
 
 
 def _within_body(soft_tissue: Mask) -> Mask:
-    """Return the voxels that have the body on most sides: in front, behind, left and right."""
+    """Return the voxels (z, y, x) that the body surrounds in their slice.
+
+    The body is the largest connected region of soft tissue. It must lie on at least
+    `MIN_BODY_SIDES` of a voxel's four sides: in front, behind, left and right.
+    """
     # The erosion removes the table's shell and blankets.
     tissue = erode(soft_tissue, steps=1)
     labels, _ = ndimage.label(tissue)
@@ -220,14 +228,18 @@ def _within_body(soft_tissue: Mask) -> Mask:
 
 
 def _from_first_on(mask: Mask, axis: int) -> Mask:
-    """Return each line along an axis from its first voxel in a mask (z, y, x) to its end."""
+    """Return which voxels lie at or after a mask's first voxel, in each line along an axis."""
     positions: NDArray[np.int16] = np.indices(mask.shape, np.int16, sparse=True)[axis]
     first = mask.argmax(axis, keepdims=True).astype(np.int16)
     return np.asarray((positions >= first) & mask.any(axis, keepdims=True), bool)
 
 
 def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) -> NDArray[np.intp]:
-    """Return the number of voxels of each region of air; 0 for gas, and outside the body."""
+    """Return the number of voxels of each labelled region of air, indexed by its label.
+
+    A region that can't be lung gets 0: one that is mostly outside the body, or whose core has too
+    little parenchyma, like gas in the bowel.
+    """
     num_labels = labels.max() + 1
 
     def count(mask: Mask) -> NDArray[np.intp]:
@@ -242,9 +254,10 @@ def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) 
 
 
 def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp], open_air: Mask) -> Mask:
-    """Return the largest region, and the large ones beside it: (z, y, x).
+    """Return the mask (z, y, x) of the largest region of air and of the other parts of the lungs.
 
-    Large regions that lie wholly below the largest one's base are left out.
+    Another region counts if it is large enough compared with the largest, and reaches above the
+    largest one's lowest quarter. It must be larger if it is open to the air outside the body.
 
     Args:
         labels: Each voxel's region: (z, y, x).
@@ -264,7 +277,11 @@ def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp], open_air: 
 
 
 def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) -> Mask:
-    """Return lungs (z, y, x) without the air at their base that is nearer to gas than to lung."""
+    """Return a lung mask (z, y, x) without the bowel gas that clings to its base.
+
+    In the lowest quarter, erosion splits the air into cores. A large core with hardly any
+    parenchyma is bowel, and the air that is nearer to it than to another core is removed.
+    """
     base = slice(_quantile_index(lungs.sum(axis=(1, 2)), BASE_SHARE) + 1)
     cores = erode(lungs[base], steps=WALL_VOX)
     labels, num_labels = ndimage.label(cores)
@@ -272,7 +289,7 @@ def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) ->
     num_parenchyma = np.bincount(labels[cores & (image_hu[base] > GAS_HU)], minlength=len(sizes))
     is_large = sizes * np.prod(spacing_mm) >= MIN_BOWEL_MM3
     is_bowel = is_large & (num_parenchyma <= MIN_PARENCHYMA_SHARE * sizes)
-    # What goes on above the base is lung, however severe its emphysema.
+    # A core that reaches the base's top slice, [-1], is lung, however severe its emphysema.
     is_bowel[labels[-1]] = False
     if not is_bowel.any():
         return lungs
@@ -280,7 +297,7 @@ def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) ->
     bowel = is_bowel[labels]
     to_bowel_mm = edt.edt(~bowel, anisotropy=tuple(spacing_mm), parallel=1)
     to_lung_mm = edt.edt(~cores | bowel, anisotropy=tuple(spacing_mm), parallel=1)
-    # Bubbles that no longer hang on the lungs go too.
+    # Only the parts that still reach the base's top slice are connected to the lungs, and stay.
     parts, _ = ndimage.label(lungs[base] & (to_lung_mm <= to_bowel_mm))
     remaining = lungs.copy()
     remaining[base] = (parts > 0) & np.isin(parts, parts[-1])
@@ -297,15 +314,19 @@ def _first_slice_above_lungs(lungs: Mask, slice_spacing_mm: float) -> int:
 
 
 def _box_for_closing(mask: Mask, spacing_mm: Sequence[float]) -> tuple[slice, ...]:
-    """Return a box outside which `_close` changes nothing. It starts at even voxels."""
+    """Return a box outside which `_close` changes nothing.
+
+    It starts at even indices, so that `_close` takes the same voxels as in the whole array.
+    """
     box = tight_box(mask, margin=2 * int(np.ceil(CLOSING_MM / min(spacing_mm))))
     return tuple(slice(side.start - side.start % 2, side.stop) for side in box)
 
 
 def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
-    """Return a mask closed with a ball: gaps narrower than its diameter are filled.
+    """Return a mask after morphological closing with a ball of radius `CLOSING_MM`.
 
-    The ball moves on every other voxel, which takes an eighth of the time.
+    Gaps narrower than the ball are filled. The closing is computed on every second voxel along each
+    axis, which takes an eighth of the time.
     """
     coarse_spacing_mm = tuple(2 * step for step in spacing_mm)
     pads = [int(np.ceil(CLOSING_MM / step)) + 1 for step in coarse_spacing_mm]
@@ -314,6 +335,7 @@ def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     # SciPy takes four times as long for whole lungs (but less for nodules, and in 2D).
     dilated = edt.edt(~coarse, anisotropy=coarse_spacing_mm, parallel=1) <= CLOSING_MM
     closed = edt.edt(dilated, anisotropy=coarse_spacing_mm, parallel=1) > CLOSING_MM
+    # Back to the mask's grid: drop the pads, and repeat each voxel.
     for axis, pad in enumerate(pads):
         closed = np.take(closed, np.arange(mask.shape[axis]) // 2 + pad, axis)
     return np.asarray(mask | closed, bool)
@@ -328,6 +350,7 @@ def _fill_hull(plane: Mask) -> None:
     points = _ends_of_rows((sizes >= MIN_AREA_SHARE * sizes.max())[labels])
     if not _spans_an_area(points):
         return
+    # (edges, 3): each edge's outward normal (row, column) and its offset. Inside is negative.
     edges = ConvexHull(points).equations
     first_row, first_column = points.min(axis=0)
     last_row, last_column = points.max(axis=0)
@@ -338,7 +361,10 @@ def _fill_hull(plane: Mask) -> None:
 
 
 def _ends_of_rows(plane: Mask) -> NDArray[np.intp]:
-    """Return the first and the last pixel of each row of a 2D mask, (n, 2): its hull is theirs."""
+    """Return the first and the last pixel in each row of a 2D mask, as (row, column): (n, 2).
+
+    These few points have the same convex hull as the whole mask.
+    """
     rows = np.flatnonzero(plane.any(axis=1))
     first_columns = plane[rows].argmax(axis=1)
     last_columns = plane.shape[1] - 1 - plane[rows, ::-1].argmax(axis=1)

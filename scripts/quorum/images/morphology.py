@@ -10,7 +10,7 @@ from quorum.core.arrays import BoolArray
 
 
 def dilate(mask: BoolArray, steps: int) -> BoolArray:
-    """Return a mask with all voxels that are at most so many steps along the axes away from it."""
+    """Return a mask grown by `steps` voxels; each step adds the neighbours that share a face."""
     for _ in range(steps):
         grown = mask.copy()
         for axis in range(mask.ndim):

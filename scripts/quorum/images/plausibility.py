@@ -48,12 +48,15 @@ def shows_body(geometry: Geometry) -> bool:
 
 
 def check_hu(values: NDArray[np.int16]) -> None:
-    """Raise BadFile unless the values (z, y, x) of a body have air and soft tissue as HU do."""
+    """Raise BadFile unless an image (z, y, x) of a body is in HU.
+
+    It must have enough values near -1000 (air) and near 0 (soft tissue).
+    """
     sample = values[::SAMPLE_STEP_VOX, ::SAMPLE_STEP_VOX, ::SAMPLE_STEP_VOX]
     measured = sample[sample != OUTSIDE_HU]
     if measured.size == 0:
         raise BadFile("no HU", "its values aren't HU: all are padding")
-    # The padding of such an image can pass for air, and its air for soft tissue.
+    # Without the RescaleIntercept, padding can pass for air, and air for soft tissue.
     lacks_intercept = _share_within(measured, STORED_TISSUE_RANGE) > MAX_STORED_TISSUE_SHARE
     if _share_within(measured, AIR_RANGE_HU) < MIN_AIR_SHARE:
         missing = "air near -1000"

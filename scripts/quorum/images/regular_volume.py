@@ -111,7 +111,10 @@ def perpendicular_directions(right: FloatArray, down: FloatArray) -> tuple[Float
 
 
 def _upright(stack: SliceStack) -> SliceStack:
-    """Return a stack with its slices shifted above each other, on a grid that holds them all."""
+    """Undo a gantry tilt: shift each slice within its plane, so that all lie above each other.
+
+    The slices are enlarged to hold all shifted pixels. A stack without a tilt is returned as it is.
+    """
     in_plane = np.stack([stack.down, stack.right])
     offsets_mm = stack.corners_lps_mm - stack.corners_lps_mm[0]
     # (slices, 2): rows and columns.

@@ -75,6 +75,7 @@ def resample_image(
         measured_hu[is_padding] = 0
         image = apply_weights(measured_hu, weights)
         image /= np.where(is_measured, measured_share, 1)
+        # Moves `is_padding` to the new grid, axis by axis, by the nearest voxel.
         for index, (axis, positions) in enumerate(axes_and_positions):
             is_padding = is_padding.take(axis.nearest(positions), index)
         coverage = coverage & ~is_padding & is_measured
@@ -88,7 +89,7 @@ def resample_image(
 
 
 def resample_all(array: ArrayLike, geometry: Geometry, grid: Geometry) -> NDArray[np.float32]:
-    """Return a whole image (.., z, y, x) on a parallel grid, with the image's kernel.
+    """Return an array (.., z, y, x) on a parallel grid, interpolated as in `IMAGE_KERNEL`.
 
     Unlike `resample_image`, it knows no padding, doesn't round, and suits large arrays.
     """
@@ -126,7 +127,7 @@ def voxel_volumes_mm3(geometry: Geometry) -> FloatArray:
 
 
 def highest_voxels(share: FloatArray, count: int) -> BoolArray:
-    """Return the mask of the `count` voxels with the highest share above 0, in the same shape.
+    """Return the mask of the `count` voxels with the highest `share`; voxels at 0 never count.
 
     Of equal voxels, those nearer to the centroid come first, and then those with a lower index.
     """
@@ -151,10 +152,13 @@ def grid_weights(geometry: Geometry, grid: Geometry) -> list[FloatArray]:
 
 
 def axis_weights(axis: Axis, positions_mm: ArrayLike, spacing_mm: float) -> FloatArray:
-    """Return the weight of every voxel of `axis` for every position on a grid of this spacing.
+    """Return the matrix that resamples one axis to positions with this spacing.
+
+    Upsampling interpolates linearly. Downsampling averages with a triangular kernel against
+    aliasing, except at positions where that kernel reaches no voxel.
 
     Returns:
-        (positions, voxels); each row sums to 1. Beyond the ends, only the last voxel counts.
+        (positions, voxels); each row sums to 1. Far beyond an end, only the voxel there counts.
     """
     positions = np.asarray(positions_mm, float)
     linear = _linear_weights(axis, positions)

@@ -66,7 +66,10 @@ class Raster:
         return shifts_px
 
     def part(self, axis_z: Axis, row_range: Range, column_range: Range) -> Geometry:
-        """Return the geometry of these slices, and of ranges of the full series' pixels."""
+        """Return the geometry of a box: the slices of `axis_z`, and ranges of rows and columns.
+
+        The ranges count pixels of the full series, and may reach beyond this array.
+        """
         _, axis_y, axis_x = self.geometry.axes
         first_row, stop_row = row_range
         first_column, stop_column = column_range
@@ -102,7 +105,8 @@ class Scan:
         remarks: What must be said with its findings, a sentence each: which series it is, and what
             is in doubt.
         is_side_known: Whether its geometry can be trusted to tell left from right.
-        keeps_alive: What its files exist no longer than: unpacked archives.
+        keeps_alive: Unpacked archives that hold its files. The files are deleted with these
+            objects, so the scan keeps a reference to them.
     """
 
     raster: Raster
@@ -160,9 +164,10 @@ class Scan:
         return path if isinstance(path, str) else None
 
     def stored_raster(self) -> Raster:
-        """Return the raster with the slices where the files have them, on which readers drew.
+        """Return the raster with its slices at the positions that the DICOM files state.
 
-        It differs from `raster` where `open_series` interpolated an uneven, axial series.
+        Readers drew on those slices. It differs from `raster` where `open_series` interpolated an
+        uneven, axial series.
         """
         if not self.is_dicom:
             return self.raster
@@ -283,10 +288,11 @@ class ScanIndex:
         ]
 
     def scan(self, series_uid: str) -> Scan:
-        """Return a series' only scan; raises `Dropped` like `scans`."""
+        """Return a series' first scan, for series that have only one; may raise `Dropped`."""
         return self.scans(series_uid)[0]
 
     def _result_of(self, series_uid: str) -> "_CheckResult":
+        """Return the result of a series' check; a series without one counts as accepted."""
         return self._checks.get(series_uid, _CheckResult("accepted", None))
 
     def _check_and_record(self, series_uid: str) -> None:
@@ -346,7 +352,10 @@ def choose_scan(scans: Sequence[Scan], nodule: NodulePlace) -> Scan:
 
 
 def read_cube(scan: Scan, cube: Geometry) -> ResampledImage:
-    """Return a CT on a small, canonical grid; only the voxels needed are read."""
+    """Return a CT resampled to a small grid whose axes point towards +z, +y and +x.
+
+    Only the voxels that the grid needs are read. Outside the scan, the coverage is 0.
+    """
     flips = scan.geometry.canonical_flips()
     geometry = scan.geometry.flipped(flips)
     box = []
@@ -383,6 +392,7 @@ def _by_series(table: pd.DataFrame | None) -> dict[str, pd.DataFrame]:
 
 
 def _slabs(shape: Sequence[int], slab_vox: int) -> list[Box]:
+    """Return the boxes that split an array (z, y, x) into slabs of up to `slab_vox` slices."""
     num_slices, num_rows, num_columns = shape
     return [
         [(start, min(start + slab_vox, num_slices)), (0, num_rows), (0, num_columns)]
@@ -410,6 +420,7 @@ def _dicom_scan(slices: pd.DataFrame, root: str) -> Scan:
         spacing_mm=float(first["slice_spacing_mm"]),
     )
     geometry = _stored_geometry(first, axis_z)
+    # Only the rows of a tilted series have a `shift_px`; in others, it is missing.
     is_tilted = isinstance(first["shift_px"], list | np.ndarray)
     if is_tilted:
         raster = _upright_raster(geometry, corners_lps_mm, np.array(slices["shift_px"].tolist()))
@@ -429,6 +440,7 @@ def _volume_scan(rows: pd.DataFrame, root: str) -> Scan:
 
 
 def _stored_geometry(row: pd.Series, axis_z: Axis) -> Geometry:
+    """Return the geometry that a row of `series_slices` states, with the slices of `axis_z`."""
     axis_y = Axis.regular(int(row["num_rows"]), float(row["row_spacing_mm"]))
     axis_x = Axis.regular(int(row["num_columns"]), float(row["column_spacing_mm"]))
     right, down = np.reshape(row["orientation"], (2, 3))
@@ -456,7 +468,10 @@ def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: A
 
 
 def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
-    """Return the scanned share of the box around a nodule's contours; 0 without its centre."""
+    """Return which share of the box around a nodule's contours lies within a scan.
+
+    It is 0 if the nodule's centre lies outside the scan.
+    """
     axis_z, axis_y, axis_x = raster.geometry.axes
     positions_mm = raster.z_to_position([nodule.min_z_mm, nodule.center_z_mm, nodule.max_z_mm])
     down_px, right_px = raster.shifts_px(positions_mm[1])

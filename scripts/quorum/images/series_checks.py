@@ -102,7 +102,10 @@ def check_dicom(
 
 
 def _measure_headers(headers: list[SliceHeader]) -> Row:
-    """Return a series' columns from its headers: the first slice's, or the most frequent value."""
+    """Return the columns of the table `findings` that come from a series' headers.
+
+    Each has the first slice's value, or the most frequent one.
+    """
     first = headers[0]
     has_orientation = bool(np.all(np.isfinite(first.orientation))) and any(first.orientation)
     return {
@@ -123,7 +126,7 @@ def _measure_headers(headers: list[SliceHeader]) -> Row:
 
 
 def _measure_stack(stack: Stack) -> Row:
-    """Return a series' columns that describe the positions of its slices."""
+    """Return the columns of the table `findings` that describe the positions of the slices."""
     return {
         "num_slices": len(stack.headers),
         "num_missing": stack.num_missing,
@@ -154,10 +157,10 @@ def _have_same_pixels(first: SliceHeader, second: SliceHeader, *, root: str | Pa
 
 
 def _why_undecodable(stack: Stack, nodules: pd.DataFrame, root: str | Path) -> str | None:
-    """Return which compressed slice can't be decoded, or None.
+    """Return why a compressed slice near a nodule can't be decoded; None if all of them can.
 
-    For uncompressed files, the length shows that they are complete. Compressed slices near a nodule
-    are decoded once, as there is no other way to tell.
+    Only decoding shows that a compressed slice is intact. For uncompressed files, the length has
+    already shown that they are complete.
     """
     centers_mm = nodules["center_z_mm"].to_numpy(float)
     for header, z_mm in zip(stack.headers, stack.z_mm, strict=True):
@@ -229,7 +232,10 @@ def _judge_stack(
 
 
 def _covered_intervals(stack: Stack) -> tuple[FloatArray, FloatArray]:
-    """Return the slices' z (n,), and the intervals of z that they cover (m, 2)."""
+    """Return the slices' z (n,), and the intervals of z that they cover: (m, 2), start and end.
+
+    For slices that aren't axial, the position along their normal stands in for z.
+    """
     if off_axis_deg(stack.headers[0].orientation) > MAX_OFF_AXIS_DEG:
         # Sagittal and coronal slices share their z; they have no nodules, but can have gaps.
         z_mm = stack.distances_mm

@@ -98,7 +98,11 @@ def estimate_lung_ml(selection: SliceSelection) -> float:
 
 
 def _drawbacks(candidate: Candidate, most_lung_ml: float) -> list[_Drawback]:
-    """Return what speaks against a series, the weightiest first."""
+    """Return what speaks against a series, the weightiest first. The list is its sort key.
+
+    Every series gets the same entries in the same order. An amount is a flag or a number, and lower
+    is better, so the first entry in which two series differ decides between them.
+    """
     info = candidate.info
     description = searchable(info.description)
     is_for_lungs = re.search(LUNG_KERNEL_WORDS, searchable(info.kernel) + description)
@@ -117,7 +121,10 @@ def _drawbacks(candidate: Candidate, most_lung_ml: float) -> list[_Drawback]:
 
 
 def _names_other_part(info: SeriesInfo) -> bool:
-    """Return whether the description, or else the body part, names something, but not the chest."""
+    """Return whether a series is labelled as another part of the body than the chest.
+
+    Its description decides. Only if that names no known part does BodyPartExamined decide.
+    """
     for text in (searchable(info.description), searchable(info.body_part)):
         if re.search(CHEST_WORDS, text):
             return False

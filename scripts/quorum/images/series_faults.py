@@ -30,8 +30,8 @@ _SPACING_TOLERANCE_MM = 1e-3
 def only_slices(headers: list[SliceHeader]) -> list[SliceHeader]:
     """Return the slices of a series, without its few images of another kind.
 
-    These are marked as localizers, show another plane than nearly all others, or have no position
-    and another size.
+    Localizers are left out, unless there is nothing else. So are images that show another plane
+    than most, or have no position and another size, but only if they are few (`_MAX_ASIDE_SHARE`).
     """
     candidates = [header for header in headers if not header.is_localizer] or headers
     usual_orientation, usual_shape = mode(

@@ -180,9 +180,11 @@ def _positions_mm(slices: Sequence[SliceHeader]) -> FloatArray:
 
 
 def _without_repeated_passes(stack: Sequence[SliceHeader]) -> list[SliceHeader]:
-    """Return the slices of the longest pass, and of other passes where they show more.
+    """Return the slices of a stack without those that scan the same place a second time.
 
-    Two passes differ in breath, contrast or kernel, so their slices must never alternate.
+    A pass is the slices with one acquisition number, kernel and thickness. The pass with the most
+    slices is kept whole; each other one only outside the ranges that larger passes cover. Two
+    passes differ in breath, contrast or kernel, so their slices must never alternate.
     """
     position_mm = dict(zip(stack, _positions_mm(stack), strict=True))
     passes = defaultdict(list)
@@ -218,6 +220,7 @@ def _storage_order(header: SliceHeader) -> tuple[int, int]:
 
 
 def _is_sliding_slab(selection: SliceSelection) -> bool:
+    """Return whether the slices look like a sliding projection: derived, thick, overlapping."""
     thickness_mm = selection.thickness_mm or 0
     overlaps_by_half = thickness_mm >= 2 * round(selection.spacing_mm, 2)
     return selection.is_derived and thickness_mm >= MIN_SLAB_MM and overlaps_by_half

@@ -211,10 +211,10 @@ def _slice_z_mm(geometry: Geometry) -> FloatArray:
 
 
 def _contained_nodules(nodules: pd.DataFrame, file: VolumeFile, geometry: Geometry) -> set[str]:
-    """Return the IDs of the nodules that a volume contains: most of the box around their contours.
+    """Return the IDs of the nodules whose box of contours lies mostly within a volume.
 
-    Not all of the box, because a contour may enclose no voxel, so the box is larger than the masks
-    (in nine of the 706 real volumes, all of which contain every voxel of the masks).
+    The whole box isn't required: a contour may enclose no voxel, and then the box is larger than
+    the masks (in nine of the 706 real volumes, all of which contain every voxel of the masks).
     """
     nodule_boxes = _Boxes(
         low=nodules[["min_z_mm", "min_row", "min_column"]].to_numpy(float),
@@ -256,18 +256,18 @@ def _shares_inside(boxes: _Boxes, container: _Boxes) -> FloatArray:
 
 def _measure(volumes: list[tuple[VolumeFile, Geometry]]) -> Row:
     """Return the columns of the table `findings` that depend on the volumes' headers."""
-    first_file, first = volumes[0]
+    first_file, first_geometry = volumes[0]
     z_mm = np.concatenate([_slice_z_mm(geometry) for _, geometry in volumes])
     is_whole = len(volumes) == 1 and not first_file.is_cut_out
     return {
         "num_slices": len(z_mm),
         "min_z_mm": z_mm.min(),
         "max_z_mm": z_mm.max(),
-        "slice_spacing_mm": first.spacing_mm[0],
-        "pixel_spacing_mm": first.spacing_mm[1],
-        "column_spacing_mm": first.spacing_mm[2],
-        "num_rows": first.shape[1] if is_whole else None,
-        "num_columns": first.shape[2] if is_whole else None,
-        "orientation": list(first.orientation),
-        "off_axis_deg": off_axis_deg(first.orientation),
+        "slice_spacing_mm": first_geometry.spacing_mm[0],
+        "pixel_spacing_mm": first_geometry.spacing_mm[1],
+        "column_spacing_mm": first_geometry.spacing_mm[2],
+        "num_rows": first_geometry.shape[1] if is_whole else None,
+        "num_columns": first_geometry.shape[2] if is_whole else None,
+        "orientation": list(first_geometry.orientation),
+        "off_axis_deg": off_axis_deg(first_geometry.orientation),
     }

@@ -174,7 +174,7 @@ def read_nifti_header(path: Path) -> "Nifti1Header":
 def read_nifti(path: Path, box: Box) -> Array:
     """Return a NIfTI file's rescaled values in a box: (.., z, y, x); raises BadFile.
 
-    SimpleITK would read nan as 0, and the end of a truncated file too.
+    This uses nibabel, because SimpleITK reads nan, and the missing end of a truncated file, as 0.
     """
     from nibabel.arrayproxy import ArrayProxy
 
@@ -200,7 +200,10 @@ def read_nifti(path: Path, box: Box) -> Array:
 
 
 def _open_nifti(path: Path) -> BinaryIO:
-    """Open a file, and decompress it if it is gzipped: browsers unpack one, but keep its name."""
+    """Open a NIfTI file, and decompress it if it is gzipped.
+
+    The content decides, not the suffix: browsers may decompress a .nii.gz but keep its name.
+    """
     with open(path, "rb") as stream:
         is_compressed = stream.read(len(_GZIP_MAGIC)) == _GZIP_MAGIC
     return cast(BinaryIO, gzip.open(path) if is_compressed else open(path, "rb"))
@@ -249,14 +252,19 @@ def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
 
 
 def _check_data_file(path: Path) -> None:
-    """Raise BadFile if a text header refers to a file outside its own folder."""
+    """Raise BadFile unless a .mhd, .mha or .nrrd header keeps its voxels in a safe place.
+
+    That is the file itself (`LOCAL`, or an attached NRRD), or one file in the same folder.
+    Otherwise an untrusted header could make ITK read any file.
+    """
     with unreadable(), open(path, "rb") as stream:
         header = stream.read(_MAX_HEADER_BYTES).decode("latin-1").replace("\r", "")
     names = _DATA_FILE_LINE.findall(header)
     is_attached_nrrd = header.startswith("NRRD") and "\n\n" in header
     if not names and not is_attached_nrrd:
         raise BadFile("unreadable", f"no complete header in its first {_MAX_HEADER_BYTES} bytes")
-    # ITK takes the first that it understands, in more spellings than ours.
+    # ITK accepts more spellings of that line than `_DATA_FILE_LINE`, and follows the first one.
+    # So the key must not occur anywhere else.
     if len(_DATA_FILE_KEY.findall(header)) != len(names) or len(names) > 1:
         raise BadFile("unreadable", "its header names the file of its voxels more than once")
     for name in names:

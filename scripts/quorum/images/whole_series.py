@@ -43,7 +43,7 @@ class WholeSeries(NamedTuple):
 
 
 def read_series(scan: Scan) -> WholeSeries:
-    """Read all of a scan; uneven slices are replaced by the nearest ones."""
+    """Read all of a scan onto evenly spaced slices, each a copy of the nearest stored slice."""
     slices = even_slices(scan)
     values, is_padding = scan.read([(0, length) for length in scan.geometry.shape])
     if not np.array_equal(slices.nearest, np.arange(len(values))):

@@ -55,7 +55,7 @@ class LogProgress:
         self._last_line_s = time.time()
 
     def show(self, status: RunStatus) -> None:
-        """Announce the rules that have started since the last call."""
+        """Announce the rules that have just started; after a long silence, the running ones."""
         now_s = time.time()
         jobs = [job for job in status.jobs.values() if job.rule not in self._announced_rules]
         if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
@@ -82,9 +82,9 @@ def closing_line(status: RunStatus) -> str:
 
 
 def outcome_lines(results: Path) -> list[str]:
-    """Return how many cases are used, where those left out are listed, and where the report is.
+    """Return the lines that end a successful run: the cases used, and where the results are.
 
-    The last line of a study that can get a verdict on the test set gives it, or says how to get it.
+    If the study can get a verdict on the test set, the last line gives it, or says how to get it.
     """
     lines = _case_lines(results) + _cohort_lines(results)
     report = results / "write_report" / "index.html"
@@ -120,7 +120,10 @@ def error_lines(status: RunStatus, output: str) -> list[str]:
 
 
 def failed_job_lines(status: RunStatus, output: str = "") -> list[str]:
-    """Return each error of the failed jobs once, after a line with these jobs and one's log."""
+    """Return two lines per distinct error: the jobs that failed with it, and the error itself.
+
+    The first line also names the log of one of these jobs. `output` is all that Snakemake printed.
+    """
     jobs_by_error = defaultdict(list)
     for job in status.jobs_in("failed"):
         jobs_by_error[_error_of(job, output)].append(job)
@@ -178,9 +181,10 @@ def _cohort_lines(results: Path) -> list[str]:
 
 
 def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
-    """Return the tables of the samples and of the dropped cases.
+    """Return the paths of the tables of the samples, and of the tables of the dropped cases.
 
-    check_samples collects them. A run that ends before it, such as `samples`, has each shard's.
+    These are the joined tables of check_samples, if they are up to date. After a run that ended
+    before that rule, such as one with the target `samples`, they are the single shards' tables.
     """
     assignment = results / "plan_shards" / "shards.csv"
     shards = [row["shard"] for row in _read_rows(assignment)] if assignment.is_file() else []
@@ -194,9 +198,10 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
 
 
 def _verdict_lines(results: Path) -> list[str]:
-    """Return the closing lines on the test set's verdict, if the study can get one.
+    """Return a line with the test set's verdict, why there is none, or how to get one.
 
-    Only whole scans can, and only the network that the analysis plan names.
+    Only the network that the analysis plan names can get a verdict, and only on real, whole scans.
+    For a study that can't get one, the list is empty.
     """
     table = results / "compare_with_readers" / "fifth_reader.csv"
     frozen_plan = results / "freeze_plan" / "plan.json"
@@ -210,14 +215,14 @@ def _verdict_lines(results: Path) -> list[str]:
         for row in _read_rows(table)
         if row["experiment"] == network and row["data_kind"] == "scan"
     }
-    if test := row_by_part.get("test"):
-        if test["verdict"] in _VERDICTS:
-            return [f"verdict on the test set: {network} {_VERDICTS[test['verdict']]}"]
-        return [f"no verdict on the test set: {test['no_verdict_reason']}"]
+    if test_row := row_by_part.get("test"):
+        if test_row["verdict"] in _VERDICTS:
+            return [f"verdict on the test set: {network} {_VERDICTS[test_row['verdict']]}"]
+        return [f"no verdict on the test set: {test_row['no_verdict_reason']}"]
 
-    folds = row_by_part.get("cross_validation")
+    folds_row = row_by_part.get("cross_validation")
     # With too few seeds, opening the test set would use it up without a verdict.
-    if folds is None or int(folds["num_seeds"]) < plan["min_seeds"]:
+    if folds_row is None or int(folds_row["num_seeds"]) < plan["min_seeds"]:
         return []
     return [
         f"no verdict yet, because the test set is locked; only the first use counts, so once "

@@ -124,7 +124,10 @@ class Estimate:
     step_times: StepTimes = field(default_factory=StepTimes)
 
     def total_hours(self, num_nodes: int) -> float:
-        """Return the duration with one job per node and no queueing. All nodes share one line."""
+        """Return the run's duration [h], with one job per node and no queueing.
+
+        Downloads run one after the other, because all nodes share one network connection.
+        """
         total_s = 0.0
         for rule, count in self.num_jobs.items():
             num_turns = count if rule == _DOWNLOAD_RULE else math.ceil(count / num_nodes)
@@ -247,7 +250,11 @@ def count_jobs(call: SnakemakeCall) -> Counter[str]:
 
 
 def seconds_per_item(rule: str, costs: pd.DataFrame) -> float:
-    """Return the highest time per item that was measured for a rule [s]; 0 without any."""
+    """Return the highest time per item that was measured for a rule [s]; 0 without any.
+
+    An item is what a rule's time grows with, such as a sample or a training step. `costs` is the
+    table of that name.
+    """
     # Scoring a task other than segmentation is mostly predicting.
     measured_rule = "predict_samples" if rule == "score_experiment" else rule
     rows = costs[costs["rule"] == measured_rule]
@@ -261,8 +268,8 @@ def seconds_per_item(rule: str, costs: pd.DataFrame) -> float:
 def work_per_step(settings: TrainingConfig) -> float:
     """Return a number that is proportional to the multiplications in one training step."""
     width = settings.network.to_dict().get("channels", [_DEFAULT_WIDTH])[0]
-    is_crop_open = "crop_vox" in settings.auto and settings.training_crop_vox is None
-    if is_crop_open or "batch_size" in settings.auto:
+    is_crop_automatic = "crop_vox" in settings.auto and settings.training_crop_vox is None
+    if is_crop_automatic or "batch_size" in settings.auto:
         num_voxels = STEP_VOXELS
     else:
         num_voxels = math.prod(settings.train_crop_vox) * settings.batch_size
@@ -270,7 +277,11 @@ def work_per_step(settings: TrainingConfig) -> float:
 
 
 def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
-    """Return the items of each rule's jobs, and the peak disk space."""
+    """Estimate how many items a job of each rule handles, and the run's peak disk space.
+
+    Depending on the rule, an item is a series, a megabyte to download, or a cube of
+    `_MEASURED_CUBE_VOXELS`: a sample of another size counts as more or less than one cube.
+    """
     config = study.config
     num_shards = config.plan_shards.num_shards
     num_folds = config.split_patients.num_folds
@@ -335,6 +346,7 @@ def _training_times(study: Study, step_times: StepTimes, default_step_s: float) 
 
 
 def _downloaded_collection(config: StudyConfig) -> IdcCollection | None:
+    """Return the catalogue's entry of the collection that a study downloads; None if none is."""
     if config.source.series_rule != _DOWNLOAD_RULE:
         return None
     catalog = read_catalog(CONFIG / "datasets.yaml")
@@ -361,6 +373,7 @@ def _list_samples(config: StudyConfig, collection: IdcCollection | None) -> list
 
 
 def _placeholders(num_samples: int, num_series: int) -> list[ListedSample]:
+    """Return dummy samples, spread over `num_series` series, that only serve to be counted."""
     return [
         ListedSample(str(index), patient_id="", series_uids=(str(index % num_series),))
         for index in range(num_samples)
@@ -387,6 +400,7 @@ def _mean_size(config: StudyConfig, samples: list[ListedSample]) -> _SizeInCubes
 
     spacing_mm: tuple[float, ...] | None = grid.spacing_mm
     if spacing_mm is None:
+        # The limit is for all samples together, so the measured ones get their share of it.
         max_megavoxels = (grid.max_megavoxels or 0) * len(sizes) / len(samples)
         spacing_mm = choose_spacing(sizes, max_megavoxels)[0]
     voxels_read = np.mean([math.prod(size.shape_vox) for size in sizes])

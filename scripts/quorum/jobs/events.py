@@ -108,6 +108,8 @@ class _EventWriter(logging.Handler):
         self._write_job_counts()
 
     def emit(self, record: logging.LogRecord) -> None:
+        """Write the event that a log record stands for, if any. The module `logging` calls this."""
+        # Snakemake attaches the kind of event and its details to the record, as attributes.
         fields = vars(record)
         event = fields.get("event")
         if event == "job_info":
@@ -138,6 +140,7 @@ class _EventWriter(logging.Handler):
         self._write(JobsCounted(num_jobs=Counter(job.rule.name for job in jobs)))
 
     def _write(self, event: Event) -> None:
-        # One system call, so that a reader never sees half a line. Jobs report a full disk.
+        # One system call, so that a reader never sees half a line. A full disk is ignored here,
+        # because the jobs will report it.
         with contextlib.suppress(OSError):
             os.write(self._descriptor, f"{event.model_dump_json()}\n".encode())

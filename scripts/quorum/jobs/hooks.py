@@ -45,7 +45,11 @@ def load_study(workflow: "Workflow", config: Block) -> Study:
 
 
 def start_run(workflow: "Workflow", study: Study) -> None:
-    """Lock the results folders and record the run's events, or stop if it can't run safely."""
+    """Prepare a run before its first job, or stop with an error if it can't run safely.
+
+    This checks the setup, downloads the weights that SLURM jobs need, locks the results folders,
+    and starts to record the run's events.
+    """
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
         check_slurm(workflow)
@@ -67,6 +71,7 @@ def finish_run(study: Study) -> list[str]:
 
 
 def _set_job_environment() -> None:
+    """Set the environment variables that jobs inherit: `JOB_VARIABLES`, PATH and PYTHONPATH."""
     for name, value in JOB_VARIABLES.items():
         os.environ.setdefault(name, value)
     # Jobs use the Python that runs Snakemake, even if its environment isn't activated. The

@@ -57,9 +57,11 @@ class SnakemakeCall:
     def build(
         cls, flags: Sequence[str], *, study: str | None = None, data: Path | None = None
     ) -> "SnakemakeCall":
-        """Add a bundled study and a folder of images to Snakemake's flags, which override both.
+        """Return the call with the user's flags, plus those for a bundled study and for images.
 
-        Flags such as `--set-resources` change single entries of the profile; its others are added.
+        `study` names the bundled study, and `data` is a folder of images; the user's flags override
+        both. If a flag such as `--set-resources` is given, the profile's entries for it are put
+        before the user's, because Snakemake would otherwise drop them all.
 
         Raises:
             InputError: If there is no such study, or the profile can't be read.
@@ -77,9 +79,9 @@ class SnakemakeCall:
         return cls(tuple(flags))
 
     def with_settings(self, blocks: Mapping[str, Block]) -> "SnakemakeCall":
-        """Return the call with further settings, but for those that are None.
+        """Return the call with blocks of settings added to `--config`; None values are left out.
 
-        Snakemake merges them with the flags' own `--config`, which wins.
+        Where the flags already set the same setting, their value wins.
         """
         assignments = []
         for name, block in blocks.items():
@@ -232,9 +234,10 @@ def _run_snakemake(call: SnakemakeCall) -> int:
 
 
 def _relay_signals(snakemake: subprocess.Popen[bytes]) -> list[int]:
-    """Let Snakemake end its jobs itself. Return the list in which signals will be noted.
+    """Install handlers that note SIGINT and SIGTERM, and leave it to Snakemake to end its jobs.
 
-    Ctrl-C reaches Snakemake directly. SIGTERM may reach only this process, so it is passed on.
+    The returned list is empty at first; the handlers append each signal's number to it. Ctrl-C
+    reaches Snakemake directly. SIGTERM may reach only this process, so it is passed on.
     """
     received: list[int] = []
 
@@ -255,6 +258,7 @@ def _follow(snakemake: subprocess.Popen[bytes], folder: Path) -> RunStatus:
         while True:
             has_ended = snakemake.poll() is not None
             status.update()
+            # Until the new Snakemake has replaced the file of events, it is that of the last run.
             is_of_earlier_run = status.pid != snakemake.pid
             if is_of_earlier_run:
                 status = RunStatus(folder)

@@ -127,7 +127,10 @@ def wait_for_jobs(wait_s: float, folder: Path = Path()) -> None:
 
 
 def lock_results(results: Path) -> None:
-    """Hold a results folder until this process ends. Two clones may share one.
+    """Lock a results folder until this process ends, since two clones of Quorum may share it.
+
+    An existing lock is taken over if it is from this machine, and no other run or job is active in
+    the working directory that it names.
 
     Raises:
         InputError: If another run holds it.
@@ -156,6 +159,7 @@ def end_on_sigterm() -> None:
 
 
 def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:
+    """Handle SIGTERM: terminate all child processes, then stop Snakemake as Ctrl-C would."""
     # The program `timeout` sends the signal twice.
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     for job in psutil.Process().children(recursive=True):

@@ -48,7 +48,10 @@ def step_code(rule: str, *other_modules: str) -> str:
 
 
 def files_digest(*folders: Path) -> str:
-    """Return a digest of the files in some folders, such as templates, for the same purpose."""
+    """Return a digest of the files in some folders, such as templates.
+
+    As a rule's param, it reruns the rule when one of the files changes.
+    """
     digest = hashlib.sha256()
     for folder in folders:
         for path in sorted(folder.rglob("*")):
@@ -106,10 +109,11 @@ def untracked_flags(**values: object) -> Callable[["Wildcards", "Resources"], st
 
 
 def python(wildcards: "Wildcards", resources: "Resources", threads: int) -> str:
-    """Return how a job that can use GPUs starts Python.
+    """Return the shell command that starts Python in a job that can use GPUs.
 
-    With a GPU it refuses to fall back to the CPU, unless the user has chosen a device. On several
-    nodes it starts one process per GPU.
+    If the job requests a GPU, the command sets QUORUM_DEVICE to cuda, unless the user has set it,
+    so that the job can't fall back to the CPU. On several nodes, the resource `mpi` names a
+    launcher such as srun, which starts one process per GPU.
     """
     argv = []
     if requested_gpus(resources):
@@ -126,7 +130,7 @@ def python(wildcards: "Wildcards", resources: "Resources", threads: int) -> str:
 
 
 def hardware_flags(wildcards: "Wildcards", resources: "Resources") -> str:
-    """Return the flags that tell a training what it was given."""
+    """Return the flags that tell a training its devices per node, its nodes and its memory."""
     return format_flags(
         devices=_gpus_per_node(resources),
         nodes=resources.get("nodes", 1),
@@ -140,6 +144,8 @@ def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
 
 
 def _gpus_per_node(resources: "Resources") -> int:
+    """Return a job's GPUs per node; 1 for a job without any, whose one device is the CPU."""
+    # A job on several nodes has one SLURM task per GPU.
     if resources.get("mpi"):
         return int(resources.tasks // resources.nodes)
     return max(requested_gpus(resources), 1)

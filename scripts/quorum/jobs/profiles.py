@@ -59,7 +59,11 @@ class Profile:
         return entries
 
     def resources(self) -> dict[str, ResourceValues]:
-        """Return the resources of each rule that it names, and of `other rules`, with defaults."""
+        """Return the resources by rule: the profile's defaults, changed by `set-resources`.
+
+        The key `other rules` is no rule's name: it has the defaults alone, which apply to every
+        rule that the profile doesn't name.
+        """
         defaults = dict(_parse_assignment(entry) for entry in self.entries("default-resources"))
         by_rule = {"other rules": defaults}
         for entry in self.entries("set-resources"):

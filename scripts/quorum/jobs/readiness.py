@@ -51,7 +51,10 @@ class Check:
 
 
 def check_python(*, must_train: bool) -> Check:
-    """Name this Python, and check that it has the packages that run a study."""
+    """Check that this Python has the packages that run a study, and report its version.
+
+    Missing packages are an error if `must_train`, and otherwise a warning.
+    """
     python = f"{platform.python_version()} on {platform.system()} {platform.machine()}"
     missing = [name for name in _TRAINING_MODULES if importlib.util.find_spec(name) is None]
     if not missing:
@@ -174,6 +177,7 @@ def check_partitions(profile: Profile, *, is_used: bool) -> list[Check]:
 
 
 def _check_apple_gpu(problem: str | None, requested: str) -> Check:
+    """Return the check of Apple's GPU. A problem is an error only if `mps` was requested."""
     if problem is None:
         return Check("GPUs", "Apple's GPU")
     level = _level(stops_run=requested == "mps")
@@ -226,18 +230,23 @@ def _find_partition_problem(
 
 
 def _find_listing_problem(url: str) -> str | None:
-    """Return why a bucket can't be listed. A thread asks, since a socket's timeout omits DNS."""
-    problems: list[str | None] = []
+    """Try to list one object of a bucket; return why that fails, or None if it works.
+
+    The request runs in a thread that we stop waiting for after `BUCKET_TIMEOUT_S`, because a
+    socket's own timeout doesn't cover the DNS lookup.
+    """
+    # The thread appends one outcome: the problem, or None after a success.
+    outcomes: list[str | None] = []
 
     def ask() -> None:
         try:
             with urllib.request.urlopen(f"{url}?list-type=2&max-keys=1") as response:
                 is_listing = b"ListBucketResult" in response.read(_LISTING_START_BYTES)
-            problems.append(None if is_listing else "the answer is no listing")
+            outcomes.append(None if is_listing else "the answer is no listing")
         except (OSError, HTTPException, ValueError) as error:
-            problems.append(str(getattr(error, "reason", error)))
+            outcomes.append(str(getattr(error, "reason", error)))
 
     thread = threading.Thread(target=ask, daemon=True)
     thread.start()
     thread.join(BUCKET_TIMEOUT_S)
-    return problems[0] if problems else f"no answer in {BUCKET_TIMEOUT_S:g} s"
+    return outcomes[0] if outcomes else f"no answer in {BUCKET_TIMEOUT_S:g} s"

@@ -63,7 +63,10 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
 
 
 def claim_results(results: Path, source: SourceConfig) -> None:
-    """Record in a results folder which source it belongs to."""
+    """Record in a results folder which source it belongs to.
+
+    An empty file in `.snakemake` also marks that Snakemake's history there is this folder's.
+    """
     marker = results / _MARKER
     earlier_number = _read_owner(marker).number if marker.is_file() else None
     owner = _owner_of(source)
@@ -85,5 +88,10 @@ def _read_owner(marker: Path) -> _Owner:
 
 
 def _history_file(number: str, marker: Path) -> Path:
+    """Return the empty file whose presence shows that `.snakemake` knows a results folder.
+
+    Its name depends on the folder's random number and on the path of its marker, so it isn't found
+    for a folder that was moved.
+    """
     digest = sha256_text(f"{number} {marker}")
     return Path(".snakemake", f"results_{digest[:16]}")

@@ -120,6 +120,7 @@ def requested_gpus(resources: Mapping[str, int | str]) -> int:
 
 
 def _refuse_endless_wait(job: "Job") -> None:
+    """Raise an InputError if `sbatch --test-only` says that no node can ever run a job."""
     flags = [
         f"--{flag}={job.resources.get(resource)}"
         for resource, flag in _SBATCH_FLAG_BY_RESOURCE.items()

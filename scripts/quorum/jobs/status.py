@@ -51,7 +51,7 @@ class Job:
         return f"{self.rule} {self.wildcards}".strip()
 
     def log_tail(self) -> list[str]:
-        """Return the last lines of its log, where a long job reports its progress."""
+        """Return the last lines of the job's log, where a long job reports its progress."""
         try:
             with open(self.log, "rb") as stream:
                 stream.seek(max(0, self.log.stat().st_size - _LOG_TAIL_BYTES))
@@ -120,19 +120,23 @@ class RunStatus:
         return [job for job in self.jobs.values() if job.state == state]
 
     def seconds_left(self, now_s: float) -> float | None:
-        """Estimate the time until the end [s]; None while the pace is unknown.
+        """Estimate the time until the run ends [s]; None while too little is done to know.
 
-        It is the remaining work at the pace so far, and at least what a running job reports itself.
+        A job's work is its rule's mean time in the table `costs`. The estimate assumes that the
+        remaining work goes at the same pace as the work so far. If a running job's log announces a
+        longer time, that is returned instead.
         """
         running = self.jobs_in("running")
-        done_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
+        done_work_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
         for job in running:
-            done_s += min(_MAX_SHARE_DONE * self._work_s(job.rule), now_s - job.started_s)
-        total_s = sum(self._work_s(rule) * count for rule, count in self.num_jobs_by_rule.items())
-        if not done_s or done_s < min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_s):
+            done_work_s += min(_MAX_SHARE_DONE * self._work_s(job.rule), now_s - job.started_s)
+        total_work_s = sum(
+            self._work_s(rule) * count for rule, count in self.num_jobs_by_rule.items()
+        )
+        if not done_work_s or done_work_s < min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_work_s):
             return None
 
-        at_this_pace_s = (now_s - self.started_s) * (total_s - done_s) / done_s
+        at_this_pace_s = (now_s - self.started_s) * (total_work_s - done_work_s) / done_work_s
         matches = [_TIME_LEFT.search(job.last_log_line()) for job in running]
         reported_s = [float(match[1]) for match in matches if match]
         return max([at_this_pace_s, *reported_s])

@@ -62,9 +62,10 @@ class Study:
 
         Args:
             content: The merged configuration files and `--config` values.
-            overrides: The part of them that was given for this run, by default all. The defaults
-                that suit a user's folder replace the rest, which is config/config.yaml.
-            depth: How many studies need this one.
+            overrides: The part of `content` that the user gave for this run; by default all of it.
+                The rest is from config/config.yaml. If the source has defaults of its own, they
+                win over that rest, but not over `overrides`.
+            depth: The length of the chain of studies that need this one, to detect a circle.
 
         Raises:
             InputError: If a setting is wrong, or settings contradict each other.
@@ -106,7 +107,10 @@ class Study:
             yield from study.with_needed_studies()
 
     def final_models(self) -> list[str]:
-        """Return the models that learn from all patients: the runs after the last fold."""
+        """Return the paths of the final models, which are trained on all folds.
+
+        Such a run has the fold number `num_folds`, one past the last, so that it holds none out.
+        """
         run = f"fold{self.config.split_patients.num_folds}_seed{self.config.seeds[0]}"
         folder = self.config.results / "train_model"
         return [str(folder / name / run / "model.pt") for name in self.config.final_models]
@@ -159,6 +163,7 @@ class Study:
         return {key: _without_folders(value) for key, value in content.items()}
 
     def _check_crops(self) -> None:
+        """Check that each experiment's crop fits into the samples' cubes, unless it is `auto`."""
         cube_vox = self.config.make_samples.shape_vox
         for experiment in self.experiments():
             crop_vox = experiment.settings.crop_vox
@@ -173,6 +178,7 @@ class Study:
                 )
 
     def _check_native_images(self) -> None:
+        """Check that the original images are kept, if nnU-Net is to train on their own grid."""
         nnunet = self.config.train_nnunet
         source = self.config.source
         are_images_kept = source.series_rule == "find_images" or source.keep_dicom
@@ -222,7 +228,7 @@ def read_config_file(path: Path) -> Block:
 
 
 def _require_manual_files(source: SourceConfig) -> None:
-    """Say where to get a data set that can't be downloaded, unless its folder is there."""
+    """Raise a MissingFilesError if a data set that users must get themselves isn't in place."""
     if source.manual_collection is None:
         return
     if source.root and Path(os.path.expandvars(source.root)).expanduser().exists():
@@ -237,11 +243,15 @@ def _require_manual_files(source: SourceConfig) -> None:
 
 
 def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
-    """Load the studies of the added papers. Missing files are an error only for a named paper."""
-    added = paper_paths() if config.papers == "all" else config.papers
+    """Load the studies of the papers that the setting `papers` selects.
+
+    If a study's data set is missing, `papers: all` leaves that paper out; a list of names raises
+    the MissingFilesError.
+    """
+    paper_names = paper_paths() if config.papers == "all" else config.papers
     copies = config.fetch_paper_files.copies
     studies = PaperStudies(ready={}, left_out={})
-    for name in added:
+    for name in paper_names:
         path = find_paper(name).study
         if path is None:
             continue
@@ -261,7 +271,7 @@ def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
 
 
 def _load_other_study(path: str, changes: Block, config: StudyConfig, depth: int) -> Study:
-    """Return the study of a file, with some changes, whose outputs the study `config` needs."""
+    """Load a study whose outputs the study `config` needs, from its file and with `changes`."""
     if depth >= _MAX_CHAIN_OF_STUDIES:
         raise InputError(
             f"{path} needs itself, directly or through other studies",

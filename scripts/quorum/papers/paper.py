@@ -68,7 +68,10 @@ class Figure(Settings):
 
     @property
     def tolerance(self) -> float:
-        """How far ours may be from it. This is the one rule for all papers; no file can set it."""
+        """How far our value may be from the published one, to count as reproduced.
+
+        The same rule holds for all papers: a paper's file can't set its own tolerance.
+        """
         if self.spread is not None:
             return self.spread
         if self.unit == "count":
@@ -161,7 +164,7 @@ def find_paper(name: str) -> Paper:
 
 
 def select_papers(added: PaperSelection) -> list[str]:
-    """Return the names of the papers to run: all that need no download, and the added ones.
+    """Return the names of the papers to run: those that `runs_by_default`, and the added ones.
 
     Raises:
         InputError: If an added paper is unknown.
@@ -169,5 +172,5 @@ def select_papers(added: PaperSelection) -> list[str]:
     if added == "all":
         return list(paper_paths())
     for name in added:
-        find_paper(name)
+        find_paper(name)  # raises if the name is unknown
     return [name for name in paper_paths() if name in added or find_paper(name).runs_by_default]

@@ -80,6 +80,7 @@ class Reproduction:
         ]
 
     def _find(self, measurement: str | None) -> Measurement | None:
+        """Return our measurement of this name; None without a name, or if the paper wasn't run."""
         if measurement is None or self.measurements is None:
             return None
         fix = f"correct it in config/papers/{self.name}.yaml"

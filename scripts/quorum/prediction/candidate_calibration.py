@@ -23,6 +23,7 @@ NODULES_PER_SCAN = 1186 / 888
 
 # Each run's reading of a sample counts as a scan.
 _SCAN = ["sample_id", "fold", "seed"]
+# The columns with the probabilities of the detector's first and second stage.
 _STAGES = ["first", "second"]
 _PROBABILITY_EDGES = (0, MIN_CANDIDATE_PROBABILITY, 0.3, 0.7, 1)
 
@@ -56,15 +57,25 @@ class KnownNodule:
 
 
 def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
-    """Return the network's rows of the table `detections`, with LUNA16's names of coordinates.
+    """Return the network's candidates in the table `detections`, with weights for calibration.
 
-    They also have each stage's probability (`first`, `second`), `is_hit`, and the `weight` with
-    which each counts.
+    The table mixes kinds of rows, which its column `subject` tells apart. `nodule` rows are the
+    true nodules. `network` rows are the detector's candidates, and `first_stage` rows repeat these
+    candidates with the probability of the first stage alone. The detector must not be
+    calibrated yet, so that the probability in a `network` row is that of its second stage.
+
+    Returns:
+        The `network` rows, with LUNA16's names of coordinates and four more columns: `first` and
+        `second` (each stage's probability), `is_hit`, and the `weight` with which each row counts.
     """
     rows = detections.rename(columns=TO_LUNA16)
-    place = _SCAN + COORDINATES
-    first_stage = rows[rows["subject"] == "first_stage"].set_index(place)["probability"]
-    candidates = rows[rows["subject"] == "network"].join(first_stage.rename("first"), on=place)
+    candidate_key = _SCAN + COORDINATES
+    first_stage_probability = rows[rows["subject"] == "first_stage"].set_index(candidate_key)[
+        "probability"
+    ]
+    candidates = rows[rows["subject"] == "network"].join(
+        first_stage_probability.rename("first"), on=candidate_key
+    )
 
     num_nodules = ((rows["subject"] == "nodule") & (rows["outcome"] != "not_counted")).sum()
     num_scans = candidates.groupby(_SCAN).ngroups
@@ -79,7 +90,7 @@ def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
 
 
 def fit_stage_weights(candidates: pd.DataFrame) -> tuple[float, ...] | None:
-    """Return the weights of the detector's stages, as `weigh_stages` does."""
+    """Fit how the stages' probabilities are combined into one; see `weigh_stages`."""
     return weigh_stages(
         candidates[_STAGES].to_numpy(float),
         candidates["is_hit"].to_numpy(bool),
@@ -100,7 +111,7 @@ def cross_calibrate(candidates: pd.DataFrame) -> pd.DataFrame:
 def reliability(
     candidates: pd.DataFrame, unsure_spots: Mapping[str, Sequence[Sequence[float]]]
 ) -> list[ReliabilityBin]:
-    """Return the share of nodules among the candidates of each probability.
+    """Return a reliability diagram: per range of probability, the share of real nodules.
 
     Args:
         candidates: With calibrated probabilities.
@@ -108,6 +119,7 @@ def reliability(
     """
     spot_rows = [[patient, *spot] for patient, spots in unsure_spots.items() for spot in spots]
     spot_table = pd.DataFrame(spot_rows, columns=["seriesuid", *COORDINATES, "diameter_mm"])
+    # `find_outcomes` pairs candidates and spots by `seriesuid`, so that column holds the patient.
     by_patient = candidates.assign(seriesuid=candidates["patient_id"])
     is_unsure = find_outcomes(by_patient, spot_table).is_hit
     counted = candidates.assign(
@@ -134,23 +146,27 @@ def reliability(
 
 
 def known_nodules(candidates: pd.DataFrame, nodules: pd.DataFrame) -> list[KnownNodule]:
-    """Return how the candidates found some nodules, which are rows of the table `detections`."""
+    """Return for each true nodule the rank and probability of the best candidate that hits it.
+
+    `nodules` are rows of the table `detections` whose `subject` is `nodule`.
+    """
     candidates_by_scan = candidates.groupby(_SCAN)
     known = []
-    for scan, in_scan in nodules.rename(columns=TO_LUNA16).groupby(_SCAN):
+    for scan, scan_nodules in nodules.rename(columns=TO_LUNA16).groupby(_SCAN):
         ranked = candidates_by_scan.get_group(scan).sort_values("probability")[::-1]
         probabilities = ranked["probability"].to_numpy(float)
-        hits = hit_matrix(ranked[COORDINATES].to_numpy(float), in_scan)
+        hits = hit_matrix(ranked[COORDINATES].to_numpy(float), scan_nodules)  # (candidate, nodule)
         num_others = int(np.sum(probabilities[~hits.any(1)] >= MIN_CANDIDATE_PROBABILITY))
-        for nodule, is_hit in zip(in_scan.to_dict("records"), hits.T, strict=True):
-            best = int(is_hit.argmax())
+        for nodule, is_hit in zip(scan_nodules.to_dict("records"), hits.T, strict=True):
+            # The candidates are ranked, so the first hit is the most probable one.
+            best_index = int(is_hit.argmax())
             known.append(
                 KnownNodule(
                     patient_id=nodule["patient_id"],
                     seed=nodule["seed"],
                     diameter_mm=nodule["diameter_mm"],
-                    rank=best + 1 if is_hit.any() else None,
-                    probability=probabilities[best] if is_hit.any() else None,
+                    rank=best_index + 1 if is_hit.any() else None,
+                    probability=probabilities[best_index] if is_hit.any() else None,
                     num_others=num_others,
                 )
             )

@@ -63,7 +63,8 @@ class PooledLogit(nn.Module):
         super().__init__()
         self.network = network
         self.mask = torch.as_tensor(mask)
-        # MONAI's occlusion ends by restoring this module's mode, and passes it on to the network.
+        # MONAI's occlusion ends by restoring this wrapper's train or eval mode, recursively. Left
+        # in the default mode, the wrapper would thus switch the network to training.
         self.eval()
 
     def forward(self, inputs: Tensor) -> Tensor:
@@ -150,10 +151,11 @@ def check_sanity(
         changed = randomised(network, untrained, share)
         changed_maps = explain_crop(changed, inputs, mask, methods=repeated, patch_vox=patch_vox)
         for method, heat_map in changed_maps.items():
-            # Outside its box, occlusion has no values.
+            # Occlusion has values only in its box. For other methods, () selects the whole map.
             box = occlusion_box(mask, patch_vox) if method == "occlusion" else ()
             spearman = rank_correlation(trained_maps[method][box], heat_map[box])
             rows.append({"method": method, "randomised_share": share, "spearman": spearman})
+    # The last share is 1, so `changed_maps` are now those of the fully randomised network.
     return SanityCheck(_scaled(trained_maps), _scaled(changed_maps), rows)
 
 
@@ -167,7 +169,7 @@ def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray 
     layer = coarsest_layer(network, inputs)
     if layer is None:
         return None
-    # MONAI leaves its hooks on the network.
+    # MONAI never removes the hooks that it registers, so it gets a copy of the network.
     pooled = copy.deepcopy(PooledLogit(network, mask))
     explain = GradCAM(
         pooled, f"network.{layer}", upsampler=_upsampler, postprocessing=lambda values: values
@@ -247,9 +249,10 @@ def occlusion_box(mask: BoolArray, patch_vox: Sequence[int]) -> tuple[slice, ...
 
 
 def coarsest_layer(network: nn.Module, inputs: Tensor) -> str | None:
-    """Return the name of the last convolution on the coarsest grid of several voxels, if any.
+    """Return the name of the convolution whose output has the fewest voxels, but more than one.
 
-    `inputs` is a crop to run the network on: (1, channel, z, y, x).
+    Of several such layers, it is the last to run; None if there is none. `inputs` is a crop to run
+    the network on: (1, channel, z, y, x).
     """
     _, calls = _trace_convolutions(network, inputs)
     sizes = {name: call.output[0, 0].numel() for name, call in calls.items()}
@@ -284,7 +287,10 @@ class _ConvolutionCall(NamedTuple):
 def _trace_convolutions(
     network: nn.Module, inputs: Tensor
 ) -> tuple[Tensor, dict[str, _ConvolutionCall]]:
-    """Return a network's output, and its convolutions by name, in the order in which they run."""
+    """Run a network, and return its output and each convolution's input and output.
+
+    Forward hooks record the convolutions by name, in the order in which they run.
+    """
     calls: dict[str, _ConvolutionCall] = {}
 
     def record(

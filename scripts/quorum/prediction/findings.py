@@ -73,7 +73,10 @@ class Finding:
 
     @property
     def texture(self) -> str | None:
-        """As rated; None without ratings. Solid tissue is solid: the rater knows only nodules."""
+        """The rated texture; None without ratings.
+
+        Unexplained solid tissue is always "solid", because the rating model knows only nodules.
+        """
         if self.ratings is None:
             return None
         return "solid" if self.is_unexplained else self.ratings.texture

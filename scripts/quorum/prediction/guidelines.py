@@ -113,6 +113,7 @@ class _Nodule:
         )
 
     def meets(self, when: GuidelineConditions) -> bool:
+        """Return whether the nodule meets all of a rule's conditions; None means any value."""
         # Lung-RADS compares diameters with one decimal, the Fleischner Society whole millimetres
         # (Bankier 2017, doi 10.1148/radiol.2017162894).
         return (
@@ -128,7 +129,11 @@ class _Nodule:
 
 
 def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interval]) -> _Nodule:
-    """Return a nodule with what its history adds to its sizes."""
+    """Return the nodule with its course: new, growing, slowly growing or stable.
+
+    A stable one also gets its earlier category and the days for which it has had that, by recursion
+    over the earlier intervals. The course stays None if only the nodule's size counts.
+    """
     if not history:
         return nodule
     *earlier_history, latest = history
@@ -145,6 +150,7 @@ def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interv
 
     # Even without growth, a nodule that reaches a higher category by size is classified by size.
     earlier = nodule.before(latest)
+    # Categories sort like their names.
     if _answer(guideline, nodule) > _answer(guideline, earlier):
         return nodule
     earlier = _with_course(guideline, earlier, earlier_history)
@@ -155,7 +161,10 @@ def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interv
 
 
 def _has_new_solid_part(nodule: _Nodule, latest: Interval) -> bool:
-    """Return whether a nodule was pure ground glass before. That counts however long it took."""
+    """Return whether a part-solid nodule had no solid part in the previous scan, and has one now.
+
+    This counts as growth, however long the interval was.
+    """
     had_none = round(nodule.before(latest).solid_diameter_mm, 1) == 0
     # ASSUME: a smaller solid part is a voxel or two, which noise can make (choice).
     has_one = nodule.solid_diameter_mm > GROWTH_MM
@@ -172,7 +181,10 @@ def _since_last_growth(history: Sequence[Interval], texture: str) -> Sequence[In
 
 
 def _is_growing(history: Sequence[Interval], texture: str) -> bool:
-    """Return whether a nodule, or a part-solid one's solid part, grew since any earlier scan."""
+    """Return whether a nodule grew faster than `GROWTH_MM` a year since any scan in `history`.
+
+    A time below a year counts as a whole year. Of a part-solid nodule, the solid part is measured.
+    """
     increase_mm = 0.0
     days = 0
     for interval in reversed(history):

@@ -40,10 +40,11 @@ def learned_tables(model: TrainedModel) -> dict[str, pd.DataFrame]:
 
 
 def first_layer_kernels(model: TrainedModel) -> FloatArray:
-    """Return the first layer's weights, (unit, y, x); no unit if they would show nothing.
+    """Return the first layer's weights as images, (unit, y, x).
 
-    Dense layers on pixels see the whole image, convolutions a few pixels. Channels are averaged,
-    and of kernels in 3D, the middle slice is returned.
+    The array is empty if the kernels are too small, or can't be arranged as images. A dense layer's
+    kernel covers the whole image. Channels are averaged, and of kernels in 3D, the middle slice is
+    returned.
     """
     # A dense layer's weight is (unit, input), a convolution's (unit, channel, [z,] y, x).
     layers = (weight for weight in model.weights.values() if weight.ndim > 1)

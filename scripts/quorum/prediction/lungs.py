@@ -88,10 +88,11 @@ class Lungs:
 
 
 def lungs_of(scan: Scan, *, is_required: bool = True) -> Lungs:
-    """Return a scan's lungs; their mask is empty if it is too small to show both.
+    """Find a scan's lungs, and where nodules can be. If none are found, their mask is empty.
 
     Raises:
-        InputError: If it is wide enough and shows none, unless they aren't required.
+        InputError: If none are found although `is_required`, and the scan is wide enough for a
+            chest.
     """
     image_hu, _, geometry = read_whole(scan, SPACING_MM)
     middle = body_middle(image_hu)

@@ -98,7 +98,10 @@ def _score_map(
 
 
 def _score_controls(predict: _Classifier, inputs: Tensor, mask: BoolArray, seed: int) -> _Scores:
-    """Return what the five tests give without a heat map: for the crop's centre, or by chance."""
+    """Return each test's control: its score for a guess that needs no network.
+
+    The guess is the crop's centre, or chance. The module's docstring says which, test by test.
+    """
     shape = np.reshape(mask.shape, (3, 1, 1, 1))
     from_center = np.indices(mask.shape) - (shape - 1) / 2  # (3, z, y, x) [voxels]
     is_central = (np.abs(from_center) <= shape / 4).all(0)

@@ -36,7 +36,11 @@ class Mass(NamedTuple):
         return self.prediction.region.name
 
     def is_matched_by(self, nodules: Sequence[NoduleMask]) -> bool:
-        """Return whether one of the masks that were segmented at its centre shows all of it."""
+        """Return whether a nodule has about this mass's volume, and so is the same lesion.
+
+        `nodules` are what the network for nodules segmented at the mass's centre. Only the volumes
+        are compared, by `SAME_LESION_VOLUME_RATIOS`; the overlap isn't checked.
+        """
         min_ratio, max_ratio = SAME_LESION_VOLUME_RATIOS
         volume_mm3 = self.segmentation.measurements.volume_mm3
         ratios = [nodule.measurements.volume_mm3 / volume_mm3 for nodule in nodules]
@@ -68,7 +72,10 @@ class MassFinder:
 
 
 def _as_mass(component: Component, probability: FloatArray, crop: LungCrop, name: str) -> Mass:
-    """Return a component of a map (z, y, x) of the lungs' crop, with its measurements."""
+    """Return one connected component as a `Mass`, with its masks and measurements.
+
+    `probability` is the network's map (z, y, x) of the whole `crop`, in which the component lies.
+    """
     mask = np.zeros(probability.shape, bool)
     mask[component.box] = component.mask
     # With a margin, only a mass at the crop's edge counts as truncated.

@@ -61,7 +61,8 @@ class NewImageSegmenter:
     def segment(self, image: NewImage) -> tuple[NDArray[np.uint8], Geometry]:
         """Return an image's mask (z, y, x) on its own grid, and that grid.
 
-        A voxel has 0, or the number of its structure, from 1. Of two, the later one counts.
+        A voxel has 0, or the number of its structure, from 1. Where structures overlap, it has the
+        highest of their numbers.
 
         Raises:
             Dropped: If the image can't be used.
@@ -95,18 +96,19 @@ def list_images(folder: Path, num_channels: int) -> list[NewImage]:
         return _list_series(folder)
     if read_header(next(iter(files.values()))).num_channels != num_channels:
         return _group_channels(folder, files, num_channels)
-    # Photographs are often numbered too: only the number of a first channel is dropped.
+    # Each file holds all channels. The ending _0000 is dropped from the names only if all files
+    # have it; otherwise it may be a serial number, as is common for photographs.
     is_numbered = all(stem.endswith(_FIRST_CHANNEL) for stem in files)
     suffix = _FIRST_CHANNEL if is_numbered else ""
     return [NewImage(stem.removesuffix(suffix), folder, (path,)) for stem, path in files.items()]
 
 
 def read_as_sample(image: NewImage, run: RunSpec) -> tuple[Sample, Geometry]:
-    """Return an image as a run saw its training images, and the image's own grid.
+    """Return an image as a sample with the run's spacing, and the image's own grid.
 
     Raises:
         Dropped: If the image can't be used.
-        InputError: If it has another number of channels than those.
+        InputError: If it has another number of channels than the training images.
     """
     case = Case(
         name=image.name,
@@ -184,10 +186,15 @@ def _write_shard(path: Path, sample: Sample, run: RunSpec) -> None:
 def _label_mask(
     probabilities: FloatArray, thresholds: FloatArray, grid: Geometry, geometry: Geometry
 ) -> NDArray[np.uint8]:
-    """Resample probabilities (structure, z, y, x) from `grid` to `geometry`, and threshold them."""
+    """Return one label image (z, y, x) on `geometry`: 0, or the structure's number, from 1.
+
+    The probabilities (structure, z, y, x) are resampled from `grid` and thresholded. Where
+    structures overlap, the last one wins.
+    """
     axial = axial_geometry(geometry)
     resampled = resample_all(probabilities, grid, axial.canonical())
     mask = np.zeros(axial.shape, np.uint8)
     for structure, threshold in enumerate(thresholds):
         mask[resampled[structure] >= threshold] = structure + 1
+    # Undo the canonical directions and the axial order of the axes.
     return flip_array(mask, axial.canonical_flips()).transpose(np.argsort(geometry.axial_order()))

@@ -21,6 +21,7 @@ def in_order_of_concern(findings: Sequence[Finding]) -> list[Finding]:
     A user's own keep their order and come first. The others follow by their highest possible
     Lung-RADS category, then by their diameter; the probability only breaks ties.
     """
+    # Only detected findings have a probability; a user's clicks and boxes have None.
     users_own = [finding for finding in findings if finding.probability is None]
     detected = [finding for finding in findings if finding.probability is not None]
     return users_own + sorted(detected, key=_concern, reverse=True)

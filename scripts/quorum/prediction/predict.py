@@ -157,7 +157,10 @@ class MaskSampler:
         self._network = cast(SamplesMasks, model.load_network(self._device))
 
     def sample(self, index: int, box: IntArray) -> BoolArray:
-        """Return where the first head's probability exceeds one half: (draws, z, y, x) in a box."""
+        """Draw masks of a nodule, (draws, z, y, x), in the crop `box`: z0 y0 x0 z1 y1 x1.
+
+        A mask is where the probability of the network's first head exceeds one half.
+        """
         store = load_store(self._samples, [index], device=self._device)
         draw = plain_draw([0], [box[:3].tolist()])
         inputs = crop_batch(store, draw, self._settings.crop_vox, self._settings).inputs
@@ -193,7 +196,7 @@ class _ClickOutputs(NamedTuple):
 
 
 class _Network:
-    """Sees one crop around each click, shifted to stay inside the stored cube."""
+    """A network in an ensemble. It sees a crop around each click, kept inside the stored cube."""
 
     def __init__(self, model: TrainedModel, samples: SampleSet, *, allow_flips: bool) -> None:
         self._settings = model.settings
@@ -219,7 +222,7 @@ class _Network:
 
 
 class _Baseline:
-    """Sees the whole cube."""
+    """A baseline with the interface of `_Network`. It sees the whole cube, not a crop."""
 
     operating_point = _BASELINE_OPERATING_POINT
 
@@ -232,7 +235,8 @@ class _Baseline:
         masks = []
         for click in clicks:
             case = load_case(self._samples, index, click)
-            # The oracle gets the true centre, with the click's error.
+            # Only the baseline `ball_oracle` uses the true centre. To give it the same error as the
+            # other methods, the centre moves by this click's offset from the first click.
             case = replace(case, center=case.center + (click - clicks[0]))
             masks.append(apply_baseline(self._model.settings.method, self._model.numbers, case))
         probabilities = np.stack(masks).astype(np.float32)

@@ -241,7 +241,7 @@ class Predictions:
 
     @property
     def shows_probability(self) -> bool:
-        """Whether pictures can show the probability. Of several structures, they show the masks."""
+        """Whether pictures can show the probability: it is stored, and there is one structure."""
         return "probability" in self.arrays and len(self.central) == 1
 
     def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:

@@ -58,6 +58,7 @@ class NoduleRater:
                 torch.sigmoid(self._network.predict(inputs.flip(dimensions)))
                 for dimensions in flipped_dimensions(self._run.settings.flip_axes)
             ]
+        # (1, outputs): for each level of each rating, the share of readers who would rate higher.
         shares = torch.stack(shares_by_flip).mean(0).cpu().numpy()
         distribution = moments(shares)
         means = distribution.mean[0].tolist()
@@ -75,7 +76,8 @@ class NoduleRater:
 
     def _inputs(self, scan: Scan, nodule: NoduleMask) -> Tensor:
         """Return the network's input: the crop around a nodule, and its mask; (1, 2, z, y, x)."""
-        # Centre the crop on one of the mask's voxels: resampled between them, its edge is ragged.
+        # Centre the crop on a voxel of the mask's grid. On a grid that is shifted by a fraction of
+        # a voxel, the resampled mask would get a ragged edge.
         center_lps_mm = nodule.geometry.index_to_lps(np.array(nodule.mask.shape) // 2)
         grid = point_region(scan, center_lps_mm, self._run, name="rated").geometry
         image_hu = torch.from_numpy(read_grid(scan, grid).image).float()

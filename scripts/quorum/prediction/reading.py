@@ -121,9 +121,9 @@ def read_scan(
 
     The series is checked and resampled like the training data. The detector finds candidates in
     the lungs, and a network segments the crop around each. No candidate is lost: one inside an
-    earlier finding is named there, and where no whole nodule of at least 3 mm can be segmented, the
-    finding has only its place. A second network finds masses. Where the first can't segment one
-    whole, it is listed as solid tissue, with the second's coarser mask.
+    earlier finding is added to that finding's `candidates`, and where no whole nodule of at least
+    3 mm can be segmented, the finding has only its place. A second network finds masses. If the
+    first can't segment one whole, it is listed as solid tissue, with the second's coarser mask.
 
     Example:
         reading = quorum.read_scan("my_scan")
@@ -341,37 +341,18 @@ def _segment_regions(
 ) -> tuple[list[Finding], list[SegmentedRegion]]:
     """Segment each region; return the findings, and the regions that were segmented.
 
-    A detector's candidate inside an earlier finding is only named there. Any other candidate
-    becomes a finding even if no whole nodule is segmented at it. Each of the `masses` has a region
-    of its name, and keeps its own mask unless the nodule segmented there shows all of it.
+    Each of the `masses` has a region of its name.
     """
     mass_by_region = {mass.name: mass for mass in masses}
-    origin = _origin(scan, segmenter.run)
-    findings: list[Finding] = []
-    segmented = []
+    collector = _FindingCollector(scan, lungs, segmenter)
     for region in progress(regions, "regions"):
-        candidate = region.click_lps_mm if region.probability is not None else None
-        if candidate and _add_to_known_finding(findings, candidate, region):
-            continue
-        prediction, nodules = segmenter.segment(scan, region, lungs)
-        if candidate:
-            nodules = [nodule for nodule in nodules if nodule.is_whole_nodule]
-        mass = mass_by_region.get(region.name)
-        is_unexplained = False
-        if mass and not mass.is_matched_by(nodules):
-            prediction = mass.prediction
-            nodules = [mass.segmentation]
-            is_unexplained = True
-        for nodule in nodules:
-            center_lps_mm = nodule.measurements.center_lps_mm
-            # A candidate just outside a known finding can lead to the same lesion.
-            if not (candidate and _add_to_known_finding(findings, center_lps_mm, region)):
-                finding = _new_finding(region, center_lps_mm, nodule, lungs, origin)
-                findings.append(replace(finding, is_unexplained=is_unexplained))
-        if candidate and not nodules:
-            findings.append(_new_finding(region, candidate, None, lungs, origin))
-        segmented.append(SegmentedRegion(prediction, region.click_lps_mm, len(nodules)))
+        if region.probability is None:
+            collector.add_users_region(region)
+        else:
+            collector.add_candidate(region, mass_by_region.get(region.name))
 
+    findings = collector.findings
+    segmented = collector.segmented
     num_empty = sum(not region.num_nodules for region in segmented)
     dropped = {"inside another finding": len(regions) - len(segmented), "not segmented": num_empty}
     log_counts(
@@ -382,32 +363,81 @@ def _segment_regions(
     return findings, segmented
 
 
-def _add_to_known_finding(findings: list[Finding], point_lps_mm: Point, region: Region) -> bool:
-    """Name a candidate's region in the first finding at a point; return whether there is one."""
-    for index, finding in enumerate(findings):
-        if not finding.contains(point_lps_mm):
-            continue
+@dataclass
+class _FindingCollector:
+    """Segments the regions of a scan one after the other, and collects their findings."""
+
+    scan: Scan
+    lungs: Lungs
+    segmenter: RegionSegmenter
+    findings: list[Finding] = field(default_factory=list)
+    segmented: list[SegmentedRegion] = field(default_factory=list)
+
+    def add_users_region(self, region: Region) -> None:
+        """Add a finding for each nodule that is segmented at a click, in a box or in the scan."""
+        prediction, nodules = self.segmenter.segment(self.scan, region, self.lungs)
+        self.segmented.append(SegmentedRegion(prediction, region.click_lps_mm, len(nodules)))
+        for nodule in nodules:
+            self.findings.append(self._finding(region, nodule.measurements.center_lps_mm, nodule))
+
+    def add_candidate(self, region: Region, mass: Mass | None) -> None:
+        """Add a network's candidate: to the finding that it lies in, or else as a new one.
+
+        If no whole nodule is segmented at it, the new finding has only its place. A `mass` keeps
+        its own, coarser mask, unless the nodule segmented at its centre has about its volume.
+        """
+        click_lps_mm = region.click_lps_mm
+        assert click_lps_mm is not None, "a candidate is a point"
+        if (index := self._index_at(click_lps_mm)) is not None:
+            self._merge_into(index, region)
+            return
+
+        prediction, nodules = self.segmenter.segment(self.scan, region, self.lungs)
+        nodules = [nodule for nodule in nodules if nodule.is_whole_nodule]
+        keeps_mass_mask = False
+        if mass and not mass.is_matched_by(nodules):
+            prediction = mass.prediction
+            nodules = [mass.segmentation]
+            keeps_mass_mask = True
+        self.segmented.append(SegmentedRegion(prediction, click_lps_mm, len(nodules)))
+
+        if not nodules:
+            self.findings.append(self._finding(region, click_lps_mm, nodule=None))
+        for nodule in nodules:
+            center_lps_mm = nodule.measurements.center_lps_mm
+            # A candidate just outside a known finding can lead to the same lesion.
+            if (index := self._index_at(center_lps_mm)) is not None:
+                self._merge_into(index, region)
+            else:
+                finding = self._finding(region, center_lps_mm, nodule)
+                self.findings.append(replace(finding, is_unexplained=keeps_mass_mask))
+
+    def _index_at(self, point_lps_mm: Point) -> int | None:
+        """Return the index of the first finding whose mask contains a point."""
+        for index, finding in enumerate(self.findings):
+            if finding.contains(point_lps_mm):
+                return index
+        return None
+
+    def _merge_into(self, index: int, region: Region) -> None:
+        """Add a region to a finding's `candidates`. The higher of both probabilities stays."""
+        finding = self.findings[index]
         probability = finding.probability
         if probability is not None and region.probability is not None:
             probability = max(probability, region.probability)
         candidates = (*finding.candidates, region.name)
-        findings[index] = replace(finding, candidates=candidates, probability=probability)
-        return True
-    return False
+        self.findings[index] = replace(finding, candidates=candidates, probability=probability)
 
-
-def _new_finding(
-    region: Region, center_lps_mm: Point, nodule: NoduleMask | None, lungs: Lungs, origin: Origin
-) -> Finding:
-    return Finding(
-        center_lps_mm=center_lps_mm,
-        side=lungs.side_of(center_lps_mm),
-        probability=region.probability,
-        region=region.name,
-        candidates=() if region.probability is None else (region.name,),
-        segmentation=nodule,
-        origin=origin,
-    )
+    def _finding(self, region: Region, center_lps_mm: Point, nodule: NoduleMask | None) -> Finding:
+        return Finding(
+            center_lps_mm=center_lps_mm,
+            side=self.lungs.side_of(center_lps_mm),
+            probability=region.probability,
+            region=region.name,
+            candidates=() if region.probability is None else (region.name,),
+            segmentation=nodule,
+            origin=_origin(self.scan, self.segmenter.run),
+        )
 
 
 def _origin(scan: Scan, run: RunSpec) -> Origin:

@@ -52,6 +52,7 @@ class RegionPrediction:
     def nodules(self) -> list[NoduleMask]:
         """Return the connected components, the largest first; at a click, only the nearest."""
         mask = self.mask
+        # A region with a point but without a user's box (`inside`) is that of a click.
         if self.region.point_zyx_vox is not None and self.region.inside is None:
             mask = nearest_component(mask, self.region.point_zyx_vox)
         labels, num_components = ndimage.label(mask)
@@ -106,9 +107,10 @@ class RegionSegmenter:
     ) -> tuple[RegionPrediction, list[NoduleMask]]:
         """Return the prediction in a region, and its nodules.
 
-        If a nodule reaches beyond the crop around a click, the voxels grow until it fits: a mass
-        then looks like the nodules that the network learned from. The crop also moves to the
-        nodule's centre. If it never fits, the first prediction is kept.
+        If a click gives a nodule that is cut off by the crop, or lies deep in a mass, the
+        prediction is repeated with ever larger voxels, centred on the nodule. The crop then covers
+        more, and a mass looks like the nodules that the network learned from. If the nodule never
+        fits, the first prediction is returned.
         """
         first_prediction = self.predict(scan, region, lungs)
         first_nodules = first_prediction.nodules()

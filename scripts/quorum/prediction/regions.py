@@ -69,7 +69,8 @@ def point_region(
     _require_inside(scan.geometry, point)
     crop_vox = np.array(run.settings.crop_vox)
     spacing_mm = enlargement * run.spacing_mm
-    # As in training, the click is on the voxel half a crop from the first one.
+    # As in training, the click lies on the voxel with the index `crop_vox // 2`. Along an even
+    # side, that is half a voxel from the crop's centre, so the grid is shifted to make up for it.
     click_vox = crop_vox // 2
     shift_zyx_mm = (click_vox - (crop_vox - 1) / 2) * spacing_mm
     center = point - scan.geometry.canonical().direction @ shift_zyx_mm[::-1]

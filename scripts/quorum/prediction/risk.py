@@ -86,12 +86,13 @@ def brock_risk(
         patient: What is known of the patient.
         long_axis_mm: The nodule's largest diameter in an axial slice.
         texture: `solid`, `part-solid` or `ground glass`; None if unknown, like the next two.
-        is_spiculated: Whether its margin is.
+        is_spiculated: Whether the nodule's margin is spiculated.
         lobe: Where it lies.
         num_nodules: In the whole scan.
     """
     ages_years = UNKNOWN_AGES_YEARS if patient.age_years is None else [patient.age_years]
     textures = [texture] if texture else ["solid", "part-solid", "ground glass"]
+    # What each input may add to the logit: one value if it is known, several if it isn't.
     possible_terms = {
         "age": [BROCK["per_year"] * (age - BROCK["mean_age_years"]) for age in ages_years],
         "sex": _terms("female", patient.sex == "female" if patient.sex else None),

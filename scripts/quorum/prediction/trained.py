@@ -43,6 +43,7 @@ def trained_models(place: str | Path) -> Iterator[ModelFile]:
         task = model.settings.task.name
         if task not in PRETRAINED_TASKS or (place.is_dir() and _is_trial(model)):
             continue
+        # Only a run on whole images names its structures; for nodules' cubes, there are none.
         is_whole = task == "segmentation" and bool(model.run.structures)
         if not why_unfit(model, is_whole=is_whole):
             yield ModelFile(WHOLE if is_whole else task, path, model)
@@ -125,7 +126,7 @@ def refuse_unfit(model: TrainedModel) -> None:
 
 
 def _is_trial(model: TrainedModel) -> bool:
-    """Return whether a model is only there to be compared: of a sweep, or of few patients."""
+    """Return whether a model was trained only for comparison: in a sweep, or on fewer patients."""
     return SWEEP_SEPARATOR in model.run.experiment.name or bool(model.settings.training_patients)
 
 

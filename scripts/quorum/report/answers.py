@@ -52,6 +52,7 @@ def answer_items(facts: StudyFacts) -> dict[str, Answer]:
     answers = {}
     for name, entry in load_yaml(CARD_TEMPLATES / "answers.yaml").items():
         template = AnswerTemplate.parse(entry, f"the answer {name}")
+        # An answer without `only_if` never gets its addition.
         addition = template.addition if conditions.get(template.only_if or "") else ""
         text = " ".join(f"{template.text} {addition}".format(**phrases).split())
         link = _link_to(template.section) if text and template.section else None
@@ -128,7 +129,7 @@ def _cohort_phrases(facts: StudyFacts) -> dict[str, str]:
 
 
 def format_spacing(facts: StudyFacts) -> str:
-    """Return the side [mm] of the cubes' voxels."""
+    """Return the side [mm] of the samples' voxels as text; `not reported` if none is set."""
     spacing_mm = facts.study.make_samples.spacing_mm
     return f"{spacing_mm[0]:g}" if spacing_mm else NOT_REPORTED
 

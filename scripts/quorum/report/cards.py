@@ -135,7 +135,8 @@ def _describe_networks(facts: StudyFacts) -> str:
 def _describe_recipes(facts: StudyFacts) -> list[str]:
     """Return a sentence for each distinct way to train, with the experiments that share it.
 
-    Of more than `MAX_RECIPES`, only the last is described, and the others are counted.
+    If there are more than `MAX_RECIPES` ways, only the last is described. A second sentence then
+    counts the experiments that were trained in the other ways.
     """
     names_by_recipe: dict[str, list[str]] = {}
     for network in facts.networks:
@@ -152,5 +153,8 @@ def _describe_recipes(facts: StudyFacts) -> list[str]:
 
 
 def _escape_cell(text: object) -> str:
-    """Keep text, such as that of a DICOM header, from opening a tag or ending a table's cell."""
+    """Return untrusted text, such as that of a DICOM header, made safe for a Markdown table.
+
+    A `<` that would open an HTML tag is escaped, and a `|`, which would end the cell, becomes `/`.
+    """
     return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/")

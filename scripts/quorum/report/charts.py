@@ -285,10 +285,10 @@ def confusion_matrix(name: str, title: str, confusion: pd.DataFrame, experiment:
 
 
 def short_label(label: str) -> str:
-    """Return a label that fits beside a chart.
+    """Return a label shortened to fit beside a chart.
 
-    It is shortened in the middle, because the points of a sweep differ at the end. Of a sweep's
-    settings, only the values are kept.
+    The `~setting=value` parts in the name of a sweep's experiment are reduced to their values. If
+    the label is still too long, its middle is cut out, because such names differ at the end.
     """
     # `unet~rate=0.1` becomes `unet, 0.1`.
     label = re.sub("~[^~=]+=", ", ", label)
@@ -299,7 +299,10 @@ def short_label(label: str) -> str:
 
 
 def _add_plot(canvas: Canvas, x_label: str, y_label: str, **margins: float) -> Axes:
-    """Return labelled axes with horizontal grid lines; `margins` [px] are `Canvas.add_axes`'."""
+    """Add labelled axes with horizontal grid lines to a canvas, and return them.
+
+    `margins` [px] are passed on to `Canvas.add_axes`.
+    """
     axes = canvas.add_axes(**margins)
     axes.set(xlabel=x_label, ylabel=y_label)
     axes.grid(axis="y")
@@ -380,7 +383,10 @@ def _draw_dots(
 
 
 def _draw_line(canvas: Canvas, axes: Axes, line: Line, color: str, scale: float) -> str:
-    """Draw a line with its band and dots, with y times `scale`; return its description."""
+    """Draw a line with its confidence band and its dots, with all y values multiplied by `scale`.
+
+    Return a phrase with the line's first and last value, for the figure's description.
+    """
     x = np.asarray(line.x, dtype=float)
     y = scale * np.asarray(line.y, dtype=float)
     low = scale * np.asarray(line.low, dtype=float)
@@ -393,7 +399,10 @@ def _draw_line(canvas: Canvas, axes: Axes, line: Line, color: str, scale: float)
     if not len(y):
         return f"{line.label} has no values"
     if line.has_dots:
-        points = [Point(a, b, f"{line.label}, {a:g}: {b:.3f}") for a, b in zip(x, y, strict=True)]
+        points = [
+            Point(dot_x, dot_y, f"{line.label}, {dot_x:g}: {dot_y:.3f}")
+            for dot_x, dot_y in zip(x, y, strict=True)
+        ]
         _draw_dots(canvas, axes, points, color)
     return f"{line.label} from {format_number(y[0])} to {format_number(y[-1])}"
 
@@ -433,5 +442,9 @@ def _draw_confusion_cell(
 
 
 def _class_order(name: str) -> tuple[bool, int, str]:
-    """Return a sort key: words first, then whole numbers by value, and names with `not ` last."""
+    """Return the key by which a confusion matrix sorts the names of its classes.
+
+    Words come first, then whole numbers by value, and last the names that start with `not `.
+    """
+    # Sorting digits by their length first puts "9" before "10".
     return name.startswith("not "), len(name) if name.isdigit() else 0, name

@@ -77,7 +77,7 @@ class ExperimentFacts:
 
     @property
     def dice_with_others(self) -> Record | None:
-        """The model's mean Dice with the majority of the other readers, one being left out."""
+        """The model's mean Dice with the majority of the readers, of whom one is left out."""
         return self.means.get(("dice", "others"))
 
     @property
@@ -134,6 +134,7 @@ class StudyFacts:
         runs: dict[str, list[RunRecord]] = {}
         for record in map(load_record, records):
             runs.setdefault(record.run.experiment.name, []).append(record)
+        # The subset `whole` has all samples except nodules that extend beyond their cube.
         summary = python_rows(frames["summary"].query("subset == 'whole'"))
         experiments = []
         for name, experiment_runs in runs.items():
@@ -154,7 +155,7 @@ class StudyFacts:
 
     @property
     def network(self) -> ExperimentFacts | None:
-        """The last network, which the documents are about."""
+        """The last experiment that trains a network, which the documents describe; else None."""
         return self.networks[-1] if self.networks else None
 
     @property
@@ -186,7 +187,11 @@ class StudyFacts:
 
     @functools.cached_property
     def parts(self) -> dict[str, dict[str, Record]]:
-        """The first row of Table 1 for each part of the split and each characteristic."""
+        """The rows of the table `table_one` (the cohort's description), by part and characteristic.
+
+        A part is one of the split, or `all`. If a characteristic has several rows, the first is
+        kept.
+        """
         parts: dict[str, dict[str, Record]] = {}
         for row in python_rows(self.tables["table_one"]):
             parts.setdefault(row["part"], {}).setdefault(row["characteristic"], row)
@@ -253,13 +258,17 @@ class StudyFacts:
 
     @property
     def fifth_reader_result(self) -> str:
-        """The main experiment's fifth-reader test in sentences, on the test set if that is open."""
+        """The result of the main experiment's fifth-reader test, in sentences.
+
+        It is the result on the test set if there is one, or else that of the cross-validation.
+        """
         rows = self._main_rows("fifth_reader")
         rows = [row for row in rows if row["part"] == TEST_PART] or rows
         if not rows:
             return (
                 f"{self.main_name} was not tested as a fifth reader: no nodule has the endpoints."
             )
+        # There is one row per endpoint. Part, counts and verdict are quoted from the first.
         first = rows[0]
         label = LIDC_TERMS.code_label
         advantages = ", ".join(

@@ -100,6 +100,7 @@ class Figure:
 
     def standalone(self, data_kind: str) -> str:
         """Return an SVG file for assets/figures, with a warning if the images aren't real."""
+        # The file lies two folders below the pages that its links point to.
         body = str(self.body).replace('<a href="', '<a href="../../')
         svg = render_fragment(
             "figure.svg.j2",
@@ -144,16 +145,17 @@ class Canvas:
         return axes
 
     def tooltip(self, text: str, link: str | None = None) -> str:
-        """Return the `url` that gives an artist a tooltip and, optionally, a link.
+        """Register a tooltip with an optional link; return a placeholder for an artist's `url`.
 
-        Matplotlib has no tooltips, but wraps an artist with a URL in an element of its own.
+        Matplotlib has no tooltips, but it wraps an artist that has a URL in an SVG `<a>` element.
+        `finish` finds that element by the placeholder, and gives it the tooltip and the link.
         """
         url = f"tooltip:{len(self._tooltips)}"
         self._tooltips[url] = (text, link)
         return url
 
     def finish(self, title: str, description: str) -> Figure:
-        """Return the figure as it is now."""
+        """Render the drawing as SVG, and return it as a `Figure` that a page can embed."""
         stream = io.BytesIO()
         self.figure.savefig(stream, format="svg")
         root = ElementTree.fromstring(stream.getvalue())
@@ -187,7 +189,10 @@ class Canvas:
 
     @staticmethod
     def _add_tooltip(anchor: ElementTree.Element, text: str, link: str | None) -> None:
-        """Turn the link that matplotlib made of a `tooltip` URL into a tooltip, and a real link."""
+        """Give a tooltip to the `<a>` element that matplotlib made for a placeholder URL.
+
+        With a `link`, the element then points there. Without one, it becomes a plain group.
+        """
         anchor.attrib.clear()
         if link:
             anchor.attrib.update({"href": link, "aria-label": text})
@@ -207,7 +212,7 @@ def open_canvas(name: str, width: float = WIDTH, height: float = HEIGHT) -> Iter
 
 
 def series_color(number: int) -> str:
-    """Return a colour of the palette; they repeat."""
+    """Return the palette's colour with this number. After the last one, the colours repeat."""
     return SERIES_COLORS[number % len(SERIES_COLORS)]
 
 

@@ -46,7 +46,7 @@ def format_interval(
 
 
 def format_percent(share: float) -> str:
-    """Return a share in percent; with one decimal above 90 %, where it matters."""
+    """Return a share (0 to 1) as whole percent, but with one decimal between 90 and 100 %."""
     digits = 1 if 0.9 < share < 1 else 0
     return f"{100 * share:.{digits}f}{NO_BREAK_SPACE}%"
 
@@ -67,7 +67,7 @@ def capitalize(text: str) -> str:
 
 
 def slug(text: str) -> str:
-    """Return a name without the characters at which the report's search would split it."""
+    """Return a name as one word for the report's search: lower case, with `_` between its parts."""
     return re.sub(r"\W+", "_", text.lower())
 
 
@@ -81,7 +81,7 @@ def python_value(value: Any) -> Any:
 
 
 def python_rows(frame: pd.DataFrame) -> list[Record]:
-    """Return the rows of any table."""
+    """Return a table's rows as dicts of plain Python values, with None for missing values."""
     return [
         {column: python_value(value) for column, value in row.items()}
         for row in frame.to_dict("records")

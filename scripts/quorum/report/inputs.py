@@ -101,12 +101,13 @@ class ReportInputs:
     def terms(self) -> Terms:
         """What this data set's samples, patients and readers are called, and its unit."""
         source = self.study.source
+        # Only a study of LIDC-IDRI's nodules has the table `nodules`.
         is_lidc = "nodules" in self.tables
         has_nodules = is_lidc or "detections" in self.tables
         sample = "nodule" if is_lidc else source.sample_noun
         patient = "phantom" if self.data_kind == "phantom" else source.owner_noun
         if self.samples is not None and (self.samples.sample_id == self.samples.patient_id).all():
-            patient = sample  # nobody knows whose they are
+            patient = sample  # the data set names no patients: each sample is its own
         return Terms(
             sample=sample,
             patient=patient,
@@ -163,10 +164,11 @@ class ReportInputs:
         return [name for name in ordered_names if name in names and name != _READERS]
 
     def main_experiment(self, candidates: Iterable[str]) -> str:
-        """Return which of some experiments to show first; "" if there are none.
+        """Return the experiment among the candidates that the report shows first; "" for none.
 
-        That is the last network in the configuration, if possible not a point of a sweep. Scores
-        play no part. Once the test set was used, it is the network that the analysis plan names.
+        It prefers, in this order: experiments that were scored on the test set as the analysis plan
+        says, networks that see the images, and such networks that aren't part of a sweep. Of those
+        that remain, the last in the configuration is chosen. Scores play no part.
         """
         candidate_names = set(candidates)
         names = [name for name in self.experiments if name in candidate_names]
@@ -188,6 +190,7 @@ class ReportInputs:
     def settings_of(self, experiment: str) -> TrainingConfig:
         """Return the settings of an experiment in the table `runs`."""
         runs = self.tables["runs"]
+        # The column `diff` holds the experiment's changes to the block `train_model`.
         changes = json.loads(runs.loc[runs["experiment"] == experiment, "diff"].iloc[0])
         return self.study.train_model.with_changes(changes, f"the experiment {experiment}")
 
@@ -279,7 +282,7 @@ class ReportInputs:
         for table in self.tables.values():
             table_kinds = set(table["data_kind"].dropna()) if "data_kind" in table else set()
             if "pasted" in table_kinds:
-                table_kinds.discard("scan")  # such a study also has its scans as they are
+                table_kinds.discard("scan")  # a study of pasted nodules also has plain scans
             data_kinds |= table_kinds
         return data_kinds - {"empty"}
 
@@ -292,7 +295,10 @@ class ReportInputs:
 
     @functools.cached_property
     def _image_networks(self) -> set[str]:
-        """The networks that see the images. The others only show what these have to beat."""
+        """The names of the experiments that train a network on the images.
+
+        This excludes baselines, and control networks that see only the coverage.
+        """
         names = {run.experiment for run in self.predictions if run.method == "network"}
         runs = self.tables.get("runs")
         if runs is None:
@@ -329,7 +335,10 @@ def read_study_tables(paths: Iterable[Path]) -> StudyTables:
 
 
 def _table_files(path: Path) -> list[Path]:
-    """Return the CSV files with metadata anywhere below a folder; of a file, that file."""
+    """Return all CSV files below a folder that have a metadata file.
+
+    If there are none, as when `path` is itself a file, return just `path`.
+    """
     metadata_files = sorted(path.rglob(f"*.csv{_METADATA_SUFFIX}"))
     files = [file.with_name(file.name.removesuffix(_METADATA_SUFFIX)) for file in metadata_files]
     return files or [path]

@@ -107,7 +107,11 @@ class Terms:
         return f"{samples} of {format_count(num_patients, self.patient)}"
 
     def column_label(self, column: str) -> str:
-        """Return a column's name as text, with its unit after a comma: `diameter, mm`."""
+        """Return a column's name as a heading: `diameter_mm` becomes `diameter, mm`.
+
+        A leading `num_`, `is_` or `has_` and a trailing `_id` are dropped. Words such as `patients`
+        are replaced by the data set's own nouns.
+        """
         parts = column.removesuffix("_id").split("_")
         if len(parts) > 1 and parts[0] in _NAME_PREFIXES:
             parts = parts[1:]
@@ -133,6 +137,8 @@ class Terms:
         if measure.startswith("share_marked_by_"):
             num_readers = measure.removeprefix("share_marked_by_")
             return f"fraction of nodules marked by {num_readers} of 4 readers"
+        # `reader_dice` and `dice_difference` are labelled after `dice`. A name with neither affix
+        # has the side "model", and at this point is no known measure.
         side, plain_measure = split_measure(measure)
         if side == "model":
             return self.column_label(measure)
@@ -140,7 +146,7 @@ class Terms:
         return f"reader’s {label}" if side == "reader" else f"{label}, model − reader"
 
     def code_label(self, column: str, code: object) -> str:
-        """Return a value of a table's column as text."""
+        """Return the text that the report shows for `code`, a value in this column of a table."""
         if isinstance(code, bool):
             return "yes" if code else "no"
         if isinstance(code, list):

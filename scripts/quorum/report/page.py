@@ -65,6 +65,7 @@ def report_files(inputs: ReportInputs) -> Iterator[File]:
         section = section_type(inputs)
         content = section.build()
         if content is not None:
+            # The kind "none" keeps the warning about simulated images off the section.
             data_kind = inputs.data_kind if section.depends_on_images else "none"
             yield from _asset_files(content, data_kind)
             rendered_sections.append(_render_section(templates, name, section, content, data_kind))
@@ -158,7 +159,11 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
 
 
 def _chance_points(num_patients: int) -> int | None:
-    """Return half the 95 % interval of a proportion near 0.5 [%]; None with enough patients."""
+    """Return by how many percentage points a proportion can be off by chance in a small study.
+
+    This is half the width of the 95 % confidence interval of a proportion near 0.5. It is None if
+    there are no patients, or at least `_FEW_PATIENTS`.
+    """
     if not 0 < num_patients < _FEW_PATIENTS:
         return None
     standard_error = math.sqrt(0.5 * 0.5 / num_patients)

@@ -54,7 +54,7 @@ class View:
         return View(center_zyx, [center - side_vox // 2 for center in center_zyx], side_vox, is_2d)
 
     def left_of(self, plane: int) -> int:
-        """Return a plane's first column in the picture."""
+        """Return the pixel column at which a plane starts; 0 is axial, 1 coronal, 2 sagittal."""
         return plane * (self.side_vox + _GAP_VOX)
 
 
@@ -128,9 +128,11 @@ def standalone(svg: Markup) -> str:
 
 
 def choose_view(union: BoolArray, consensus: BoolArray) -> View:
-    """Return the planes through the consensus' largest areas, around the union of all readers.
+    """Return the three planes and the square window in which to show a sample's masks.
 
-    Both are (z, y, x). If they are empty, the centre is shown. A 2D image (z = 1) is shown whole.
+    Each plane cuts the consensus where its area is largest (or the union, if the consensus is
+    empty). The window is centred on the union of all readers' masks. Both masks are (z, y, x). If
+    both are empty, the sample's centre is shown. A 2D image (z = 1) is shown whole.
     """
     center = [length // 2 for length in union.shape]
     if union.shape[0] == 1:
@@ -168,8 +170,9 @@ def cut_planes(volume: Array, view: View) -> list[Array]:
 def display_levels(image: Array, *, is_hu: bool) -> Array:
     """Return an image (channel, z, y, x) as it is displayed: uint8 (z, y, x, 1 or 3).
 
-    The first three channels of bytes are colours. Otherwise the first channel is shown: CT in the
-    lung window, other images from their 1st to their 99th percentile.
+    A uint8 image with three or more channels is shown in colour, with the first three as RGB.
+    Otherwise the first channel is shown in grey: CT in the lung window, other images from their 1st
+    to their 99th percentile.
     """
     if image.dtype == np.uint8 and len(image) >= 3:
         return np.moveaxis(image[:3], 0, -1)
@@ -215,7 +218,10 @@ def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
 
 
 def stored_images(table: pd.DataFrame, column: str) -> list[Array]:
-    """Return the images (y, x) in a column of a table with `num_rows` and `num_columns`."""
+    """Return one image (y, x) per row of a table, which stores its pixels flattened in `column`.
+
+    The table's columns `num_rows` and `num_columns` give each image's shape.
+    """
     rows = table[[column, "num_rows", "num_columns"]].itertuples(index=False)
     return [np.reshape(values, shape) for values, *shape in rows]
 
@@ -223,9 +229,10 @@ def stored_images(table: pd.DataFrame, column: str) -> list[Array]:
 def mosaic(
     images: Sequence[Array], title: str, *, zoom: int | None = None, frame_grey: int = 0
 ) -> Markup:
-    """Return grey images (y, x) from 0 to 255 in rows, as one SVG element.
+    """Return grey images (y, x), with values from 0 to 255, as a grid of tiles in one SVG element.
 
-    Without a `zoom`, they are enlarged until their pixels can be seen.
+    Each image is enlarged `zoom` times; by default as often as fits into `_MOSAIC_TILE_PX`, but at
+    least once. Black tiles fill up the last row.
     """
     zoom = zoom or max(1, _MOSAIC_TILE_PX // max(images[0].shape))
     enlarged = [np.kron(image, np.ones((zoom, zoom))) for image in images]
@@ -239,17 +246,18 @@ def mosaic(
 
 def _cut_square(plane: Array, first_row: int, first_column: int, side: int) -> Array:
     """Return a square of a plane (rows, columns, ...), padded with zeros."""
+    # Where the plane's origin lies in the square. A colour axis, if any, isn't shifted.
     start = (-first_row, -first_column, 0)[: plane.ndim]
     return paste(plane, start, (side, side, *plane.shape[2:]))
 
 
 def _closed_path(points: Array) -> str:
-    """Return a closed line (points, xy) as an SVG path, without points where it runs straight.
+    """Return a closed line (points, xy) as an SVG path through its corners only.
 
-    The line's last point is its first.
+    The last of the given points must repeat the first. It is dropped: `Z` closes the path.
     """
     steps = np.diff(points, axis=0)
-    # The cross product of each step with the next.
+    # The cross product of each step with the next is 0 where the line runs straight.
     turns = np.abs(steps[:-1, 0] * steps[1:, 1] - steps[:-1, 1] * steps[1:, 0])
     is_corner = np.concatenate([[True], turns > 1e-6, [False]])
     corners = [f"{x:.1f} {y:.1f}" for x, y in points[is_corner]]

@@ -8,7 +8,7 @@ from quorum.config.training import TrainingConfig
 
 
 def describe_training(settings: TrainingConfig) -> str:
-    """Return initialisation, steps, data, loss, optimizer and model selection."""
+    """Return a text on a network's training: start, steps, data, loss, optimizer, selection."""
     batches = f"batches of {settings.batch_size}"
     if settings.accumulate_batches > 1:
         batches = f"{settings.accumulate_batches} {batches}"
@@ -58,7 +58,7 @@ def describe_selection(settings: TrainingConfig) -> str:
 
 
 def describe_regularization(settings: TrainingConfig) -> str:
-    """Return all augmentations and other measures against overfitting."""
+    """Return a phrase that lists the augmentations and other measures against overfitting used."""
     intensity = settings.intensity
     patience = settings.patience_validations if settings.has_validation_fold else None
     # Each phrase with its amount. It applies unless that is zero or empty.
@@ -96,6 +96,7 @@ def _describe_subset(settings: TrainingConfig) -> str:
     """Return the end of a sentence that says which training samples were used; "" for all."""
     conditions = []
     if patients := settings.training_patients:
+        # Up to 1, the setting is a share of the patients; above that, their number.
         amount = f"{100 * patients:g} % of the" if patients <= 1 else f"{patients:g}"
         conditions.append(f"{amount} patients")
     for column, wanted in settings.training_samples.items():

@@ -16,7 +16,7 @@ class _Entry(NamedTuple):
 
 
 def training_keywords(facts: StudyFacts) -> set[str]:
-    """Return the losses, optimizers and post-processing of all networks."""
+    """Return the bibliography's keywords for all networks' losses, optimizers, post-processing."""
     keywords: set[str] = set()
     for network in facts.networks:
         keywords.add(network.settings.optimizer.name)
@@ -29,7 +29,7 @@ def training_keywords(facts: StudyFacts) -> set[str]:
 
 
 def explanation_keywords(facts: StudyFacts) -> set[str]:
-    """Return the methods of the study's heat maps; none if it has none."""
+    """Return the bibliography's keywords for the study's heat maps; empty if it makes none."""
     config = facts.study.explain_predictions
     if facts.network and config.num_nodules and config.methods:
         return {"explanations", *config.methods}
@@ -37,12 +37,16 @@ def explanation_keywords(facts: StudyFacts) -> set[str]:
 
 
 def citation_keys(keywords: set[str]) -> str:
-    """Return the keys of the entries with one of these keywords, as the methods cite them."""
+    """Return the BibTeX keys of the entries that have one of these keywords, joined by `; `."""
     return "; ".join(entry.key for entry in _read_entries() if entry.keywords & keywords)
 
 
 def bibliography(facts: StudyFacts) -> str:
-    """Return the study's references.bib: general references, its methods', and its networks'."""
+    """Return the text of the study's references.bib.
+
+    It has the entries that every study cites, those with a keyword for something that this study
+    used, and one entry for the source of each network.
+    """
     keywords = training_keywords(facts) | explanation_keywords(facts) | {facts.study.source.kind}
     if facts.is_test_set_open:
         keywords.add("ensemble")
@@ -53,6 +57,7 @@ def bibliography(facts: StudyFacts) -> str:
     for entry in _read_entries():
         if not entry.keywords or entry.keywords & keywords:
             note = f", note = {{Version {versions[entry.key]}}}" if entry.key in versions else ""
+            # `entry.text` lacks its closing brace, so that a note can be added.
             entries.append(f"{entry.text}{note}}}")
     networks = [experiment.settings.network for experiment in facts.networks]
     sources = {network.name: network.source for network in networks}
@@ -63,7 +68,7 @@ def bibliography(facts: StudyFacts) -> str:
 
 @functools.cache
 def _read_entries() -> list[_Entry]:
-    """Read the file, which has one entry per line, with any keywords last."""
+    """Return the entries of references.bib, which has one per line, with any keywords last."""
     entries = []
     for line in (CARD_TEMPLATES / "references.bib").read_text(encoding="utf-8").splitlines():
         # Such as `@article{key, title = {...}, keywords = {a, b}}`.

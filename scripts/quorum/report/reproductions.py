@@ -32,7 +32,7 @@ class Axis(NamedTuple):
 
     @classmethod
     def around(cls, figure: Figure) -> Self:
-        """Return an axis with the published number in its middle, scaled by the tolerance."""
+        """Return an axis centred on a paper's published number, and scaled by its tolerance."""
         # A published count of 0 has no tolerance.
         reach = _TOLERANCES_PER_SIDE * figure.tolerance or 1.0
         return cls(figure.published - reach, figure.published + reach)
@@ -46,7 +46,7 @@ class Axis(NamedTuple):
         return cls(min(finite_ends) - padding, max(finite_ends) + padding)
 
     def position(self, value: float) -> str:
-        """Return where a value lies, as a length of SVG. One outside the axis lies at its end."""
+        """Return a value's position on the axis as an SVG percentage, clipped to 0 to 100 %."""
         share = (value - self.low) / (self.high - self.low)
         return f"{min(max(share, 0), 1):.1%}"
 
@@ -78,7 +78,7 @@ def render_page(reproductions: Sequence[Reproduction], context: Sequence[Publish
     templates = open_templates(
         REPORT_TEMPLATES / "reproductions", is_html=True, amount=_amount, sentence=capitalize
     )
-    # Those that ran come first, and among them those with the most figures.
+    # Reproductions that were run come first, and among them those with the most published numbers.
     ordered = sorted(
         reproductions, key=lambda each: (each.measurements is None, -len(each.paper.figures))
     )
@@ -102,7 +102,7 @@ def _amount(value: float, unit: Unit) -> str:
 
 
 def _interval_kinds(measurements: Iterable[Measurement | None]) -> list[str]:
-    """Return what the measurements' intervals are, such as a bootstrap's; each kind once."""
+    """Return the distinct descriptions of the measurements' intervals, such as a bootstrap's."""
     kinds = [each.interval for each in measurements if each and each.interval]
     return list(dict.fromkeys(kinds))
 

@@ -81,9 +81,11 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
 def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
     """Return each sample's true or predicted classes as one text, indexed by sample id.
 
+    A sample without a class gets `not <class>` if only one class is scored, or else `none`.
+
     Args:
-        scores: One run's rows of the table `classifier_scores`.
-        column: `is_true` or `is_called`.
+        scores: One run's rows of the table `classifier_scores`, one per sample and class.
+        column: `is_true` for the true classes, or `is_called` for the predicted ones.
     """
     classes = scores["class"].unique()
     no_class = f"not {classes[0]}" if len(classes) == 1 else "none"
@@ -98,8 +100,10 @@ def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Co
     if samples.num_readers[index] > 1:
         readers = samples.readers(index)
         for reader in reader_indices(samples.reader_bits[index]):
+            # Each reader has one bit of the array. A reader's masks of all structures are joined.
             path = contour_path(np.asarray((readers >> reader & 1).any(axis=0)), view)
             contours.append(Contour(f"reader{reader + 1}", f"reader {reader + 1}", path))
+    # Only phantoms have the array `latent`: the true shape of their nodule.
     if "latent" in samples.arrays:
         path = contour_path(samples.array("latent", index), view)
         contours.append(Contour("latent", TRUE_SURFACE, path))

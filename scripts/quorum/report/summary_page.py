@@ -67,15 +67,19 @@ def pick_examples(run: Predictions, cubes: SampleSet, consensus: Consensus) -> l
 
 
 def draw_page(facts: StudyFacts, examples: Sequence[Example]) -> Figure:
-    """Return the page, with the result of `pick_examples`."""
+    """Return the one-page summary as an A4 figure: text, two charts, and the `examples`.
+
+    The examples are the result of `pick_examples`.
+    """
     figure = Figure(figsize=_A4_INCH)
+    text_bottom = _write_text(figure, facts)
     grid = figure.add_gridspec(
         nrows=3,
         ncols=len(_QUANTILES),
         left=2 * _LEFT,
         right=0.94,
         bottom=0.06,
-        top=_write_text(figure, facts) - 0.035,
+        top=text_bottom - 0.035,
         hspace=0.35,
         wspace=0.1,
         height_ratios=[max(1, 0.3 * len(facts.experiments)), 1, 1.2],
@@ -91,7 +95,7 @@ def draw_page(facts: StudyFacts, examples: Sequence[Example]) -> Figure:
 
 
 def _write_text(figure: Figure, facts: StudyFacts) -> float:
-    """Write the title and the paragraphs, and return the height at which they end."""
+    """Write the title and the paragraphs; return where they end, as a share of page height."""
     figure.text(_LEFT, 0.955, "How close does a model come to a radiologist?", fontsize=15)
     if facts.is_phantom:
         figure.text(_LEFT, 0.932, PHANTOM_WARNING, fontsize=10, color=_WARNING_COLOR, weight="bold")
@@ -105,7 +109,7 @@ def _write_text(figure: Figure, facts: StudyFacts) -> float:
 
 
 def _draw_experiments(axes: Axes, experiments: Sequence[ExperimentFacts]) -> None:
-    """Draw each model and the radiologist left out, both compared with the other readers."""
+    """Draw the mean Dice of each model and of a left-out reader, both with the other readers."""
     for y, experiment in enumerate(experiments):
         model = experiment.dice_with_others
         reader = experiment.reader_dice

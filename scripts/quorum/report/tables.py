@@ -106,7 +106,11 @@ class Table:
 
     @functools.cached_property
     def shown_columns(self) -> list[Column]:
-        """The columns on the page. Those of patients are left out if a patient is one sample."""
+        """The columns on the page. Those about patients are omitted if they are redundant.
+
+        That is so if the data set has the same noun for both, because each sample is its own
+        patient.
+        """
         if self.terms.patient != self.terms.sample:
             return list(self.columns)
         repeated = ("patient_id", "num_patients")
@@ -184,9 +188,9 @@ def make_table(
     terms: Terms = LIDC_TERMS,
     schema: str | None = None,
 ) -> Table:
-    """Return a table of the columns that have a heading, and a value in some row.
+    """Return a table with a column for each heading, except those without a value in any row.
 
-    The tooltips are the columns' meanings in `schema`.
+    A table without rows keeps all its columns. The tooltips are the columns' meanings in `schema`.
     """
     records = python_rows(rows) if isinstance(rows, pd.DataFrame) else rows
     described_columns = load_schema(schema).columns if schema else ()

@@ -34,9 +34,10 @@ class TaskMeasure:
     statistic: Callable[[pd.DataFrame, IntArray], FloatArray]
 
     def resample(self, scores: pd.DataFrame) -> FloatArray:
-        """Return the measure of one experiment's selected rows, then that of each resample.
+        """Return the measure with its bootstrap resamples over patients: (1 + resamples,).
 
-        The measure is averaged over seeds; their predictions aren't combined into an ensemble.
+        `scores` are one experiment's rows from `select`. Entry 0 is the measure on the rows as they
+        are. It is averaged over seeds; their predictions aren't combined into an ensemble.
         """
         runs = split_repeats(scores)
         bootstrap = Bootstrap(_FEW_RESAMPLES) if len(runs[0]) > _MANY_SAMPLES else Bootstrap()
@@ -56,14 +57,20 @@ def _mean_auroc(scores: pd.DataFrame, weights: IntArray) -> FloatArray:
 
 
 def _select_suspicion(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return the suspicion of nodules with enough readers, predicted from the readers' masks."""
+    """Return the rows of `rating_scores` on suspicion, with the readers' `median` rating added.
+
+    Only predictions from the readers' masks are kept, for nodules that enough readers rated.
+    """
     rows = scores[(scores["rating"] == SUSPICION) & (scores["mask_source"] == "readers")]
     rows = rows[rows["num_readers"] >= RatingConfig(name="rating").min_readers]
     return rows.assign(median=rows["reader_values"].map(np.median))
 
 
 def _select_dice(results: pd.DataFrame) -> pd.DataFrame:
-    """Return the samples with a Dice. Comparing networks is no reason to use the test set."""
+    """Return the rows of `sample_results` that have a Dice, except those of the test set.
+
+    The test set isn't to be used for choosing between networks.
+    """
     results = results[results["part"] != TEST_PART].dropna(subset="consensus_dice")
     # This table has the means over seeds, so it counts as one run.
     return results.assign(fold=0, seed=0)

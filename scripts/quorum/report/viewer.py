@@ -44,11 +44,15 @@ def has_viewer(inputs: ReportInputs) -> bool:
     samples = inputs.samples
     if samples is None or inputs.niivue is None:
         return False
+    # `arrays` maps names to shapes, and the image's shape starts with its channels.
     return samples.shape_vox[0] > 1 and samples.arrays["image"][0] == 1 and samples.is_hu
 
 
 def viewable_samples(inputs: ReportInputs, sample_ids: Sequence[str]) -> Sequence[str]:
-    """Return those of the samples that get a data file: the first ones, as many as are allowed."""
+    """Return the first of these samples, as many as the 3D viewer gets data files for.
+
+    `MAX_VOXELS` limits their number, and so does `inputs.max_viewer_samples` unless it is 0.
+    """
     if not has_viewer(inputs):
         return []
     num_fitting = max(MAX_VOXELS // math.prod(inputs.require_samples().shape_vox), 1)

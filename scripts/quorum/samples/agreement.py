@@ -69,7 +69,10 @@ def _mean_dice_of_pairs(histogram: IntArray, masks: list[BoolArray]) -> float:
 
 
 def _mean_dice_with_others(histogram: IntArray, masks: list[BoolArray]) -> float:
-    """Return the mean `_dice` of each reader with the majority of the others; nan without any."""
+    """Return the mean `_dice` of each reader with the majority of the others; nan for one reader.
+
+    `histogram` and each of `masks` are (256,): one entry per pattern of readers, not per voxel.
+    """
     num_others = len(masks) - 1
     if num_others < 1:
         return np.nan

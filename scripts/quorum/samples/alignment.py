@@ -68,20 +68,22 @@ def judge_alignment(
         `exchange`: the masks of the next five nodules fit worse.
     """
     nodules = [_Nodule(*arrays) for arrays in zip(images, masks, coverages, strict=True)]
-    stored = [nodule.contrast(nodule.mask) for nodule in nodules]
+    stored_contrasts = [nodule.contrast(nodule.mask) for nodule in nodules]
 
     checks = []
     for axis, axis_name in enumerate(_AXIS_NAMES):
         curves = [
             _contrast_by_shift(nodule, axis, contrast)
-            for nodule, contrast in zip(nodules, stored, strict=True)
+            for nodule, contrast in zip(nodules, stored_contrasts, strict=True)
         ]
         checks.append(_judge_shift(axis_name, np.reshape(curves, (-1, len(SHIFTS_VOX)))))
     for axis, axis_name in enumerate(_AXIS_NAMES):
         mirrored = [nodule.contrast(np.flip(nodule.mask, axis)) for nodule in nodules]
-        checks.append(_judge_loss(f"flip_{axis_name}", stored, mirrored, _MIN_MIRRORED_LOSS_SE))
+        checks.append(
+            _judge_loss(f"flip_{axis_name}", stored_contrasts, mirrored, _MIN_MIRRORED_LOSS_SE)
+        )
     swapped = [_contrast_of_next_masks(nodules, index) for index in range(len(nodules))]
-    checks.append(_judge_loss("exchange", stored, swapped, _MIN_SWAPPED_LOSS_SE))
+    checks.append(_judge_loss("exchange", stored_contrasts, swapped, _MIN_SWAPPED_LOSS_SE))
     return checks
 
 
@@ -116,7 +118,10 @@ def shifted(mask: Array, axis: int, shift_vox: int) -> Array:
 
 
 def peak_offset(curve: Sequence[float] | FloatArray) -> float:
-    """Return the shift at which a curve peaks, between its points by a parabola [voxels].
+    """Return the shift at which a curve peaks [voxels].
+
+    A parabola through the highest value and its two neighbours refines it to a fraction of a voxel.
+    A peak at either end isn't refined.
 
     Args:
         curve: One value for each of `SHIFTS_VOX`.
@@ -131,7 +136,10 @@ def peak_offset(curve: Sequence[float] | FloatArray) -> float:
 
 
 def _contrast_by_shift(nodule: _Nodule, axis: int, stored_contrast: float) -> list[float]:
-    """Return the contrast with the mask shifted by each of `SHIFTS_VOX`; that at 0 is given."""
+    """Return a nodule's contrast with its mask shifted along an axis by each of `SHIFTS_VOX`.
+
+    `stored_contrast` is the contrast without a shift, which the caller has already computed.
+    """
     return [
         nodule.contrast(shifted(nodule.mask, axis, shift)) if shift else stored_contrast
         for shift in SHIFTS_VOX

@@ -138,7 +138,7 @@ def check_counts(
 ) -> list[Check]:
     """Check that every listed sample is either in a shard or dropped for a reason, once.
 
-    A listed scan is accounted for by its nodules, if it has turned into these.
+    A listed scan may have become one sample per nodule (see `nodule_id`). These then count for it.
 
     Args:
         listed: Table `listed_samples`.
@@ -224,7 +224,7 @@ def check_centers(cubes: SampleSet, scope: str) -> list[Check]:
 def check_nodules(
     cubes: SampleSet, scope: str, contents: Sequence[ContentSummary], sizes: Sequence[MaskSizes]
 ) -> list[Check]:
-    """Check that the readers' and the majority's masks survived resampling, and the range of HU."""
+    """Check that the readers' and majority's masks survived resampling, and HU are in range."""
     lost_reader = []
     lost_majority = []
     for index, size in enumerate(sizes):

@@ -72,7 +72,8 @@ def reader_mask(readers: ReaderBits, num_readers: int, reader: int) -> BoolArray
     """
     used_bits = int(np.bitwise_or.reduce(readers, axis=None))
     has_voxels = reader in reader_indices(used_bits)
-    # A reader whose mask is empty is one of the first ones, unless the bits show a gap.
+    # A reader without a voxel may still exist, with an empty mask. If no higher bit is used, the
+    # readers are taken to be 0 to num_readers - 1. Otherwise, it is unknown which ones exist.
     are_first_readers = used_bits >> num_readers == 0
     has_empty_mask = are_first_readers and 0 <= reader < num_readers
     if not (has_voxels or has_empty_mask):

@@ -66,10 +66,10 @@ def are_labels(values: Array) -> bool:
 
 
 def binarize_mask(mask: Array, path: str | Path) -> BoolArray:
-    """Return where a mask without named labels is inside: everywhere but 0.
+    """Return the foreground of a mask whose values have no named labels: all that isn't 0.
 
-    If its edges are grey, as after JPEG compression or smoothing, it is inside from half of its
-    highest value on.
+    If the mask has grey edges, as after JPEG compression or smoothing, the foreground is what
+    reaches half of its highest value.
 
     Args:
         mask: Its values, (z, y, x).
@@ -143,5 +143,6 @@ def _format_size(geometry: Geometry) -> str:
 
 @functools.cache
 def _log_grey_edges_once(folder: Path) -> None:
+    """Log that a folder's masks have grey edges. The cache limits this to once per folder."""
     message = "masks in %s have grey edges: inside is what reaches half of the highest value"
     LOG.info(message, folder)

@@ -157,7 +157,9 @@ def marked_places(readers: ReaderBits | None) -> FloatArray:
 def intensity_window(sample: Sample) -> tuple[float, float]:
     """Return a robust lowest and highest intensity inside the masks, or else in the image.
 
-    These are `_WINDOW_PERCENTILES`, and never equal. An 8-bit image keeps its whole range.
+    They are the `_WINDOW_PERCENTILES` of the segmented voxels. If there are none, or the two
+    percentiles are equal, the whole image is used. The results are never equal. An 8-bit image
+    keeps its whole range.
     """
     if sample.image.dtype == np.uint8:
         return 0.0, 255.0
@@ -169,7 +171,7 @@ def intensity_window(sample: Sample) -> tuple[float, float]:
         low, high = map(float, np.percentile(intensities, _WINDOW_PERCENTILES))
         if high > low:
             return low, high
-    # The image has a single value.
+    # The image has a single value, or nearly so.
     return low, low + 1.0
 
 

@@ -38,8 +38,8 @@ def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame 
     """Return where the samples lie in each series that they need, sorted by the series' UIDs.
 
     Returns:
-        For each series a table with `sample_id` and the fields of `Place`, or None if its samples
-        are all of it.
+        For each series a table with `sample_id` and the fields of `Place`, or None if none of
+        its samples has a place, because they use the whole series.
     """
     rows_by_series: dict[str, list[Row]] = {}
     for sample in samples:

@@ -38,7 +38,7 @@ def project_key() -> bytes:
 def pseudonymize(
     samples: Iterable[ListedSample], key: bytes
 ) -> tuple[list[ListedSample], list[Row]]:
-    """Give the samples that are private, and their patients, pseudonyms.
+    """Replace the sample and patient IDs of private samples by pseudonyms.
 
     With one key, a patient has the same pseudonym in every study, so that a network that has seen
     them is still recognised. Without the key, nobody can tell whose a pseudonym is.

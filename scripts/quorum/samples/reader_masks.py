@@ -179,7 +179,10 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
 def _extended(
     centers_mm: FloatArray, low_mm: float, high_mm: float, spacing_mm: float
 ) -> FloatArray:
-    """Return ascending positions (n,) with more at both ends, until they reach low and high."""
+    """Return ascending positions (n,), extended at both ends in steps of `spacing_mm`.
+
+    The result reaches at least from `low_mm` to `high_mm`.
+    """
     num_below = np.ceil(max(0, centers_mm[0] - low_mm) / spacing_mm)
     num_above = np.ceil(max(0, high_mm - centers_mm[-1]) / spacing_mm)
     below_mm = centers_mm[0] - np.arange(num_below, 0, -1) * spacing_mm
@@ -188,7 +191,10 @@ def _extended(
 
 
 def _shift_upright(mask: BoolArray, shifts_px: FloatArray) -> BoolArray:
-    """Shift each slice of a mask (z, y, x) by its rows and columns (z, 2), like a tilted image."""
+    """Undo a gantry tilt in a mask (z, y, x), as is done for its image.
+
+    `shifts_px` (z, 2) says by how many rows and columns each slice is shifted.
+    """
     shares_inside = [
         scipy.ndimage.shift(plane, shift_px, order=1)
         for plane, shift_px in zip(mask.astype(np.float32), shifts_px, strict=True)

@@ -162,7 +162,9 @@ def listed_id(sample_id: str, listed_ids: Container[str]) -> str:
 
 
 def common_kind(kinds: Iterable[str], paths: Iterable[str | Path]) -> DataKind | Literal["empty"]:
-    """Return the least real of some samples' kinds, which labels all that is made from them.
+    """Return the one kind of data that labels a set of samples, and all that is made from them.
+
+    It is the least real of their kinds: the first in `DATA_KINDS`. Without samples, it is "empty".
 
     Args:
         kinds: Each sample's `data_kind`.

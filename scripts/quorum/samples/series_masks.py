@@ -25,7 +25,7 @@ class SeriesMask:
 
 
 def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
-    """Return the scan of a series that contains a cube's centre. It may have several cut-outs.
+    """Return the scan that contains a cube's centre; a series can have several cut-outs as scans.
 
     Args:
         slices: The series' rows of the table `series_slices`.

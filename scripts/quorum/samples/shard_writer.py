@@ -222,11 +222,13 @@ class ShardWriter:
         """Write the small columns and, in an empty shard, the arrays' datasets."""
         kinds = map(str, self._columns["data_kind"])
         self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
+        # (1, 1, 1) is the size of an empty shard.
         sizes_vox = np.array([(1, 1, 1), *self._columns["size_vox"]])
         shape_vox = self.shape_vox or tuple(sizes_vox.max(axis=0))
         self._file.attrs["shape_vox"] = shape_vox
 
         for field in self.fields.values():
+            # Only an array has a text as its shape: the names of its axes.
             if not isinstance(field.shape, str):
                 column = _stack_column(self._columns[field.name], field.dtype, field.shape)
                 dataset = self._file.create_dataset(field.name, data=column)
@@ -257,6 +259,7 @@ class _ErrorKeepingFile(io.FileIO):
         return len(content_bytes)
 
     def truncate(self, size: int | None = None, /) -> int:
+        """Resize the file; an error is kept for `raise_kept_error` instead of being raised."""
         try:
             return super().truncate(size)
         except OSError as error:

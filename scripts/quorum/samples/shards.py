@@ -133,6 +133,7 @@ class SampleSet:
         return len(self._rows)
 
     def __getstate__(self) -> dict[str, object]:
+        """Return what is pickled: everything but the open files, which can't be."""
         return {**self.__dict__, "_open_shards": {}, "_opened_by_pid": None}
 
     @property
@@ -326,7 +327,7 @@ class SampleSet:
         return values
 
     def _read(self, name: str, index: int, window: Iterable[slice]) -> Array:
-        """Return a stored array (..., z, y, x) within three slices."""
+        """Read a box of a sample's stored array (..., z, y, x); `window` has a `slice` per axis."""
         path = self.paths[self._shard_numbers[index]]
         with _reading_shard(path):
             values: Array = self._datasets(path)[name][int(self._rows[index]), ..., *window]
@@ -353,7 +354,10 @@ class SampleSet:
                 )
 
     def _move_boxes_by_offsets(self) -> None:
-        """Convert all columns of boxes from the samples' own arrays to those of the common size."""
+        """Shift all boxes by the offset at which their sample is centred in the common size.
+
+        A column holds boxes if its last axis has six values and its unit is "voxel".
+        """
         datasets = self._datasets(self.paths[0])
         # A box is z0 y0 x0 z1 y1 x1, and both corners move alike: (samples, 6).
         box_offsets = np.tile(self._offsets_vox, 2)
@@ -365,7 +369,7 @@ class SampleSet:
                 self.columns[name] = column + offsets.astype(column.dtype)
 
     def _move_origins_by_offsets(self) -> None:
-        """Move each origin from the first voxel of the sample's own array to the common size's."""
+        """Move each origin to the first voxel of the common size, where its sample is centred."""
         offsets_xyz_mm = self._offsets_vox[:, ::-1] * self.spacing_zyx_mm[::-1]
         offsets_lps_mm = np.einsum("nij,nj->ni", self.direction.reshape(-1, 3, 3), offsets_xyz_mm)
         self.columns["origin_lps_mm"] = self.origin_lps_mm - offsets_lps_mm

@@ -94,9 +94,10 @@ def covered_by(geometry: Geometry, grid: Geometry) -> BoolArray:
 
 
 def find_lesions(readers: ReaderBits, geometry: Geometry, grid: Geometry) -> list[Lesion]:
-    """Return the lesions that touch a region, the largest first.
+    """Return the connected lesions in readers' masks that reach into a region, the largest first.
 
-    Each reader's volume is preserved, as by `quorum.images.resampling.resample_mask`.
+    Each is resampled to the region's grid. That preserves each reader's volume, as in
+    `quorum.images.resampling.resample_mask`.
 
     Args:
         readers: The readers' masks, (z, y, x).

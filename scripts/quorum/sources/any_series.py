@@ -126,7 +126,10 @@ def _open_dicom(paths: Sequence[Path]) -> Scan:
 
 
 def _open_volume(path: Path) -> Scan:
-    """Read a CT's volume file into memory, as a scan on a regular grid with doubts as remarks."""
+    """Read a CT's volume file into memory, as a scan on a regular grid.
+
+    Doubts about its orientation or its proportions become the scan's `remarks`.
+    """
     header = read_ct_header(path)
     volume = regular_volume(read_ct_stack(path, header))
     if header.doubt == SIZE_UNKNOWN and shows_body(volume.geometry):
@@ -161,6 +164,7 @@ def _check_plausible(volume: RegularVolume) -> None:
 
 
 def _nothing_usable(surveyed: Survey, path: str | Path) -> InputError:
+    """Return the error that explains why a survey found no series that can be measured."""
     if len(surveyed.series) == 1:
         return InputError(f"{path} can't be used: {surveyed.series[0].reason}", _EXPECTED, _FIX)
     if surveyed.series:
@@ -175,6 +179,7 @@ def _nothing_usable(surveyed: Survey, path: str | Path) -> InputError:
 def _named_series(
     all_series: Sequence[SurveyedSeries], series_uid: str, path: str | Path
 ) -> SurveyedSeries:
+    """Return the series with this UID; raise an InputError if it is absent or unusable."""
     what = f"{path} contains no series {series_uid}"
     for series in all_series:
         if series.info.series_uid == series_uid and series.is_usable:
@@ -188,9 +193,15 @@ def _named_series(
 def _best_series(
     all_series: Sequence[SurveyedSeries], path: str | Path, before: datetime.date | None
 ) -> SurveyedSeries:
-    """Return the chosen series of the newest study that shows the lungs; DICOM before volumes."""
+    """Return the series to read, among those that the survey chose: one per study.
+
+    It is the newest DICOM series that shows the lungs, from before the date `before` if there is
+    one. A volume file is taken only if there is no DICOM series. Several patients raise an
+    InputError.
+    """
     chosen = [series for series in all_series if series.is_chosen]
     dicom = [series for series in chosen if not is_volume(series.paths[0])]
+    # Volume files have no PatientID: if there are only volumes, each counts as a patient.
     num_patients = len({series.info.patient_id for series in dicom}) or len(chosen)
     if num_patients > 1:
         raise InputError(

@@ -58,7 +58,9 @@ def is_archive(path: Path) -> bool:
 
 
 def locate(folder: Path, name: str) -> LocatedFile:
-    """Return the file at a path below a folder that may lead through archives: `a.zip/CT/1.dcm`.
+    """Return where a file lies on the disk, after unpacking the archives on the way to it.
+
+    `name` is relative to `folder`, and may lead through archives, as in `a.zip/CT/1.dcm`.
 
     Raises:
         InputError: As for `unpack`.
@@ -116,9 +118,10 @@ def _unpack_zip(path: Path, folder: Path) -> None:
 
 
 def _unpack_tar(path: Path, folder: Path) -> None:
-    """Write only plain files: a link becomes a copy of the member that it points to.
+    """Unpack a tar archive into a folder, up to the size limit, and never outside the folder.
 
-    tarfile's own safe extraction needs Python 3.11.4, and Debian 12 has 3.11.2.
+    Only plain files are written: a link becomes a copy of the member that it points to. tarfile's
+    own safe extraction needs Python 3.11.4, and Debian 12 has 3.11.2.
     """
     # A tar has no table of contents: listing it first would decompress it twice.
     num_bytes = 0

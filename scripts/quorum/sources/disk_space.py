@@ -69,7 +69,10 @@ def estimate_disk(
 
 
 def refuse_overflow(estimate: DiskEstimate, *, budget_gb: float | None, free_gb: float) -> None:
-    """Raise an InputError if the peak exceeds the budget, or the rest exceeds the free space."""
+    """Raise an InputError if a download doesn't fit into the budget or onto the disk.
+
+    Its peak is compared with `budget_gb`, and what it still needs from now on with `free_gb`.
+    """
     needs = (
         f"{estimate.num_series} series of {estimate.fetched_gb:.1f} GB need "
         f"{estimate.peak_gb:.1f} GB at their peak ({estimate.concurrent_shards} shards at once, "
@@ -92,7 +95,7 @@ def refuse_overflow(estimate: DiskEstimate, *, budget_gb: float | None, free_gb:
 
 
 def folder_size(folder: Path) -> int:
-    """Return the bytes of the images below a folder; files deleted meanwhile count as 0."""
+    """Return the bytes of the .dcm files below a folder; files deleted meanwhile count as 0."""
     num_bytes = 0
     for path in folder.rglob("*.dcm"):
         with contextlib.suppress(FileNotFoundError):

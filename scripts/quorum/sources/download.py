@@ -54,13 +54,15 @@ class Download:
         self._client = HttpClient(config.stall_s, config.workers + _SERIES_AT_ONCE)
         self._series_pool = ThreadPoolExecutor(_SERIES_AT_ONCE)
         self._file_pool = ThreadPoolExecutor(config.workers)
-        # Files downloaded and series completed. Only whether it grows matters.
+        # Counts files downloaded and series completed. If it grows, an attempt made progress.
         self._num_successes = 0
 
     def run(
         self, wanted: Sequence[RemoteSeries], describe_progress: Callable[[], str]
     ) -> list[FileRecord]:
-        """Return the records of all files, by series and name, once all series are complete.
+        """Download the series, retrying those that fail; return the records of all their files.
+
+        The records are sorted by series and file name.
 
         Args:
             wanted: The series. What the folder already holds of them is verified and kept.
@@ -76,6 +78,7 @@ class Download:
                 successes_before = self._num_successes
                 new_records, failures = self._attempt(wanted, describe_progress)
                 records += new_records
+                # After progress the count starts again at 1, which gives the shortest pause.
                 if self._num_successes > successes_before:
                     num_futile_attempts = 0
                 num_futile_attempts += 1
@@ -120,10 +123,10 @@ class Download:
         wait(jobs)
         records = [job.result() for job in jobs]
         paths = {folder / file.name for file in files}
-        if doubled := doubled_instance(records):
+        if duplicate_message := doubled_instance(records):
             for path in paths:
                 path.unlink()
-            raise TransferError(doubled)
+            raise TransferError(duplicate_message)
         for stray in set(folder.iterdir()) - paths:
             stray.unlink()
         return records

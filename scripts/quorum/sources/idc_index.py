@@ -117,7 +117,9 @@ def _in_our_terms(series: pd.DataFrame) -> pd.DataFrame:
 
 
 def listed_series(series: pd.DataFrame, series_list: pd.DataFrame) -> pd.DataFrame:
-    """Return those rows of `collection_series` that a list with series_uid and licence names.
+    """Return the rows of `series` that `series_list` names, after checking their licences.
+
+    `series` is from `collection_series`. `series_list` has the columns series_uid and licence.
 
     Raises:
         InputError: If a listed series is missing, or the index gives it another licence.
@@ -135,24 +137,25 @@ def listed_series(series: pd.DataFrame, series_list: pd.DataFrame) -> pd.DataFra
 
 
 def analysis_series_uids(index: Path, analysis_result: str) -> set[str]:
-    """Return the SEG series of an analysis result, and the images that they were drawn on.
+    """Return the UIDs of an analysis result's SEG series, and of the images they were drawn on.
 
-    The index doesn't say which images a SEG refers to. They are taken to be the series of the same
-    examination with the same SeriesNumber, whose description ends the SEG's. If the analysis result
-    has its own, corrected copy of that series, it is the copy.
+    An analysis result is a set of annotations that was published for existing images. The index
+    doesn't say which images a SEG refers to. So we take the series that has the SEG's study and
+    SeriesNumber, and whose description is the end of the SEG's description. If the analysis result
+    has its own, corrected copy of that series, we take the copy.
 
     Raises:
         InputError: If the index has no such masks, or that rule doesn't find one series for each.
     """
     fix = "correct analysis_result in config/datasets.yaml, or source.index"
     with reading(f"the index {index}", "idc-index-data's idc_index.parquet", fix):
-        is_mask = [("analysis_result_id", "=", analysis_result), ("Modality", "=", "SEG")]
-        masks = pd.read_parquet(index, columns=_MATCHING_COLUMNS, filters=is_mask)
+        mask_filters = [("analysis_result_id", "=", analysis_result), ("Modality", "=", "SEG")]
+        masks = pd.read_parquet(index, columns=_MATCHING_COLUMNS, filters=mask_filters)
         if masks.empty:
             raise ValueError(f"it has no SEG of the analysis result {analysis_result!r}")
         studies = masks["StudyInstanceUID"].unique().tolist()
-        is_image = [("StudyInstanceUID", "in", studies), ("Modality", "in", ["CT", "MR"])]
-        images = pd.read_parquet(index, columns=_MATCHING_COLUMNS, filters=is_image)
+        image_filters = [("StudyInstanceUID", "in", studies), ("Modality", "in", ["CT", "MR"])]
+        images = pd.read_parquet(index, columns=_MATCHING_COLUMNS, filters=image_filters)
 
     pairs = masks.merge(images, on=["StudyInstanceUID", "SeriesNumber"], suffixes=("_mask", ""))
     descriptions = pairs[["SeriesDescription_mask", "SeriesDescription"]].fillna("").to_numpy()

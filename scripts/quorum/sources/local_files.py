@@ -148,9 +148,10 @@ def walk_files(root: str | Path) -> Iterator[str]:
 
 
 def walk(root: str | Path) -> Iterator[str | UnusedFile]:
-    """Yield every plain file below a folder, relative to it, and an `UnusedFile` for any other.
+    """Yield the relative path of every plain file below a folder.
 
-    Links are followed; each folder is visited once, so circles end.
+    For what can't be read or is no plain file, such as a pipe, an `UnusedFile` is yielded instead.
+    Links are followed; each folder is visited once, so a circle of links ends.
     """
     visited = set()
     folders = [Path(root)]
@@ -313,7 +314,10 @@ def _choose_volumes(files: list[ImageFile]) -> tuple[list[ImageFile], list[Unuse
 
 
 def _only_image(volumes: list[ImageFile]) -> ImageFile | None:
-    """Return which of a series' volumes is its image, if that is clear."""
+    """Return which of a series' volumes is its CT image; None if that is unclear.
+
+    It is the only volume, or else the only one in a folder named like LUNA16's `subset0`.
+    """
     if len(volumes) > 1:
         # LUNA16 ships lung masks with the same names in another folder.
         volumes = [

@@ -62,12 +62,14 @@ def inspect_file(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:
 
 
 def doubled_instance(records: Iterable[FileRecord]) -> str | None:
-    """Return which two files have the same SOPInstanceUID, if any do."""
+    """Return a message that names two files with the same SOPInstanceUID; None if all differ."""
     names_by_instance: dict[str, str] = {}
     for record in records:
-        first = names_by_instance.setdefault(record.sop_instance_uid, record.name)
-        if first != record.name:
-            return f"{first} and {record.name} are the same instance ({record.sop_instance_uid})"
+        first_name = names_by_instance.setdefault(record.sop_instance_uid, record.name)
+        if first_name != record.name:
+            return (
+                f"{first_name} and {record.name} are the same instance ({record.sop_instance_uid})"
+            )
     return None
 
 

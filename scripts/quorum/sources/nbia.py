@@ -36,7 +36,7 @@ def fetch_archive(
         TransferError: If the archive's series isn't the index's, or the zip is damaged.
         InputError: If a member's name isn't safe to use.
     """
-    # A killed job may have completed them.
+    # An earlier job may have unpacked all files before it was killed. Their MD5s are then unknown.
     present = [StoredFile(path.name, path.stat().st_size, md5="") for path in folder.glob("*.dcm")]
     present_bytes = sum(file.num_bytes for file in present)
     if (len(present), present_bytes) == (series.num_instances, series.num_bytes):

@@ -30,7 +30,9 @@ class _PinnedPackage(Settings):
 
 
 def fetch_packages(listing: Path) -> list[Path]:
-    """Return the files that a YAML file lists. The environment keeps them once they are fetched.
+    """Download the files of npm packages that a YAML file lists, and return their paths.
+
+    They are kept in the Python environment's share/page, and aren't downloaded again.
 
     Args:
         listing: A list of `package`, `version` and `files`, as in workflow/page/packages.yaml.

@@ -27,9 +27,10 @@ def patient_of(path: Path) -> str | None:
 
 
 def has_several_patients(folder: Path) -> bool:
-    """Return whether a folder holds DICOM images of several patients, or only several CT volumes.
+    """Return whether a folder seems to hold the images of more than one patient.
 
-    Without a PatientID, each study counts as a patient. It stops reading at the second one.
+    DICOM images are told apart by their PatientID, or without one by their study; reading stops at
+    the second patient. Only if there are no DICOM images does each CT volume count as a patient.
     """
     patient_ids = set()
     num_volumes = 0

@@ -55,14 +55,17 @@ def _fetch(download: Download, folder: Path, fix: str) -> Path:
 
 
 def _find_in_copy(download: Download, folder: Path) -> list[Path]:
-    """Return the wanted files below a folder, or else the download as it was published."""
+    """Return the wanted files below a folder; without any, the archive that holds them."""
     paths = [path for path in sorted(folder.rglob("*")) if path.is_file()]
     unpacked = [path for path in paths if _is_wanted(path.name, download)]
     return unpacked or [path for path in paths if path.name == _packed_name(download)]
 
 
 def _unpack(paths: Iterable[Path], download: Download, origin: str, fix: str) -> dict[str, bytes]:
-    """Return the content of each wanted file that the paths are, or hold, by its name."""
+    """Read the wanted files among `paths`, or inside them if they are .zip or .gz files.
+
+    Returns their contents by name. `origin` and `fix` are for error messages.
+    """
     contents: dict[str, bytes] = {}
     with reading(origin, _describe(download), fix, ARCHIVE_ERRORS):
         for path in paths:
@@ -94,7 +97,10 @@ def _verify(contents: Mapping[str, bytes], download: Download, origin: str, fix:
 
 
 def _open_wanted(path: Path, download: Download) -> Iterator[tuple[str, IO[bytes] | gzip.GzipFile]]:
-    """Yield the name and the unpacked content of each wanted file that a file is, or holds."""
+    """Yield the name and a decompressed stream of each wanted file in a zip archive.
+
+    Any other file, gzipped or not, is yielded itself if it is wanted.
+    """
     if path.suffix == ".zip":
         with zipfile.ZipFile(path) as archive:
             for member in archive.infolist():

@@ -79,6 +79,7 @@ def download_shard(
             far stay in the partial folder.
     """
     snakemake = _parent_snakemake()
+    # The UIDs become the names of folders, so an invalid one raises an error.
     for series in wanted:
         checked_uid(series.series_uid, "list_series/series.csv")
     try:
@@ -119,6 +120,7 @@ def check_disk(
         concurrent_shards: How many shards may have their images on the disk at a time.
         budget_gb: The most that the run may take; None for all free space.
     """
+    # A finished shard's folder lies beside its table `files`, and has the shard's name.
     image_folders = [paths.partial, *(paths.files.with_name(name) for name in shards["shard"])]
     estimate = estimate_disk(
         shards,
@@ -244,7 +246,7 @@ def _remove_unwanted_series(folder: Path, wanted: list[RemoteSeries]) -> None:
 
 
 def _publish(records: list[FileRecord], paths: ShardPaths) -> None:
-    """Write both tables, and publish the shard's folder with one rename."""
+    """Write the tables `manifest` and `files`, then rename the shard's folder to its final name."""
     files = read_index(paths.unfinished).files.assign(data_kind="scan")
     files["path"] = [str(paths.folder / path) for path in files["path"]]
     write_table([vars(record) for record in records], paths.manifest, "manifest")

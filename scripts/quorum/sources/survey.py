@@ -95,6 +95,7 @@ def survey(path: str | Path) -> Survey:
     if path.name.upper() == "DICOMDIR":
         return survey(path.parent)
     if is_archive(path):
+        # Only to raise an error if it is damaged: the survey would just list it as unused.
         unpack(path)
     return survey_files(path.parent, [path.name])
 
@@ -139,7 +140,10 @@ def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey
 def _through_archives(
     source: Path, entries: Iterable[str | UnusedFile], depth: int
 ) -> Iterator[str | UnusedFile]:
-    """Yield the entries, with the files of each archive in its place."""
+    """Yield the entries, but replace each archive by the files inside it, recursively.
+
+    `depth` is the number of archives that the entries already lie in.
+    """
     for entry in entries:
         if isinstance(entry, UnusedFile):
             yield entry
@@ -185,7 +189,10 @@ def _survey_volume(source: Path, name: str) -> SurveyedSeries:
 
 
 def _select(info: SeriesInfo, images: Sequence[SliceHeader]) -> _DicomSeries:
-    """Return a series with the slices to measure among its images, or with why there are none."""
+    """Select the slices to measure among a series' images, and return the series with them.
+
+    If it can't be measured, its `selection` is None, and its `fault` says why.
+    """
     paths = tuple(dict.fromkeys(image.path for image in images))
     try:
         selection = select_slices(images)

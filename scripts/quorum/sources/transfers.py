@@ -111,6 +111,7 @@ def _blocks(response: requests.Response, limit: int) -> Iterator[bytes]:
 
 
 def _refusal(url: str, response: requests.Response) -> TransferError:
+    """Return the error for a failed request: only 404 and 410 blame the file, not the server."""
     message = f"{url} answered {response.status_code} {_refusal_reason(response)}"
     is_about_the_file = response.status_code in (requests.codes.not_found, requests.codes.gone)
     return TransferError(message) if is_about_the_file else ServerUnavailableError(message)

@@ -121,7 +121,11 @@ def _check_entry(entry: pd.Series, patient_id: str, origin: str) -> None:
 
 
 def _as_stated(file: ImageFile, entry: pd.Series, num_series_slices: int) -> ImageFile:
-    """Return a volume with the numbers that its row states; check_images verifies them."""
+    """Return a volume's record with the start, size and origin that its row in the list states.
+
+    check_images verifies these numbers later. If the row states a start, the volume is marked as a
+    cut-out, unless it starts at the series' first voxel and has all of its slices.
+    """
     stated = entry[list(_NUMBER_COLUMNS)].dropna().rename(_OFFSET_COLUMNS)
     file = replace(file, **stated.to_dict())
     if pd.isna(entry["slice0"]):

@@ -112,10 +112,11 @@ class _Findings:
 
 def _check_shard(shard: SampleSet, scope: str, findings: _Findings) -> None:
     """Check one shard's samples, and add the results to `findings` under the name `scope`."""
+    # Only shards of nodules have this column.
     are_nodules = "consensus_native_mm3" in shard.columns
     contents = []
     sizes = []
-    # Both read a sample's masks, which HDF5 then still has in its cache.
+    # One loop for both calls, so that the second finds the sample's masks in HDF5's cache.
     for index in range(len(shard)):
         contents.append(checks.summarize_content(shard, index))
         if are_nodules:

@@ -28,7 +28,7 @@ _CLASSES_OFTEN_WITH_TEXT = (
 
 @step
 def clean_dicom(*, images: Path, out_folder: Path, out_removed: Path, out_held_back: Path) -> None:
-    """Remove what identifies patients from DICOM files, before they leave.
+    """Write copies of DICOM files without what identifies patients, so that they can be shared.
 
     The standard's profile removes, empties or replaces each element that can identify a patient,
     and all private ones; overlays and unknown elements go too. What it keeps is searched for the
@@ -109,7 +109,7 @@ class _Pseudonyms:
 
 
 def _read_image_without_text(path: Path) -> FileDataset:
-    """Return a file's data set; raise BadFile if it should be held back."""
+    """Read a DICOM file; raise BadFile if it has no image, lacks an ID, or may show text."""
     with unreadable():
         dataset = read_dicom(path)
         if "PixelData" not in dataset:
@@ -129,7 +129,10 @@ def _read_image_without_text(path: Path) -> FileDataset:
 
 
 def _remove_identity(dataset: Dataset, patient: str) -> list[Row]:
-    """Rename a data set's patient in place, and return a row for each changed element."""
+    """De-identify a DICOM data set in place, and return a row for each changed element.
+
+    `patient` is the pseudonym that becomes the patient's name and ID.
+    """
     try:
         return [change._asdict() for change in deidentify(dataset, patient)]
     except PARSE_ERRORS as error:
@@ -138,7 +141,10 @@ def _remove_identity(dataset: Dataset, patient: str) -> list[Row]:
 
 
 def _save_with_new_file_meta(dataset: FileDataset, path: Path) -> None:
-    """Write a data set with only the necessary elements before it in the file."""
+    """Save a data set with a blank preamble and minimal File Meta Information.
+
+    The original ones could tell where the file came from.
+    """
     file_meta = FileMetaDataset()
     file_meta.TransferSyntaxUID = dataset.file_meta.TransferSyntaxUID
     file_meta.MediaStorageSOPClassUID = dataset.SOPClassUID

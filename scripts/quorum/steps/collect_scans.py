@@ -52,7 +52,10 @@ def collect_scans(
 
 
 def _scans(listed: pd.DataFrame, results_by_scan: Mapping[str, ShardResults]) -> pd.DataFrame:
-    """Return the listed series, sorted, with what reading has found out about the chosen ones."""
+    """Return all listed series, sorted, with the rows of the chosen ones updated by read_scans.
+
+    Only a series that was chosen to be read has a `scan_id`.
+    """
     paths = {scan_id: results.series for scan_id, results in results_by_scan.items()}
     outcomes = read_wanted_rows(paths, "listed_series", "scan_id").set_index(_SERIES_KEY)
     is_chosen = listed["scan_id"].notna()

@@ -76,7 +76,7 @@ def compare_experiments(
     require_same_cohort(all_scores, all_distributions)
     data_kind = all_scores["data_kind"].iloc[0]
 
-    values = {}
+    values_by_experiment = {}
     summary: list[Row] = []
     offsets: list[Row] = []
     spread: list[Row] = []
@@ -85,17 +85,19 @@ def compare_experiments(
     for experiment, its_scores in all_scores.groupby("experiment", sort=False):
         its_distributions = all_distributions[all_distributions["experiment"] == experiment]
         its_bins = all_bins[all_bins["experiment"] == experiment]
-        values[experiment] = sample_values(its_scores, its_distributions)
-        names = {"experiment": experiment, "data_kind": data_kind}
-        means = summary_rows(its_scores, its_distributions, values[experiment], bootstrap)
-        summary += _with_columns(means, names)
-        offsets += _with_columns(offset_rows(its_scores, bootstrap), names)
-        spread += _with_columns(spread_rows(values[experiment]), names)
-        volumes += _with_columns(bland_altman_rows(its_scores, bootstrap), names)
-        calibration += _with_columns(pool_calibration(its_bins), names)
+        values_by_experiment[experiment] = sample_values(its_scores, its_distributions)
+        experiment_columns = {"experiment": experiment, "data_kind": data_kind}
+        means = summary_rows(
+            its_scores, its_distributions, values_by_experiment[experiment], bootstrap
+        )
+        summary += _with_columns(means, experiment_columns)
+        offsets += _with_columns(offset_rows(its_scores, bootstrap), experiment_columns)
+        spread += _with_columns(spread_rows(values_by_experiment[experiment]), experiment_columns)
+        volumes += _with_columns(bland_altman_rows(its_scores, bootstrap), experiment_columns)
+        calibration += _with_columns(pool_calibration(its_bins), experiment_columns)
 
-    pairs = compare_pairs(values, data_kind=data_kind, plan=plan, bootstrap=bootstrap)
-    ranks = [row for key in COMPARED for row in rank_rows(values, key, bootstrap)]
+    pairs = compare_pairs(values_by_experiment, data_kind=data_kind, plan=plan, bootstrap=bootstrap)
+    ranks = [row for key in COMPARED for row in rank_rows(values_by_experiment, key, bootstrap)]
     ranks = _with_columns(ranks, {"data_kind": data_kind, "is_claim": data_kind not in NO_CLAIM})
     write_table(summary, out_summary, "summary")
     write_table(offsets, out_offsets, "offsets")

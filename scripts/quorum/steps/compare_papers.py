@@ -39,7 +39,7 @@ def compare_papers(
     Phantom results are never compared with papers.
 
     This is context, not a reproduction: of most of these papers only the abstract or a quotation
-    was read, and `unknown` is what wasn't found there. See the rule reproduce_papers.
+    was read, and `unknown` marks a detail that wasn't found there. See the rule reproduce_papers.
 
     Args:
         published: Files of config/published. Each of their rows has its source.

@@ -65,27 +65,28 @@ def compare_with_readers(
     accesses = read_test_set_accesses(access_log)
     cohort = _read_cohort(samples, splits)
     groups = sample_groups(cohort, frozen.plan.groups)
-    folds = _read_part(scores, CROSS_VALIDATION, cohort)
-    parts = {CROSS_VALIDATION: folds}
+    fold_scores = _read_part(scores, CROSS_VALIDATION, cohort)
+    scores_by_part = {CROSS_VALIDATION: fold_scores}
     if test_scores:
-        parts[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
+        scores_by_part[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
 
     tests: list[Row] = []
     by_group: list[Row] = []
     results = []
-    for part, part_scores in parts.items():
+    for part, part_scores in scores_by_part.items():
         for experiment, its_scores in part_scores.groupby("experiment", sort=False):
             data_kind = its_scores["data_kind"].iloc[0]
-            names = {"experiment": experiment, "part": part, "data_kind": data_kind}
+            run_columns = {"experiment": experiment, "part": part, "data_kind": data_kind}
             its_accesses = accesses[accesses["experiment"] == experiment]
-            runs = _runs_of(experiment, folds)
+            runs = _runs_of(experiment, fold_scores)
             tests += [
-                row | names for row in _test_rows(its_scores, part, runs, its_accesses, frozen)
+                row | run_columns
+                for row in _test_rows(its_scores, part, runs, its_accesses, frozen)
             ]
             by_group += [
-                row | names for row in group_rows(its_scores, groups, frozen.plan.bootstrap)
+                row | run_columns for row in group_rows(its_scores, groups, frozen.plan.bootstrap)
             ]
-            results.append(sample_results(its_scores).assign(**names))
+            results.append(sample_results(its_scores).assign(**run_columns))
 
     write_table(tests, out_fifth_reader, "fifth_reader")
     write_table(by_group, out_by_group, "by_group")
@@ -130,7 +131,10 @@ def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFra
 
 
 def _runs_of(experiment: str, folds: pd.DataFrame) -> pd.DataFrame:
-    """Return the fold and seed of each of an experiment's runs, the members of its ensemble."""
+    """Return the fold and seed of each of an experiment's runs, the members of its ensemble.
+
+    `folds` is the table `scores` of all experiments in cross-validation.
+    """
     runs = folds.loc[folds["experiment"] == experiment, ["fold", "seed"]].drop_duplicates()
     if runs.empty:
         raise InputError(

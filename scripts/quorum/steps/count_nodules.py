@@ -75,6 +75,7 @@ def count_nodules(
     else:
         pylidc_groups = describe_nodules(group_like_pylidc(pylidc))
 
+    # A branch is a named list of counts; together they form the table `funnel`.
     branches = [("pylidc", funnel.count_pylidc_groups(pylidc, pylidc_groups))]
     groupings = None
     four_readers = pd.DataFrame(columns=column_names("four_readers"))

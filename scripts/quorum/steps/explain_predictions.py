@@ -134,7 +134,7 @@ class _Target(NamedTuple):
     mask: BoolArray
     """The voxels of the crop over which the logit is averaged."""
     output: int | None = None
-    """A classifier's output; None for a segmenter."""
+    """The index of the classifier's output to explain; None for a segmenter."""
 
 
 class _Explanation(NamedTuple):
@@ -151,7 +151,10 @@ class _Explanation(NamedTuple):
 def _segmented_nodules(
     predictions: Predictions, model: TrainedModel, config: ExplanationConfig
 ) -> tuple[list[_Target], int]:
-    """Return some nodules' predicted masks, and the number of those drawn whose mask is empty."""
+    """Choose nodules at random, and return a segmenter's predictions of them as targets.
+
+    Those with an empty predicted mask are left out; their number is returned too.
+    """
     run = model.run
     predicted_by = _run_label(predictions.experiment, predictions.fold, predictions.seed)
     model_label = _run_label(run.experiment.name, run.fold, run.seed)
@@ -161,13 +164,13 @@ def _segmented_nodules(
             f"predictions of {model_label}",
             "pass the model and predictions of the same run",
         )
-    central = predictions.central[0]
+    central_click = predictions.central[0]
     drawn_ids = _choose_nodules(predictions.sample_id, config)
     targets = []
     for sample_id in drawn_ids:
-        box = predictions.read("inside_crop", sample_id, central).astype(int)
+        box = predictions.read("inside_crop", sample_id, central_click).astype(int)
         start, stop = box.reshape(2, 3)  # each is (z, y, x)
-        mask = predictions.masks(sample_id, central)[*map(slice, start, stop)]
+        mask = predictions.masks(sample_id, central_click)[*map(slice, start, stop)]
         if mask.any():
             targets.append(_Target(sample_id, start, mask))
     return targets, len(drawn_ids) - len(targets)
@@ -180,13 +183,17 @@ def _positive_nodules(
     splits: pd.DataFrame,
     config: ExplanationConfig,
 ) -> tuple[list[_Target], int]:
-    """Return crops of some nodules that are predicted positive, and the number of negative ones."""
+    """Return targets for some held-out nodules that a classifier predicts as positive.
+
+    Each crop is shifted from the centre at random. The number of the fold's nodules that are
+    predicted as negative is returned too.
+    """
     part = fold_name(model.run.fold)
     indices = task.select(samples, samples_of(samples, splits, [part]), part)
     predict, device = load_predictor_for(model, samples)
     store = load_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
     with torch.inference_mode():
-        outputs = task.outputs_to_explain(task.score(predict, store, model.calibration))
+        output_by_sample_id = task.outputs_to_explain(task.score(predict, store, model.calibration))
 
     crop_vox = np.array(model.settings.crop_vox)
     central_start = (np.array(samples.shape_vox) - crop_vox) // 2
@@ -194,10 +201,10 @@ def _positive_nodules(
     generator = np.random.default_rng(config.seed)
     everywhere = np.ones(crop_vox, bool)
     targets = []
-    for sample_id in _choose_nodules(sorted(outputs), config):
+    for sample_id in _choose_nodules(sorted(output_by_sample_id), config):
         start = central_start + generator.integers(-max_shift, max_shift + 1)
-        targets.append(_Target(sample_id, start, everywhere, outputs[sample_id]))
-    return targets, len(indices) - len(outputs)
+        targets.append(_Target(sample_id, start, everywhere, output_by_sample_id[sample_id]))
+    return targets, len(indices) - len(output_by_sample_id)
 
 
 def _choose_nodules(sample_ids: Sequence[str], config: ExplanationConfig) -> list[str]:
@@ -222,7 +229,7 @@ class _Explainer:
         # Whole crops, cut as the task cuts them to train.
         self._task = task.with_settings(training_crop_vox=None)
         self._network = model.load_network()
-        # With another seed than the one that the training started from.
+        # Random weights for the sanity check; their seed differs from that of the training.
         self._untrained = task.build_network(model.run.seed + config.seed + 1).eval()
 
     def explain(self, target: _Target) -> _Explanation:

@@ -21,9 +21,10 @@ from quorum.training.model_files import TrainedModel, load_model
 def export_encoder(
     *, summaries: list[Path], models: list[Path], splits: Path, out_weights: Path, out_card: Path
 ) -> None:
-    """Export the best of several encoders, with a card that says what it saw and what it is worth.
+    """Export the best of several encoders, with a card on its training data and its benefit.
 
-    The best encoder has the highest measure with the fewest labels. Of its runs, the first is kept.
+    The best encoder is the one whose probe scores highest when given the fewest labels. Of its
+    runs, the one with the lowest fold and seed is kept.
 
     Source: Mitchell et al. 2019, doi 10.1145/3287560.3287596 (model cards).
 
@@ -67,7 +68,11 @@ def export_encoder(
 
 
 def _best_model(models: Sequence[TrainedModel], learned: pd.DataFrame) -> TrainedModel:
-    """Return the first run of the best encoder; of the first, if none could be probed."""
+    """Return the run with the lowest fold and seed of the encoder whose probe scores highest.
+
+    `learned` has the rows of `probe_summary` for trained encoders; only those with the fewest
+    labels count. If it is empty, the encoder of the first model is taken.
+    """
     name = models[0].run.experiment.name
     if len(learned):
         fewest_labels = learned[learned["num_labels"] == learned["num_labels"].min()]
@@ -77,7 +82,10 @@ def _best_model(models: Sequence[TrainedModel], learned: pd.DataFrame) -> Traine
 
 
 def _experiments_with_clear_gain(gains: pd.DataFrame) -> set[str]:
-    """Return the encoders that beat their untrained network, allowing for all these comparisons."""
+    """Return the encoders whose features are significantly better than an untrained network's.
+
+    `gains` has these differences. One significant row is enough, after Holm's correction over all.
+    """
     estimates = gains.reindex(columns=["value", "low", "high", "p_value"]).to_numpy(float)
     signs = significant_signs([Difference(*estimate) for estimate in estimates])
     return {name for name, sign in zip(gains["experiment"], signs, strict=True) if sign == 1}

@@ -83,6 +83,7 @@ def _record_digest(folder: Path) -> str:
 
 
 def _log_run(client: MlflowClient, experiment_id: str, folder: Path, digest: str) -> None:
+    """Copy one run's settings, history and record into the store, tagged with `digest`."""
     # Read first: a run that is begun and not finished would count as being in the store.
     run = load_record(folder / "record.json").run
     metrics = _metrics(read_table(folder / "history.csv", "history"))

@@ -92,6 +92,8 @@ def group_annotations(
 
 
 def _log_nodules(num_annotations: int, nodules: pd.DataFrame, decisions: pd.DataFrame) -> None:
+    """Log how many annotations were merged or dropped, and the nodules by their annotations."""
+    # Pieces that were merged into one annotation have their ids joined by `+`.
     num_merged = sum(name.count("+") for ids in nodules["annotation_ids"] for name in ids)
     num_duplicates = int((decisions["decision"] == "drawn_twice").sum())
     log_counts(

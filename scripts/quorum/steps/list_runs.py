@@ -88,7 +88,10 @@ def _calibration_columns(record: RunRecord) -> Row:
 
 
 def _spread(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return each experiment's number of runs, with their mean and standard deviation."""
+    """Return the table `run_spread`: each experiment's runs, validation Dice and training time.
+
+    The Dice has its mean and standard deviation over the runs, and the time its mean.
+    """
     numbers = runs.astype({"validation_dice": float, "training_s": float})
     spread = numbers.groupby(["experiment", "data_kind"], sort=False).agg(
         num_runs=("fold", "size"),

@@ -37,7 +37,7 @@ def list_samples(
 ) -> None:
     """List the samples of any data set, with all that is needed to make them.
 
-    Whatever is special to a data set ends here. No image is read, only its header if the voxel size
+    After this step, all data sets look alike. No image is read, only its header if the voxel size
     is to be chosen; that choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
     The patients of your own DICOM files have pseudonyms from here on.
 

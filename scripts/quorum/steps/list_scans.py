@@ -81,7 +81,10 @@ def list_scans(
 
 
 def _assign(listing: Listing, folder: Path | None, kept: Path, shard_size: int) -> ShardAssignment:
-    """Write the shards that are missing, and return those of all scans and timelines."""
+    """Put the scans, and the patients to follow, into shards; return the shard of each.
+
+    Shards of earlier listings stay in the folder `kept`, and new ones are written there.
+    """
     shard_by_scan_id = assign_shards(listing.scans, ListedScan, kept / "scans", shard_size)
     patients = listing.patients_to_follow(shard_by_scan_id)
     return ShardAssignment(

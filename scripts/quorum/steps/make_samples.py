@@ -108,7 +108,11 @@ class _ShardTables:
 
 
 def _list_downloaded(indexed: Sequence[ListedSample], source: SourceConfig) -> list[ListedSample]:
-    """Return the samples that an index listed, as their downloaded files describe them."""
+    """List the downloaded files, and return the samples in them that replace those of `indexed`.
+
+    `indexed` was listed from a public index, before any file was there. One of its entries can
+    become several samples, such as the nodules of a scan. One without files is marked as dropped.
+    """
     indexed_ids = {sample.sample_id for sample in indexed}
     downloaded = defaultdict(list)
     for sample in source.list_samples({}):
@@ -150,6 +154,7 @@ def _fill_shard(
 
 
 def _read_sample(listed: ListedSample, source: SourceConfig, context: ReadContext) -> Sample:
+    """Read a sample, with the ids that the list gave it; raise Dropped if it can't be used."""
     if listed.dropped:
         raise Dropped(*listed.dropped)
     sample = source.read_sample(listed, context)
@@ -161,6 +166,7 @@ def _read_sample(listed: ListedSample, source: SourceConfig, context: ReadContex
 
 
 def _is_photograph(sample: Sample) -> bool:
+    """Return whether a sample is a 2D image with a spacing of 1, which stands for no known size."""
     return sample.shape_vox[0] == 1 and set(sample.spacing_mm) == {1.0}
 
 

@@ -40,6 +40,7 @@ def measure_radiomics(*, shard: Path, out_features: Path) -> None:
         image_hu = samples.image(index)[0]
         readers = samples.readers(index)[0]
         for reader in range(int(samples.num_readers[index])):
+            # `readers` holds all readers' masks, one in each bit.
             mask = readers >> reader & 1
             if mask.sum() < MIN_VOXELS:
                 num_too_small += 1

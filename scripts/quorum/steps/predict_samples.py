@@ -93,17 +93,17 @@ def predict_samples(
     trained = load_models(models, planned, samples.data_kind, "segmentation")
     add_positions(samples, planned.settings, slices)
 
-    first = trained[0]
-    part = TEST_PART if frozen else fold_name(first.run.fold)
+    first_model = trained[0]
+    part = TEST_PART if frozen else fold_name(first_model.run.fold)
     in_part = samples_of(samples, read_table(splits, "splits"), [part])
-    indices = first.create_task().select(samples, in_part, part)
+    indices = first_model.create_task().select(samples, in_part, part)
 
     segmenter = _make_segmenter(trained, samples, config)
     attributes = _file_attributes(trained, segmenter, samples.data_kind, part, frozen)
     LOG.info("%s: threshold %s, postprocess %s", part, segmenter.threshold, segmenter.postprocess)
     is_whole = isinstance(segmenter, WholeImageSegmenter)
-    num_draws = 0 if frozen or is_whole else num_sampled_masks(first)
-    sampler = MaskSampler(first, samples, config.seed) if num_draws else None
+    num_draws = 0 if frozen or is_whole else num_sampled_masks(first_model)
+    sampler = MaskSampler(first_model, samples, config.seed) if num_draws else None
     with (
         write_whole(out_predictions) as temporary,
         PredictionsWriter(
@@ -111,11 +111,12 @@ def predict_samples(
             attributes,
             sample_id=samples.sample_id[indices].tolist(),
             cube_vox=samples.shape_vox,
-            structures=first.run.structures or (NODULE,),
+            structures=first_model.run.structures or (NODULE,),
             offsets_mm=(0.0,) if is_whole else config.click_offsets_mm,
             num_samples=num_draws,
         ) as writer,
     ):
+        # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
             for column, (click, box, probability) in enumerate(segmenter.segment(index)):
                 writer.put(row, column, click=click, box=box, probability=probability)
@@ -123,7 +124,9 @@ def predict_samples(
                     writer.put_samples(row, box, sampler.sample(index, box))
 
     if out_gains:
-        gains = held_out_gains(first, samples, [] if frozen else indices, allow_flips=config.flips)
+        gains = held_out_gains(
+            first_model, samples, [] if frozen else indices, allow_flips=config.flips
+        )
         gains = gains.assign(
             experiment=planned.name,
             data_kind=samples.data_kind,
@@ -138,9 +141,10 @@ def predict_samples(
 def held_out_gains(
     model: TrainedModel, samples: SampleSet, indices: list[int], *, allow_flips: bool
 ) -> pd.DataFrame:
-    """Return what each step after the network, and each clinical input, gains on some samples.
+    """Return how much flips, post-processing and each clinical input improve a model's results.
 
-    The table has the `GAIN_COLUMNS`, and is empty for a baseline. Truncated nodules don't count.
+    They are measured on the samples at `indices`, except truncated nodules. The table has the
+    `GAIN_COLUMNS`, and is empty for a baseline.
     """
     gains = pd.DataFrame(columns=GAIN_COLUMNS)
     if "is_truncated" in samples.columns:
@@ -152,6 +156,7 @@ def held_out_gains(
     predict, device = load_predictor_for(model, samples)
     open_store = StreamedStore if model.run.structures else load_store
     store = open_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
+    # Only models of whole images name their structures, so this one segments nodules.
     if not model.run.structures:
         calibration = model.calibration_as(NoduleCalibration)
         gains = measure_gains(predict, store, model.run, calibration, allow_flips=allow_flips)
@@ -178,7 +183,10 @@ def _file_attributes(
     part: str,
     frozen: FrozenPlan | None,
 ) -> PredictionAttributes:
-    """Return what the file says of its run; with a frozen plan, of the models as an ensemble."""
+    """Return the attributes of the predictions' HDF5 file, which say how they were made.
+
+    With a frozen plan they describe the ensemble of all models, and otherwise the only model's run.
+    """
     run = models[0].run
     attributes = PredictionAttributes(
         experiment=run.experiment.name,

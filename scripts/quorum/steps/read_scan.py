@@ -106,6 +106,7 @@ def read_scan(
     writing = write_whole_folder(out_folder, with_file="findings.csv")
 
     def on_disk(scan: Path) -> Path:
+        """Return a scan's path; if it is the UID of a public series, download that first."""
         if not is_public_uid(scan):
             return scan
         return fetch_public_series(scan.name, _PUBLIC_SERIES, index=index, endpoint=endpoint)
@@ -142,7 +143,10 @@ def read_scan(
 
 @contextlib.contextmanager
 def _left_out_on_failure(folder: Path, pattern: str) -> Iterator[None]:
-    """If the block fails, remove its files, which match a glob pattern, and log why.
+    """Let an optional output fail without stopping the command.
+
+    If the `with` block raises an error, the files in `folder` that match the glob pattern are
+    removed, and the error is only logged.
 
     Raises:
         InputError: If the disk is full, or the folder isn't writable.

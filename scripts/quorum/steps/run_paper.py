@@ -26,7 +26,7 @@ def run_paper(
     study_results: Path | None = None,
     out_measurements: Path,
 ) -> None:
-    """Follow a paper's protocol, without seeing its published figures.
+    """Measure a paper's results anew by its protocol, which never sees the published figures.
 
     Args:
         protocol: The block `protocol` of a file in config/papers.
@@ -59,6 +59,6 @@ def run_paper(
         rows.append({"measurement": name, **measurement._asdict()})
     write_table(rows, out_measurements, "paper_measurements")
     if checkpoints:
-        # The folder may hold other files; each run's own has a key.
+        # Remove only the trainings' own folders, which have a key.json: there may be other files.
         for key_file in checkpoints.glob("*/key.json"):
             remove(key_file.parent)

@@ -50,24 +50,24 @@ def score_benchmark(
     """
     frozen = Benchmark.read(benchmark)
     samples = frozen.open_samples(shards)
-    test = frozen.nodules[frozen.nodules["part"] == TEST_PART]
-    indices = indices_of(test, samples)
+    test_nodules = frozen.nodules[frozen.nodules["part"] == TEST_PART]
+    indices = indices_of(test_nodules, samples)
     if not indices:
         expected = f"nodules of the benchmark {frozen.name}"
         raise InputError("the shards have no test nodule", expected, "use the study lidc")
-    num_absent = len(test) - len(indices)
+    num_absent = len(test_nodules) - len(indices)
     dropped = {"not in the shards": num_absent}
-    log_counts("test nodules", came_in=len(test), dropped=dropped, went_out=len(indices))
+    log_counts("test nodules", came_in=len(test_nodules), dropped=dropped, went_out=len(indices))
     trained_patients = read_patient_ids(trained_on)
     num_known = len(trained_patients & set(frozen.nodules["patient_id"]))
     LOG.info("%d of the %d listed patients are in the benchmark", num_known, len(trained_patients))
-    num_seen = len(trained_patients & set(test["patient_id"]))
+    num_seen_test_patients = len(trained_patients & set(test_nodules["patient_id"]))
 
     def mask_of(index: int) -> BoolArray:
         return _read_entry(_mask_file(masks, samples, index), samples.geometry(index))
 
     scores = score_masks(masks.resolve().name, samples, indices, mask_of)
-    Entry(frozen.name, scores, num_seen, num_absent).write(out_folder, frozen.plan)
+    Entry(frozen.name, scores, num_seen_test_patients, num_absent).write(out_folder, frozen.plan)
 
 
 def _mask_file(folder: Path, samples: SampleSet, index: int) -> Path:
@@ -82,7 +82,7 @@ def _mask_file(folder: Path, samples: SampleSet, index: int) -> Path:
 
 
 def _read_entry(path: Path, cube: Geometry) -> BoolArray:
-    """Return an entrant's mask (z, y, x), once it is shown to be binary and on the cube's grid."""
+    """Read a submitted mask (z, y, x), and check that it is binary and on the cube's grid."""
     mask, geometry = read_mask(path)
     corners = [(0, 0, 0), tuple(side - 1 for side in cube.shape)]
     deviations_mm = [geometry.index_to_lps(each) - cube.index_to_lps(each) for each in corners]

@@ -73,8 +73,8 @@ def score_external_model(
 
     indices = np.argsort(samples.sample_id).tolist()
     scores = score_masks(name, samples, indices, mask_of)
-    num_seen = _count_seen(set(scores["patient_id"]), trained, models)
-    Entry(test_set, scores, num_seen).write(out_tables, AnalysisPlan.read(analysis_plan))
+    num_seen_patients = _count_seen(set(scores["patient_id"]), trained, models)
+    Entry(test_set, scores, num_seen_patients).write(out_tables, AnalysisPlan.read(analysis_plan))
     log_counts("nodules", came_in=len(samples), went_out=scores["sample_id"].nunique())
 
 

@@ -42,7 +42,9 @@ def score_predictions(
     out_calibration: Path,
     consensus: Consensus,
 ) -> None:
-    """Score one run: model and readers on each sample's own grid, within the covered region.
+    """Score one run's masks, and the readers' masks beside them, sample by sample.
+
+    Scores are computed on each sample's own grid, and only where the image has data.
 
     The model's mask is where its probability reaches the threshold chosen on the validation fold.
     It is compared with the consensus, each reader, the majority of the readers with each one left
@@ -87,6 +89,7 @@ def score_predictions(
     scorer = _Scorer(run, samples, consensus, readers_distance_mm)
     scores: list[Row] = []
     distributions: list[Row] = []
+    # Per bin of probability: the voxels, their summed probability and summed share of readers.
     bins = np.zeros((NUM_BINS, 3))
     for index in progress(indices, "samples"):
         for result in scorer.score_sample(index):
@@ -95,11 +98,11 @@ def score_predictions(
             if not result.distribution["is_truncated"]:
                 bins += result.bins
 
-    names = run.run
-    table = pd.DataFrame(scores).assign(**names, readers_distance_mm=readers_distance_mm)
+    run_columns = run.run
+    table = pd.DataFrame(scores).assign(**run_columns, readers_distance_mm=readers_distance_mm)
     write_table(table, out_scores, "scores")
-    write_table([row | names for row in distributions], out_distributions, "distributions")
-    write_table([row | names for row in bin_rows(bins)], out_calibration, "calibration")
+    write_table([row | run_columns for row in distributions], out_distributions, "distributions")
+    write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
     log_counts("samples", came_in=len(indices), went_out=table["sample_id"].nunique())
     num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
     LOG.info("masks with the penalty as distance: %d", num_penalized)
@@ -167,8 +170,10 @@ class _Scorer:
             )
             distribution |= dataclasses.asdict(against_staple)
             distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
-            names = self._describe(index) | {"structure": structure}
-            yield _StructureResult([row | names for row in scores], distribution | names, bins)
+            sample_columns = self._describe(index) | {"structure": structure}
+            yield _StructureResult(
+                [row | sample_columns for row in scores], distribution | sample_columns, bins
+            )
 
     def _optional_array(self, name: str, index: int) -> Array | None:
         return self.samples.array(name, index) if name in self.samples.arrays else None

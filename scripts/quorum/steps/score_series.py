@@ -136,7 +136,10 @@ class _Region:
         return matches, num_components - len(matched)
 
     def findings_on(self, geometry: Geometry) -> list[SeriesMask]:
-        """Return its components on another grid; after a click, only the nearest one."""
+        """Return the connected components of the region's mask, resampled to `geometry`.
+
+        If the region is around a click, only the component nearest to the click is returned.
+        """
         if self.click_lps_mm:
             components = [nearest_component(self.mask, self.grid.lps_to_index(self.click_lps_mm))]
         else:

@@ -119,6 +119,10 @@ def train_model(
 def _fit(
     task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
 ) -> TrainingResult | None:
+    """Fit a baseline, or train a network: by the experiment's strategy, if it has one.
+
+    If several processes train together, all but the first get None.
+    """
     if task.settings.method != "network":
         return _fit_baseline(task.run, data)
     if task.settings.strategy is not None:
@@ -127,9 +131,11 @@ def _fit(
 
 
 def _fit_baseline(run: RunSpec, data: TrainingData) -> TrainingResult:
+    """Fit a baseline's few parameters to the training samples."""
     cases = load_cases(data.samples, data.parts.train, seed=run.seed, consensus=run.consensus)
     numbers = fit_baseline(run.settings.method, cases)
     LOG.info("%s: %s", run.settings.method, json.dumps(numbers))
+    # `numbers` holds the fitted parameters, and also the Dice that they reach in training.
     num_parameters = sum(
         np.size(value) for name, value in numbers.items() if name != "training_dice"
     )

@@ -131,6 +131,7 @@ def train_nnunet(
     training = _training(samples, chosen, schedule, nnunet)
 
     digests = current_provenance()["input_sha256"]
+    # The folder is named after all that determines the training, so only the same job resumes it.
     key = {**training, "consensus": consensus, "inputs": input_kind, "made_by": digests}
     job_folder = make_folder(folder, key)
     write_dataset(raw_folder(job_folder), inputs, chosen.train + chosen.validate)
@@ -200,7 +201,7 @@ class _Targets:
                     yield image.crop(crop.geometry_in(samples.geometry(index)))
 
     def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
-        """Write what nnU-Net predicted for `images` on the samples' grids."""
+        """Write nnU-Net's predictions for `images` to an HDF5 file, on the samples' own grids."""
         samples = self.inputs.samples
         attributes: PredictionAttributes = {
             "experiment": experiment,
@@ -232,10 +233,12 @@ class _Targets:
     def _on_grid(
         self, index: int, predicted: Iterator[tuple[FloatArray, Geometry]]
     ) -> Iterator[tuple[_Crop, FloatArray]]:
-        """Yield each of a sample's masks as its crop, and the probability (z, y, x) in that.
+        """Yield each mask that was predicted for a sample: its crop, and its probability (z, y, x).
 
-        `predicted` has nnU-Net's results for all `images` in order, and this sample's are taken
-        from it. A whole image has one mask per structure, and a nodule one per click.
+        `predicted` is an iterator over nnU-Net's results for all `images`, in order. This consumes
+        the sample's own results, so it must be called for the samples in the same order. A whole
+        image has one mask per structure. A nodule has one per click, resampled to the sample's
+        grid.
         """
         samples = self.inputs.samples
         for crop in self._crops(index):
@@ -271,6 +274,7 @@ def _native_inputs(
     contours: Path | None,
     root: Path,
 ) -> NativeInputs:
+    """Return the nodules on their series' own grid; raise an InputError if a table is missing."""
     if nodules and slices and contours:
         return NativeInputs(
             cubes, consensus, nodules=nodules, slices=slices, contours=contours, root=root

@@ -24,8 +24,9 @@ def write_page(*, models: Path | None = None, out_folder: Path = Path("results/p
     https://github.com/rordenlab/dcm2niix.
 
     Args:
-        models: A model.pt, or a folder with some. The newest counts; if it is for nodules, so do
-            the newest for the other parts of reading a scan. By default, the pretrained models.
+        models: A model.pt, or a folder with some. The newest model is used. If it is for nodules,
+            the page also gets the newest model for each other part of reading a scan, such as
+            detection. By default, the pretrained models are used.
         out_folder: The folder to write. Its index.html holds the networks and all that runs them.
 
     Raises:

@@ -44,11 +44,11 @@ _MAX_CALIBRATION_GAP = 0.1
 
 @step
 def write_reader(*, models: list[Path], out_pretrained: Path) -> None:
-    """Collect the pretrained models: final ones, with what was measured on held-out patients.
+    """Package final models as the pretrained models that come with Quorum, with a model card.
 
-    Final models saw all patients, so every figure on their card is from the runs that held the
-    patient out. So is the probability of a candidate: the weights of the detector's stages are
-    fitted to the candidates in held-out scans.
+    Final models saw all patients, so every figure on their card is from the cross-validation runs
+    that held the patient out. Those runs also calibrate the probability of a candidate: the weights
+    of the detector's stages are fitted to the candidates in held-out scans.
 
     Source: Mitchell 2019, Model cards (doi 10.1145/3287560.3287596).
 
@@ -91,7 +91,10 @@ class _Results:
         return rows[rows["experiment"] == self._experiment]
 
     def patients(self) -> pd.DataFrame:
-        """Return `patient_id` and `num_samples` of all who taught it, by a scan or a nodule."""
+        """Return `patient_id` and `num_samples` of all patients that the model learned from.
+
+        These are the patients of its samples, and those whose nodules were pasted into scans.
+        """
         patient_ids = [self.samples["patient_id"]]
         if isinstance(self.source, PastedNodulesConfig) and self.source.volumes:
             volumes = self.source.require_root() / self.source.volumes
@@ -116,7 +119,7 @@ class _DetectionFigures:
     """The sensitivity at `OPERATING_RATE`."""
 
     def often_missed(self) -> list[tuple[str, float]]:
-        """Return the groups of nodules with a low sensitivity, each with how many it misses [%]."""
+        """Return the groups of nodules with a low sensitivity, each with the share missed [%]."""
         return [
             (row["group"], 100 - 100 * row["sensitivity"])
             for row in self.groups
@@ -124,7 +127,10 @@ class _DetectionFigures:
         ]
 
     def miscalibrated(self) -> list[tuple[float, float]]:
-        """Return the probabilities that are far off, each with the share of hits there [%]."""
+        """Return the bins of candidates whose mean probability is far from their share of hits.
+
+        Each is given as that probability (0 to 1) and that share [%].
+        """
         return [
             (candidates.mean_probability, 100 * candidates.hit_share)
             for candidates in self.reliability
@@ -181,7 +187,7 @@ class _Entry:
 
     @property
     def num_patient_samples(self) -> int:
-        """The number of samples that its patients contributed."""
+        """The number of samples that the model's patients contributed."""
         return int(self.patients["num_samples"].sum())
 
     @property
@@ -199,7 +205,11 @@ class _Entry:
 
 
 def _collect(path: Path, folder: Path) -> _Entry:
-    """Write one model into the folder, with its patients; return its entry in the card."""
+    """Save a final model as `<task>.pt` in the folder, and return what the card says about it.
+
+    The saved model lists the digests of its patients' IDs. A detector also gets the weights of its
+    stages, fitted to the candidates in held-out scans.
+    """
     model = load_model(path)
     task = model.settings.task.name
     if task == "detection" and model.settings.has_validation_fold:
@@ -279,7 +289,10 @@ def _segmentation_figures(results: _Results) -> _SegmentationFigures:
 
 
 def _rating_figures(results: _Results) -> _RatingFigures:
-    """Return the figures about suspicion, given the masks that the segmenter predicted."""
+    """Return the AUROCs for the readers' suspicion of malignancy: overall, and for each seed.
+
+    Only ratings that were made from the segmenter's masks count, not those from the readers' masks.
+    """
     with_predicted_masks = "rating == 'malignancy' and mask_source == 'model'"
     over_seeds = []
     for _, scores in results.table("rating_scores").query(with_predicted_masks).groupby("seed"):

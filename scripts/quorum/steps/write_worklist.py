@@ -90,7 +90,10 @@ class _KeyImages:
         self._readings = readings
 
     def add_to_page(self, patient: Patient, pseudonym: str, page_folder: Path) -> list[str]:
-        """Put the picture of each of a patient's nodules into a page, and return their URLs."""
+        """Link or copy the picture of each of a patient's nodules into the page's folder.
+
+        Returns their URLs, relative to the page.
+        """
         (page_folder / "images").mkdir(exist_ok=True)
         urls = []
         for number, nodule in enumerate(patient.nodules, start=1):

@@ -6,9 +6,9 @@ The position has three channels:
     y   LPS y / 200 mm, positive towards the back
     x   LPS x / 200 mm, positive towards the left
 
-Clinical data are channels with constant values. The first is 1 and represents the image. A number
-has two channels (whether it is known, and its z-score over the training samples), a text has one
-for each value in the training samples. Zeros mean unknown or left out.
+Clinical data are channels with constant values. The first is a has-image flag: 1, unless the image
+is left out. A number has two channels (whether it is known, and its z-score over the training
+samples), a text has one for each value in the training samples. Zeros mean unknown or left out.
 """
 
 from collections.abc import Mapping, Sequence
@@ -71,7 +71,8 @@ def sample_positions(
 ) -> FloatArray:
     """Return each sample's position in the chest, and its change per voxel: float32 (n, 2, 3).
 
-    The last axis is (z, y, x), each from about -1 to 1 across the chest.
+    `[:, 0]` is the position of the sample's centre, from about -1 to 1 across the chest, and
+    `[:, 1]` is the change per voxel. The last axis is (z, y, x).
 
     Args:
         centers_lps_mm: The samples' centres: (n, 3), as x, y, z.
@@ -135,7 +136,10 @@ def fit_clinical(
 
 
 def add_clinical(samples: SampleSet, clinical: Mapping[str, ClinicalColumn]) -> None:
-    """Add the column `clinical` to the samples, if a run uses any clinical data."""
+    """Add the column `clinical` (sample, channel) to the samples, if a run uses clinical data.
+
+    Channel 0 is the has-image flag, which is 1. The channels of the encoded columns follow.
+    """
     if not clinical:
         return
     channels: list[Array] = [np.ones((len(samples), 1))]
@@ -145,7 +149,10 @@ def add_clinical(samples: SampleSet, clinical: Mapping[str, ClinicalColumn]) -> 
 
 
 def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:
-    """Return the number of channels of each input, in order: the image, then the columns."""
+    """Return the number of channels of each clinical input, in the order of the channels.
+
+    The first entry, `image`, is the has-image flag. The others are the columns.
+    """
     return {"image": 1} | {name: encoding.num_channels for name, encoding in clinical.items()}
 
 

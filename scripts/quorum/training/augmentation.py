@@ -84,9 +84,10 @@ def interpolate_image(
 
 
 def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
-    """Return images with the draw's contrast, shift and noise; contrast leaves `lowest_hu` as is.
+    """Return images with the draw's change of contrast, shift of intensity, and noise.
 
-    The images and the result are float32 (batch, channel, z, y, x) [HU].
+    The contrast is scaled about `lowest_hu`, so the scaling leaves that value unchanged. The images
+    and the result are float32 (batch, channel, z, y, x) [HU].
     """
     if draw.scale.any() or draw.shift_hu.any():
         scale = draw.scale.to(hu.device).view(-1, 1, 1, 1, 1)
@@ -100,7 +101,7 @@ def change_intensity(hu: Tensor, draw: Draw, lowest_hu: float) -> Tensor:
 
 
 def denormalize(inputs: Tensor, window: tuple[float, float]) -> Tensor:
-    """Return what `normalize` has made of an image in its own unit again, clipped to the window."""
+    """Undo the scaling of `normalize`: map -1 .. 1 back to the window. Its clipping remains."""
     lower, upper = window
     return inputs * ((upper - lower) / 2) + (lower + upper) / 2
 
@@ -123,6 +124,7 @@ def degrade(images: Tensor, draw: Draw) -> Tensor:
         if min(resolution) < 1:
             images[row] = lower_resolution(images[row], resolution)
     for row, (exponent, sign) in enumerate(draw.gamma.tolist()):
+        # A sign of -1 corrects the inverted image, and inverts the result again.
         if exponent != 1:
             images[row] = (sign * correct_gamma(sign * images[row], exponent)).clamp(-1, 1)
     return images
@@ -163,9 +165,10 @@ def lower_resolution(image: Tensor, resolution: Sequence[float]) -> Tensor:
 
 
 def correct_gamma(image: Tensor, exponent: float) -> Tensor:
-    """Return an image of any shape, scaled to 0 .. 1 and raised to a power.
+    """Return an image of any shape after gamma correction, with its old mean and spread.
 
-    It then gets its mean and standard deviation back.
+    The image is scaled to 0 .. 1, raised to the power `exponent`, and then shifted and scaled to
+    its original mean and standard deviation.
     """
     lowest = image.min()
     corrected = ((image - lowest) / (image.max() - lowest + _EPSILON)) ** exponent

@@ -82,7 +82,7 @@ def resolve_auto(settings: TrainingConfig, samples: SampleStatistics | None) -> 
     if "crop_vox" in auto:
         crop_vox = _nearest_supported_crop(widest_vox, shape_vox, network)
     if "network.grid" in auto:
-        # Each pixel is an input.
+        # As fine as the crop, so that the network gets every pixel, and no averages.
         network = network.replace(grid=int(crop_vox.max()))
     window = samples.window if "hu_window" in auto else settings.hu_window
     intensity = _choose_intensity(settings, window_width=window[1] - window[0])
@@ -154,7 +154,7 @@ def _nearest_supported_crop(
 
 
 def _choose_intensity(settings: TrainingConfig, window_width: float) -> IntensityConfig:
-    """Return the block `intensity`, with shift and noise as shares of the window where `auto`."""
+    """Return the block `intensity`; a shift or noise that is `auto` gets a share of the window."""
     intensity = settings.intensity
     if "intensity.max_shift_hu" in settings.auto:
         intensity = intensity.replace(max_shift_hu=round(_SHIFT_SHARE * window_width, 4))
@@ -164,7 +164,10 @@ def _choose_intensity(settings: TrainingConfig, window_width: float) -> Intensit
 
 
 def _choose_batch_size(settings: TrainingConfig) -> int:
-    """Return how many crops have about `STEP_VOXELS` together; half as many for segmentation."""
+    """Return how many crops have about `STEP_VOXELS` together; half as many for segmentation.
+
+    The result is kept between `_MIN_BATCH_SIZE` and `_MAX_BATCH_SIZE`.
+    """
     size = STEP_VOXELS // math.prod(settings.train_crop_vox)
     if settings.task.predicts_masks:
         size //= 2

@@ -202,6 +202,7 @@ def random_draw(
 
     num_readers = store.columns["num_readers"].numpy()[rows]
     reader_bits = store.columns["reader_bits"].numpy()[rows]
+    # For the target `random_reader`: one of the readers who drew each sample.
     nth = (rng.random(size) * num_readers).astype(np.int64)
     reader = NTH_READER[reader_bits, nth]
 
@@ -249,6 +250,7 @@ class Steps:
     first: int = 0
 
     def __post_init__(self) -> None:
+        """Keep a streamed store on the CPU, and note whether its batches will go to a CUDA GPU."""
         self._pins_memory = False
         if isinstance(self.store, StreamedStore):
             # Worker processes can't use CUDA: they read to the CPU, and the run moves each batch.

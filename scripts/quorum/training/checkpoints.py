@@ -79,7 +79,8 @@ def save_checkpoint(folder: Path, step: int, checkpoint: Mapping[str, object]) -
     with write_whole(new_path) as temporary:
         temporary.write_bytes(content)
 
-    # A step is saved again after its validation. The new file then replaces the step's first.
+    # A step is saved again after its validation. The earlier file of that step is then deleted,
+    # so that the two files that are kept are of different steps.
     paths = list_checkpoints(folder)
     of_other_steps = [path for path in paths if not path.name.startswith(prefix)]
     kept = {new_path, *of_other_steps[: _NUM_KEPT - 1]}

@@ -166,8 +166,10 @@ class _Cropper:
     """
 
     def __init__(self, store: Store, draw: Draw, device: torch.device) -> None:
+        """Compute the boxes of the draw's samples, relative to each crop's first voxel."""
         origin = torch.zeros_like(draw.start)
         end = origin + torch.tensor(store.shape_vox)
+        # Only a store from `read_boxes` has this column: where each box begins in its sample.
         has_only_crops = "corner" in store.columns
         stored_origin = store.columns["corner"][draw.sample] if has_only_crops else origin
         corners = [*_visible_box(store, draw), origin, end, stored_origin]
@@ -251,7 +253,8 @@ def _warp_margin(draw: Draw, crop_vox: Sequence[int], shape_vox: Sequence[int]) 
         margin += (farthest - center_to_corner).clamp(min=0)
     if draw.displacement.numel():
         margin += draw.displacement.abs().max()
-    # With this much, any crop reaches both ends of its sample; beyond them, the edge repeats.
+    # A margin of `spare` already reaches both ends of the sample from any crop. A wider one would
+    # only repeat the sample's edge.
     spare = torch.tensor(shape_vox) - torch.tensor(crop_vox)
     return torch.minimum(margin.ceil().long(), spare.clamp(min=0)).tolist()
 

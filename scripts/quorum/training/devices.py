@@ -150,10 +150,10 @@ def wants_apple_gpu(machine: Machine, requested: str) -> bool:
 
 
 def find_apple_gpu_problem(machine: Machine) -> str | None:
-    """Return why Apple's GPU can't train, or None if its gradients in a trial are the CPU's.
+    """Return why Apple's GPU can't be used for training, or None if it can.
 
-    Which operations it has depends on the versions of torch and macOS, and a virtual machine may
-    report a GPU that doesn't work.
+    A small trial must give the same gradient there as on the CPU. The GPU's operations depend on
+    the versions of torch and macOS, and a virtual machine may report a GPU that doesn't work.
     """
     if not machine.has_apple_gpu:
         return "torch sees no GPU of Apple's"
@@ -201,7 +201,11 @@ def describe_software(machine: Machine) -> str:
 
 
 def _apple_gpu_or_cpu(machine: Machine, requested: str) -> Literal["cpu", "mps"]:
-    """Return `mps` if Apple's GPU works, else `cpu` unless `mps` was requested; log the choice."""
+    """Return `mps` if Apple's GPU works, otherwise `cpu`, and log the choice.
+
+    Raises:
+        InputError: If it doesn't work, and `mps` was requested.
+    """
     software = describe_software(machine)
     problem = find_apple_gpu_problem(machine)
     if problem is None:
@@ -219,7 +223,10 @@ def _apple_gpu_or_cpu(machine: Machine, requested: str) -> Literal["cpu", "mps"]
 
 
 def _trial_gradient(device: torch.device) -> torch.Tensor:
-    """Return, on the CPU, the gradient of a kernel that went through a U-Net's 3D operations."""
+    """Run a U-Net's typical 3D operations on a device, and return their kernel's gradient.
+
+    The inputs are fixed and the result is on the CPU, so that devices can be compared.
+    """
     # The caller may be predicting, with gradients switched off.
     with torch.inference_mode(False), torch.enable_grad():
         image = torch.linspace(0, 1, 8**3).reshape(1, 1, 8, 8, 8).to(device)

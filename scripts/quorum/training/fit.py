@@ -228,8 +228,8 @@ def run_key(run: RunSpec, stores: Iterable[Store], hardware: Hardware) -> dict[s
 
 
 def set_determinism(settings: TrainingConfig) -> None:
-    """Make torch's results repeatable, or faster, as the settings say."""
-    # Setting it takes a second of imports.
+    """Switch torch's deterministic algorithms on or off, as `is_deterministic` says."""
+    # Only if it changes, because this call spends a second on imports.
     if settings.is_deterministic != torch.are_deterministic_algorithms_enabled():
         torch.use_deterministic_algorithms(settings.is_deterministic)
     if settings.is_deterministic:

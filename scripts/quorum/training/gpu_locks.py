@@ -27,6 +27,7 @@ def claim_gpu(num_gpus: int) -> int:
     folder = Path(tempfile.gettempdir(), f"quorum-gpus-{os.getuid()}")
     folder.mkdir(mode=0o700, exist_ok=True)
     gpu_ids = visible_gpu_ids(num_gpus)
+    # Slot 0 of every GPU, then slot 1, and so on. The first slot that can be locked is taken.
     slots = ((slot, index) for slot in itertools.count() for index in range(num_gpus))
     while True:
         slot, index = next(slots)

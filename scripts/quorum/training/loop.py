@@ -177,7 +177,9 @@ class Trainer:
             yield batch
 
     def backward(self, loss: Tensor) -> float:
-        """Add the gradients of one batch's loss, and return the loss.
+        """Backpropagate one batch's share of the step's loss, and return the batch's loss.
+
+        The gradients accumulate until `update`.
 
         Raises:
             InputError: If the loss isn't finite, or has exploded.
@@ -221,9 +223,9 @@ class Trainer:
     def validate(self) -> None:
         """Score the averaged weights, and keep them if they are the best so far.
 
-        All processes use the first one's results, because GPUs may differ in the last digits. This
-        can take minutes, but a job that must end only has seconds: the validation is then
-        interrupted, and repeated when the run resumes.
+        All processes use the metrics of the first process, because GPUs may differ in the last
+        digits. A validation can take minutes, but after SIGTERM a job has only seconds left. So
+        SIGTERM interrupts the validation, which is repeated when the run resumes.
         """
         network = self.average.module.eval()
         predict = self.speed.predictor(network)
@@ -289,7 +291,11 @@ class Trainer:
         )
 
     def _save_and_validate(self) -> None:
-        """Do what is due after a step. Saving comes first, because a validation can take long."""
+        """After a step, write a checkpoint and validate, if these are due.
+
+        A due checkpoint is written first, because a validation can take long. One is also written
+        after each validation, and before the run stops for SIGTERM.
+        """
         next_epoch = self._epochs_before(self.state.step)
         age_s = time.monotonic() - self._saved_s
         if self.state.is_checkpoint_due(self.settings, next_epoch, age_s):
@@ -306,14 +312,18 @@ class Trainer:
         return step * samples_per_step * self.group.world_size // len(self.stores.train)
 
     def _all_reduce(self, metrics: Metrics) -> Metrics:
-        """Return the mean of metrics over all processes, and let all know of anyone's SIGTERM."""
+        """Return the mean of metrics over all processes, and set `must_stop` if any got SIGTERM.
+
+        The flag `got_sigterm` is averaged along with the metrics, as the first number.
+        """
         values = [self.got_sigterm, *metrics.values()]
-        # NCCL only averages tensors on the GPU. Apple's has no float64, but is always alone.
+        # NCCL only averages tensors on the GPU. Apple's GPU has no float64, but it is only used
+        # by a single process, which can stay on the CPU.
         device = self.device if self.group.world_size > 1 else "cpu"
         numbers = torch.tensor(values, dtype=torch.float64, device=device)
         self.group.all_reduce([numbers])
         share_with_sigterm, *means = numbers.tolist()
-        # No process may wait for another that has ended.
+        # All stop together, or one would wait for another that has ended.
         self.must_stop = share_with_sigterm > 0
         return dict(zip(metrics, means, strict=True))
 
@@ -356,7 +366,10 @@ class Trainer:
 
 
 def _seed_dropout(seed: int, device: torch.device) -> None:
-    """Seed only the device in use: `torch.manual_seed` takes milliseconds for the others."""
+    """Seed torch's global generators, which dropout draws from, on the CPU and on one device.
+
+    `torch.manual_seed` would take milliseconds to seed all other kinds of devices too.
+    """
     torch.default_generator.manual_seed(seed)
     if device.type == "cuda":
         torch.cuda.manual_seed(seed)

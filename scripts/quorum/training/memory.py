@@ -83,7 +83,10 @@ def explaining_out_of_memory(device: str, when: str, fix: str) -> Iterator[None]
 
 @contextlib.contextmanager
 def bounded_memory(limit_mb: int) -> Iterator[None]:
-    """Make allocations beyond so much additional memory fail, before the kernel kills something.
+    """Limit this process to `limit_mb` more memory than it has now, while a block runs.
+
+    An allocation beyond that limit on the address space raises an error, which can be caught.
+    Without the limit, the kernel might kill a process instead.
 
     Raises:
         InputError: On other systems than Linux.

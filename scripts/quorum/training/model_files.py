@@ -84,7 +84,8 @@ class TrainedModel:
         """
         task = self.create_task()
         try:
-            # A trial that needs no memory, however large a stranger's settings want the network.
+            # First check the weights' shapes on the device `meta`, which allocates no memory: the
+            # settings in an untrusted file could describe a huge network.
             with torch.device("meta"), _LinspaceOnCpu():
                 task.build_network(self.run.seed).load_state_dict(self.weights, assign=True)
             network = task.build_network(self.run.seed, torch.device(device).type)
@@ -221,7 +222,10 @@ def pretrained_path(task: str) -> Path:
 
 
 class _LinspaceOnCpu(TorchFunctionMode):
-    """Keeps the values of `linspace` while a network is built on `meta`: Swin UNETR reads them."""
+    """Makes `torch.linspace` compute on the CPU while a network is built on the device `meta`.
+
+    Tensors on `meta` have no values, but Swin UNETR's constructor reads those of `linspace`.
+    """
 
     def __torch_function__(
         self,

@@ -90,7 +90,7 @@ class TensorBoardWriter:
         self._logger.log_metrics(curves, int(row["step"]))
 
     def close(self) -> None:
-        """Write the remaining data, and take the machine's name out of the files' names."""
+        """Write the remaining data, and rename the event files, whose names hold the host name."""
         if self._logger is None:
             return
         self._logger.finalize("success")

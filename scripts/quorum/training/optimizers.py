@@ -56,7 +56,10 @@ class Muon(AdamW):
 
     @torch.no_grad()
     def step(self) -> None:  # type: ignore[override]
-        """Update the kernels, and leave the other weights to AdamW."""
+        """Update the convolutions' kernels by Muon's rule, and all other weights by AdamW's.
+
+        A kernel moves along its orthogonalised Nesterov momentum. Its gradient is then removed.
+        """
         (group,) = self.param_groups
         momentum = group["betas"][0]
         for weight in group["params"]:
@@ -71,8 +74,9 @@ class Muon(AdamW):
             nesterov_gradient = weight.grad.lerp(average, momentum)
 
             direction = _orthogonalize(nesterov_gradient.flatten(1))
-            length = _ADAMW_UPDATE_RMS * max(direction.shape) ** 0.5
-            update = length * direction.view(weight.shape)
+            # This gives the update the root mean square that is typical of AdamW's.
+            scale = _ADAMW_UPDATE_RMS * max(direction.shape) ** 0.5
+            update = scale * direction.view(weight.shape)
             weight -= group["lr"] * (update + group["weight_decay"] * weight)
             # AdamW skips weights without a gradient.
             weight.grad = None

@@ -49,10 +49,11 @@ class Speed:
         return torch.autocast(self.device, dtype=torch.bfloat16)
 
     def guard_long_kernels(self, network: nn.Module) -> None:
-        """Keep the long kernels of a network out of bf16 when it trains on a CPU.
+        """On a CPU, make each convolution run in fp32 whenever its kernel exceeds its input.
 
-        With torch 2.13's bf16 on AVX512-BF16, weight gradients are uninitialised memory if a kernel
-        is longer than its input along an axis, in either memory format.
+        This replaces the `forward` of the network's convolutions, to avoid a bug: with torch 2.13's
+        bf16 on AVX512-BF16, weight gradients are uninitialised memory if a kernel is longer than
+        its input along an axis, in either memory format.
         """
         if self.device != "cpu":
             return
@@ -118,7 +119,10 @@ def has_fast_bf16(device: str) -> bool:
 def _guarded_forward(
     convolution: _Convolution, forward: Callable[..., Tensor], image: Tensor, *args: object
 ) -> Tensor:
-    """Return a convolution's output, in fp32 if its kernel is longer than its input."""
+    """Call a convolution's original `forward`, without autocast if the kernel exceeds the input.
+
+    See `Speed.guard_long_kernels` for the reason.
+    """
     axes = zip(convolution.kernel_size, convolution.dilation, image.shape[2:], strict=True)
     is_long = any(dilation * (size - 1) + 1 > side for size, dilation, side in axes)
     if not (is_long and torch.is_autocast_enabled("cpu")):

@@ -68,7 +68,8 @@ class ProcessGroup:
     def all_reduce(self, tensors: Sequence[Tensor]) -> None:
         """Replace tensors by their mean over all processes, in place.
 
-        Gradients go through this too, because `DistributedDataParallel` allows only one loss.
+        Gradients are averaged with this method too, instead of by `DistributedDataParallel`,
+        which allows only one loss.
         """
         if self.fabric is None:
             return
@@ -110,7 +111,7 @@ def launch(devices: int = 1, nodes: int = 1) -> ProcessGroup:
 
 @contextlib.contextmanager
 def preempted_by_sigterm() -> Iterator[None]:
-    """Make SIGTERM raise `Preempted` in a block, until a trainer in it takes the signal over."""
+    """Make SIGTERM raise `Preempted` in a block, until `Trainer.fit` installs its own handler."""
 
     def raise_preempted(*_: object) -> None:
         raise Preempted
@@ -158,14 +159,17 @@ def explaining_lost_processes() -> Iterator[None]:
 
 
 def one_line(error: BaseException) -> str:
-    """Return an error's whole message, without torch's C++ stack: NCCL names the cause last."""
+    """Return an error's message on one line, without torch's C++ stack trace.
+
+    All lines of the message are joined, because NCCL names the cause in the last one.
+    """
     message = str(error).partition("Exception raised from")[0]
     return " ".join(message.split()) or type(error).__name__
 
 
 def _kill_workers() -> None:
-    # Workers survive SIGTERM, and Python waits for each at exit; DataLoader's own handler would
-    # raise again for each one that is killed.
+    """Kill the data loading processes: they ignore SIGTERM, and Python waits for them at exit."""
+    # DataLoader's handler of SIGCHLD would raise another error for each one that is killed.
     if sys.platform != "win32":
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     for child in multiprocessing.active_children():

@@ -54,7 +54,11 @@ class TrainerState:
     """Energy up to the last checkpoint [J]; None without a counter."""
 
     def is_validation_due(self, settings: TrainingConfig) -> bool:
-        """Return whether to validate the last step; without a fold for it, only the final one."""
+        """Return whether the step that was just completed still has to be validated.
+
+        A run validates every `validate_every_steps` steps, and after its final step. Without a
+        validation fold, it only validates after the final step.
+        """
         if self.step <= self.validated_step:
             return False
         is_regular = settings.has_validation_fold and self.step % settings.validate_every_steps == 0

@@ -105,6 +105,7 @@ class MemoryStore(Store):
     shape_vox: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
+        """Fill in `shape_vox` and the columns `size_vox` and `reader_bits`, where not given."""
         if not self.shape_vox:
             any_array = next(iter(self.arrays.values()))
             self.shape_vox = tuple(any_array.shape[-3:])
@@ -172,7 +173,7 @@ class StreamedStore(Store):
     def part(self, first: int, stop: int) -> Store:
         """Return the samples from `first` to before `stop`."""
         if "arrays" in vars(self):
-            # They are loaded, and a task may have changed them since.
+            # The cached property `arrays` has been read, and a task may have changed its tensors.
             loaded = MemoryStore(self.sample_id, self.arrays, self.columns, self.shape_vox)
             return loaded.part(first, stop)
         return self._streamed(self.indices[first:stop], self.device)

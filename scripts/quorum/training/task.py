@@ -189,7 +189,10 @@ class Task(Generic[BatchT, CalibrationT]):
         raise NotImplementedError
 
     def finish(self, network: nn.Module, predict: Predict, stores: Stores) -> CalibrationT:
-        """Return the calibration of the best weights. Override this to change them first."""
+        """Return the calibration of the trained network, which holds the best weights.
+
+        A task that changes the weights after training overrides this, and changes them first.
+        """
         return self.calibrate(predict, stores)
 
     def calibration_type(self) -> type[Calibration]:

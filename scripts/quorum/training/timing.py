@@ -32,7 +32,9 @@ def why_untimed(settings: TrainingConfig, samples: SamplesConfig) -> str | None:
 
 
 def time_experiment(experiment: Experiment, device: torch.device) -> float:
-    """Return how long a step takes [s], with its augmentation, from random weights and uncompiled.
+    """Return how long a training step of an experiment takes on a made-up sample [s].
+
+    The time includes the augmentation. The network has random weights, and isn't compiled.
 
     Raises:
         InputError: If the experiment's settings contradict each other.

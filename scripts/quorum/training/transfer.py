@@ -62,7 +62,11 @@ def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
 
 
 def inspect_start(settings: TrainingConfig) -> StartingPoint:
-    """Return how a run uses the weights of `start_from`.
+    """Return what a run must know of the weights of `start_from` before it builds its network.
+
+    Only Quorum's own model files tell anything: the patients that they learned from, and their
+    network. That network becomes the run's added encoder if it offers features, and the run's
+    network can't simply load its layers.
 
     Raises:
         InputError: If their file is wrong, or is an encoder that the network can't use.
@@ -141,7 +145,10 @@ def load_pretrained(
 
 
 def freeze_layers(network: nn.Module, settings: TrainingConfig, step: int) -> None:
-    """Freeze the backbone, with its batch statistics, if `step` is among the `frozen_steps`."""
+    """Freeze the pretrained backbone during the first `frozen_steps`, and unfreeze it later.
+
+    Frozen layers are in evaluation mode, so that their batch statistics don't change either.
+    """
     start_from = settings.start_from
     if not start_from.weights or not start_from.frozen_steps:
         return
@@ -155,7 +162,11 @@ def freeze_layers(network: nn.Module, settings: TrainingConfig, step: int) -> No
 
 
 def backbone_names(weight_names: Iterable[str]) -> list[str]:
-    """Return the weights that are pretrained: the features, or else all but the last layer."""
+    """Return the names of the backbone's weights, which pretrained weights must supply.
+
+    The backbone is an added encoder's `features` if there is one, else the network's own
+    `features`, else all but the last layer. The clinical branch never belongs to it.
+    """
     names = [name for name in weight_names if not name.startswith(CLINICAL_PREFIX)]
     for prefix in (ENCODER_PREFIX + _FEATURES_PREFIX, _FEATURES_PREFIX):
         if features := [name for name in names if name.startswith(prefix)]:
@@ -216,7 +227,8 @@ def _fitting_weights(
 ) -> Weights:
     """Return the pretrained weights that fit a network, adapted and named like its `initial` ones.
 
-    If the network has an added encoder, they are only for that.
+    `initial` is the network's state dict. If the network has an added encoder, only that encoder
+    gets pretrained weights.
     """
     backbone = backbone_names(initial)
     first_layer = backbone[0]
@@ -240,7 +252,10 @@ def _layer_of(weight_name: str) -> str:
 
 
 def _find_weight(pretrained: Weights, name: str) -> Tensor | None:
-    """Return a weight by its name here; a published backbone's names lack the prefix."""
+    """Return the pretrained weight of a name, or None if there is none.
+
+    The name is also tried without `features.`, which the names in published files lack.
+    """
     return pretrained.get(name, pretrained.get(name.removeprefix(_FEATURES_PREFIX)))
 
 
@@ -288,7 +303,11 @@ def _download(url: str, sha256: str | None) -> Path:
 
 
 def _file_in_package(package_and_path: str) -> Path:
-    """Return the path of `<package>/<path in it>`; only the latter if that isn't installed."""
+    """Return the path of a file in an installed package, given as `<package>/<path in it>`.
+
+    If the package isn't installed, it returns just `<path in it>`, and leaves the error about a
+    missing file to `_check_file`.
+    """
     package, _, inner_path = package_and_path.partition("/")
     spec = importlib.util.find_spec(package)
     if spec is None or spec.origin is None:
@@ -297,6 +316,7 @@ def _file_in_package(package_and_path: str) -> Path:
 
 
 def _check_file(path: Path, sha256: str | None, origin: str) -> None:
+    """Raise an `InputError` if a file is missing, empty or too large, or has another SHA-256."""
     size = _unpacked_size(path)
     if not 0 < size <= MAX_FILE_BYTES:
         raise InputError(

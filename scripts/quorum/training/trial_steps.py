@@ -28,7 +28,9 @@ _NUM_TIMED_STEPS = 5
 
 
 def find_batch_size(trainer: "Trainer", *, limit_mb: int | None = None) -> int:
-    """Return the largest batch whose step fits into the free memory. The weights change.
+    """Return the largest batch size whose training step fits into the free memory.
+
+    It tries real steps, which change the trainer's weights.
 
     Args:
         trainer: A trainer that isn't needed afterwards.
@@ -86,7 +88,7 @@ def time_step(trainer: "Trainer", *, is_compiled: bool) -> float:
 
 
 def median_step_s(trainer: "Trainer", num_steps: int) -> float:
-    """Return the median time of some steps after one to warm up [s]. The weights change."""
+    """Train for some steps, and return their median time [s]. A warm-up step isn't counted."""
     steps = Steps(trainer.task, trainer.stores.train, trainer.seed)
     durations_s = []
     for number in range(1 + num_steps):
@@ -99,7 +101,8 @@ def median_step_s(trainer: "Trainer", num_steps: int) -> float:
 
 def _step_fits(trainer: "Trainer", batch_size: int) -> bool:
     """Return whether two steps with this batch size succeed without running out of memory."""
-    # The second batch of a step meets the first one's gradients; further ones need no more.
+    # A step's second batch runs while the first one's gradients are in memory. Further batches
+    # need no more memory than that.
     num_batches = min(trainer.settings.accumulate_batches, 2)
     task = trainer.task.with_settings(batch_size=batch_size, accumulate_batches=num_batches)
     steps = Steps(task, trainer.stores.train, trainer.seed)

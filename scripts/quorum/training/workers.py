@@ -43,6 +43,7 @@ def map_in_workers(
         pin_memory: Whether to page-lock the results, for a GPU.
     """
     has_workers = num_workers > 0
+    # Without batching, DataLoader calls `collate_fn` on each single item, in a worker.
     loader: DataLoader[_Item] = DataLoader(
         items,  # type: ignore[arg-type]
         batch_size=None,
@@ -61,7 +62,10 @@ def map_in_workers(
 
 
 def _result_or_error(function: Callable[[_Item], _Result], item: _Item) -> _Result | Exception:
-    """Return a worker's error as its result: DataLoader would change its type and message."""
+    """Return `function(item)`. In a worker process, return its error instead of raising it.
+
+    DataLoader would change a raised error's type and message. `map_in_workers` raises it again.
+    """
     try:
         return function(item)
     except Exception as error:
@@ -71,11 +75,15 @@ def _result_or_error(function: Callable[[_Item], _Result], item: _Item) -> _Resu
 
 
 def _sendable(error: Exception) -> Exception:
-    """Return an error with its traceback as a note, in a form that reaches the main process."""
+    """Return an error that can be pickled for the main process, with its traceback as a note.
+
+    An error that doesn't survive pickling is replaced by a `RuntimeError` with its message.
+    """
     frames = "".join(traceback.format_exception(error))
     try:
         ForkingPickler.loads(ForkingPickler.dumps(error))
-    except Exception:  # whatever its class raises; the queue would drop it, and the run would wait
+    except Exception:
+        # Pickling can fail in any way. The queue would drop the error, and the run would wait.
         error = RuntimeError(f"{type(error).__name__}: {error}")
     error.add_note(f"In a data loading process:\n{frames}")
     return error

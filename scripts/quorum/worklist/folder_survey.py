@@ -98,7 +98,10 @@ def files_digest(paths: Sequence[str], stamp_by_path: Mapping[str, str]) -> str:
 
 
 def file_on_disk(path: str, stamp_by_path: Mapping[str, str]) -> str:
-    """Return the file that holds a path: the outermost archive in it, or else the path itself."""
+    """Return the file on disk for a path: the path itself, or the archive that it leads into.
+
+    The keys of `stamp_by_path` are the files on disk. So `a.zip/b/1.dcm` gives `a.zip`.
+    """
     while path and path not in stamp_by_path:
         path = path.rpartition("/")[0]
     return path

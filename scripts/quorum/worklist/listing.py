@@ -51,6 +51,7 @@ class Listing:
         """Return the patients with several scans, by the ids of their timelines."""
         shards_by_patient: dict[str, dict[str, str]] = defaultdict(dict)
         for row in self.rows:
+            # Only the rows of scans that are to be read have a `scan_id`; see `add_scan`.
             if "scan_id" in row:
                 scan_id = str(row["scan_id"])
                 shards_by_patient[str(row["patient_id"])][scan_id] = shard_by_scan_id[scan_id]
@@ -82,7 +83,10 @@ def read_series_uids(path: Path) -> list[str]:
 
 
 def list_folder(folder: Path, surveyed: FolderSurvey, wanted_uids: Sequence[str]) -> Listing:
-    """Return a folder's listing: the wanted series are read or, without any, each study's best."""
+    """Return the listing of a folder: a row for every series, and the scans to read.
+
+    The series in `wanted_uids` are to be read. If it is empty, the best series of each study is.
+    """
     listing = Listing()
     wanted = set(wanted_uids)
     seen_uids = set()
@@ -159,7 +163,7 @@ def _local_scan(series: SurveyedSeries, surveyed: FolderSurvey) -> ListedScan:
 
 
 def _rows_of_damaged_files(folder: Path, surveyed: FolderSurvey) -> list[Row]:
-    """Return a row for each damaged archive, and each folder that has only damaged files."""
+    """Return a row for each damaged archive, and each folder with damaged files but no series."""
     folders_with_series = {
         posixpath.dirname(path) for series in surveyed.series for path in series.paths
     }
@@ -168,6 +172,7 @@ def _rows_of_damaged_files(folder: Path, surveyed: FolderSurvey) -> list[Row]:
         location = file.path if is_archive(folder / file.path) else posixpath.dirname(file.path)
         if file.reason in DAMAGE_REASONS and location not in folders_with_series:
             location = location or "."
+            # There is no series, so the location stands in for its UID, and for an unknown ID.
             row_by_location[location] = {
                 "patient_id": surveyed.patient_by_path.get(file.path) or location,
                 "series_uid": location,
@@ -179,7 +184,10 @@ def _rows_of_damaged_files(folder: Path, surveyed: FolderSurvey) -> list[Row]:
 
 
 def _add_public_scan(listing: Listing, index_rows: pd.DataFrame) -> None:
-    """Add a scan that is the best of the series in some rows of the public index."""
+    """Add one scan to the listing, with all series in these rows of the index as candidates.
+
+    The best of them is chosen later, once they are downloaded.
+    """
     stored = [PublicSeries(**series._asdict()) for series in remote_series(index_rows)]
     columns = ["patient_id", "study_uid", "series_uid", "description", "url"]
     rows = index_rows[columns].rename(columns={"url": "location"}).to_dict("records")

@@ -63,7 +63,10 @@ class ShownPatient:
 def show_patient(
     patient: Patient, *, label: str, image_urls: Sequence[str], command: str
 ) -> ShownPatient:
-    """Return a patient's row. Only `label`, `image_urls` and `command` can put an ID or path in it.
+    """Return what the worklist's page shows of a patient, in words.
+
+    For privacy, the texts made here hold no ID or path. Only the arguments `label`, `image_urls`
+    and `command` can bring one onto the page.
 
     Args:
         patient: The patient.
@@ -187,6 +190,7 @@ def _limitations(patient: Patient) -> list[str]:
             sentences.append(f"{scan}: it couldn’t be read; scans.csv says why.")
         if series.limitations:
             sentences.append(f"{scan}: {series.limitations}")
+        # `timeline` is None without other scans, "included", or the reason why the scan wasn't.
         if series.timeline not in (None, "included"):
             sentences.append(f"{scan}: it wasn’t compared with the others; scans.csv says why.")
     last_read_date = patient.read_series[-1].date if patient.read_series else None

@@ -86,9 +86,11 @@ class TimelineRow:
 
     @property
     def is_conclusive(self) -> bool:
-        """Whether this scan lists the nodule, or was compared with an earlier one at its place.
+        """Whether this row can be trusted to describe the nodule.
 
-        Otherwise, what was segmented there may be a fragment of it, or a vessel.
+        That is so if this scan lists the nodule, shows that it is gone, or was compared with an
+        earlier mask of it. Otherwise, what was segmented at its place may be a fragment, or a
+        vessel.
         """
         is_compared = self.in_earlier == "segmented" and self.lung_rads is not None
         return self.rank is not None or is_compared or self.is_gone
@@ -212,6 +214,8 @@ def _join_nodules(findings: Sequence[FindingRow], timelines: Sequence[TimelineRo
     unfollowed = {(finding.series_uid, finding.rank): finding for finding in findings}
     nodules = []
     for timeline in timeline_by_number.values():
+        # A row has a rank only if its scan lists the nodule. Those findings are taken out of
+        # `unfollowed`, which leaves the findings that are in no timeline.
         listed = [unfollowed.pop((row.series_uid, row.rank)) for row in timeline if row.rank]
         nodules.append(Nodule(listed[-1], tuple(timeline)))
     return nodules + [Nodule(finding) for finding in unfollowed.values()]

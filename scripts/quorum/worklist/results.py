@@ -41,7 +41,9 @@ class ShardResults:
 
 
 def read_wanted_rows(path_by_id: Mapping[str, Path], table: str, id_column: str) -> pd.DataFrame:
-    """Return the rows of some scans or timelines. Their shards may also hold outdated ones.
+    """Return the rows of the wanted scans or timelines, gathered from their shards' tables.
+
+    A shard never changes, so it may also hold rows that are no longer wanted. These are left out.
 
     Args:
         path_by_id: For each wanted id, the table of its shard.

@@ -100,7 +100,10 @@ class ShardReading:
         return "its files hold no readable images"
 
     def _read_files(self, scan_id: str, series_uid: str, paths: tuple[str, ...]) -> ScanRows:
-        """Read one series, write its record and key images, and return its one row and findings."""
+        """Read one series, write its record and key images, and return its one row and findings.
+
+        If the series is unusable or shows no lungs, its row says why, and nothing is written.
+        """
         from quorum.prediction.follow_up.records import record_scan
 
         try:
@@ -136,7 +139,7 @@ def _failed_row(series_uid: str, reason: str) -> Row:
 
 
 def _load_models(config: CohortReadingConfig, threads: int) -> None:
-    """Prepare this process for reading, unless that has been done."""
+    """Set torch's threads, and load the models into this process unless `_reader` has them."""
     import torch
 
     torch.set_num_threads(threads)

@@ -45,7 +45,7 @@ class Worker:
         *args: _Parameters.args,
         **kwargs: _Parameters.kwargs,
     ) -> _Result:
-        """Return the result of a module's function, or raise what it raised.
+        """Call a picklable function in the worker's process; return its result or raise its error.
 
         Raises:
             WorkerCrashedError: If the process died, for example for lack of memory.
@@ -59,8 +59,8 @@ class Worker:
 
 
 def _new_pool() -> ProcessPoolExecutor:
-    # With this, glibc keeps even the largest arrays' memory for the next ones. Having the system
-    # clear it each time took a fifth of a scan's time.
+    # This stops glibc's malloc in the worker from using mmap for large arrays, so their memory is
+    # reused. Getting freshly zeroed pages from the system each time took a fifth of a scan's time.
     os.environ.setdefault("MALLOC_MMAP_MAX_", "0")
     # Not forked: neither CUDA nor macOS's libraries survive that.
     context = multiprocessing.get_context("spawn")

@@ -64,7 +64,11 @@ def list_examinations(root: Path) -> list[Case]:
 
 
 def name_examinations(series: pd.DataFrame) -> pd.Series:
-    """Return the examination of each row of `dataset_series` that is one of the channels."""
+    """Return the name of each series' examination: its patient and its date.
+
+    `series` has rows of the table `dataset_series`. The name is missing for a series that isn't one
+    of the structural channels, such as one of diffusion.
+    """
     names = series["patient_id"] + "_" + series["study_date"]
     return names.where(series["description"].fillna("").str.contains(_STRUCTURAL))
 
@@ -147,7 +151,7 @@ def _channel_of(description: str) -> str | None:
 
 
 def _best_segments(index: DicomIndex, series_uid: str, root: Path) -> list[Segment]:
-    """Return the segments of one file of a series: a radiologist's rather than a network's."""
+    """Return the segments in a series' best mask file: a radiologist's rather than a network's."""
     masks = index.masks[index.masks["series_uid"] == series_uid]
     is_by_network = ~masks["description"].fillna("").str.contains("radiologist", case=False)
     ranked = masks.assign(is_by_network=is_by_network).sort_values(["is_by_network", "path"])

@@ -69,7 +69,7 @@ class CollectionSource(CaseSource):
         return tuple(self.structures)
 
     def sample_fields(self) -> tuple[SampleField, ...]:
-        """Say that the images are in HU, if the collection is of CT."""
+        """Return the field that declares the images to be in HU; none unless they are CT."""
         entry = read_catalog(CONFIG / "datasets.yaml").get(self.collection or "")
         if not isinstance(entry, IdcCollection):
             return ()

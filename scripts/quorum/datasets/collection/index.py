@@ -17,8 +17,8 @@ def list_index(
 
     Args:
         index: Table `dataset_series`.
-        name_samples: For samples of several series. Given the images' rows of that table, it
-            returns the sample of each; series for which that is missing aren't used.
+        name_samples: Combines several series into one sample. Given the table's rows of image
+            series, it returns a sample id for each. Series whose id is missing aren't used.
     """
     series = read_table(index, "dataset_series")
     is_image = series["modality"].isin(STACK_MODALITIES)

@@ -34,7 +34,7 @@ class CaseSource(SourceConfig):
         return measure_case(listed.recipe_as(Case), self.require_root())
 
     def private_files(self, listed: ListedSample) -> list[str]:
-        """Return the files and series of a sample's images and masks."""
+        """Return the paths and series UIDs of a sample's images and masks."""
         from quorum.datasets.folder.cases import Case
 
         return listed.recipe_as(Case).all_files()
@@ -65,7 +65,10 @@ class FolderSource(CaseSource):
     """
 
     def study_defaults(self) -> Block:
-        """Return config/folder.yaml, and the results folder, shards and experiments that suit."""
+        """Return default settings for this folder: config/folder.yaml, and some that suit it.
+
+        The results folder, the number of shards and the experiments are chosen from its files.
+        """
         from quorum.datasets.folder.study import study_defaults
 
         return study_defaults(self._query())
@@ -83,7 +86,7 @@ class FolderSource(CaseSource):
         return tuple(typical_case(self._query()).structures)
 
     def sample_fields(self) -> tuple[SampleField, ...]:
-        """Return a field for each value that the folder has of its images."""
+        """Return a field for each label of the folder's images, such as a class or boxes."""
         from quorum.datasets.folder.listing import typical_case
 
         return typical_case(self._query()).fields()

@@ -31,7 +31,7 @@ class FolderQuery:
 
 
 def unnamed_structure() -> Structures:
-    """Return the structures of masks that nothing describes: one, which is all but 0."""
+    """Return the default for masks with undeclared labels: one structure, of all values but 0."""
     return {UNNAMED_STRUCTURE: None}
 
 
@@ -69,7 +69,7 @@ class Case:
 
     @property
     def has_masks(self) -> bool:
-        """Whether the folder has a place for its masks."""
+        """Whether the case has any entry for a mask, even a reader's None in `mask_files`."""
         return bool(self.mask_files or self.series_masks)
 
     def all_files(self) -> list[str]:
@@ -91,7 +91,7 @@ class Case:
         return tuple(fields)
 
     def to_listed(self, *, is_private: bool = False) -> ListedSample:
-        """Return its entry in the list of samples."""
+        """Return this case as a `ListedSample`. With `is_private`, its ids get pseudonyms later."""
         return ListedSample(
             sample_id=self.name,
             patient_id=self.patient,

@@ -32,7 +32,7 @@ def list_folder(query: FolderQuery) -> list[ListedSample]:
     Raises:
         InputError: If the folder has no known layout, or is ambiguous.
     """
-    # A hospital's PatientIDs don't leave the list.
+    # DICOM files may have a hospital's PatientIDs, which must be replaced by pseudonyms.
     is_private = find_layout(query.root) is dicom
     return [case.to_listed(is_private=is_private) for case in _complete_cases(query)]
 
@@ -65,7 +65,11 @@ def find_layout(root: Path) -> Layout:
 # Cached, because a folder of DICOM files takes minutes.
 @functools.cache
 def _complete_cases(query: FolderQuery) -> tuple[Case, ...]:
-    """Return a folder's cases, with unique names that are safe in paths, and known units."""
+    """Return a folder's cases, completed with what their layout couldn't tell.
+
+    Names become unique and safe in paths. Where it isn't declared, a few files' values decide
+    whether the images are CT, and which structures the masks have.
+    """
     layout = find_layout(query.root)
     cases = layout.list_cases(query)
     if layout is classes:
@@ -102,7 +106,11 @@ def _looks_like_ct(cases: Sequence[Case]) -> bool:
 
 
 def _numbered_structures(mask_files: Sequence[str]) -> Structures:
-    """Return the structures `label 1` and so on if masks have several labels; otherwise none."""
+    """Return a structure for each label in the masks, named `label 1` and so on.
+
+    Only some of the masks are read. The result is empty if they have fewer than two labels besides
+    0, or values that aren't labels.
+    """
     labels: set[int] = set()
     stride = max(len(mask_files) // _NUM_MASKS_READ, 1)
     for path in mask_files[::stride][:_NUM_MASKS_READ]:

@@ -171,7 +171,10 @@ def _read_mask_file(path: str, case: Case, geometry: Geometry) -> Array:
 
 
 def _require_known_labels(mask: Array, path: str, case: Case) -> None:
-    """Drop a mask with a value that is no structure's label, if the labels are declared."""
+    """Raise `Dropped` if a mask has a value that isn't 0, ignored, or a structure's label.
+
+    If a structure's labels are None, it takes all values but 0, and nothing is checked.
+    """
     label_set = {0, case.ignored_label or 0}
     for labels in case.structures.values():
         if labels is None:
@@ -189,24 +192,28 @@ def _read_dicom(case: Case, root: Path, checked_series: ScanIndex) -> _StoredArr
     scans = [
         _open_series(case, channel, root, checked_series) for channel in range(len(case.images))
     ]
-    first = read_series(scans[0])
-    other_channels = [_move_to_grid(read_series(scan), first.geometry) for scan in scans[1:]]
+    first_series = read_series(scans[0])
+    other_channels = [_move_to_grid(read_series(scan), first_series.geometry) for scan in scans[1:]]
     readers_by_structure = [
         {mask.bit for mask in case.series_masks if mask.structure == structure}
         for structure in range(len(case.structures))
     ]
     return _StoredArrays(
-        image=np.stack([first.values, *other_channels]),
+        image=np.stack([first_series.values, *other_channels]),
         readers=read_masks(scans[0], case.series_masks, len(case.structures)),
-        coverage=first.coverage,
-        geometry=first.geometry,
+        coverage=first_series.coverage,
+        geometry=first_series.geometry,
+        # The case's readers are those of the structure that the most readers segmented.
         reader_indices=max(readers_by_structure, key=len, default=set()),
         repairs="; ".join(scan.repairs for scan in scans if scan.repairs) or None,
     )
 
 
 def _open_series(case: Case, channel: int, root: Path, checked_series: ScanIndex) -> Scan:
-    """Return the series of one of a case's channels; one that wasn't checked before is now."""
+    """Return the series of one of a case's channels, as a `Scan`.
+
+    It comes from `checked_series` if it is there. Otherwise its files are checked now.
+    """
     series_uid = case.images[channel]
     if series_uid in checked_series:
         return checked_series.scan(series_uid)

@@ -120,7 +120,7 @@ class SegmentSelector:
         reader_pattern: str | None = None,
     ) -> None:
         self._patterns = patterns
-        # By structure, and then by `Segment.reader`.
+        # `_bits` has each reader's bit: by structure, and then by `Segment.reader`.
         if reader_pattern is None:
             self._bits = {name: _number_files(self._showing(name, segments)) for name in patterns}
         else:
@@ -140,7 +140,7 @@ class SegmentSelector:
 
 
 def _shows(segment: Segment, structure: str, patterns: StructurePatterns) -> bool:
-    """Return whether a segment is of a structure: by that one's pattern, or else by its name."""
+    """Return whether a segment's name matches a structure's pattern or, without one, its name."""
     pattern = patterns[structure]
     if pattern is None:
         return segment.structure == structure

@@ -19,7 +19,9 @@ _MAX_FOLDS = 5
 
 
 def study_defaults(query: FolderQuery) -> Block:
-    """Return config/folder.yaml, and the results folder, shards and experiments that suit.
+    """Return default settings for a study of a folder: config/folder.yaml, and some that suit it.
+
+    The results folder, the number of shards and the experiments are chosen from its files.
 
     Raises:
         InputError: If the folder has no known layout.
@@ -32,7 +34,8 @@ def study_defaults(query: FolderQuery) -> Block:
         "plan_shards": {"num_shards": _choose_num_shards(query.root)},
         "make_samples": {"spacing_mm": None},
     }
-    # The page saves corrected masks like this. Two scans are enough to begin with.
+    # The browser page writes `start_from` when it saves corrected masks. A pretrained model is then
+    # fine-tuned on them, for which two scans are enough.
     if pairs.read_dataset_json(query.root).get("start_from"):
         num_cases = len(pairs.list_cases(query))
         settings["experiments"] = ["from_pretrained"]

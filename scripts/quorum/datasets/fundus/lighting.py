@@ -22,7 +22,10 @@ def add_evenly_lit_green(photograph: Array) -> Array:
 
 
 def even_light(channel: Array) -> NDArray[np.uint8]:
-    """Return a channel (1, 1, y, x) minus its local mean, over its local standard deviation."""
+    """Return a channel (1, 1, y, x) with even lighting, as grey levels around 128.
+
+    The local mean is subtracted, and the rest is divided by the local standard deviation.
+    """
     window = (1, 1, _NEIGHBOURHOOD_PX, _NEIGHBOURHOOD_PX)
     contrast = channel - uniform_filter(channel.astype(float), window)
     # In black regions, rounding can take a running sum slightly below 0.

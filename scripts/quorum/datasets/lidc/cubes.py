@@ -63,10 +63,10 @@ def make_cube(nodule: Nodule, images: ScanIndex, grid: SamplesConfig) -> Sample:
 
 
 def _reader_status(nodule: Nodule) -> Array:
-    """Return what each reader did, uint8 (8,). Without sessions, only who marked it is known.
+    """Return what each reader made of a nodule, as a code: uint8 (8,).
 
     The codes are 0 for no reader, 1 for marked, 2 for not marked, and 3 for marked as under 3 mm or
-    as a non-nodule.
+    as a non-nodule. Annotations without reading sessions, such as pylidc's, give only 0 and 1.
     """
     status = (np.arange(MAX_READERS) < len(nodule.annotation_ids)).astype(np.uint8)
     known = nodule.reader_status[:MAX_READERS]

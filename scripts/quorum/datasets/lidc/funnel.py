@@ -87,7 +87,7 @@ def group_xml(
     pylidc_nodules: pd.DataFrame,
     matches: pd.DataFrame,
 ) -> XmlGroupings:
-    """Group the XML's annotations in every way.
+    """Group the XML's annotations into nodules by each definition that the funnel compares.
 
     Args:
         tables: The XML's annotations.
@@ -185,7 +185,11 @@ def reproduce_publications(
     pylidc_nodules: pd.DataFrame,
     xml: XmlGroupings | None,
 ) -> list[tuple[str, list[Count]]]:
-    """Return a branch for each publication, with every definition that may explain its count."""
+    """Compare each published number of nodules with our counts by the definitions that may fit.
+
+    The result has each publication's name, with the rows of its branch of the table `funnel`.
+    Without `xml`, only pylidc's groups are counted.
+    """
     pylidc_sizes = _sizes(pylidc_nodules)
     pylidc_count = Count.of_sizes("pylidc's groups", pylidc_sizes)
     candidates = [pylidc_count]
@@ -206,8 +210,11 @@ def reproduce_publications(
 
 
 def compare_counts(candidates: Sequence[Count], published: Publication) -> list[Count]:
-    """Return the published count, then each candidate with its difference from it."""
-    # The nearest candidate is off by the fewest nodules, in all and of four readers together.
+    """Return a row for the published count, then one for each candidate with its difference.
+
+    The candidate that is nearest to the published count gets `is_nearest`.
+    """
+    # A distance adds the absolute differences in all nodules and in those of four readers.
     distances = []
     compared = []
     for count in candidates:

@@ -113,10 +113,11 @@ def joint_frequencies(
 
 
 def inverted_share(counts: FloatArray) -> FloatArray:
-    """Return the share f of the early ratings that are on an inverted scale.
+    """Estimate the share f of the early ratings that are on an inverted scale.
 
-    Their share of fives is then (1 - f) p5 + f p1, where p1 and p5 are the shares of ones and of
-    fives among the later ratings.
+    An inverted scale turns ones into fives. So the share of fives among the early ratings is (1 -
+    f) p5 + f p1, where p1 and p5 are the shares of ones and of fives among the later ratings. This
+    is solved for f.
 
     Args:
         counts: Numbers of ratings, (..., 5): early, early fives, later, later ones, later fives.

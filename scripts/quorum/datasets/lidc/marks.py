@@ -132,7 +132,8 @@ def enclosed_pixels(contours: Sequence[Contour]) -> EnclosedPixels:
 def mark_voxels(mark: Mark, slice_z_mm: FloatArray) -> IntArray:
     """Return a mark's voxels, each packed into one integer, sorted: (voxels,).
 
-    If it encloses none, its contours' points count. `slice_z_mm` has the series' slices, ascending.
+    If the contours enclose no voxel, their own points are used instead. `slice_z_mm` has the z of
+    the series' slices, ascending.
     """
     z_mm, rows, columns = enclosed_pixels(mark.contours)
     if not len(rows):
@@ -166,9 +167,9 @@ def find_links(marks: Sequence[Mark], reach_mm: float, slice_z_mm: FloatArray) -
     for i, j in np.argwhere(np.triu(do_boxes_meet, k=1)).tolist():
         if (i, j) in links:
             continue
-        first = mark_voxels(marks[i], slice_z_mm)
-        second = mark_voxels(marks[j], slice_z_mm)
-        if measure_overlap(first, second).iou > 0:
+        voxels_i = mark_voxels(marks[i], slice_z_mm)
+        voxels_j = mark_voxels(marks[j], slice_z_mm)
+        if measure_overlap(voxels_i, voxels_j).iou > 0:
             links[i, j] = 0.0
     return links
 

@@ -77,6 +77,7 @@ def count_overlapping_readers(
     marks_by_nodule = [_all_pieces(ids) for ids in nodules["annotation_ids"]]
     readers = [{session_of[mark] for mark in marks} for marks in marks_by_nodule]
     nodule_of = {mark: index for index, marks in enumerate(marks_by_nodule) for mark in marks}
+    # Overlapping marks are in different nodules only where the grouping refused their link.
     is_overlap = (decisions["decision"] == "refused_link") & (decisions["iou"] > 0)
     for linked_marks in decisions.loc[is_overlap, "annotation_ids"]:
         for mark in linked_marks:
@@ -130,7 +131,7 @@ def _groups_by_marks(marks: Iterable[_Marks], nodules: pd.DataFrame) -> dict[_Ma
 
 
 def _fours_only_in(groups: dict[_Marks, _Group], others: dict[_Marks, _Group]) -> list[_Marks]:
-    """Return the marks of the groups of four that aren't a group of four among the `others`."""
+    """Return the marks of each group of four annotations that `others` lacks as a group of four."""
     other_fours = {marks for marks, group in others.items() if group.size == NUM_READERS}
     fours = [marks for marks, group in groups.items() if group.size == NUM_READERS]
     return [marks for marks in fours if marks not in other_fours]

@@ -91,7 +91,7 @@ class Nodule(NodulePlace):
 
 
 def list_selected_nodules(nodules: Path, contours: Path, series: Path) -> list[ListedSample]:
-    """Return one sample per nodule, given the files of the tables so named."""
+    """Return one sample per nodule, from the files of tables `nodules`, `contours`, `series`."""
     nodule_table = read_table(nodules, "nodules")
     annotation_ids = {name for ids in nodule_table["annotation_ids"] for name in ids}
     contours_of = contours_by_annotation(read_table(contours, "contours"), annotation_ids)
@@ -131,7 +131,7 @@ def list_nodules(
 
 
 def nodule_strata(nodules: pd.DataFrame) -> list[str]:
-    """Return what balances the split for each row of the table `nodules`.
+    """Return the strata by which the split is balanced, for each row of the table `nodules`.
 
     An example is `diameter1|malignancy3`: the smallest third of the diameters, and a median
     malignancy above 3 (1 is below, 2 is exactly 3). An unrated nodule has only the first part.

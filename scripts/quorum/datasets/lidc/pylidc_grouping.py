@@ -57,7 +57,10 @@ def group_like_pylidc(tables: AnnotationTables, *, is_in_mm: bool = False) -> Gr
 
 
 def group_series(points: Sequence[FloatArray], tolerance: float) -> tuple[IntArray, bool]:
-    """Group the annotations of one series.
+    """Group the annotations of one series into nodules, by pylidc's rule.
+
+    Annotations within the tolerance of each other are connected. The tolerance shrinks until no
+    group has more than four annotations, or until it reaches its minimum.
 
     Args:
         points: Each annotation's points as voxel indices, (points, 3): row, column, slice.

@@ -107,7 +107,10 @@ def lidc_name(rating: str) -> str:
 
 
 def _majority_vote(ratings: FloatArray) -> float:
-    """Return 3 plus the share of the ratings (readers,) above 3, minus the share below 3."""
+    """Return a score above 3 if more ratings (readers,) are above 3 than below, and vice versa.
+
+    It is 3 plus the share above, minus the share below. So a tie gives exactly 3.
+    """
     return MIDDLE + float(np.sign(ratings - MIDDLE).mean())
 
 

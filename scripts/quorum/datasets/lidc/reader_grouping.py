@@ -98,7 +98,8 @@ def group_readers(
         marks: The marks.
         slice_z_mm: The ascending z of the series' slices.
         overrides: Reviewed decisions, about this series or any other.
-        join_pieces: If not, step 3 is skipped, to measure its effect.
+        join_pieces: Whether to merge a reader's pieces and drop duplicates (the module's step 3).
+            It is only turned off to measure its effect.
 
     Raises:
         InputError: If an override can't be followed.
@@ -208,7 +209,10 @@ class _Cluster:
         )
 
     def _drop_duplicates(self, indices: list[int]) -> list[int]:
-        """Return the indices without the smaller of two overlapping marks by one reader."""
+        """Return the indices without the smaller of any two overlapping marks by one reader.
+
+        Each dropped mark is recorded as a decision `drawn_twice`.
+        """
         dropped: set[int] = set()
         for i, j in self._same_reader_pairs(indices):
             iou = self._overlaps[i, j].iou
@@ -284,7 +288,10 @@ class _Cluster:
         return list(distinct_groups.values()), doubtful_units
 
     def _rank_links(self, units: list[_Unit]) -> list[_UnitLink]:
-        """Return the links between the units of different readers, best first."""
+        """Return the links between the units of different readers, best first.
+
+        A pair that an override keeps apart gets no link, and is recorded as a decision instead.
+        """
         links = []
         for first, second in combinations(units, 2):
             if self._session_of(first) == self._session_of(second):
@@ -357,7 +364,7 @@ class _Cluster:
 
 
 def _is_nearly_as_good(link: _UnitLink, best_iou: dict[_Unit, float]) -> bool:
-    """Return whether a refused link rivals one by which its units were assigned.
+    """Return whether a refused link's IoU is nearly that of an accepted link of either unit.
 
     `best_iou` has the IoU of each unit's best accepted link.
     """

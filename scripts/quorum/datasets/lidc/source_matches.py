@@ -36,6 +36,7 @@ def match_sources(
     """
     pylidc_marks = _with_contour_digests(pylidc)
     xml_marks = _with_contour_digests(xml)
+    # Marks are paired by identical contours first, and those that are left by their `mark_id`.
     identical = _pair_by("digest", pylidc_marks, xml_marks.sort_values("annotation_id"))
     identical = identical[identical["source"] == "both"]
     pylidc_rest = pylidc_marks[~pylidc_marks["annotation_id"].isin(identical["annotation_id"])]
@@ -82,7 +83,10 @@ def _pair_by(column: str, pylidc: pd.DataFrame, xml: pd.DataFrame) -> pd.DataFra
 
 
 def _compare_partners(pairs: pd.DataFrame) -> pd.DataFrame:
-    """Add whether both sources agree on contours, ratings and id; missing without a partner."""
+    """Return the pairs with their ids, and whether both agree on contours, ratings and `mark_id`.
+
+    The three `has_same_` columns are missing for a mark without a partner in the other source.
+    """
     pylidc_ratings = pairs[list(RATINGS)].fillna(0).to_numpy()
     xml_ratings = pairs[_XML_RATINGS].fillna(0).to_numpy()
 
@@ -101,7 +105,11 @@ def _compare_partners(pairs: pd.DataFrame) -> pd.DataFrame:
 
 
 def _explain(matches: pd.DataFrame, remarks: pd.DataFrame) -> pd.DataFrame:
-    """Add each match's first `difference` and, if it is a known one, its `explanation`."""
+    """Return the matches with the columns `difference` and `explanation`.
+
+    `difference` names the first way, in the order below, in which the two sources differ.
+    `explanation` gives its cause, if that is known. `remarks` is the table `xml_remarks`.
+    """
     mark_keys = ["series_uid", "session", "mark_id"]
     single_points = remarks[remarks["reason"] == "contour_of_one_point"]
     counts = single_points.groupby(mark_keys, as_index=False).agg(

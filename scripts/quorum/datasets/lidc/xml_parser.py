@@ -53,7 +53,7 @@ class XmlMark(NamedTuple):
     """One `unblindedReadNodule` or `nonNodule` of a session.
 
     Attributes:
-        is_nodule: Whether it is the first of the two.
+        is_nodule: Whether it is an `unblindedReadNodule`.
         position: Its number among the session's marks of that element, from 1.
         mark_id: The name that the reader gave it.
         ratings: By name; a text if it is no integer. Empty if the reader gave none.
@@ -177,7 +177,7 @@ def _parse_session(number: int, session: Element) -> Session:
 
 
 def _parse_ratings(mark: Element) -> dict[str, int | str]:
-    """Return a mark's nine ratings by name, as text where no integer; empty if it has none."""
+    """Return a mark's nine ratings by name; empty if it has none. A non-integer stays a text."""
     characteristics = mark.find(f"{_NAMESPACE}characteristics")
     if characteristics is None or len(characteristics) == 0:
         return {}

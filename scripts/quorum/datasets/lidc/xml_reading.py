@@ -42,10 +42,13 @@ def read_xml_tables(path: Path, series: pd.DataFrame, slices: pd.DataFrame) -> X
 
 
 def read_messages(path: Path) -> list[Message]:
-    """Parse all files of an archive. Those that aren't XML come last, with the reason `no_xml`."""
+    """Parse all XML files of an archive or folder, and return a message for each of its files.
+
+    Files that aren't XML come last, as empty messages with the reason `no_xml`.
+    """
     members = read_members(path)
     xml_names = [name for name in members if _is_xml(name)]
-    # Each file's bytes are released once it is parsed.
+    # Popping releases each file's bytes once it is parsed, and leaves the files that aren't XML.
     messages = [parse_message(name, members.pop(name)) for name in progress(xml_names, "XML")]
     return messages + [Message(name, root="", message_uid="", reason="no_xml") for name in members]
 

@@ -122,7 +122,11 @@ class _SessionCollector:
     slice_z_mm: list[float]
 
     def collect(self, all_messages: Sequence[Message]) -> None:
-        """Add the session, and its marks unless they belong to another series."""
+        """Add the session's row to the tables and, unless the session is stray, its marks.
+
+        A session is stray if none of its marks lies on a slice: it belongs to another series. Its
+        remark then names the session with the same marks among `all_messages`, if any.
+        """
         marks = self.session.marks
         z_mm = [roi.z_mm for mark in marks for roi in mark.readable_rois]
         is_stray = bool(z_mm) and not any(self._is_on_slice(z) for z in z_mm)
@@ -224,7 +228,10 @@ class _SessionCollector:
             )
 
     def _usable_ratings(self, mark: XmlMark, kind: _MarkKind) -> dict[str, int | None]:
-        """Return a mark's ratings, with None for one that is no number."""
+        """Return a mark's ratings, with None for one that is no integer; remark on all faults.
+
+        A mark that is only a point keeps no ratings. Ratings outside their scale are kept.
+        """
         if mark.ratings and kind != "annotation":
             detail = str(list(mark.ratings.values()))
             self._remark("rating", mark.mark_id, "ratings_of_one_point", detail)

@@ -72,7 +72,7 @@ def lidc_nodules(series_uid: str, raster: Raster, grid: Geometry) -> NoduleBoxes
 
     points = [voxel_points(annotation, slice_z_mm) for annotation in annotations.values()]
     nodule_numbers, _ = group_series(points, scan["slice_thickness_mm"])
-    # For each nodule, whether each annotation is one of it.
+    # For each nodule, a boolean mask that selects its annotations.
     groups = [nodule_numbers == number for number in range(nodule_numbers.max() + 1)]
 
     voxel_mm3 = scan["pixel_spacing_mm"] ** 2 * np.median(np.diff(slice_z_mm))

@@ -57,11 +57,11 @@ class LungScan:
         return ImageSize(self.image_hu.shape, tuple(self.geometry.spacing_mm))
 
     def with_nodules(self, balls: Sequence[Ball]) -> "LungScan":
-        """Return it with these nodules instead of its own; unchanged if there are none."""
+        """Return this scan with its nodules replaced by the balls; unchanged without balls."""
         return replace(self, nodules=balls_on_grid(balls, self.geometry)) if balls else self
 
     def away_from(self, balls: Sequence[Ball]) -> BoolArray:
-        """Return the voxels (z, y, x) that are neither in nor near any of some spots."""
+        """Return a mask (z, y, x) of the voxels that are neither in nor near any of the balls."""
         return ~balls_on_grid(balls, self.geometry).surroundings(self.coverage.shape)
 
     def as_sample(self, listed: ListedSample) -> Sample:
@@ -132,7 +132,7 @@ def list_scans(
 def read_lung_scan(
     path: Path, images: ScanIndex | None = None, spacing_mm: float = SPACING_MM
 ) -> LungScan:
-    """Read a scan's lungs and nodules. That takes seconds, so the last two are kept.
+    """Read a scan's lungs and nodules. That takes seconds, so the last two results are cached.
 
     Args:
         path: A folder of DICOM files, an archive of one, or a volume.

@@ -59,7 +59,8 @@ def read_scan(recipe: Luna16Recipe) -> LungScan:
 
     nodules = balls_on_grid(recipe.nodules, grid)
     doubtful = balls_on_grid(recipe.doubtful, grid)
-    # The table doesn't say how many readers marked them. Without any, they don't count.
+    # The table doesn't say how many readers marked them. 0 is below `MIN_READERS`, so they are
+    # neither targets nor false positives.
     doubtful = doubtful._replace(marked_by=np.zeros(len(recipe.doubtful)))
     is_ignored = doubtful.surroundings(coverage.shape) & ~nodules.surroundings(coverage.shape)
     all_nodules = nodules.followed_by(doubtful)
@@ -81,6 +82,7 @@ def _other_nodules(excluded: FloatArray, reference: FloatArray) -> FloatArray:
     distances_mm = np.linalg.norm(excluded[:, None, :3] - reference[:, :3], axis=-1)
     reference_radii_mm = reference[:, 3] / 2
     is_in_reference = (distances_mm < reference_radii_mm).any(axis=1)
+    # The table has a diameter of -1 where it is unknown.
     has_size = excluded[:, 3] > 0
     others: FloatArray = excluded[has_size & ~is_in_reference]
     return others

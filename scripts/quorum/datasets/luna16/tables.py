@@ -44,7 +44,7 @@ def read_reference(folder: Path) -> Luna16Reference:
 
 
 def read_findings(path: Path, value_column: str, separator: str = ",") -> pd.DataFrame:
-    """Return a table of positions with one more numeric column.
+    """Read a CSV of findings: `seriesuid`, the `COORDINATES`, and the numeric `value_column`.
 
     Raises:
         InputError: If a line lacks its series, or a value isn't finite.

@@ -121,7 +121,10 @@ class MedMnistSource(SourceConfig):
 
 @functools.lru_cache(maxsize=len(PARTS))
 def _read_once(path: Path, entry: MedMnistSet, part: Part) -> LabelledImages:
-    """Return a part of a file. A part can only be decompressed whole, so it is cached."""
+    """Return the images and labels of one part (train, val or test) of a set's file.
+
+    A part can only be decompressed whole, so the result is cached.
+    """
     from quorum.datasets.medmnist.files import read_part
 
     return read_part(path, entry, part)

@@ -73,6 +73,6 @@ def native_masks(segments: Sequence[Segment], scan: Geometry, margin_mm: float) 
 
 
 def _axis_between(axis: Axis, start: int, stop: int) -> Axis:
-    """Return the voxels start <= index < stop at their own positions, continued beyond the ends."""
+    """Return the part of an axis with start <= index < stop, extrapolated beyond the axis' ends."""
     centers_mm = [axis.index_to_mm(index) for index in range(start, stop)]
     return Axis.uneven(centers_mm, axis.spacing_mm)

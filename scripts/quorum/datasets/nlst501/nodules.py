@@ -85,7 +85,11 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
 
 
 def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> list[ListedSample]:
-    """Return the nodules of a scan whose id is its series' UID; raises `Dropped` without any."""
+    """Return a sample for each nodule that the reads (`seg_paths`) of one scan segmented.
+
+    The `sample_id` of `scan` is its series' UID. Raises `Dropped` if the scan is unusable, hasn't
+    four reads, or has no nodule.
+    """
     series_uid = scan.sample_id
     if len(seg_paths) != NUM_READS:
         raise Dropped("not four reads", f"{len(seg_paths)} SEG files refer to this series")
@@ -114,7 +118,7 @@ def _reason_to_drop(nodule: Sequence[Segment]) -> DropReason | None:
 
 
 def _read_segments(scan: Scan, seg_paths: Sequence[str], root: Path) -> list[Segment]:
-    """Return the lesions of all reads of a scan, read by read."""
+    """Return the hand-drawn segments in a scan's SEG files; each file is one reader's read."""
     return [
         Segment(read, number, voxels)
         for read, path in enumerate(seg_paths)

@@ -80,7 +80,10 @@ class PastedNodulesConfig(LidcScansConfig):
         return super().list_samples({})
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
-        """Return the samples of all scans. A scan's copies follow it, so it is read only once."""
+        """Return a sample for each scan, followed by those of its copies.
+
+        In this order, the cache of `read_lung_scan` lets each scan be read only once.
+        """
         samples = []
         for index, scan in enumerate(self.list_scans()):
             for suffix, recipe in self._recipes(scan.recipe_as(ScanRecipe).path, index).items():

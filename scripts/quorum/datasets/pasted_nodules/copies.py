@@ -20,7 +20,10 @@ from quorum.samples.sample import ListedSample, Sample
 
 
 def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
-    """Return one sample. It depends only on the settings and on its id."""
+    """Return a scan as it is, or its plain or varied copy with pasted nodules, by its recipe.
+
+    The result depends only on the settings and on the sample's id.
+    """
     recipe = listed.recipe_as(CopyRecipe)
     scan = read_lung_scan(recipe.path).with_nodules(config.known.get(listed.patient_id, ()))
     is_sure = scan.away_from(config.unsure.get(listed.patient_id, ()))
@@ -63,7 +66,8 @@ def _plain_copy(
         is_free=is_free,
         is_varied=False,
     )
-    # The scan's own nodules are scored once, in the scan as it is. Here they don't count.
+    # The scan's own nodules are scored once, in the scan as it is. Here they get 0 readers, which
+    # makes them neither targets nor false positives.
     ignored = scan.nodules._replace(marked_by=np.zeros_like(scan.nodules.marked_by))
     return replace(
         scan, image_hu=image_hu, coverage=is_free & is_sure, nodules=pasted.followed_by(ignored)

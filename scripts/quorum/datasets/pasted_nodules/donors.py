@@ -48,10 +48,11 @@ def choose_donors(
 
 
 def _candidates(config: PastedNodulesConfig, pool: NodulePool, scan_index: int) -> list[Donor]:
-    """Return the nodules of a pool that a scan's copies may have.
+    """Return the nodules of a pool that may be pasted into the copies of one scan.
 
-    Patients with a scan of their own give no nodules. In the pool `all`, the others are dealt out
-    to the scans in turn.
+    The pool `generated` has the generator's nodules, `few` the cut-outs of the patients that the
+    generator learned from, and `all` those of the other patients, who are dealt out to the scans in
+    turn. Patients with a scan of their own give no nodules.
     """
     scans = config.list_scans()
     scanned_patients = {scan.patient_id for scan in scans}

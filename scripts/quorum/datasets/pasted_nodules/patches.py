@@ -67,7 +67,7 @@ class _CutOut(NamedTuple):
 
 
 def make_patch(donor: Donor, rng: np.random.Generator, *, is_varied: bool) -> Patch:
-    """Return a nodule at a random offset and mirrored at random.
+    """Return a donor's nodule as a patch on the detector's grid, shifted and mirrored at random.
 
     If it `is_varied`, it is also stretched, and may become a mass or large ground glass.
     """
@@ -108,7 +108,9 @@ def paste_patches(
     is_free: BoolArray,
     is_varied: bool,
 ) -> NoduleBoxes:
-    """Paste nodules into an image, in place and the largest first; return those that found room.
+    """Paste nodules into `image_hu`, in place, and return the boxes of those that found room.
+
+    The largest are pasted first, each at a random free place in the lungs.
 
     Args:
         image_hu: The scan, (z, y, x).
@@ -116,7 +118,7 @@ def paste_patches(
         rng: Chooses their places.
         aerated_lungs: The air-filled part of the lungs: (z, y, x).
         is_free: Where nodules may go: (z, y, x).
-        is_varied: Whether some should touch the wall.
+        is_varied: Whether some nodules should touch the chest wall.
     """
     is_free = is_free.copy()
     is_air = aerated_lungs & (image_hu < AIR_HU)
@@ -154,6 +156,7 @@ def _find_room(
         air_range: The least and the greatest share of the nodule that may lie in aerated lung.
     """
     min_air, max_air = air_range
+    # A nodule that fills no voxel by half still has its fullest one.
     mask = patch.soft_mask >= min(0.5, patch.soft_mask.max())
     for start in centers - np.array(mask.shape) // 2:
         box = _box_inside(start, mask.shape, is_free.shape)

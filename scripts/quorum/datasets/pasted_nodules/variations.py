@@ -67,6 +67,7 @@ def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
 
     The image and the result are (z, y, x) [HU].
     """
+    # Each voxel's share of air: 0 in soft tissue, 1 in typical lung.
     air = ((TISSUE_HU - image_hu) / (TISSUE_HU - _LUNG_HU)).clip(min=0)
     coarse_haze = (rng.uniform(*_HAZE_RANGE) * rng.uniform(0, 2, (3, 3, 3))).astype(np.float32)
     haze = ndimage.zoom(coarse_haze, np.array(image_hu.shape) / 3, order=1, mode="nearest")

@@ -108,7 +108,7 @@ class Surfaces(NamedTuple):
 def make_chest(
     field_of_view_mm: float, z_range_mm: tuple[float, float], rng: np.random.Generator
 ) -> Chest:
-    """Return a random chest that fills an image of this width, from the lowest to the top slice."""
+    """Return a random chest that nearly fills the field of view, and spans the z range."""
     half_width_mm = min(_WIDTH_PER_FIELD_OF_VIEW * field_of_view_mm / 2, _MAX_HALF_WIDTH_MM)
     half_width_mm *= rng.uniform(0.96, 1.03)
     waves = _random_waves(rng)
@@ -206,10 +206,10 @@ def wall_normal(chest: Chest, point_mm: FloatArray) -> FloatArray:
 
 
 def surfaces_at_nodes(chest: Chest, slab: Slab) -> Surfaces:
-    """Return the distances to all tissues at a slab's nodes: float32 (slices, nodes, nodes).
+    """Return the signed distances to all tissues at a slab's nodes, in widths of their edges.
 
-    An edge is one pixel wide. Where the lung's is slanted against the slice, it is as wide as its
-    cross-section.
+    Each array is float32 (slices, nodes, nodes). An edge is one pixel wide. The lung's edge is
+    wider where its surface is slanted, by how far that surface moves within the slice's thickness.
     """
     x = slab.x_of(slab.node_columns).astype(np.float32)[None, None, :]
     y = slab.y_of(slab.node_rows).astype(np.float32)[None, :, None]
@@ -247,7 +247,11 @@ def _resize(chest: Chest, scale: float) -> Chest:
 
 
 def _carve(shape: Millimetres, removed: Millimetres, blend_mm: float = 8.0) -> Millimetres:
-    """Return the distance to a shape from which another is cut out, with a rounded rim."""
+    """Return the signed distance to a shape from which another is cut out, with a rounded rim.
+
+    `shape` and `removed` are the signed distances to both at the same points. This is a smooth
+    maximum of `shape` and `-removed`, which blends them where they are within `blend_mm`.
+    """
     outside_removed = -removed
     closeness = np.maximum(blend_mm - np.abs(shape - outside_removed), 0) / blend_mm
     return np.maximum(shape, outside_removed) + closeness * closeness * (blend_mm / 4)

@@ -103,7 +103,7 @@ def phantom_uid(*parts: str | int) -> str:
 
 
 def decimal_string(value: SupportsFloat) -> str:
-    """Return a number below 1e5 as a DICOM decimal string, to at least 1e-8."""
+    """Return a number below 1e5 as a DICOM decimal string, rounded to 8 decimals if too long."""
     exact = repr(float(value))
     return exact if len(exact) <= _MAX_DECIMAL_STRING_LENGTH else repr(round(float(value), 8))
 

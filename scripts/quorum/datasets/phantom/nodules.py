@@ -123,7 +123,11 @@ def sample_latent(readers: Sequence[list[Contour]], slab: Slab, rng: np.random.G
 
 
 def place_site(latent: Latent, slab: Slab, chest: Chest, rng: np.random.Generator) -> Site:
-    """Choose what a nodule touches, and where. It can only touch a wall that is within reach."""
+    """Return a nodule's site: its position, and a random choice of what it touches.
+
+    The nodule stays where it is. A lung wall within reach may be shifted to touch it. Otherwise it
+    may get a vessel, and a wall that is too close is shifted away from it.
+    """
     slices, rows, columns = (np.argwhere(latent.mask) + latent.start_zyx).T
     points_mm = np.column_stack([slab.x_of(columns), slab.y_of(rows), slab.z_mm[slices]])
     center_mm = (points_mm.min(axis=0) + points_mm.max(axis=0)) / 2
@@ -188,7 +192,9 @@ def attenuation(
 
 
 def to_sub_planes(mask: BoolArray, z_mm: FloatArray) -> SubPlanes:
-    """Return a body with the mask's volume, and edges that are one pixel wide.
+    """Return a mask resampled along z onto planes thinner than its slices, with soft edges.
+
+    The result keeps the mask's volume, and its edges are one pixel wide.
 
     Args:
         mask: The nodule, (z, y, x).

@@ -139,14 +139,17 @@ def scan_patient(
 
 
 def _between_nodes(centers_px: Sequence[float], reach_px: float) -> slice:
-    """Return the rows (or columns) within reach of any centre, from node to node of the slab."""
+    """Return the range of rows (or columns) that covers all centres, plus `reach_px` at each end.
+
+    It is widened to multiples of `NODE_STEP_PX`, so that it begins and ends at the slab's nodes.
+    """
     start = int(np.floor((min(centers_px) - reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
     stop = int(np.ceil((max(centers_px) + reach_px) / NODE_STEP_PX)) * NODE_STEP_PX
     return slice(max(start, 0), min(stop, AXIAL_PIXELS))
 
 
 def _tissue_of(nodule: Nodule) -> Tissue:
-    """Return the readers' median ratings, and the default for one that nobody gave."""
+    """Return a nodule's median texture and calcification; `Tissue`'s default for an unrated one."""
     medians = {rating: nodule.median_ratings[rating] for rating in Tissue._fields}
     return Tissue(**{rating: value for rating, value in medians.items() if not np.isnan(value)})
 
@@ -160,7 +163,10 @@ def _mean_hu(body: Body, latent: Latent) -> float:
 
 
 def _noise_correlation(slab: Slab) -> float:
-    """Return by how much neighbouring slices overlap, as a share of their thickness."""
+    """Return the correlation of the noise in neighbouring slices.
+
+    It is their overlap as a share of their thickness, up to `_MAX_NOISE_CORRELATION`.
+    """
     if len(slab.z_mm) == 1:
         return 0.0
     spacing_mm = np.median(np.diff(slab.z_mm))

@@ -115,7 +115,7 @@ def noise_slices(
     Args:
         num_slices: How many slices.
         window: The rows and columns to return.
-        sigma_hu: Its standard deviation.
+        sigma_hu: The noise's standard deviation.
         correlation: That between neighbouring slices; overlapping thick slices share photons.
         previous: The noise of the slice below the first one, if there is one.
         rng: The source of randomness.

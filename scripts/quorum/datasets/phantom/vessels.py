@@ -43,7 +43,11 @@ NO_TUBES: Tubes = np.zeros((0, 8))
 
 
 def grow_vessels(chest: Chest, slab: Slab, rng: np.random.Generator) -> Tubes:
-    """Return the arteries and veins of both lungs in a slab. Only feeders touch a nodule."""
+    """Return the arteries and veins of both lungs in a slab.
+
+    Tubes that come near a nodule are removed. Then the `feeding_vessels` are added, which are thus
+    the only ones that touch a nodule.
+    """
     tubes = np.concatenate([_lung_vessels(chest, slab, side, rng) for side in (-1, 1)])
     for site in chest.sites:
         gaps_mm = _distance_to_axes(tubes, site.center_mm) - tubes[:, _RADII].max(axis=1)
@@ -52,13 +56,19 @@ def grow_vessels(chest: Chest, slab: Slab, rng: np.random.Generator) -> Tubes:
 
 
 def feeding_vessels(tubes: Tubes, chest: Chest, rng: np.random.Generator) -> Tubes:
-    """Return two vessels for each nodule that touches one: towards the trees, and opposite."""
+    """Return two vessels for each nodule whose attachment is `vessel`.
+
+    Both begin at its centre: one runs towards the nearest of the `tubes`, the other about opposite.
+    """
     feeders = [_feeders_of(site, tubes, rng) for site in chest.sites if site.attachment == "vessel"]
     return np.concatenate([NO_TUBES, *feeders])
 
 
 def draw_tubes(tubes: Tubes, slab: Slab) -> FloatArray:
-    """Return the share of each voxel, as thick as its slice, that tubes fill: float32 (z, y, x)."""
+    """Return the share of each of the slab's voxels that tubes fill: float32 (z, y, x).
+
+    Each slice is averaged over several planes within its thickness.
+    """
     num_planes = max(1, int(np.ceil(slab.thickness_mm / _SUB_PLANE_MM)))
     plane_offsets_mm = ((np.arange(num_planes) + 0.5) / num_planes - 0.5) * slab.thickness_mm
     z_mm = (slab.z_mm[:, None] + plane_offsets_mm).astype(np.float32)
@@ -75,7 +85,7 @@ def draw_tubes(tubes: Tubes, slab: Slab) -> FloatArray:
 
 
 def _lung_vessels(chest: Chest, slab: Slab, side: int, rng: np.random.Generator) -> Tubes:
-    """Return two trees in the right lung (side -1) or in the left one (1)."""
+    """Return a tree of arteries and one of veins in the right lung (side -1) or the left (1)."""
     width = chest.half_width_mm
     depth = chest.half_depth_mm
     bottom = slab.z_mm[0] - _SLAB_MARGIN_MM
@@ -211,7 +221,7 @@ def _tube_share(
     """Return the share of each voxel that one row of `Tubes` fills, (slices, rows, columns).
 
     `z_mm` is (slices, sub-planes), `y_mm` (rows,) and `x_mm` (columns,). This is the scanner's
-    inner loop, so it works in place.
+    inner loop, so it reuses its temporary arrays. The arguments stay unchanged.
     """
     start_radius, end_radius = tube[_RADII]
     axis = tube[_END] - tube[_START]

@@ -62,7 +62,11 @@ def measure_lungs(listed: ListedSample, seed: int) -> ImageSize:
 
 
 def simulate_lungs(listed: ListedSample, mean_num_nodules: float, seed: int) -> Sample:
-    """Return one phantom. It depends only on the seed and on the sample's id."""
+    """Simulate a CT of whole lungs with random nodules, and return it as a sample.
+
+    Its mask is that of the lungs, and its labels are the nodules' boxes. Its random numbers depend
+    only on the seed and on the sample's id.
+    """
     rng = seeded_rng(seed, listed.sample_id)
     chest, slab = _random_chest(rng)
     nodules = []

@@ -84,7 +84,11 @@ def prepare_inputs(network: nn.Module, inputs: Tensor, dimensions: int) -> Tenso
 
 
 class _ClinicalBranch(nn.Sequential):
-    """Dense layers from clinical data to logits."""
+    """Dense layers from clinical data to logits, and the hooks that attach them to a network.
+
+    The clinical data are columns (batch, sum(widths)). Column 0 is a flag: 1 if the image is to be
+    used, else 0. Only the other columns enter the dense layers.
+    """
 
     def __init__(self, widths: Sequence[int], num_outputs: int, first_channel: int) -> None:
         super().__init__(
@@ -111,9 +115,10 @@ class _ClinicalBranch(nn.Sequential):
         return others, inputs[:, start:stop, 0, 0, 0]
 
     def take_columns(self, network: nn.Module, arguments: tuple[Tensor]) -> tuple[Tensor]:
-        """Before `forward`: keep the clinical data for `add_logits`, and pass on the rest.
+        """Remove the clinical channels from a network's inputs (batch, channel, z, y, x).
 
-        The result is the inputs (batch, channel, z, y, x) without their clinical channels.
+        This is a forward pre-hook of the network. It keeps the clinical data for `add_logits`; in
+        training, some of them are first set to 0 at random.
         """
         (inputs,) = arguments
         others, columns = self.split(inputs)
@@ -121,9 +126,11 @@ class _ClinicalBranch(nn.Sequential):
         return (others,)
 
     def add_logits(self, network: nn.Module, arguments: tuple[Tensor], logits: Tensor) -> Tensor:
-        """After `forward`: add the clinical logits. A sample without an image keeps only those.
+        """Return the network's logits plus this branch's logits of the clinical data.
 
-        The result has the shape of `logits`: (batch, output), or (batch, output, z, y, x).
+        This is a forward hook of the network, and uses the columns that `take_columns` has kept.
+        Column 0 is the has-image flag: where it is 0, only the clinical logits remain. The result
+        has the shape of `logits`: (batch, output), or (batch, output, z, y, x).
         """
         assert self._columns is not None
         has_image = self._columns[:, :1]
@@ -132,7 +139,11 @@ class _ClinicalBranch(nn.Sequential):
         return logits * spread_like(has_image, logits) + spread_like(clinical_logits, logits)
 
     def _drop_at_random(self, columns: Tensor) -> Tensor:
-        """Return columns (batch, sum(widths)) with all channels of some inputs set to 0."""
+        """Return columns (batch, sum(widths)) with all channels of some inputs set to 0.
+
+        Each sample draws for itself. The has-image flag is such an input, so the image can be left
+        out too.
+        """
         draws = torch.rand(len(columns), len(self._widths), device=columns.device)
         is_kept = draws >= _SHARE_DROPPED
         widths = torch.tensor(self._widths).to(columns.device)
@@ -159,7 +170,7 @@ class _EncoderFeatures(nn.Module):
     def extend_inputs(
         self, network: nn.Module, arguments: tuple[Tensor, ...]
     ) -> tuple[Tensor, ...]:
-        """Before `forward`: insert the features into its first argument."""
+        """Insert the encoder's features into the network's first argument (a forward pre-hook)."""
         inputs, *others = arguments
         return self.insert_into(inputs), *others
 

@@ -45,7 +45,7 @@ class Encoder(nn.Module):
         self.to_pixels = CoarsePixels(dimensions, num_inputs, grid)
 
     def coarse_pixels(self, inputs: Tensor) -> Tensor:
-        """Return the pixels that it reconstructs: (batch, n), from 0 to 1."""
+        """Return the downsampled images that the encoder reconstructs: (batch, n), from 0 to 1."""
         return self.to_pixels(inputs)
 
     def self_supervised_loss(self, inputs: Tensor, progress: float) -> Tensor:
@@ -76,8 +76,8 @@ class ConvEncoder(Encoder):
 
         Args:
             image: (batch, channel, z, y, x), without z in 2D.
-            mask: (batch, 1, z, y, x). With it, the features are the means inside it; without, they
-                are the code.
+            mask: (batch, 1, z, y, x). If given, the features are averaged inside the mask, at every
+                resolution. Otherwise, they are the result of `encode`.
         """
         code = self.encode(image)
         features = code if mask is None else self._features_inside(image, mask)
@@ -105,7 +105,7 @@ class ConvEncoder(Encoder):
     def _features_inside(self, image: Tensor, mask: Tensor) -> Tensor:
         """Return the mean features inside masks (batch, 1, z, y, x): (batch, feature).
 
-        They are those of all resolutions, because the last one alone is too coarse.
+        The means of all resolutions are concatenated, because the last one alone is too coarse.
         """
         means = []
         for level in self.levels(image):

@@ -22,7 +22,10 @@ class InceptionWidths(NamedTuple):
 
     @classmethod
     def sharing(cls, num_out: int) -> "InceptionWidths":
-        """Return widths that add up to `num_out`: a half, a quarter and two eighths."""
+        """Return widths that divide `num_out` output channels among the block's four paths.
+
+        Kernel 3 gets a quarter, kernel 5 and pooling an eighth each, and kernel 1 the rest.
+        """
         quarter = num_out // 4
         eighth = num_out // 8
         rest = num_out - quarter - 2 * eighth

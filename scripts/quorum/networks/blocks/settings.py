@@ -63,7 +63,7 @@ def check_strides(
 
 
 def check_same_length(name: str, **settings: Sequence[int]) -> None:
-    """Check that settings with one value per level, given by their keys, are equally long.
+    """Check that settings with one value per level, passed as keywords, are equally long.
 
     Raises:
         InputError: If they aren't.

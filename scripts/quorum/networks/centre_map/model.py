@@ -33,7 +33,8 @@ class CentreMap(CompactUNet):
         super().__init__(config.channels, num_inputs, num_outputs)
         assert self.head.bias is not None
         nn.init.constant_(self.head.bias, _INITIAL_LOGIT)
-        # Of the second stage's cubes. Each convolution trims a voxel, until the centre is left.
+        # The radius of the second stage's cubes: each of its unpadded convolutions trims a voxel
+        # from every face, until only the centre is left.
         self.radius_vox = len(config.second_channels)
         self.second: nn.Module | None = None
         if config.second_channels:
@@ -43,7 +44,11 @@ class CentreMap(CompactUNet):
             self.second = nn.Sequential(*chain_blocks(_unpadded_conv, widths), nn.Flatten(), head)
 
     def forward(self, image: Tensor) -> Tensor:
-        """Return logits (batch, stage, z, y, x) for images (batch, channel, z, y, x)."""
+        """Return logits (batch, stage, z, y, x) for images (batch, channel, z, y, x).
+
+        Channel 0 is the heat map. With a second stage, channel 1 has that stage's logits at the
+        map's highest peaks, and -inf elsewhere.
+        """
         heat_map = super().forward(image)
         if self.second is None:
             return heat_map
@@ -85,7 +90,9 @@ class CentreMap(CompactUNet):
 
 
 def _cubes_at(image: Tensor, flat_indices: Tensor, radius_vox: int) -> Tensor:
-    """Return the cubes around some voxels, at all scales. The image's border is repeated.
+    """Return a cube around each of some voxels, with the resolutions of `_SCALES` as channels.
+
+    Where a cube reaches beyond the image, the image's border is repeated.
 
     Args:
         image: (channel, z, y, x).

@@ -38,9 +38,10 @@ class CompactUNet(nn.Module):
 
 
 def space_to_channels(image: Tensor) -> Tensor:
-    """Return (batch, channel, z, y, x) as (batch, 8 * channel, z / 2, y / 2, x / 2).
+    """Move the voxels of each 2 x 2 x 2 block into channels (a 3D pixel unshuffle).
 
-    In memory, the channels vary fastest.
+    (batch, channel, z, y, x) becomes (batch, 8 * channel, z / 2, y / 2, x / 2), in the
+    channels-last memory format.
     """
     batch, channels, *size = image.shape
     z, y, x = (side // 2 for side in size)

@@ -16,7 +16,7 @@ _NOISE_SD = 0.05
 
 
 class ContrastiveEncoder(ConvEncoder):
-    """The codes are compared after two more layers."""
+    """An encoder with SimCLR's projection head: two dense layers before codes are compared."""
 
     def __init__(self, config: ContrastiveConfig, num_inputs: int) -> None:
         super().__init__(config, num_inputs)
@@ -39,15 +39,17 @@ class ContrastiveEncoder(ConvEncoder):
         logits = directions @ directions.T / self.temperature
 
         is_itself = torch.eye(len(codes), dtype=torch.bool, device=codes.device)
+        # Rows i and i + batch are the two views of image i.
         partners = torch.arange(len(codes), device=codes.device).roll(len(image))
         loss = functional.cross_entropy(logits.masked_fill(is_itself, -torch.inf), partners)
         return first_codes, loss
 
 
 def random_view(image: Tensor) -> Tensor:
-    """Return images with axes swapped and flipped, scaled, shifted, changed in contrast, noisy.
+    """Return a randomly augmented copy of images (batch, channel, z, y, x), without z in 2D.
 
-    The images and the result are (batch, channel, z, y, x), without z in 2D.
+    Each image has its axes permuted and flipped, is scaled and shifted, and gets another contrast
+    and noise.
     """
     batch = len(image)
     dimensions = image.ndim - 2

@@ -10,12 +10,12 @@ from quorum.networks.deeplabv3 import DeepLabConfig
 
 
 class DeepLab(nn.Module):
-    """The last stage is dilated instead of strided, to preserve small nodules."""
+    """DeepLabv3+. The encoder's last stage is dilated instead of strided, to keep small nodules."""
 
     def __init__(self, config: DeepLabConfig, num_inputs: int, num_outputs: int) -> None:
         super().__init__()
         layers = Layers(config.dimensions)
-        first, second, third, last = config.channels
+        first, second, third, last = config.channels  # of the encoder's four stages
         self.stem = layers.conv_block(num_inputs, first, stride=2)
         self.encoder = nn.Sequential(
             layers.residual_block(first, second, stride=2),

@@ -54,7 +54,7 @@ class MCTrans(nn.Module):
         return self.score(self.up(levels))
 
     def _attend_across(self, levels: Sequence[Tensor]) -> list[Tensor]:
-        """Return the levels plus what they gain from attention to each other and to the classes.
+        """Return the levels' features, updated by attention to each other and to the class tokens.
 
         Each level is (batch, channel, z, y, x), and keeps its shape.
         """

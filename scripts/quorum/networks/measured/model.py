@@ -50,7 +50,8 @@ class MeasuredClassifier(nn.Module):
 
         Args:
             image: From -1 to 1: (batch, z, y, x).
-            mask: From 0 to 1, in the same shape. Its neighbourhoods are those within a slice.
+            mask: From 0 to 1, in the same shape. Its core, rim, bays and spikes are found slice
+                by slice, from the 3 x 3 pixels around each pixel.
         """
         share_inside = _blur(mask)
         # The power leaves only pixels whose neighbours are nearly all inside.
@@ -77,8 +78,9 @@ class MeasuredClassifier(nn.Module):
         """
         zones = zones.flatten(2)
         weights = zones / (zones.sum(2, keepdim=True) + _EPSILON)
-        # A ramp instead of a step; in place, because this is the largest array.
         excess = image.flatten(1)[:, None] - self.levels  # (batch, level, voxel)
+        # A soft threshold, which rises from 0 to 1 around each level. It is computed in place,
+        # because this is the largest array.
         is_above = excess.mul_(_NUM_LEVELS).add_(0.5).clamp_(0, 1)
         return weights @ is_above.transpose(1, 2)
 

@@ -48,5 +48,5 @@ class OctaveUNet(nn.Module):
 
 
 def _join(coarse: Tensor, skip: Tensor) -> Tensor:
-    """Return maps (batch, channel, z, y, x) upsampled to a skip's size, with its channels added."""
+    """Upsample maps (batch, channel, z, y, x) to a skip's size, and concatenate the two."""
     return torch.cat([resize_to(coarse, skip.shape[2:]), skip], dim=1)

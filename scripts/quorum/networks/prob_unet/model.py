@@ -76,7 +76,7 @@ class ProbabilisticUNet(nn.Module):
         return add_depth(torch.cat([self._decode(features, latent[None]) for latent in latents]))
 
     def _decode(self, features: Tensor, latents: Tensor) -> Tensor:
-        """Return logits (batch, output, z, y, x).
+        """Return logits (batch, output, z, y, x) from the features and the latent variables.
 
         Args:
             features: The U-Net's output: (batch, channel, z, y, x).

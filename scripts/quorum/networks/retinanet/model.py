@@ -114,6 +114,7 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
             boxes, predicted.offsets, is_known_per_crop, strict=True
         ):
             # The matcher would find anchors for boxes outside the crop too.
+            # Rows of NaN, which stand for no box, are dropped as well.
             targets = _centred_inside(crop_boxes, size).to(anchors)
             _, matches = _MATCHER(targets, anchors, predicted.positions_per_level, self.num_anchors)
             # For each anchor, the index of its box; negative if it has none.
@@ -125,12 +126,13 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
                 box_errors.append(functional.smooth_l1_loss(offsets[is_matched], wanted))
 
         cross_entropy = _sampled_cross_entropy(predicted.logits, labels)
-        # All weights get a gradient, also without a box, as other processes expect.
+        # With this term, the box head gets a gradient (of 0) even in a batch without boxes: all
+        # processes of a run must have gradients for the same weights, to average them.
         zero = 0 * predicted.offsets.sum()
         return cross_entropy + sum(box_errors, zero) / len(boxes)
 
     def _per_anchor(self, head_outputs: Sequence[Tensor]) -> Tensor:
-        """Return a head's k values for each anchor of all levels: float32 (batch, anchor, k).
+        """Rearrange a head's maps into one row of k values per anchor: float32 (batch, anchor, k).
 
         Args:
             head_outputs: For each level, (batch, anchors per position * k, z, y, x).

@@ -11,7 +11,10 @@ _FIRST_WIDTH = 16
 
 
 def make_vnet(config: VNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
-    """Return V-Net, after a convolution if its inputs can't be repeated to 16 channels."""
+    """Return MONAI's V-Net, which repeats its input channels until there are 16.
+
+    If `num_inputs` doesn't divide 16, a 1 x 1 x 1 convolution to 16 channels comes first.
+    """
     layers = Layers(config.dimensions)
     if _FIRST_WIDTH % num_inputs != 0:
         widen = layers.Conv(num_inputs, _FIRST_WIDTH, 1)

@@ -34,7 +34,10 @@ class FollowUp:
         return [row for nodule in self.nodules.values() for row in nodule.rows()]
 
     def with_change(self, finding: Finding) -> Finding:
-        """Return a finding with its change, and with the category that its course gives it."""
+        """Return a finding with its change since the earlier scan, if it was followed.
+
+        Its Lung-RADS category is replaced by the one that takes the nodule's history into account.
+        """
         if finding.rank not in self.nodules:
             return finding
         present = self.nodules[finding.rank].observations[-1]
@@ -44,7 +47,7 @@ class FollowUp:
         return replace(finding, change=present.change, recommendations=recommendations)
 
     def with_ranks(self, new_by_old_rank: Mapping[int, int]) -> "FollowUp":
-        """Return it with its nodules under their findings' new ranks, and in that order."""
+        """Return a copy for re-ranked findings: the nodules get the new ranks, and that order."""
         reranked = {new_by_old_rank[rank]: nodule for rank, nodule in self.nodules.items()}
         nodules = {
             rank: reranked[rank].with_rank(rank, number)
@@ -64,7 +67,7 @@ def follow_back(
 
     Args:
         present: The scan, with its findings.
-        earlier_scans: Sorted by their dates; unless all have one, they must come oldest first.
+        earlier_scans: If all have a date, in any order. Otherwise the oldest must come first.
         segmenter: The model that segmented the findings.
         is_same_patient: Whether the user vouches that all are of one person.
 
@@ -74,7 +77,7 @@ def follow_back(
     earlier_records = [
         record_scan(scan, lungs_of(scan, is_required=False)) for scan in earlier_scans
     ]
-    limitations = [
+    remarks = [
         sentence
         for scan, record in zip(earlier_scans, earlier_records, strict=True)
         for sentence in _doubts_about(scan, record, present)
@@ -83,6 +86,7 @@ def follow_back(
         earlier_records.sort(key=lambda record: str(record.examination.date))
     scans = PatientScans([*earlier_records, present], is_same_patient=is_same_patient)
 
+    limitations = []
     for earlier in earlier_records:
         _require_earlier(earlier, present)
         differences = ", and ".join(scans.differences(present, earlier))
@@ -96,6 +100,7 @@ def follow_back(
                 "correct --previous; if it is the same person, add --same-patient True",
             )
         limitations.append(f"They were compared as you asked, but {doubt}.")
+    limitations += remarks
     nodules = follow_nodules(scans, segmenter)
     return FollowUp(scans, {nodule.latest_finding.rank: nodule for nodule in nodules}, limitations)
 

@@ -59,7 +59,7 @@ def _qiba_limit(diameter_mm: float) -> float:
 
 
 def _slicing_limit(diameter_mm: float, thickness_mm: float) -> float:
-    """Return the limit that comes from where the slices happen to cut a ball.
+    """Return the relative limit of volume change due to where the slices happen to cut a ball.
 
     A ball's volume, summed from about n sections, has a relative deviation of 1 / (√10 n²):
     Cavalieri's estimator. The source (Matérn 1989, J Microsc 153, 269) is quoted from memory. A

@@ -84,15 +84,19 @@ class NoduleComparer:
     """Whether the segmenter is known to find only a fragment of it, or to leak beyond it."""
 
     def segment(self, view: View) -> NoduleMask | None:
-        """Return the whole nodule at a view's place, if there is one."""
+        """Segment the nodule at a view's centre; None if no whole nodule is found there.
+
+        Slightly shifted clicks are tried until one gives a mask. Solid tissue is never segmented.
+        """
         if self.is_solid_tissue:
             return None
         clicks = (rounded_point(np.add(view.center_lps_mm, shift)) for shift in _CLICK_SHIFTS_MM)
-        first = next(filter(None, (self._segment_at(view, click) for click in clicks)), None)
-        if first is None:
+        first_mask = next(filter(None, (self._segment_at(view, click) for click in clicks)), None)
+        if first_mask is None:
             return None
-        # A mask depends a little on the click, so the click moves to the same spot in every scan.
-        return self._segment_at(view, first.measurements.center_lps_mm) or first
+        # A mask depends a little on the click, so segment again at the mask's centroid, which is
+        # about the same spot of the nodule in every scan.
+        return self._segment_at(view, first_mask.measurements.center_lps_mm) or first_mask
 
     def compare(self, earlier: View, later: View, days: int | None) -> Change:
         """Return how the nodule changed between two views that are this many days apart."""
@@ -118,6 +122,7 @@ class NoduleComparer:
         limit = error_limit(smaller_diameter_mm, self.texture, *reconstructions)
         diameter_change_mm = sizes_after.diameter_mm - sizes_before.diameter_mm
 
+        # A notable change of the masks counts only if the images' densities differ there too.
         if abs(growth) > limit or abs(diameter_change_mm) > GROWTH_MM:
             sightings = [_Sighting(earlier, mask_before), _Sighting(later, mask_after)]
             smaller, larger = sightings if growth > 0 else reversed(sightings)
@@ -218,9 +223,11 @@ def _volumes_mm3(before: NoduleMask, after: NoduleMask) -> tuple[float, float]:
 
 
 def _lacking_share(larger: _Sighting, smaller: _Sighting) -> float:
-    """Return the share of the density that `smaller` lacks, where only `larger` has its mask.
+    """Return the share of the larger nodule's extra tissue that the other image really lacks.
 
-    It is 0 if both images are the same there, and 1 if `smaller` shows only lung.
+    The rim is the voxels in the mask of `larger` but not in that of `smaller`. In it, each image's
+    density above the lung's is summed. The result is 0 if both sums are equal, and 1 if `smaller`
+    shows only lung there.
     """
     assert larger.nodule is not None
     side_mm = 2 * larger.nodule.measurements.long_axis_mm + 2 * _PLACE_TOLERANCE_MM
@@ -228,6 +235,6 @@ def _lacking_share(larger: _Sighting, smaller: _Sighting) -> float:
     larger_grid = larger.view.grid(shape, side_mm / _DENSITY_GRID_VOX)
     smaller_grid = smaller.view.grid(shape, side_mm / _DENSITY_GRID_VOX)
     rim = larger.mask_on(larger_grid) & ~smaller.mask_on(smaller_grid)
-    present_hu = larger.density_above_lung_hu(larger_grid)[rim].sum()
-    other_hu = smaller.density_above_lung_hu(smaller_grid)[rim].sum()
-    return float(1 - other_hu / present_hu) if present_hu > 0 else 0.0
+    larger_sum_hu = larger.density_above_lung_hu(larger_grid)[rim].sum()
+    smaller_sum_hu = smaller.density_above_lung_hu(smaller_grid)[rim].sum()
+    return float(1 - smaller_sum_hu / larger_sum_hu) if larger_sum_hu > 0 else 0.0

@@ -79,7 +79,7 @@ class ScanRecord:
         return any(volume.shows(center_lps_mm, radius_mm) for volume in volumes)
 
     def cube_around(self, center_lps_mm: ArrayLike, long_axis_mm: float) -> Volume:
-        """Return the record's sharpest image of a nodule and its surroundings."""
+        """Return a cube around a nodule: from a detail if one holds enough, else the overview."""
         side_mm = max(_MIN_CUBE_MM, _CUBE_PER_LONG_AXIS * long_axis_mm)
         details = [
             detail for detail in self.details if detail.shows(center_lps_mm, long_axis_mm / 2)
@@ -93,7 +93,10 @@ class ScanRecord:
         return cube.no_finer_than(side_mm / _MAX_CUBE_VOX)
 
     def save(self, path: Path) -> None:
-        """Write it as an .npz file of a few MB. Of its details, only the findings' cubes stay."""
+        """Write the record as an .npz file of a few MB.
+
+        Of the images, it stores the overview and a cube around each finding, not the whole scan.
+        """
         cubes = [
             self.cube_around(finding.measurements.center_lps_mm, finding.measurements.long_axis_mm)
             for finding in self.findings
@@ -142,7 +145,7 @@ class ScanRecord:
 
 
 def record_scan(scan: Scan, lungs: Lungs, findings: Sequence[Finding] = ()) -> ScanRecord:
-    """Return the record of an opened scan. Until it is saved, it refers to all voxels."""
+    """Return the record of an opened scan. Its only detail is the whole scan, in memory."""
     whole = whole_volume(scan)
     recorded_findings = tuple(
         RecordedFinding(

@@ -90,7 +90,8 @@ class Registration:
 
         The nodule itself isn't compared, because it may have changed.
         """
-        # Chest walls fit between any two people, so they alone are no proof in doubtful scans.
+        # If the scans may be of two people, the vessels around this place must match too. The
+        # search below could succeed on the chest wall alone, which is alike in all people.
         if self.shows_other_lungs:
             vessel_correlation = self._vessel_correlation_at(center_lps_mm)
             if vessel_correlation is None or vessel_correlation < MIN_VESSEL_CORRELATION:
@@ -221,7 +222,10 @@ def _correlations(template: FloatArray, image: FloatArray, offsets: list[range])
 
 
 def _refine_peak(values: FloatArray, peak: tuple[np.intp, ...]) -> FloatArray:
-    """Return the fractional index of a maximum: along each axis, the top of a parabola."""
+    """Return a maximum's fractional index, from a parabola through it and its two neighbours.
+
+    Each axis is refined on its own. At the array's border, the index stays whole.
+    """
     refined = np.array(peak, float)
     for axis, index in enumerate(peak):
         other_indices = tuple(np.delete(peak, axis))
@@ -268,7 +272,7 @@ def _deform(source: Volume, target: Volume, shift_mm: FloatArray) -> sitk.Transf
         else:
             field = sitk.Resample(field, fixed, useNearestNeighborExtrapolator=True)
             field = demons.Execute(fixed, moving, field)
-    # The last one is applied first.
+    # A composite applies its last transform first: the deformation, and then the shift.
     return sitk.CompositeTransform([shift, sitk.DisplacementFieldTransform(field)])
 
 
@@ -278,7 +282,10 @@ def _filled(image_hu: FloatArray, other_hu: FloatArray) -> FloatArray:
 
 
 def _as_image(overview: Volume, spacing_mm: float = SPACING_MM) -> sitk.Image:
-    """Return an overview, averaged to about this spacing, with nan where nothing was scanned."""
+    """Return an overview as a SimpleITK image for registration, averaged to about this spacing.
+
+    Its HU are clipped to the range from lung to soft tissue, with nan where nothing was scanned.
+    """
     clipped_hu = overview.image_hu.clip(_LOWEST_HU, _HIGHEST_HU).astype(np.float32)
     clipped_hu[overview.image_hu == OUTSIDE_HU] = np.nan
     factor = round(spacing_mm / SPACING_MM)

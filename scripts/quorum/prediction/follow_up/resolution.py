@@ -69,7 +69,10 @@ def match_resolution(first: View, second: View) -> tuple[View, View]:
 
 
 def _with_slices_of(thin: View, thick: View) -> View:
-    """Return `thin` averaged into slices that cut the nodule where those of `thick` do."""
+    """Return the view `thin` with its slices averaged into slices as thick as those of `thick`.
+
+    The new slices lie at the same distances from the nodule's centre as the slices of `thick`.
+    """
     thin_grid = thin.volume.geometry
     thick_grid = thick.volume.geometry
     thin_slices = thin_grid.axes[0]

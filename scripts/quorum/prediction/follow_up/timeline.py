@@ -56,7 +56,7 @@ class FollowedNodule:
         return [self._row(observation) for observation in self.observations]
 
     def with_rank(self, rank: int, number: int) -> "FollowedNodule":
-        """Return a nodule that the latest scan lists, with another rank and number."""
+        """Return a copy with a new `number`, whose finding in the latest scan has a new `rank`."""
         *earlier, latest = self.observations
         finding = dataclasses.replace(self.latest_finding, rank=rank)
         observations = (*earlier, dataclasses.replace(latest, finding=finding))
@@ -147,7 +147,11 @@ def timeline_rows(records: Sequence[ScanRecord], segmenter: RegionSegmenter) -> 
 
 
 def follow_nodules(scans: PatientScans, segmenter: RegionSegmenter) -> list[FollowedNodule]:
-    """Return every nodule that any scan lists, measured in all scans that show its place."""
+    """Return every nodule that any scan lists, measured in all scans that show its place.
+
+    The scans are taken from the latest backwards. Each finding that belongs to no nodule yet starts
+    a new one, and is looked for in all other scans. A finding that is met there joins that nodule.
+    """
     nodules: list[FollowedNodule] = []
     unmatched = {record: list(record.findings) for record in scans.records}
     for source in reversed(scans.records):
@@ -279,13 +283,20 @@ def _change_since_latest(
 def _change_since_first(
     earlier: Sequence[Observation], present: Observation, comparer: NoduleComparer
 ) -> Change | None:
-    """Return the change since the first segmented scan; None unless two earlier ones are."""
+    """Return the change since the first scan in which the nodule was segmented.
+
+    It is None unless two earlier scans have it segmented, so it never repeats the latest change.
+    """
     segmented = [observation for observation in earlier if observation.measurements]
     return _compare(segmented[0], present, comparer) if len(segmented) > 1 else None
 
 
 def _compare(earlier: Observation, later: Observation, comparer: NoduleComparer) -> Change:
-    """Return the change between two observations; "unclear" if it contradicts what they list."""
+    """Return how a nodule changed between two observations.
+
+    The change is "unclear" for solid tissue, and if the comparison contradicts the observations:
+    the nodule seems gone but was measured later, or seems new but was listed earlier.
+    """
     days = days_between(earlier.examination.date, later.examination.date)
     if earlier.not_shown:
         return Change(earlier.not_shown, days)
@@ -301,7 +312,11 @@ def _compare(earlier: Observation, later: Observation, comparer: NoduleComparer)
 
 
 def _lung_rads(observations: Sequence[Observation], texture: str | None) -> Recommendation | None:
-    """Return the category at the last observation; `texture` counts if its scan rates none."""
+    """Return the Lung-RADS category at the last observation, given the nodule's history.
+
+    It is None if the nodule wasn't measured there. `texture` is used if that scan's reading doesn't
+    list the nodule.
+    """
     present = observations[-1]
     if present.measurements is None:
         return None
@@ -316,7 +331,10 @@ def _lung_rads(observations: Sequence[Observation], texture: str | None) -> Reco
 
 
 def _history(observations: Sequence[Observation]) -> list[Interval]:
-    """Return the changes as guidelines see them, since the last comparison that failed."""
+    """Return a nodule's changes as the intervals that guidelines need, the oldest first.
+
+    The history starts anew where the nodule is new, and after a comparison that gave no sizes.
+    """
     history: list[Interval] = []
     for change in (observation.change for observation in observations if observation.change):
         days = change.interval_days

@@ -31,7 +31,10 @@ class Reconstruction(Settings):
     """Whether the header names one."""
 
     def is_like(self, other: "Reconstruction") -> bool:
-        """Return whether volumes can be compared as they are, as far as the headers tell."""
+        """Return whether slices, pixels, kernel and contrast agent are alike in both.
+
+        Then a nodule's volumes can be compared without first matching the images' resolution.
+        """
         return (
             are_alike(self.slice_thickness_mm, other.slice_thickness_mm)
             and are_alike(self.pixel_mm, other.pixel_mm)

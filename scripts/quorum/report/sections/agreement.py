@@ -67,7 +67,10 @@ def _by_stratum(agreement: pd.DataFrame) -> pd.DataFrame:
 
 
 def _count_bar(row: Record) -> charts.Bar:
-    """Return the bar for a row of the table `funnel`, with any difference from the published."""
+    """Return the bar for one count of nodules, a row of the table `funnel`.
+
+    If a count was published, the bar's text also gives our difference from it.
+    """
     text = format_number(row["num"])
     if row["difference"] is not None:
         text += f" ({row['difference']:+d})".replace("-", "−")
@@ -103,6 +106,7 @@ def _draw_tile(axes: Axes, nodule: pd.DataFrame, left: float, top: float) -> str
         left: The square's left edge.
         top: Its upper edge.
     """
+    # The table's `columns` and `rows` hold the x and y of a contour's points.
     contours = [np.column_stack([row.columns, row.rows]) for row in nodule.itertuples()]
     points = np.concatenate(contours)  # (point, xy) [voxels]
     side_vox = np.ptp(points, axis=0).max() + 2 * _RIM_VOX

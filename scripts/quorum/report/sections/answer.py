@@ -41,7 +41,7 @@ class MainResults(Section):
     pages = {"index": 10, "models": 10}
 
     def build(self) -> Content | None:
-        """Return the answers, under the question of the first."""
+        """Return each task's main result. The first result's question is the section's title."""
         answers = self.answers()
         if not answers:
             return None
@@ -53,10 +53,10 @@ class MainResults(Section):
         )
 
     def answers(self) -> list[Answer]:
-        """Return every task's answer, that of the last experiment first."""
+        """Return every task's answer; those about later experiments of the study come first."""
         positions = {name: position for position, name in enumerate(self.inputs.experiments)}
         results = sorted(self._results(), key=lambda result: -positions.get(result.experiment, -1))
-        # They are named answer, answer1, answer2, ...
+        # The answers' files are named answer, answer1, answer2, ...
         return [self._answer(f"answer{k or ''}", result) for k, result in enumerate(results)]
 
     def _results(self) -> list[MainResult]:
@@ -108,6 +108,7 @@ def _record(row: ResultRow) -> Record:
 
 
 def _draw_intervals(name: str, title: str, rows: list[ResultRow]) -> Figure:
+    """Return a forest plot with the first row, the main experiment, in colour and others grey."""
     intervals = [
         charts.Interval(row.name, row.estimate, 0 if row is rows[0] else GREY) for row in rows
     ]

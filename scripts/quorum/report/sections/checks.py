@@ -29,10 +29,12 @@ class Checks(Section):
 
 
 def volume_errors(volumes: pd.DataFrame, unit: str = "mm") -> list[Record]:
-    """Return the errors [%] in the table `volumes`, by whose masks they are and by size.
+    """Return by how much resampling changes the masks' volumes [%], from the table `volumes`.
 
-    `bias` compares the total volumes on the grid and on the native grid. `mean_bias` and `absolute`
-    are means over masks, relative to the native volume. Truncated nodules are left out.
+    There is one row per owner of the masks (`subject`; all readers count as one) and range of
+    diameters. `bias` is the relative change of the total volume from the native grid to the
+    samples' grid. `mean_bias` and `absolute` are the means of each mask's relative change, with and
+    without its sign. Truncated nodules and empty masks are left out.
     """
     volumes = volumes[~volumes["is_truncated"].astype(bool) & (volumes["volume_native_mm3"] > 0)]
     subjects = volumes["subject"].replace(r"reader\d+", "readers", regex=True)

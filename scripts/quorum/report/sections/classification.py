@@ -16,11 +16,15 @@ class Classifiers(Section):
     optional_tables = ("classifier_scores",)
 
     def build(self) -> Content:
-        """Return all measures over all runs, the other models' matrices, and the calibration."""
+        """Return a table of all measures, confusion matrices, and the calibration curves.
+
+        The main experiment's confusion matrix is left out: the main result already shows it.
+        """
         summary = self.inputs.ordered("classifier_summary")
         experiments = list(summary["experiment"].unique())
         experiments.remove(self.inputs.main_experiment(experiments))
         matrices = [draw_confusion(self.inputs, experiment) for experiment in experiments]
+        # The rows without a fold are those that pool all runs.
         return Content(
             gist="all measures, calibration",
             tables=[self.table("classifiers", summary[summary["fold"].isna()])],
@@ -28,7 +32,7 @@ class Classifiers(Section):
         )
 
     def _draw_calibration(self) -> Figure:
-        """Return one curve per experiment, over all classes."""
+        """Return a chart with one calibration curve per experiment, pooled over all classes."""
         bins = self.inputs.ordered("classifier_calibration").query("subject == 'classifier'")
         # The mean over the classes in each bin, weighted by their numbers of scores.
         weighted = bins[["mean_probability", "share_true"]].mul(bins["num_scores"], axis=0)

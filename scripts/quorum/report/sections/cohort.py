@@ -80,7 +80,10 @@ class CohortFlow(Section):
         )
 
     def _steps(self) -> list[_Step]:
-        """Return each criterion with its counts: those of the selection, then later losses."""
+        """Return the steps of the flow: each criterion that a nodule must meet, with its counts.
+
+        The criteria of the selection come first, then those of `_losses_after_selection`.
+        """
         steps = [
             _Step(row["criterion"], row["num_in"], row["num_dropped"], row["num_out"], row["note"])
             for row in python_rows(self.tables["attrition"])
@@ -92,7 +95,11 @@ class CohortFlow(Section):
         return steps
 
     def _losses_after_selection(self) -> list[tuple[str, int, str]]:
-        """Return each criterion with the number of nodules that it left out, and a note."""
+        """Return why selected nodules weren't scored, as (criterion, number dropped, note).
+
+        A criterion is phrased as what the remaining nodules have, not as why the others were
+        dropped.
+        """
         losses = [
             (f"a cube: not {reason.replace('_', ' ')}", int(count), "make_samples")
             for reason, count in self.tables["dropped_samples"]["reason"].value_counts().items()
@@ -122,6 +129,7 @@ def _draw_flow(steps: list[_Step]) -> Figure:
     with open_canvas("cohort-flow", _WIDTH, height) as canvas:
         axes = canvas.add_drawing_area()
         top = 6
+        # There is one main box more than there are side boxes. It is drawn after the loop.
         for box, side_box in zip(boxes, side_boxes, strict=False):
             box.draw(axes, _MAIN_LEFT, top)
             top += box.height

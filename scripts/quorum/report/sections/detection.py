@@ -27,7 +27,8 @@ class Detectors(Section):
         """Return all FROC curves, the differences between detectors, and sensitivity by group."""
         curves = self.inputs.ordered("detection_froc")
         is_pasted = self.inputs.data_kind == "pasted"
-        # The copies of a scan share its lungs and some nodules, but have no interval otherwise.
+        # With pasted nodules, the bootstrap resamples the copies of scans, or there would be no
+        # interval. That interval is too narrow: a scan's copies share its lungs and some nodules.
         cluster = "sample_id" if is_pasted else "patient_id"
         experiments = list(curves["experiment"].unique())
         tables = []
@@ -48,16 +49,20 @@ class Detectors(Section):
 def sensitivity_differences(
     detections: pd.DataFrame, experiments: Sequence[str], cluster: str
 ) -> list[Record]:
-    """Return how much more or less each experiment finds than the first, nodule by nodule.
+    """Return each experiment's sensitivity minus that of the first, paired by nodule.
+
+    Each row has the difference with its interval, and a verdict on whether it is significant.
 
     Args:
         detections: The table of that name.
-        experiments: At least one.
+        experiments: At least one. The first is the reference, and gets no row.
         cluster: The column whose values the bootstrap resamples.
     """
+    # The table also has rows of candidates. Only known nodules are `found` or `missed`.
     nodules = detections[detections["outcome"].isin(["found", "missed"])]
     nodules = nodules.assign(is_found=nodules["outcome"] == "found")
     keys = ["patient_id", "sample_id", *COORDINATES_MM]
+    # A row per nodule and a column per experiment: the share of its runs that found the nodule.
     share_found = nodules.pivot_table("is_found", keys, "experiment", aggfunc="mean")
     first, *others = experiments
     rows: list[Record] = []

@@ -33,15 +33,17 @@ class Examples(Section):
         samples = self.inputs.samples
         if not samples:
             return None
-        scored = self._by_dice()
+        captions_by_dice = self._by_dice()
         indices = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
-        captions = scored or dict.fromkeys(map(str, samples.sample_id[indices]), "")
+        captions = captions_by_dice or dict.fromkeys(map(str, samples.sample_id[indices]), "")
         examples = [
             Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
             for sample_id, text in captions.items()
         ]
         title = self.title if samples.num_readers.any() else f"Some of the {self.terms.samples}"
-        return Content(title=title, values={"examples": examples, "is_scored": bool(scored)})
+        return Content(
+            title=title, values={"examples": examples, "is_scored": bool(captions_by_dice)}
+        )
 
     def _by_dice(self) -> dict[str, str]:
         """Return a caption by sample id, for the samples at the `_QUANTILES` of the Dice.

@@ -103,10 +103,15 @@ class HeatMaps(Section):
 
 
 def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
-    """Return whether each method beats its control in each test of `explanation_tests`."""
+    """Return whether the heat maps score significantly better than their control.
+
+    `tests` is the table `explanation_tests`. The result has one row per experiment, method and
+    test, with the mean gain over the control, its interval, and the verdict in `is_better`.
+    """
     rows = []
     gains = []
     for (experiment, method, test), group in tests.groupby(["experiment", "method", "test"]):
+        # The sign makes a positive difference mean better, also where lower values are better.
         differences = TEST_SIGNS[test] * (group["value"] - group["control"])
         gains.append(Bootstrap().mean_difference(differences, group["patient_id"]))
         row = {

@@ -78,15 +78,16 @@ class Failures(Section):
         return _TaskFailures(gist, tables)
 
     def _classification(self) -> _TaskFailures:
-        """Return the wrong answers, the most confident first."""
+        """Return a table of the misclassified samples, the most confident mistake first."""
         experiment, scores = self._main_run("classifier_scores")
+        # There is a row per sample and class; `is_called` says whether that class was predicted.
         wrong = scores[scores["is_called"] != scores["is_true"]]
         wrong = wrong.assign(
             true=wrong["sample_id"].map(sample_classes(scores, "is_true")),
             answer=wrong["class"].where(wrong["is_called"], "not " + wrong["class"]),
             confidence=wrong["probability"].where(wrong["is_called"], 1 - wrong["probability"]),
         )
-        # A missed class only counts where no other was predicted instead.
+        # Keep one mistake per sample: a wrongly predicted class if any, or else a missed one.
         wrong = wrong.sort_values(["is_called", "confidence"], ascending=False)
         wrong = wrong.drop_duplicates("sample_id").sort_values("confidence", ascending=False)
         gist = f"{len(wrong)} of {scores['sample_id'].nunique()} wrong by {experiment}"
@@ -95,6 +96,7 @@ class Failures(Section):
     def _detection(self) -> _TaskFailures:
         """Return the largest missed nodules, and the most confident false positives."""
         experiment, rows = self._main_run("detections")
+        # The table mixes rows of known nodules (found or missed) with rows of candidates.
         missed = rows[rows["outcome"] == "missed"].sort_values("diameter_mm", ascending=False)
         is_false_positive = (rows["subject"] == "network") & (rows["outcome"] == "false_positive")
         false_positives = rows[is_false_positive].sort_values("probability", ascending=False)
@@ -113,12 +115,12 @@ class Failures(Section):
         return experiment, of_first_run(rows[rows["experiment"] == experiment])
 
     def _pictured_table(self, name: str, rows: pd.DataFrame, experiment: str) -> Table:
-        """Return a table of the first rows, with pictures of the very first samples above it."""
+        """Return a table of the first `_NUM_ROWS` rows, with pictures of its top samples."""
         table = self.table(name, rows.head(_NUM_ROWS), model=experiment)
         return dataclasses.replace(table, opens_samples=True, num_pictures=_NUM_PICTURES)
 
     def _gallery(self, title: str, detections: pd.DataFrame) -> _Gallery:
-        """Return pictures of the first of some rows of the table `detections`."""
+        """Return pictures of the first `_NUM_PICTURES` given rows of the table `detections`."""
         rows = python_rows(detections.head(_NUM_PICTURES))
         return _Gallery(title, [self._captioned_picture(row) for row in rows])
 
@@ -151,6 +153,7 @@ class Failures(Section):
 
 def _count_failures(results: pd.DataFrame) -> pd.DataFrame:
     """Return per experiment how many masks failed, are empty, or are worse than a reader's."""
+    # `difference` is the model's Dice minus a reader's; it is missing if no reader was left out.
     counts = results.groupby("experiment", sort=False).agg(
         num_nodules=("sample_id", "size"),
         num_failures=("is_failure", "sum"),

@@ -30,6 +30,8 @@ class FifthReader(Section):
         if len(self.tables.get("test_set_accesses", ())):
             tables.append(self.table("test_set_accesses", self.tables["test_set_accesses"]))
 
+        # The text is about one test: the shown experiment's if it has one, preferably on the test
+        # set. A test has one row per endpoint.
         shown_rows = [row for row in rows if row["experiment"] == self.inputs.shown_experiment]
         first = (shown_rows or rows)[0]
         endpoints = [

@@ -30,7 +30,9 @@ class Subgroups(Section):
             tables.append(self.table("performance", self.inputs.ordered("performance")))
 
         results = all_results[all_results["experiment"] == self.inputs.shown_experiment]
-        results = results[results["part"].isin(results["part"].head(1))]  # not the test set too
+        # Keep the first row's part, so that cross-validation and test set aren't mixed.
+        results = results[results["part"].isin(results["part"].head(1))]
+        # `difference` is the model's Dice minus a reader's; missing if no reader was left out.
         has_reader = bool(results["difference"].notna().any())
         groupings = {
             name: levels for name, levels in results.groupby("group", sort=False) if len(levels) > 1
@@ -44,7 +46,11 @@ class Subgroups(Section):
         )
 
     def _draw(self, grouping: str, levels: pd.DataFrame, has_reader: bool) -> Figure:
-        """Return the difference from a reader if one can be left out, or else the Dice."""
+        """Return a forest plot of the shown experiment, with one row per subgroup in `levels`.
+
+        With `has_reader`, it shows the model's Dice minus that of the reader who was left out.
+        Otherwise it shows the model's Dice with the consensus.
+        """
         if has_reader:
             columns = ("difference", "low", "high")
             x_label = f"Dice, model − {self.terms.reader}"

@@ -100,7 +100,11 @@ class Measures(Section):
 
 
 def _beside_readers(summary: pd.DataFrame) -> list[Record]:
-    """Return one row per experiment and measure: model, reader, and their difference."""
+    """Return one row per experiment and measure: the model's value, a reader's, their difference.
+
+    The table `summary` has these as three rows, such as `dice`, `reader_dice` and
+    `dice_difference`. Only comparisons with the other readers, on untruncated nodules, are used.
+    """
     rows: dict[tuple[str, str], Record] = {}
     is_shown = (summary["reference"] == "others") & (summary["subset"] == "whole")
     for estimate in python_rows(summary[is_shown]):

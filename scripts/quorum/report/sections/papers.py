@@ -19,7 +19,10 @@ class Papers(Section):
     depends_on_images = False
 
     def build(self) -> Content:
-        """Return every published result, those with one of ours first."""
+        """Return all published results as a table, and charts that compare them with ours.
+
+        In the table, the results for which we have a value of our own come first.
+        """
         rows = python_rows(self.tables["papers"])
         topics = list(dict.fromkeys([*_AXIS_LABELS, *sorted(row["topic"] for row in rows)]))
         rows.sort(key=lambda row: (row["our_value"] is None, topics.index(row["topic"])))

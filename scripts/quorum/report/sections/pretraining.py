@@ -67,6 +67,7 @@ class Pretraining(Section):
         return Content(tables=[self.table("pretraining", rows)], values={"verdicts": verdicts})
 
     def _row(self, pair: _Pair, comparison: Comparison) -> Record:
+        # `minutes_before` is the time of the pretraining, known if an experiment made the weights.
         return {
             "experiment": pair.pretrained,
             "scratch": pair.from_scratch,
@@ -82,7 +83,11 @@ class Pretraining(Section):
         }
 
     def _verdict(self, measure: str, all_rows: list[Record]) -> _Verdict:
-        """Return which networks are better where labels are scarcest: that is the question."""
+        """Return the experiments that pretraining significantly improves in this measure.
+
+        Only those with the fewest training patients count, because pretraining is meant to help
+        where labels are scarce. The verdict's `condition` is a phrase that names this amount.
+        """
         rows = [row for row in all_rows if row["measure"] == measure]
         fewest = min(map(_training_size, rows))
         better = [
@@ -90,6 +95,7 @@ class Pretraining(Section):
             for row in rows
             if _training_size(row) == fewest and row["is_better"] == "yes"
         ]
+        # Infinity stands for all patients, up to 1 is a share of them, and more is their number.
         if math.isinf(fewest):
             condition = ""
         elif fewest <= 1:
@@ -111,15 +117,21 @@ def compare(
         if scores["experiment"].nunique() < 2:
             continue
         # On the same samples, both get the same resamples of patients.
-        without = measure.resample(scores[scores["experiment"] == from_scratch])
-        with_weights = measure.resample(scores[scores["experiment"] == pretrained])
-        gain = Difference.from_resamples(with_weights - without)
-        return Comparison(measure.label, float(with_weights[0]), float(without[0]), gain)
+        scratch_values = measure.resample(scores[scores["experiment"] == from_scratch])
+        pretrained_values = measure.resample(scores[scores["experiment"] == pretrained])
+        gain = Difference.from_resamples(pretrained_values - scratch_values)
+        # Entry 0 is the measure on the data as they are; the others are the resamples.
+        return Comparison(
+            measure.label, float(pretrained_values[0]), float(scratch_values[0]), gain
+        )
     return None
 
 
 def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:
-    """Return the experiments that differ from one without pretraining only in `start_from`."""
+    """Pair each pretrained experiment with one that has the same settings but starts from scratch.
+
+    Pretrained experiments without such a twin are left out.
+    """
     diffs = runs.groupby("experiment", sort=False)["diff"].first()
     changes = {name: json.loads(diff) for name, diff in diffs.items()}
     weights = {}
@@ -136,9 +148,10 @@ def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:
 
 
 def _common_samples(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return the rows of the samples that have a value in all runs.
+    """Return the rows of the samples that have the most runs; normally, that means all runs.
 
-    An image without a lesion has a Dice, of 0, only in the runs that segment something in it.
+    Samples can lack runs: an image without a lesion has a Dice (of 0) only in the runs that segment
+    something in it.
     """
     keys = [column for column in ("sample_id", "structure", "class") if column in scores]
     num_runs = scores.groupby(keys)["experiment"].transform("size")

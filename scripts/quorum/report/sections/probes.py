@@ -40,7 +40,12 @@ class LinearProbes(Section):
         )
 
     def _compare(self, summary: pd.DataFrame) -> list[Record]:
-        """Return one row per experiment and number of labels."""
+        """Return the gain of learned over untrained features, per experiment and number of labels.
+
+        In `summary`, the column `features` tells the rows of scores from those of this gain. Each
+        returned row also has the three scores, the training time, and whether the gain is
+        significant.
+        """
         scores = summary.set_index(["features", "experiment", "num_labels"])["value"].to_dict()
         rows = python_rows(summary[summary["features"] == GAIN])
         signs = significant_signs([_difference(row) for row in rows])

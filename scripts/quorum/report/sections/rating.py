@@ -20,7 +20,10 @@ class Ratings(Section):
     optional_tables = ("diagnoses", "radiomics_stability")
 
     def build(self) -> Content:
-        """Return suspicion beside size and readers, the other ratings, calibration, diagnoses."""
+        """Return tables of the suspicion's AUROC and of all predicted ratings, and two charts.
+
+        Tables of diagnoses and of the stability of radiomics are added if the study has them.
+        """
         summary = self.inputs.ordered("rating_summary")
         is_auroc = summary["measure"].str.startswith("auroc")
         tables = [
@@ -37,6 +40,7 @@ class Ratings(Section):
 
     def _draw_similar_volumes(self, summary: pd.DataFrame) -> Figure:
         """Return a forest plot of each predictor's AUROC over pairs of similar volume."""
+        # A subject such as `model - diameter` is the difference between two predictors.
         is_difference = summary["subject"].str.contains(" - ")
         areas = summary[(summary["measure"] == "auroc_like_volume") & ~is_difference]
         subjects = list(areas["subject"].unique())
@@ -77,7 +81,10 @@ class Ratings(Section):
 
 
 def _by_rating(summary: pd.DataFrame) -> list[Record]:
-    """Return one row per experiment, mask and rating, with the interval of its correlation."""
+    """Return one row per experiment, source of the mask and rating, with a column per measure.
+
+    `low` and `high` are the interval of the correlation. The rows of suspicion come first.
+    """
     rows = []
     for _, group in summary.groupby(["experiment", "mask_source", "rating"], sort=False):
         estimates = {row["measure"]: row for row in python_rows(group)}

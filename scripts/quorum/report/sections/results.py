@@ -16,7 +16,7 @@ class OtherResults(Section):
     pages = {"index": 15, "models": 15}
 
     def build(self) -> Content | None:
-        """Return the first rows of these tables, with their column names as headings."""
+        """Return the first rows of each table about experiments that no section declares to use."""
         claimed: set[str] = set()
         for section in SECTIONS.all().values():
             claimed.update(section.required_tables, section.optional_tables)

@@ -59,7 +59,11 @@ class Gallery(Section):
     optional_tables = ("splits", "nodules", "sample_results", "classifier_scores")
 
     def build(self) -> Content | None:
-        """Return the gallery. All but its first cards are drawn while the report is written."""
+        """Return the table of samples, and a card with a picture for each.
+
+        Only the cards that are embedded in the page are drawn here. The others are drawn lazily, as
+        the caller iterates over the content's `files`.
+        """
         samples = self.inputs.samples
         if not samples:
             return None
@@ -110,7 +114,11 @@ class Gallery(Section):
         return dataclasses.replace(table, opens_samples=True)
 
     def _stored_columns(self) -> _Columns:
-        """Return who the samples are, and the columns that their data set adds to the shards."""
+        """Return the shards' table of samples, with headings for the columns that are to be shown.
+
+        These are the ids of sample and patient, the number of readers, and the data set's own
+        fields.
+        """
         samples = self.inputs.require_samples()
         frame = samples.table().set_index("sample_id")
         headings = [
@@ -193,7 +201,11 @@ class Gallery(Section):
 
 
 def _is_on_card(row: Record, column: str) -> bool:
-    """Return whether a card shows a value. Of the classifiers' answers, it shows the wrong ones."""
+    """Return whether a sample's card shows the value in this column of its row.
+
+    It omits the columns in `_NOT_ON_CARDS`, values that are empty or repeat the sample's id, and
+    predicted classes (`called_<experiment>`) that are right.
+    """
     if column in _NOT_ON_CARDS or row[column] in (None, "", row["sample_id"]):
         return False
     return not (column.startswith("called_") and row[column] == row["true"])

@@ -38,11 +38,13 @@ def _describe(structure: str, masks: pd.DataFrame) -> Record:
         "num_samples": len(masks),
         "num_empty": int((union_mm3 == 0).sum()),
     }
+    # The Dice between two readers, and that between one reader and the others.
     for comparison in ("pairs", "others"):
         dice = _BOOTSTRAP.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
         row[comparison] = dice.value
         row[f"{comparison}_low"] = dice.low
         row[f"{comparison}_high"] = dice.high
     if (masks["num_readers"] > 1).any():
+        # The volume that all readers segmented, as a share of that which any of them did.
         row["share_all"] = float((masks["volume_all_mm3"] / union_mm3.where(union_mm3 > 0)).mean())
     return row

@@ -41,7 +41,10 @@ class Training(Section):
 
 
 def bin_means(values: ArrayLike) -> FloatArray:
-    """Return the means over equal stretches of a long history, to keep its drawing small."""
+    """Return a long curve reduced to `_MAX_POINTS` means of consecutive values, for drawing.
+
+    A shorter curve keeps all its values.
+    """
     values = np.asarray(values, dtype=float)
     if len(values) <= _MAX_POINTS:
         return values

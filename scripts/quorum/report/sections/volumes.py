@@ -20,6 +20,7 @@ class Volumes(Section):
     def build(self) -> Content | None:
         """Return the table of all models, and one dot per sample for the shown experiment."""
         rows = python_rows(self.inputs.ordered("bland_altman"))
+        # The shown experiment's masks against the consensus have one row per scale: mm3, percent.
         shown = (self.inputs.shown_experiment, "model", "consensus")
         by_scale = {
             row["scale"]: row

@@ -30,6 +30,7 @@ class ClassificationSummary(Summary):
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
         """Return the main classifier's result over all folds."""
+        # The rows without a fold are those that pool all runs.
         pooled = results[results["fold"].isna()].dropna(subset="value")
         experiment = self.inputs.main_experiment(pooled["experiment"])
         rows = pooled[pooled["experiment"] == experiment]
@@ -65,23 +66,25 @@ class ClassificationSummary(Summary):
         )
 
     def _auroc(self, pooled: pd.DataFrame, rows: pd.DataFrame, experiment: str) -> MainResult:
-        """Return an experiment's mean AUROC over the classes, beside chance and the diameter's.
+        """Return an experiment's mean AUROC over the classes, compared with baselines.
 
-        `pooled` has all experiments' rows over all folds, and `rows` this experiment's.
+        The baselines are chance and, if it was scored, the nodule's diameter alone. `pooled` has
+        all experiments' rows over all folds, and `rows` this experiment's.
         """
         classes = rows["class"].unique().tolist()
         groups = pooled[pooled["measure"] == "auroc"].groupby(["subject", "experiment"], sort=False)
-        areas = groups[["value", "low", "high"]].mean().astype(float).reset_index()
+        aurocs = groups[["value", "low", "high"]].mean().astype(float).reset_index()
         if len(classes) > 1:
-            areas = areas.assign(low=math.nan, high=math.nan)  # a mean of intervals isn't one
-        by_subject = areas[areas["experiment"] == experiment].set_index("subject")
+            aurocs = aurocs.assign(low=math.nan, high=math.nan)  # a mean of intervals isn't one
+        # A subject is the classifier, the diameter as a baseline, or the difference of the two.
+        by_subject = aurocs[aurocs["experiment"] == experiment].set_index("subject")
         model = ResultRow(experiment, estimate_in(by_subject.loc["classifier"]))
         baselines = [ResultRow("chance", without_interval(0.5))]
         if "diameter" in by_subject.index:
             diameter = estimate_in(by_subject.loc["diameter"])
             gain = estimate_in(by_subject.loc["difference"])
             baselines.insert(0, ResultRow("the diameter alone", diameter, gain))
-        others = other_experiments(areas[areas["subject"] == "classifier"], experiment)
+        others = other_experiments(aurocs[aurocs["subject"] == "classifier"], experiment)
         positives = f"“{classes[0]}”" if len(classes) == 1 else f"{len(classes)} classes"
         caveat = "Suspicion is what radiologists’ ratings say, not a diagnosis."
         return MainResult(

@@ -31,6 +31,7 @@ class DetectionSummary(Summary):
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
         """Return the main detector's result, with its FROC curve."""
+        # LUNA16's competition performance metric (CPM): the mean sensitivity over the FROC curve.
         cpm = results.groupby(["experiment", "subject"])["sensitivity"].mean().rename("cpm")
         points = results[results["false_positives_per_scan"] == OPERATING_RATE]
         points = points.rename(columns={"sensitivity": "value"}).merge(cpm.reset_index())
@@ -65,7 +66,11 @@ class DetectionSummary(Summary):
         )
 
     def _beside_readers(self, experiment: str) -> str:
-        """Return what a radiologist and the network find of what the other radiologists marked."""
+        """Return a sentence that compares the network's sensitivity with the average reader's.
+
+        Both are scored on the nodules that at least two of the other readers marked, at the
+        reader's rate of false positives. Without such results on real scans, return "".
+        """
         curves = self.inputs.tables.get("detection_readers")
         if curves is None or self.inputs.data_kind != "scan":
             return ""

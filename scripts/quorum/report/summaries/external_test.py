@@ -13,11 +13,12 @@ class ExternalTestSummary(Summary):
     table = "benchmark_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult | None:
-        """Return the last of the models beside a reader, and then the other models."""
+        """Return the Dice of the table's last model, beside a reader's and the other models'."""
         dice = results[(results["measure"] == "dice") & (results["reference"] == "others")]
         if dice.empty:
             return None
         name = dice["experiment"].iloc[-1]
+        # The sides are the model, the reader who was left out, and the difference of the two.
         by_side = dice[dice["experiment"] == name].set_index("side")
         model = by_side.loc["model"]
         human = estimate_in(by_side.loc["reader"])

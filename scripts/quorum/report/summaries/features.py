@@ -16,7 +16,10 @@ class FeaturesSummary(Summary):
     table = "probe_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
-        """Return the main encoder's result, with its curve over the number of labels."""
+        """Return a linear model's score on the main encoder's features with the fewest labels.
+
+        It is compared with linear models on the untrained network's features and on the pixels.
+        """
         results = results.dropna(subset="value")
         experiment = self.inputs.main_experiment(results["experiment"])
         num_labels = results.loc[results["experiment"] == experiment, "num_labels"].min()
@@ -53,7 +56,11 @@ class FeaturesSummary(Summary):
         )
 
     def _draw(self, results: pd.DataFrame, experiment: str, measure: str) -> Figure:
-        """Return every encoder's curve, and those that `experiment` has to beat."""
+        """Return a chart of the linear model's score against the number of labels.
+
+        Every experiment has a line for its learned features. `experiment` also has lines for its
+        untrained features and for the pixels.
+        """
         lines = []
         for (name, features), curve in results.groupby(["experiment", "features"], sort=False):
             labels = {LEARNED: name}

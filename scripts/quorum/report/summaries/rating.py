@@ -18,20 +18,26 @@ class RatingSummary(Summary):
     table = "rating_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult | None:
-        """Return the main network's result with the readers' masks."""
+        """Return how much the main network's AUROC of suspicion exceeds that of the nodule's size.
+
+        Only predictions from the readers' masks count. If none has an AUROC, return None.
+        """
         is_shown = (results["rating"] == SUSPICION) & (results["mask_source"] == "readers")
         results = results[is_shown].dropna(subset="value")
-        # Against the other readers if possible, where each size is what the reader left out drew.
+        # Prefer `auroc_others`, which leaves out each reader in turn and scores against the others'
+        # ratings. There, diameter and volume are those that the left-out reader drew.
         measure = "auroc_others" if "auroc_others" in set(results["measure"]) else "auroc"
-        areas = results[results["measure"] == measure]
-        if areas.empty:
+        aurocs = results[results["measure"] == measure]
+        if aurocs.empty:
             return None
-        experiment = self.inputs.main_experiment(areas["experiment"])
-        by_subject = areas[areas["experiment"] == experiment].set_index("subject")
+        experiment = self.inputs.main_experiment(aurocs["experiment"])
+        by_subject = aurocs[aurocs["experiment"] == experiment].set_index("subject")
         scores = {subject: estimate_in(row) for subject, row in by_subject.iterrows()}
+        # Besides the predictors, the subjects include differences such as `model - diameter`.
         gains = {
             subject: scores[f"model - {subject}"] for subject in _BASELINES if subject in scores
         }
+        # The stronger of diameter and volume is the one over which the model gains less.
         best_size = min(_SIZES.keys() & gains.keys(), key=lambda size: (gains[size].value, size))
         return MainResult(
             experiment=experiment,
@@ -43,7 +49,7 @@ class RatingSummary(Summary):
             rows=[
                 ResultRow(experiment, scores["model"]),
                 *(ResultRow(_BASELINES[name], scores[name], gain) for name, gain in gains.items()),
-                *other_experiments(areas[areas["subject"] == "model"], experiment),
+                *other_experiments(aurocs[aurocs["subject"] == "model"], experiment),
             ],
             note=_note(results[results["experiment"] == experiment], experiment),
             num_samples=by_subject["num_nodules"].max(),

@@ -15,7 +15,8 @@ class SegmentationSummary(Summary):
     table = "summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult | None:
-        """Return the main model beside a reader; without enough readers, the models alone."""
+        """Return the main model's Dice, beside a reader's if there were enough to leave one out."""
+        # The subset `whole` has all samples except nodules that extend beyond their cube.
         results = results[results["subset"] == "whole"]
         against_others = results[results["reference"] == "others"]
         if "reader_dice" in set(against_others["measure"]):
@@ -75,7 +76,7 @@ class SegmentationSummary(Summary):
         return f"the consensus of the readers ({consensus})"
 
     def _draw_distribution(self, experiment: str) -> Figure | None:
-        """Return the Dice of every sample: a single mean would be a lone dot."""
+        """Return a histogram of the samples' Dice; None without the table `sample_results`."""
         results = self.inputs.tables.get("sample_results")
         if results is None:
             return None

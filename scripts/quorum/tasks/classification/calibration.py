@@ -49,7 +49,9 @@ class ClassificationCalibration(Calibration):
 def fit_diameter(
     train_mm: FloatArray, validation_mm: FloatArray, train_target: Array, validation_target: Array
 ) -> list[DiameterBaseline]:
-    """Return each class's baseline: fitted to the training samples, with a validated threshold.
+    """Return each class's baseline: a logistic regression on the diameter.
+
+    It is fitted to the training samples, and its threshold is chosen on the validation samples.
 
     The diameters are (n,), and the targets (n, classes) with 0 or 1.
     """
@@ -75,6 +77,6 @@ def choose_threshold(probabilities: FloatArray, labels: Array) -> float:
     midpoints = (values[1:] + values[:-1]) / 2
     thresholds = np.array([0.0, *midpoints, 1.0])
     accuracies = np.array([np.mean((probabilities >= value) == labels) for value in thresholds])
-    # The last key is sorted by first.
+    # `lexsort` sorts by its last key, the accuracy, and breaks ties with the one before.
     best = np.lexsort((np.abs(thresholds - 0.5), -accuracies))[0]
     return float(thresholds[best])

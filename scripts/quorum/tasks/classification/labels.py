@@ -22,7 +22,7 @@ class Labels(NamedTuple):
     """float32 (samples, classes): 0 or 1, and nan for a sample without a label."""
 
     def select(self, indices: Sequence[int], part_name: str) -> list[int]:
-        """Return those of some samples that have a label. `part_name` names them in the message.
+        """Return the `indices` whose samples have a label. `part_name` is only for the error.
 
         Raises:
             InputError: If they are all of one class.
@@ -48,6 +48,7 @@ def read_labels(samples: SampleSet, label: str | Sequence[str]) -> Labels:
     """
     columns = sorted(name for name, values in samples.columns.items() if values.ndim == 1)
     if not isinstance(label, str):
+        # Several labels, each a column of 0 or 1.
         for name in label:
             check_name(name, columns, "label", _FIX)
         target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)

@@ -112,14 +112,15 @@ def measure_class(
     if not is_true.any():
         return dict.fromkeys(MEASURES, np.full(len(weights), np.nan))
     total = weights.sum(1)
-    error = np.full(len(weights), np.nan)
-    error[0] = calibration_error(is_true, probability)
+    # The calibration error has no interval, so only row 0, the data as they are, gets a value.
+    calibration_errors = np.full(len(weights), np.nan)
+    calibration_errors[0] = calibration_error(is_true, probability)
     return {
         "auroc": weighted_auc(probability, is_true, weights),
         "average_precision": average_precision(is_true, probability, weights),
         "accuracy": weights @ (is_called == is_true) / total,
         "brier": weights @ (probability - is_true) ** 2 / total,
-        "calibration_error": error,
+        "calibration_error": calibration_errors,
     }
 
 
@@ -128,9 +129,9 @@ def calibration_error(is_true: BoolArray, probability: FloatArray) -> float:
 
     Both arguments are (samples,).
 
-    Chance alone makes gaps, in small samples larger ones than a network does, so their expected
-    part is subtracted. Resamples have more of it, which is why there is no interval. The result is
-    nan if no bin has two samples.
+    With few samples, chance alone makes larger gaps than miscalibration does. So the variance of
+    each bin's mean gap is subtracted from its squared gap. Bootstrap resamples would add more such
+    noise, so this measure gets no interval. The result is nan if no bin has two samples.
 
     Source: Kumar 2019, Verified uncertainty calibration (arXiv 1909.10155), section 4.
     """
@@ -174,7 +175,10 @@ def _subjects_in(scores: pd.DataFrame) -> list[_Subject]:
 
 
 def _overall_accuracy(scores: pd.DataFrame, bootstrap: Bootstrap) -> Row:
-    """Return the row with the share of samples whose predicted class is the true one."""
+    """Return the row with the share of samples whose predicted class is the true one.
+
+    The classes must be exclusive: then each sample has one row per run in which `is_called` holds.
+    """
     called = scores[scores["is_called"]]
     num_samples = called["sample_id"].nunique()
     return {

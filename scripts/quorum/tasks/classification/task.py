@@ -62,11 +62,17 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
 
     @property
     def is_exclusive(self) -> bool:
-        """Whether a sample has exactly one of several outputs."""
+        """Whether there are three or more classes, of which each sample has exactly one.
+
+        It is false for two classes, which share a single output.
+        """
         return isinstance(self.label, str) and self.num_outputs() > 1
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return the samples that have a label, after adding the column `target`.
+        """Return the indices of the samples that have a label.
+
+        It also adds the column `target` to `samples`, records the classes in `self.run`, and adds
+        any diameter to `self.columns`, for the baseline.
 
         Raises:
             InputError: If the label is unknown, or they are all of one class.
@@ -116,7 +122,10 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         return binary_cross_entropy_with_logits(logits, target, pos_weight=weights)
 
     def probabilities(self, logits: Tensor, class_weights: Tensor) -> FloatArray:
-        """Return probabilities for logits (n, outputs), without the class weights' effect."""
+        """Return probabilities for logits (n, outputs), corrected for the loss's class weights.
+
+        Training with a weight raises a class's logit by its logarithm, which is subtracted here.
+        """
         logits = logits - class_weights.clamp(min=_MIN_CLASS_WEIGHT).log()
         if self.is_exclusive and self.cost != "squared":
             return logits.softmax(1).numpy().astype(float)
@@ -201,9 +210,9 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         return pd.concat(tables).assign(label=label)
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
-        """Return the most probable of each sample's predicted classes."""
+        """Return the output of each sample's most probable predicted class, by sample id."""
         called = scores[scores["is_called"]].sort_values("probability", kind="stable")
-        # Of a sample's rows, the last one stays.
+        # A sample's later, more probable rows overwrite its earlier ones in the dictionary.
         pairs = zip(called["sample_id"], called["class"], strict=True)
         return {sample_id: self.run.classes.index(name) for sample_id, name in pairs}
 

@@ -63,8 +63,9 @@ def stage_maps(
         predict: The network, from inputs to logits.
         inputs: The normalised scan: (1, channels, z, y, x).
         divisor: The network needs sides that are multiples of this.
-        flip_axes: The maps are averaged over the `scan_flips` along these of z, y and x. Not for
-            networks that score only single voxels, which can differ by one between mirror images.
+        flip_axes: Some of z, y and x; the maps are averaged over their `scan_flips`. Flips are
+            skipped for a network that scores only single voxels instead of a dense map, because
+            such a voxel can shift by one in the mirror image.
     """
     depth, height, width = inputs.shape[2:]
     padding = [0, -width % divisor, 0, -height % divisor, 0, -depth % divisor]
@@ -78,15 +79,17 @@ def stage_maps(
             maps = for_averaging(predict(inputs.flip(dimensions)).flip(dimensions))
             total = total + maps
             num_flips += 1
+            # Such a network gives most voxels a probability of exactly 0.
             scores_single_voxels = (maps[:, 0] == 0).float().mean() > 0.5
             if scores_single_voxels:
                 break
     mean = (total / num_flips)[0, :, :depth, :height, :width]
+    # The first stage was averaged as probabilities, the later ones as logits.
     return torch.cat([mean[:1], mean[1:].sigmoid()]).cpu().numpy()
 
 
 def scan_flips(flip_axes: Sequence[str]) -> list[list[int]]:
-    """Return the axes (0 is z) to reverse in each pass over a scan: none, and then all of these.
+    """Return the axes (0 is z) to flip in each pass over a scan: none, then all of `flip_axes`.
 
     The passes take most of a scan's time. With these two, the pretrained detector listed 83.1 %
     of 728 nodules in other lungs, and with all eight combinations of flips 83.0 %.
@@ -96,9 +99,12 @@ def scan_flips(flip_axes: Sequence[str]) -> list[list[int]]:
 
 
 def for_averaging(logits: Tensor) -> Tensor:
-    """Return the first stage's probabilities, and the later stages' logits at the nearest peak.
+    """Convert a network's logits to maps that can be averaged over mirror images.
 
-    A mass has its peak elsewhere in each mirror image. One that lacks it mustn't outvote the other.
+    The first stage becomes probabilities. Later stages stay logits, but they only score the first
+    stage's peaks, which can lie at other voxels in a mirror image. So each voxel takes the highest
+    logit nearby, and at least `_UNSEEN_LOGIT`: a mirror image without a peak there then can't pull
+    the mean down to minus infinity.
 
     Args:
         logits: (batch, stages, z, y, x), as is the result.
@@ -122,10 +128,12 @@ def find_peaks(maps: FloatArray, lungs: BoolArray) -> Candidates:
 
 
 def relative_to_clutter(probabilities: FloatArray) -> FloatArray:
-    """Return the probabilities of a scan's candidates, relative to the highest of those below 0.5.
+    """Return the probabilities (n,) of a scan's candidates, adjusted for the scan's clutter.
 
-    A faint spot means more in a clear lung than among scars or noise, as in radar (Rohling 1983,
-    doi 10.1109/TAES.1983.309350). Sure nodules aren't clutter, however many there are.
+    Clutter is the mean logit of the most probable candidates below 0.5, so that sure nodules don't
+    count as clutter. All logits are lowered by as much as it exceeds the typical clutter, or raised
+    by as much as it falls short. A faint spot means more in a clear lung than among scars or noise,
+    as in radar (Rohling 1983, doi 10.1109/TAES.1983.309350).
     """
     logits = np.sort(_clipped_logits(probabilities[probabilities < 0.5]))[::-1]
     padded_logits = np.append(logits, [TYPICAL_CLUTTER_LOGIT] * NUM_CLUTTER_CANDIDATES)
@@ -151,7 +159,10 @@ def join_stages(stage_probabilities: FloatArray, weights: Sequence[float] | None
 def weigh_stages(
     stage_probabilities: FloatArray, is_hit: BoolArray, sample_weights: FloatArray | None = None
 ) -> tuple[float, ...] | None:
-    """Fit a logistic regression on the stages' logits. No stage may count against nodules.
+    """Fit the weights with which `join_stages` combines the stages, by logistic regression.
+
+    No weight may be negative. While one is, the stage with the lowest weight is dropped, by setting
+    its logits to 0, and the regression is fitted again.
 
     Args:
         stage_probabilities: (n, stages).
@@ -159,7 +170,8 @@ def weigh_stages(
         sample_weights: How much each candidate counts; equally by default.
 
     Returns:
-        One weight per stage and the intercept; None if the candidates can't tell.
+        One weight per stage, and then the intercept. None if all candidates are hits or none is,
+        or if every stage was dropped.
     """
     from sklearn.linear_model import LogisticRegression
 
@@ -207,7 +219,7 @@ def _local_maxima(heat: FloatArray, region: BoolArray) -> IntArray:
 def _centers_of_mass(heat: FloatArray, peaks: IntArray) -> FloatArray:
     """Return the centre of mass of the 3 x 3 x 3 voxels around each peak: (n, 3)."""
     offsets = np.indices((3, 3, 3)).reshape(3, -1).T - 1
-    padded_voxels = peaks[:, None] + offsets + 1
+    padded_voxels = peaks[:, None] + offsets + 1  # indices into the map after padding it by 1
     masses = np.pad(heat, 1)[tuple(padded_voxels.transpose(2, 0, 1))]
     total_masses = np.maximum(masses.sum(1, keepdims=True), 1e-12)
     centers: FloatArray = peaks + (masses @ offsets) / total_masses

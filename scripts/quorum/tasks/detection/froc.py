@@ -106,7 +106,10 @@ def match_candidates(tables: Luna16Tables) -> Matches:
 
 
 def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
-    """Return which positions (n, 3) lie within which findings' radius: (positions, findings)."""
+    """Return which positions (n, 3) lie within which findings' radius: (positions, findings).
+
+    A negative diameter means that it is unknown.
+    """
     diameter_mm = findings["diameter_mm"].to_numpy(float)
     radius_mm = np.where(diameter_mm < 0, UNKNOWN_DIAMETER_MM, diameter_mm) / 2
     offsets_mm = positions_mm[:, None] - findings[COORDINATES].to_numpy(float)
@@ -126,8 +129,8 @@ def froc(
         patients: Each scan's patient. Without it, scans are resampled instead of patients.
     """
     num_scans = len(matches.num_nodules)
-    owners = np.arange(num_scans) if patients is None else np.asarray(patients)
-    patient_of_scan = np.unique(owners, return_inverse=True)[1]
+    patient_ids = np.arange(num_scans) if patients is None else np.asarray(patients)
+    patient_of_scan = np.unique(patient_ids, return_inverse=True)[1]
     num_patients = int(patient_of_scan.max()) + 1
 
     sensitivity = sensitivities(matches, np.ones((1, num_scans), int))[0]

@@ -44,12 +44,14 @@ class Outcomes(NamedTuple):
 
 
 def summarize(scores: pd.DataFrame, *, resamples: int, seed: int) -> dict[str, pd.DataFrame]:
-    """Return the tables of a detection experiment by their names.
+    """Score each detector's candidates by LUNA16's rules, and return the tables by their names.
 
     They are `detections`, `submission`, `detection_froc`, `detection_groups` and, if the readers of
     the nodules are known, `detection_readers`.
     """
     run_columns = scores[["experiment", "data_kind"]].iloc[0].to_dict()
+    # Rows are nodules or candidates. The loop below overwrites this outcome for each candidate
+    # and, by what the network found, for each nodule.
     scores = scores.assign(outcome="nodule")
     patient_of_scan = dict(zip(_scan_ids(scores), scores["patient_id"], strict=True))
     curves = []
@@ -89,13 +91,15 @@ def summarize(scores: pd.DataFrame, *, resamples: int, seed: int) -> dict[str, p
 
 
 def as_luna16(scores: pd.DataFrame, subject: str) -> Luna16Tables:
-    """Return a subject's candidates and all nodules, with one scan per sample and run.
+    """Return one subject's candidates and all nodules as LUNA16's tables, keeping the row labels.
+
+    The subject is a detector, such as `network`. A sample counts as a separate scan in each run.
 
     Nodules that fewer than `MIN_READERS` readers saw are excluded.
     """
     scores = scores.assign(scan=_scan_ids(scores)).rename(columns=TO_LUNA16)
     nodules = scores[scores["subject"] == "nodule"]
-    # Pasted nodules have no readers, nan, and count.
+    # A pasted nodule's `num_readers` is nan, so it isn't doubtful and has to be found.
     is_doubtful = nodules["num_readers"].astype(float) < MIN_READERS
     return Luna16Tables(
         candidates=scores[scores["subject"] == subject],
@@ -153,7 +157,7 @@ def number_nodules(nodules: pd.DataFrame) -> pd.Series:
 
 
 def _scan_ids(scores: pd.DataFrame) -> pd.Series:
-    """Return each row's scan. Several runs can read a sample; each reading counts as a scan."""
+    """Return each row's scan id: its sample, fold and seed, so each run's reading is a scan."""
     run_columns = [scores[name].astype(str) for name in ("fold", "seed") if name in scores]
     if not run_columns:
         return scores["sample_id"]
@@ -196,6 +200,7 @@ def _froc_against_other_readers(
     required = []
     excluded = []
     series_uids = []
+    # Each left-out reader gets a renamed copy of all scans, and the copies are scored together.
     for reader in range(_NUM_READERS):
         suffix = f" without {reader}"
         num_others = nodules["num_readers"] - _is_seen_by(nodules, reader)
@@ -211,7 +216,11 @@ def _froc_against_other_readers(
 
 
 def _average_reader(tables: Luna16Tables) -> pd.DataFrame:
-    """Return the average reader's point beside `_froc_against_other_readers`, as one row."""
+    """Return the average reader's sensitivity and false positives per scan, as one row.
+
+    As in `_froc_against_other_readers`, a reader has to find the nodules that at least two of the
+    others saw. A nodule that no other reader saw is a false positive.
+    """
     nodules = pd.concat([tables.nodules, tables.excluded])
     num_found = 0
     num_required = 0
@@ -232,15 +241,19 @@ def _average_reader(tables: Luna16Tables) -> pd.DataFrame:
 
 
 def _is_seen_by(nodules: pd.DataFrame, reader: int) -> pd.Series:
-    """Return which nodules a reader (from 0) saw.
+    """Return which nodules count as seen by a reader (from 0).
 
-    A nodule of n readers counts as seen by the first n, which doesn't change any average.
+    Only the number of a nodule's readers is known here, so a nodule of n readers counts as seen by
+    the first n. This doesn't change any average over all readers.
     """
     return nodules["num_readers"] > reader
 
 
 def _scans_with_readers(tables: Luna16Tables) -> list[str]:
-    """Return the scans without a pasted nodule, which no reader saw."""
+    """Return the scans in which the detector can be compared with readers.
+
+    These are the scans without pasted nodules. No reader saw such a nodule: `num_readers` is nan.
+    """
     nodules = pd.concat([tables.nodules, tables.excluded])
     pasted_scans = set(nodules.loc[nodules["num_readers"].isna(), "seriesuid"])
     return [scan for scan in tables.series_uids if scan not in pasted_scans]

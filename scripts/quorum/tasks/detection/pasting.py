@@ -39,7 +39,7 @@ class Patch(NamedTuple):
 
 
 def cut_patch(image_hu: FloatArray, boxes: FloatArray) -> Patch | None:
-    """Return the nodule that is nearest to the centre of a crop (z, y, x).
+    """Cut out the nodule that is nearest to the centre of a crop (z, y, x), to paste elsewhere.
 
     Args:
         image_hu: The crop.
@@ -120,7 +120,7 @@ def _choose_start(is_free: BoolArray, side: int, rng: np.random.Generator) -> In
     The cube's centre is a voxel of `is_free`, (z, y, x). The result is None if there is none.
     """
     margin = side // 2
-    # An index in this part of the crop is that of the first voxel of the cube around it.
+    # Cutting off the margin shifts the indices by `margin`: from a cube's centre to its start.
     starts = np.argwhere(is_free[margin:-margin, margin:-margin, margin:-margin])
     return starts[rng.integers(len(starts))] if len(starts) else None
 

@@ -109,7 +109,10 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         return self.settings.task
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return all scans, after recording their spacing in `self.run`.
+        """Return all `indices`, after checking that their scans have nodules.
+
+        It also records the spacing in `self.run`. If nodules are pasted in each step, it adds the
+        column `is_pasted` to `samples`, which marks the scans that already have pasted nodules.
 
         Raises:
             InputError: If none of them has the box of a nodule.
@@ -129,8 +132,9 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
     def sample_batch(self, store: Store, key: BatchKey) -> Draw:
         """Return a random draw of three kinds of crops, one after the other.
 
-        The first `batch_size` are near nodules, or anywhere in the lungs. Those to be screened are
-        anywhere in the lungs. The rest are centred on the nodules to be pasted.
+        The first `batch_size` are near nodules, or anywhere in the lungs. The next `screened_crops`
+        are anywhere in the lungs, to be searched for false positives. The rest are centred on the
+        nodules that `make_batch` cuts out and pastes.
         """
         generator = key.rng(Stream.NODULES)
         num_crops = self.settings.batch_size + self.config.screened_crops
@@ -170,6 +174,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
                 inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
                 return trainer.network.detection_loss(inputs, batch.boxes, batch.is_valid)
 
+        # Channel 0 is the heat map; a second stage, if there is one, adds channel 1.
         logits, second_logits = trainer.predict(batch.inputs).tensor_split([1], 1)
         heat, normalised_heat = batch.heat.chunk(2, 1)
         cross_entropy = binary_cross_entropy_with_logits(logits, heat, reduction="none")
@@ -177,14 +182,19 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         voxel_weights = 1 - heat + _NODULE_WEIGHT * normalised_heat
         loss = (focal_loss * voxel_weights * batch.is_valid).sum() / len(heat)
 
-        # The second stage's logits are finite only at its candidates. It may have no channel.
+        # The second stage's logits are finite only at its candidates. Without a second stage,
+        # they have no channels, and `is_candidate` is empty.
         is_candidate = second_logits.isfinite() & batch.is_valid[:, : second_logits.shape[1]]
         if is_candidate.any():
             loss = loss + _second_stage_loss(second_logits[is_candidate], heat[is_candidate])
         return loss
 
     def keep_hardest(self, predict: Predict, batch: DetectionBatch) -> DetectionBatch:
-        """Return the ordinary crops, and the screened ones with the worst false positives."""
+        """Return the batch with only the hardest of its screened crops (hard example mining).
+
+        The first `batch_size` crops always stay. Of the others, the `mined_crops` stay in which the
+        network's highest logit on the background is highest.
+        """
         batch_size = self.settings.batch_size
         with torch.no_grad():
             logits = predict(batch.inputs[batch_size:])[:, :1]
@@ -262,13 +272,18 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         return pd.concat(tables, ignore_index=True)
 
     def _choose_samples(self, store: Store, key: BatchKey) -> IntArray:
-        """Return the rows of a store that the crops of `sample_batch` are cut from."""
+        """Return the rows of a store that the crops of `sample_batch` are cut from.
+
+        If nodules are pasted, real scans for the crops come first. The donors of the nodules
+        follow, each scan drawn in proportion to its number of nodules.
+        """
         num_crops = self.settings.batch_size + self.config.screened_crops
         if not self.config.pasted_per_crop:
             return self.sampler(store, num_crops, key)
         rng = key.rng(Stream.PLACES)
         real_scans = np.flatnonzero(~store.columns[_IS_PASTED].numpy())
         all_boxes = _counted_boxes(store, torch.arange(len(store)))
+        # Boxes of nan are padding, or nodules that don't count.
         num_nodules = all_boxes[..., 0].isfinite().sum(dim=1).numpy()
         num_donors = self.settings.batch_size * self.config.pasted_per_crop
         donors = rng.choice(len(store), num_donors, p=num_nodules / num_nodules.sum())
@@ -277,16 +292,20 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
     def _paste(
         self, crops: Crops, boxes: Tensor, rng: np.random.Generator
     ) -> tuple[Tensor, Tensor]:
-        """Paste the nodules of a draw's last crops into its first `batch_size`.
+        """Paste the nodules of a draw's last crops, the donors, into its first `batch_size`.
+
+        The screened crops in between get no nodules, but the same changes of density, blur and
+        noise.
 
         Returns:
-            The inputs (crops, 1, z, y, x) without those last ones, and their boxes, (crops,
+            The inputs (crops, 1, z, y, x) without the donors, and their boxes, (crops,
             nodules + `pasted_per_crop`, 6).
         """
         batch_size = self.settings.batch_size
         num_crops = batch_size + self.config.screened_crops
         window = self.settings.hu_window
         images_hu = denormalize(crops.inputs[:, 0], window).cpu().numpy()
+        # For scans, the mask `readers` holds the lungs.
         lungs = ((crops.masks["readers"][:, 0] > 0) & crops.is_valid).cpu().numpy()
         own_boxes = boxes.numpy()
         donors = np.arange(num_crops, len(images_hu)).reshape(batch_size, -1)
@@ -306,7 +325,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
     def _nodule_rows(self, scan: Store) -> pd.DataFrame:
         """Return a row per known nodule of a store's only scan. Boxes are z0 y0 x0 z1 y1 x1."""
         boxes = scan.columns["nodules"][0].numpy()
-        is_nodule = np.isfinite(boxes[:, 0])
+        is_nodule = np.isfinite(boxes[:, 0])  # rows of nan are padding
         low = boxes[is_nodule, :3]
         high = boxes[is_nodule, 3:]
         return self._rows_at(scan, (low + high - 1) / 2, "nodule").assign(
@@ -322,6 +341,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """
         spacing_mm = self.run.spacing_zyx_mm
         whole = crop_batch(scan, plain_draw([0], [[0, 0, 0]]), scan.shape_vox, self.settings)
+        # For scans, the mask `readers` holds the lungs.
         lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
         z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(spacing_mm)))
         corner = np.array([z.start, y.start, x.start])
@@ -359,7 +379,12 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
 def _choose_box(
     store: Store, sample: int, generator: np.random.Generator, nodule_share: float
 ) -> FloatArray:
-    """Return the box (6,) of a random nodule of a scan with some chance, else of a lung's voxel."""
+    """Return a random box (6,) of a scan, to centre a crop on.
+
+    With the probability `nodule_share`, it is a nodule's box, if the scan has any; subsolid nodules
+    are favoured. Otherwise it is one of the column `places`: boxes of single voxels in the lungs.
+    In both columns, rows of nan are padding.
+    """
     boxes = _counted_boxes(store, sample).numpy()
     is_nodule = np.isfinite(boxes[:, 0])
     if generator.random() < nodule_share and is_nodule.any():

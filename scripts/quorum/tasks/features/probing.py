@@ -176,9 +176,9 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         return ProbeCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> ProbeCalibration:
-        """Fit a probe for each number of labels, draw of them, and kind of features."""
+        """Fit a probe for each budget in `num_labels`, draw of patients, and kind of features."""
         order = stores.train.columns["patient_order"].numpy()
-        has_label = np.isfinite(order[:, 0])
+        has_label = np.isfinite(order[:, 0])  # `select` gives the others the position infinity
         if not has_label.any():
             LOG.info("no sample has a label: the features aren't probed")
             return ProbeCalibration()
@@ -196,7 +196,10 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         return ProbeCalibration(probes=tuple(probes), untrained=untrained.state_dict())
 
     def untrained_network(self, store: Store) -> nn.Module:
-        """Return the network before training, with the batch statistics of a store's images."""
+        """Return the network with its initial weights, as the baseline for the learned features.
+
+        The running statistics of its batch normalisation are estimated from the store's images.
+        """
         network = self.build_network(self.run.seed)
         norms = [module for module in network.modules() if isinstance(module, _BatchNorm)]
         if norms:
@@ -226,6 +229,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         untrained = self.build_network(seed=0)
         untrained.load_state_dict(calibration.untrained)
         features = self.features(predict, store, untrained.eval())
+        # `select` gives samples without a label the position infinity.
         has_label = np.isfinite(store.columns["patient_order"][:, 0].numpy())
 
         tables = []
@@ -252,7 +256,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         for _, probe_scores in scores.groupby(["experiment", "data_kind", "probe"], sort=False):
             rows += self._summarize_probe(probe_scores, Bootstrap(resamples, seed))
         summary = pd.DataFrame(rows, columns=column_names("probe_summary"))
-        # With few patients, several probes see all of them.
+        # With few patients, several budgets of labels amount to all of them; one row is kept.
         return {"probe_summary": summary.drop_duplicates(["experiment", "features", "num_labels"])}
 
     def _as_encoder(self, network: nn.Module) -> SelfSupervised:
@@ -266,7 +270,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
 
     def _encode(self, predict: Predict, store: Store) -> Iterator[_Encoded]:
         """Yield the codes, coarse pixels and reconstructions of a store's samples, in batches."""
-        # Only for `coarse_pixels`, which has no weights.
+        # This new network only supplies `coarse_pixels`, which doesn't depend on the weights.
         encoder = self._as_encoder(self.build_network(seed=0))
         for part, inputs, masks, _ in center_crops(store, self.settings):
             code, reconstruction = predict(inputs, *self.regions(part, masks))
@@ -313,9 +317,10 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         return probes
 
     def _fit_standardised(self, features: FloatArray, labels: Array) -> LinearModel:
-        """Return a model for features (samples, features) that was fitted on their z-scores.
+        """Fit a probe to z-scores of features (samples, features), and return it for the raw ones.
 
-        That way, the penalty doesn't depend on the features' scales.
+        With z-scores, the regularisation doesn't depend on the features' scales. The scaling is
+        then folded into the weights and biases.
         """
         mean = features.mean(0)
         spread = features.std(0)
@@ -349,8 +354,8 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
     def _resample_runs(self, scores: pd.DataFrame, bootstrap: Bootstrap) -> FloatArray:
         """Return the mean measure over seeds and draws of labels: (1 + resamples,).
 
-        The first value is that of the data. In the others, these runs are resampled too, as the
-        patients are.
+        A run is one seed with one draw of labels. The first value is that of the data as they are.
+        For each of the others, both the patients and the runs are resampled.
         Source: Owen 2007, The pigeonhole bootstrap (10.1214/07-AOAS122).
         """
         by_run = []

@@ -29,7 +29,9 @@ class FeaturesTask(ProbingTask):
         self.label = config.label
 
     def select_labelled(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return the samples that have a label, after adding the column `target`.
+        """Return the indices of the samples that have a label; none without the default column.
+
+        It also adds the column `target` to `samples`, and records the classes in `self.run`.
 
         Raises:
             InputError: If the label is unknown, or they are all of one class.

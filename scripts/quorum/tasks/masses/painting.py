@@ -77,7 +77,9 @@ class Painting(NamedTuple):
 
 
 def make_canvas(image_hu: Array, lungs: BoolArray, is_known: BoolArray) -> Canvas:
-    """Return a scan on the network's grid.
+    """Return a scan on the network's coarser grid, with where masses may be painted into it.
+
+    That is the aerated lung with its vessels and a rim of one voxel, but no bone.
 
     Args:
         image_hu: The scan on its own grid, (z, y, x), as are the masks.

@@ -54,9 +54,10 @@ def in_windows(image_hu: Tensor, hu_window: tuple[float, float]) -> Tensor:
 def predict_masses(
     predict: Callable[[Tensor], Tensor], image_hu: Tensor, hu_window: tuple[float, float]
 ) -> Tensor:
-    """Return each voxel's probability of being in a mass. The page runs this as one graph.
+    """Return each voxel's probability of being in a mass.
 
-    It is the mean over the image and its mirror image, with left and right swapped.
+    It is the mean over the image and its mirror image, with left and right swapped. The browser
+    page runs this whole function as one exported graph.
 
     Args:
         predict: The network, from inputs to logits.
@@ -64,8 +65,8 @@ def predict_masses(
         hu_window: That of the network's experiment.
     """
     inputs = in_windows(coarsen(image_hu), hu_window)
-    both = predict(torch.cat([inputs, inputs.flip(-1)])).sigmoid()
-    mean = (both[:1] + both[1:].flip(-1)) / 2
+    probabilities = predict(torch.cat([inputs, inputs.flip(-1)])).sigmoid()
+    mean = (probabilities[:1] + probabilities[1:].flip(-1)) / 2
     return functional.interpolate(mean, scale_factor=float(COARSENING), mode="trilinear")
 
 

@@ -79,7 +79,8 @@ class MassTask(Task[MassBatch, Calibration]):
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the scans that have neither a known tumour nor pasted nodules, sorted by id.
 
-        So the batches don't depend on which other samples there are, or on their shards.
+        Sorting keeps the batches independent of which other samples there are, and of how the
+        samples are divided into shards. The scans' spacing is recorded in `self.run`.
 
         Raises:
             InputError: If there is none.
@@ -130,7 +131,10 @@ class MassTask(Task[MassBatch, Calibration]):
         return {"dice": float(np.mean([self._painted_dice(predict, store, row) for row in rows]))}
 
     def score(self, predict: Predict, store: Store, calibration: Calibration) -> pd.DataFrame:
-        """Return one row per scan: the Dice with painted masses, and the false masses without."""
+        """Return one row per scan, with its Dice on painted masses and its false masses.
+
+        The false masses are counted in the scan as it is, without any painting.
+        """
         return pd.DataFrame(
             {
                 "sample_id": sample_id,
@@ -141,6 +145,7 @@ class MassTask(Task[MassBatch, Calibration]):
         )
 
     def _paint(self, store: Store, row: int, rng: np.random.Generator) -> Painting:
+        """Return a random crop of a store's scan with painted masses; cache the scan's canvas."""
         sample_id = store.sample_id[row]
         canvas = self._canvases.get(sample_id) or make_canvas(*_read_lungs(store, row))
         if len(self._canvases) < _MAX_CACHED_CANVASES:
@@ -159,7 +164,10 @@ class MassTask(Task[MassBatch, Calibration]):
         return float(_dice(is_predicted, is_painted))
 
     def _count_false_masses(self, predict: Predict, store: Store, row: int) -> int:
-        """Return the number of masses found in a scan as it is, except those at its nodules."""
+        """Return the number of masses that the network finds in an unpainted scan.
+
+        A mass isn't counted if at least half of it lies at real nodules or outside the coverage.
+        """
         lungs = _read_lungs(store, row)
         device = store.part(row, row + 1).arrays["image"].device
         probability = mass_map(predict, torch.from_numpy(lungs.image_hu).to(device), self.settings)
@@ -179,6 +187,7 @@ def _read_lungs(store: Store, row: int) -> _Lungs:
     """Return the image and masks of a store's row, cut to the box that the scan covers."""
     scan = store.part(row, row + 1)
     image_hu = scan.arrays["image"][0, 0].cpu().numpy()
+    # For scans, the mask `readers` holds the lungs' convex hulls.
     hulls = scan.arrays["readers"][0, 0].cpu().numpy() > 0
     is_covered = scan.arrays["coverage"][0].cpu().numpy() > 0
     boxes = scan.columns["nodules"][0].numpy()
@@ -195,5 +204,5 @@ def _stack(paintings: list[Painting]) -> dict[str, Tensor]:
 
 
 def _dice(predicted: Tensor, target: Tensor) -> Tensor:
-    """Return the Dice of two masks of one shape, soft or hard; 1 if both are empty."""
+    """Return the Dice of two soft or hard masks, with 1 added to numerator and denominator."""
     return (2 * (predicted * target).sum() + 1) / (predicted.sum() + target.sum() + 1)

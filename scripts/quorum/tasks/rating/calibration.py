@@ -41,7 +41,8 @@ class KnownNodules(Calibration):
     def most_similar(self, ratings: ArrayLike, volume_mm3: float) -> SimilarNodules:
         """Return the known nodules nearest to one with these nine mean ratings and this volume.
 
-        The distance is over the ratings and the log volume, each in its standard deviations.
+        The distance is Euclidean, over the nine ratings and the log volume, each divided by its
+        standard deviation among the known nodules.
         """
         known_ratings = moments(shares_over(self.ratings)).mean
         known_sizes = np.log(self.volume_mm3.numpy().clip(min=1))

@@ -55,7 +55,7 @@ class _Measure(NamedTuple):
 def summarize(
     scores: pd.DataFrame, *, min_readers: int, resamples: int, seed: int
 ) -> dict[str, pd.DataFrame]:
-    """Return the tables `rating_summary` and `rating_calibration`, by their names.
+    """Measure how well the ratings were predicted: `rating_summary` and `rating_calibration`.
 
     Raises:
         InputError: If no nodule has `min_readers` readers.
@@ -146,7 +146,10 @@ def correlation(first: ArrayLike, second: ArrayLike, weights: IntArray) -> Float
 
 
 def auroc_like_volume(nodules: pd.DataFrame, weights: IntArray) -> FloatArray:
-    """Return the share of the pairs of similar volume that are in the readers' order.
+    """Return the AUROC of the predicted suspicion, among pairs of nodules of similar volume.
+
+    A pair has a suspicious nodule (the readers' median is above 3) and an unsuspicious one (below
+    3). The AUROC is the share of the pairs in which the suspicious one has the higher prediction.
 
     Args:
         nodules: Their `predicted` suspicion, the readers' `median`, and `volume_mm3`.
@@ -209,7 +212,11 @@ def _agreement_with_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Me
 
 
 def _aurocs_for_median(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[_Measure]:
-    """Return how well the model, and size alone, predict the readers' median suspicion."""
+    """Return the AUROC of each of `_PREDICTORS` for a median rating of malignancy above 3.
+
+    It is measured among pairs of similar volume, and among all pairs. Nodules whose median is
+    exactly 3 are left out.
+    """
     median = scores["reader_values"].map(np.median)
     decided = scores[median != MIDDLE]
     is_suspicious = (median[median != MIDDLE] > MIDDLE).to_numpy()
@@ -227,7 +234,10 @@ def _aurocs_for_median(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[_Meas
 
 
 def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_Measure]:
-    """Return how well the model, a reader, and the size that this reader drew predict the others.
+    """Return the AUROCs for predicting the other readers' median suspicion, leaving one out.
+
+    The predictors are the model, the left-out reader's own rating, and the diameter and volume
+    that this reader drew.
 
     `weights` is (1 + resamples, rows of `scores`), from `Bootstrap.weights`.
 
@@ -244,9 +254,9 @@ def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_
     # Each prediction is (nodules, readers).
     areas: dict[str, list[FloatArray]] = {subject: [] for subject in predictions}
     for reader in range(num_readers):
-        others = np.median(np.delete(predictions["reader"], reader, axis=1), axis=1)
-        is_decided = others != MIDDLE
-        is_suspicious = others[is_decided] > MIDDLE
+        others_median = np.median(np.delete(predictions["reader"], reader, axis=1), axis=1)
+        is_decided = others_median != MIDDLE
+        is_suspicious = others_median[is_decided] > MIDDLE
         for subject, values in predictions.items():
             area = weighted_auc(values[is_decided, reader], is_suspicious, weights[:, is_decided])
             areas[subject].append(area)

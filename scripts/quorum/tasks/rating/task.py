@@ -100,7 +100,10 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         return RatingCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> RatingCalibration:
-        """Fit the suspicion to the other ratings and the size, and keep the training nodules."""
+        """Return what explains the ratings later: a linear model, and the training nodules.
+
+        The model predicts the readers' suspicion from their other ratings and the volume.
+        """
         ratings = stores.train.columns["ratings"]
         volume_mm3 = stores.train.columns["consensus_native_mm3"]
         known = KnownNodules(
@@ -162,7 +165,10 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         return torch.stack(shares_by_flip).mean(0)
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
-        """Return the nodules that most readers are expected to suspect of malignancy."""
+        """Return the output `SUSPICIOUS_STEP` for each nodule that is predicted to be suspicious.
+
+        That is, given the readers' mask, more than half of the readers are expected to suspect it.
+        """
         is_suspected = (scores["share_suspecting"] > 0.5) & (scores["mask_source"] == "readers")
         return dict.fromkeys(scores["sample_id"][is_suspected], SUSPICIOUS_STEP)
 

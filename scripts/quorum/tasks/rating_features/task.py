@@ -51,7 +51,8 @@ class RatingFeaturesTask(ProbingTask):
     def fit_probe(self, features: FloatArray, labels: Array) -> LinearModel:
         """Return a ridge regression of the part of the suspicion that size doesn't explain.
 
-        A line over the log volume is removed from both features and suspicion first.
+        First, each feature and the suspicion are regressed linearly on the log volume. The ridge
+        regression is then fitted to the residuals.
         Source: Frisch and Waugh 1933 (10.2307/1907330).
 
         Args:
@@ -81,7 +82,7 @@ class RatingFeaturesTask(ProbingTask):
         }
 
     def measure(self, scores: pd.DataFrame, weights: IntArray) -> FloatArray:
-        """Return the share of the pairs of similar volume that are in the readers' order.
+        """Return the AUROC of the predicted suspicion, among pairs of nodules of similar volume.
 
         It is (1 + resamples,), a value for each row of `weights` (1 + resamples, samples).
         """

@@ -45,7 +45,10 @@ def measure_gains(
     *,
     allow_flips: bool = True,
 ) -> pd.DataFrame:
-    """Return `GAIN_COLUMNS` for the steps temperature, flips, threshold, crf, component and holes.
+    """Measure what each step after the network gains, as a table with `GAIN_COLUMNS`.
+
+    The steps are temperature, flips, threshold, crf, component and holes. Each is compared with and
+    without, while the other steps stay as the calibration chose them.
 
     The temperature is measured by the cross-entropy with the consensus, without flips. The others
     are measured by the mean Dice, with the crop at the cube's centre. Steps that the run may not
@@ -90,6 +93,7 @@ def clinical_gains(measures: pd.DataFrame, num_samples: int) -> pd.DataFrame:
         measures: The result of `quorum.training.ablation.leave_inputs_out`.
         num_samples: The number of samples that it was measured on.
     """
+    # The row that leaves out `nothing` holds the value with all inputs.
     value_without = measures.set_index("left_out")["value"]
     rows = pd.DataFrame({"step": value_without.index, "without_step": value_without.to_numpy()})
     rows = rows.assign(

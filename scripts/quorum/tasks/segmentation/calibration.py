@@ -146,16 +146,18 @@ def calibrate_whole_images(
 
 
 def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
-    """Return whether a Dice is lower by at most two standard errors of the mean difference.
+    """Return whether `dice` is as good as `best_dice`, within chance.
+
+    That is, its mean is lower by at most two standard errors of the paired differences.
 
     Both have one Dice per sample, in the same order; pairs with a nan are left out.
     """
-    losses = best_dice - dice
-    losses = losses[~losses.isnan()]
-    if not len(losses):
+    shortfalls = best_dice - dice
+    shortfalls = shortfalls[~shortfalls.isnan()]
+    if not len(shortfalls):
         return True
-    standard_error = losses.std(correction=0) / len(losses) ** 0.5
-    return bool(losses.mean() <= 2 * standard_error)
+    standard_error = shortfalls.std(correction=0) / len(shortfalls) ** 0.5
+    return bool(shortfalls.mean() <= 2 * standard_error)
 
 
 def _best_operating_point(

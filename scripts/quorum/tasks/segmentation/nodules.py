@@ -80,7 +80,10 @@ def to_probability(logits: Tensor, temperature: float = 1.0) -> Tensor:
 
 
 def flip_sets(axes: Collection[str]) -> Tensor:
-    """Return all combinations of flips along some of z, y and x, none first: bool (flips, 3)."""
+    """Return all combinations of flips along `axes`, some of z, y and x: bool (flips, 3).
+
+    The first row flips nothing.
+    """
     options = [(False, True) if axis in axes else (False,) for axis in "zyx"]
     return torch.tensor(list(itertools.product(*options)))
 
@@ -191,7 +194,10 @@ def average_over_flips(
 
 
 def mean_dice(predict: Predict, store: Store, run: RunSpec, threshold: float = 0.5) -> float:
-    """Return the mean Dice with the consensus, over the nodules of which some of it is covered."""
+    """Return the nodules' mean Dice with the consensus, from the central crops.
+
+    Nodules whose consensus has no covered voxel are left out.
+    """
     dice = [
         batch.dice((to_probability(batch.logits) >= threshold) & batch.is_covered)
         for batch in predict_center_crops(predict, store, run)
@@ -225,7 +231,8 @@ def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:
 def _leave_one_out_masks(store: Store, consensus: Tensor) -> Tensor:
     """Return the others' majority for each reader in turn: bool (batch, readers, z, y, x).
 
-    A nodule of a single reader gets its consensus. Empty masks pad to the most readers.
+    A nodule of a single reader gets its consensus instead. Nodules with fewer readers than others
+    in the store are padded with empty masks.
     """
     readers = store.arrays["readers"][:, 0].cpu().numpy()
     reader_counts = store.columns["num_readers"].clamp(min=1).tolist()

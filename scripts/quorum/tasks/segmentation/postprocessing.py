@@ -30,6 +30,8 @@ def postprocess_probability(
 ) -> FloatArray:
     """Return a probability that gives the post-processed mask when it is thresholded.
 
+    Voxels that post-processing removes get 0, and those that it adds get the threshold.
+
     Args:
         probability: The network's output: (z, y, x).
         image: The network's input, from -1 to 1, which only the CRF needs.
@@ -46,9 +48,10 @@ def postprocess_probability(
 
 
 def threshold_mask(probability: FloatArray, threshold: float) -> BoolArray:
-    """Return the voxels (z, y, x) that reach the threshold or, if none does, half of the peak.
+    """Return the mask (z, y, x) of the voxels whose probability reaches the threshold.
 
-    Someone clicked, so there is a nodule, unless the peak is below `MIN_PEAK_PROBABILITY`.
+    If none does, the threshold is lowered to half of the highest probability, because someone
+    clicked on a nodule. The mask stays empty if that probability is below `MIN_PEAK_PROBABILITY`.
     """
     peak = probability.max(initial=0)
     if MIN_PEAK_PROBABILITY <= peak < threshold:
@@ -93,8 +96,8 @@ def fill_holes(mask: BoolArray) -> BoolArray:
     """Return a mask (z, y, x) with all enclosed holes filled."""
     # A border of background joins all that is outside into the component at the corner.
     background_labels, _ = ndimage.label(np.pad(~mask, 1, constant_values=True))
-    is_enclosed: BoolArray = background_labels != background_labels[0, 0, 0]
-    return is_enclosed[1:-1, 1:-1, 1:-1]
+    is_mask_or_hole: BoolArray = background_labels != background_labels[0, 0, 0]
+    return is_mask_or_hole[1:-1, 1:-1, 1:-1]
 
 
 def all_choices(steps: Collection[str]) -> list[str]:

@@ -122,7 +122,11 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
             )
 
     def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw. If ground glass is favoured, such nodules take turns in row 0."""
+        """Return a random draw.
+
+        With `favours_ground_glass`, its first sample is replaced by a ground-glass nodule. The
+        store's ground-glass nodules take turns from batch to batch.
+        """
         draw = super().sample_batch(store, key)
         if not self.favours_ground_glass:
             return draw

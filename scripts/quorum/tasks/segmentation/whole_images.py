@@ -58,7 +58,10 @@ def foreground_voxels(store: Store, index: int) -> IntArray:
 
 
 def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntArray:
-    """Return where a sample's validation crops begin, (n, 3): centrally, and on its masks."""
+    """Return the first voxels (n, 3) of a sample's validation crops.
+
+    One crop is at the image's centre, and a few are centred on voxels of its masks.
+    """
     crop = np.array(crop_vox)
     max_start = np.array(store.shape_vox) - crop
     voxels = foreground_voxels(store, index)
@@ -66,7 +69,7 @@ def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntA
         evenly_spread = np.linspace(0, len(voxels) - 1, _NUM_VALIDATION_CROPS).astype(int)
         voxels = voxels[evenly_spread]
     starts = np.clip(np.vstack([max_start // 2, voxels - crop // 2]), 0, max_start)
-    # Nearly identical crops add no information.
+    # Nearly identical crops add no information: keep one start per cell of a coarse grid.
     cells = starts // np.maximum(crop // _NEAR_DIVISOR, 1)
     first_in_cell = np.unique(cells, axis=0, return_index=True)[1]
     distinct_starts: IntArray = starts[np.sort(first_in_cell)]
@@ -76,7 +79,10 @@ def validation_starts(store: Store, index: int, crop_vox: Sequence[int]) -> IntA
 def validation_dice(
     predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float]
 ) -> Tensor:
-    """Return the Dice in the validation crops: (sample, structure, threshold); nan if empty."""
+    """Return the Dice in the validation crops: (sample, structure, threshold).
+
+    It is nan where both the prediction and the consensus are empty.
+    """
     dice = [
         _sample_dice(predict, store.part(index, index + 1), run, thresholds)
         for index in range(len(store))

@@ -30,9 +30,10 @@ def evolve(
     generations: int,
     rng: np.random.Generator,
 ) -> list[Trial]:
-    """Return every architecture tried. The first has all candidates.
+    """Search subsets of the candidate skips by evolution, and return every architecture tried.
 
-    After each generation, the best architectures so far become parents: half a population.
+    The first generation has the full set and random subsets. Each later one consists of children of
+    the best architectures so far. There are half a population of these parents, at least two.
 
     Args:
         score: Returns an architecture's Dice.
@@ -57,7 +58,7 @@ def evolve(
 
 
 def choose_trial(trials: Sequence[Trial]) -> Trial:
-    """Return the trial with the fewest skips among those that are as good as the best."""
+    """Return the trial with the fewest skips among those within `_DICE_TOLERANCE` of the best."""
     best_dice = max(trial.dice for trial in trials)
     as_good = [trial for trial in trials if trial.dice >= best_dice - _DICE_TOLERANCE]
     return min(as_good, key=lambda trial: (len(trial.skips), -trial.dice))
@@ -74,7 +75,11 @@ def _crossover(
     candidates: Sequence[Skip],
     rng: np.random.Generator,
 ) -> frozenset[Skip]:
-    """Return a child's skips. Each candidate is taken or not as in a parent, or else at random."""
+    """Return the skips of a child of the parents `first` and `second`.
+
+    For each candidate skip, the child copies from one parent whether it has that skip. Now and then
+    it copies from a random subset instead, as a mutation.
+    """
     origins = (first, second, random_subset(candidates, rng))
     choices = rng.choice(len(origins), len(candidates), p=_INHERITANCE)
     inherited = zip(candidates, choices, strict=True)

@@ -73,7 +73,11 @@ class SupernetTask(NoduleTask):
         return [torch.optim.AdamW([weights, preferences], weight_decay=weight_decay)]
 
     def training_step(self, trainer: Trainer, batches: Iterable[SegmentationBatch]) -> Metrics:
-        """Update the weights, with a relaxed selection of all skips or a subset of those kept."""
+        """Set the weights of the skips for this step, then train as usual.
+
+        In the first phase, while `kept` is empty, all skips get soft random weights that follow the
+        preferences. In the second, a random subset of the kept skips is open.
+        """
         if self.kept:
             self.open_only(trainer.network, random_subset(self.kept, self.rng))
         else:

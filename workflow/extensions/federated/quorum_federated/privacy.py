@@ -48,9 +48,10 @@ def sample_by_patient(task: AnyTask, samples: SampleSet) -> None:
 
 
 def poisson_sampler(store: Store, batch_size: int, key: BatchKey) -> IntArray:
-    """Return a batch that each patient is in by chance, independently, with one of their samples.
+    """Return the store's rows for one batch, by Poisson sampling of patients.
 
-    On average, it has `batch_size` samples. Privacy accounting requires this kind of batch.
+    Each patient is included independently, with one random sample of theirs. On average, a batch
+    has `batch_size` samples. Privacy accounting requires this kind of batch.
     """
     patients = store.columns["patient"].numpy()
     rng = key.rng(Stream.ORDER)
@@ -129,7 +130,10 @@ class PrivateTrainer(Trainer):
                 yield SegmentationBatch(*(tensor[row : row + 1] for tensor in batch))
 
     def backward(self, loss: Tensor) -> float:
-        """Keep the gradient of one sample's loss, and return the loss."""
+        """Backpropagate one sample's loss, set its gradients aside for `update`; return the loss.
+
+        The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.
+        """
         value = super().backward(loss)
         gradients = []
         for weight in self.network.parameters():
@@ -139,7 +143,10 @@ class PrivateTrainer(Trainer):
         return value
 
     def update(self, optimizer: Optimizer) -> None:
-        """Update the weights with the sum of the clipped gradients, and noise."""
+        """Update the weights from the per-sample gradients that `backward` has set aside.
+
+        The optimizer, Opacus' `DPOptimizer`, clips each of them and adds noise to their sum.
+        """
         for index, weight in enumerate(self.network.parameters()):
             per_sample = [gradients[index] for gradients in self._sample_gradients]
             # Opacus reads this attribute.

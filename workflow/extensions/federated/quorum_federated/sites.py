@@ -61,7 +61,10 @@ class SiteTrainer(Trainer):
 
     @torch.no_grad()
     def load_global_weights(self, weights: WeightVector) -> None:
-        """Replace this site's weights."""
+        """Overwrite this site's weights and their moving average with a `weight_vector`.
+
+        A copy of the weights is kept, for `update` to pull towards.
+        """
         tensors = self._shared_tensors()
         parts = torch.from_numpy(weights).split([tensor.numel() for tensor in tensors])
         for tensor, part in zip(tensors, parts, strict=True):
@@ -86,7 +89,7 @@ class SiteTrainer(Trainer):
         return sum(row[column] for row in rows) / len(rows)
 
     def update(self, optimizer: Optimizer) -> None:
-        """Update the weights as any trainer does, with the pull towards the global ones."""
+        """Add FedProx's pull towards the global weights to the gradients, then update as usual."""
         if pull := FederatedConfig.of(self.settings).proximal:
             for weight, target in zip(self.network.parameters(), self._global_weights, strict=True):
                 if weight.grad is not None:
@@ -94,12 +97,13 @@ class SiteTrainer(Trainer):
         super().update(optimizer)
 
     def validate(self) -> None:
-        """Leave this to `finish`: until then, the weights are only this site's."""
+        """Skip validation during the rounds. Only the final global weights get it, in `finish`."""
 
     def finish(self, global_weights: WeightVector) -> TrainingResult:
         """Return the final global weights, validated and calibrated at this site."""
         self.load_global_weights(global_weights)
         super().validate()
+        # A validation records no result if SIGTERM interrupts it.
         if self.state.best is None:
             raise Preempted
         return finish_training(self)
@@ -115,7 +119,11 @@ class SiteTrainer(Trainer):
 def train_sites(
     task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
 ) -> TrainingResult:
-    """Train at all sites, as `quorum.training.fit.train` does at one; calibrate at the largest."""
+    """Run or resume a federated training of all sites in this process, and return its result.
+
+    It takes the place of `quorum.training.fit.train`. The final global weights are validated and
+    calibrated at the site with the most training samples.
+    """
     set_determinism(task.settings)
     group = launch()
     # This process holds the samples of all sites at once.
@@ -173,7 +181,8 @@ def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:
     }
     learning_rate = settings.optimizer.learning_rate
     if not strategy.in_turn:
-        # The weighted mean of the sites goes this many steps instead of all.
+        # Averaging parallel sites advances the weights by only `mean_steps`, not by the sum of
+        # their steps. The learning rate is raised by that ratio to make up for it.
         mean_steps = sum(steps[name] * count / total for name, count in counts.items())
         learning_rate *= sum(steps.values()) / mean_steps
     warmup_steps = round(settings.schedule.warmup_steps * steps[site] / settings.max_steps)
@@ -195,7 +204,7 @@ class _RoundsState:
 
 
 def _split_by_site(data: TrainingData) -> dict[str, TrainingData]:
-    """Return each site's samples; one without validation samples gets its training samples."""
+    """Return the data by site. A site without validation samples validates on its training ones."""
     if "site" not in data.samples.columns:
         raise InputError(
             "the samples have no sites", "a column that tells them apart", "set split_patients.site"

@@ -72,14 +72,15 @@ def simulate_dose(
     if dose >= 1:
         return np.asarray(image_hu, np.int16)
     slice_spacing_mm, _, pixel_mm = spacing_mm
-    # Variances add up, and that of photon noise goes with 1 / dose. So what is missing is the noise
-    # of a scan at dose / (1 - dose); that of the electronics is corrected to match.
+    # Variances add up, and that of photon noise is proportional to 1 / dose. The missing noise is
+    # thus that of a scan at dose / (1 - dose). The electronic noise is scaled up to match.
     tube_output = _estimate_tube_output(image_hu, pixel_mm, kernel, rng) * dose / (1 - dose)
     electronic_noise *= np.sqrt((1 + dose) / (1 - dose))
     slices_per_projection = max(1, int(_REPROJECT_EVERY_MM // slice_spacing_mm))
 
     noisy_hu = np.empty(image_hu.shape, np.float32)
     for index, plane_hu in enumerate(image_hu):
+        # To save time, the slices in between reuse the last sinogram.
         if index % slices_per_projection == 0:
             sinogram = project(plane_hu, pixel_mm)
         photons = tube_output * np.exp(sinogram).mean()
@@ -146,11 +147,12 @@ def square_statistics(image_hu: Array) -> SquareStatistics:
 def _estimate_tube_output(
     image_hu: Array, pixel_mm: float, kernel: Kernel, rng: np.random.Generator
 ) -> float:
-    """Return how many photons per ray explain the noise of a scan (z, y, x), for no attenuation.
+    """Estimate the tube's output at full dose from the noise of a scan (z, y, x).
 
-    Scanners adapt the tube's current to the patient, so that all slices have similar noise: a slice
-    gets this number times its mean of exp(attenuation). To find it, noise is simulated with a known
-    number, and compared with the scan's own in the squares that show nothing else.
+    The result is the photons per ray for a slice that attenuates nothing. Scanners adapt the tube's
+    current to the patient, so that all slices have similar noise: a real slice gets this number
+    times its mean of exp(attenuation). To find the number, noise is simulated with
+    `_REFERENCE_PHOTONS`, and compared with the scan's own noise in squares without structure.
     """
     scan_noise_hu, is_plain = _measure_noise(image_hu)
     plainest_slices = np.argsort(-is_plain.sum(axis=(1, 2)), kind="stable")
@@ -162,9 +164,11 @@ def _estimate_tube_output(
         )
         noise = reconstruct(sinogram_noise, image_hu[index].shape, pixel_mm, kernel)
         reference_noise_hu = square_statistics(noise[None]).std_hu[0]
-        squares = is_plain[index]
+        is_plain_square = is_plain[index]
         # The variance goes with 1 / photons, so these are ratios of photons too.
-        variance_ratios = np.square(reference_noise_hu[squares] / scan_noise_hu[index][squares])
+        variance_ratios = np.square(
+            reference_noise_hu[is_plain_square] / scan_noise_hu[index][is_plain_square]
+        )
         ratios.extend(variance_ratios / np.exp(sinogram).mean())
     return _REFERENCE_PHOTONS * float(np.median(ratios or 1.0))
 

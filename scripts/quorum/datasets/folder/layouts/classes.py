@@ -40,7 +40,10 @@ class _Folder:
     masks: dict[str, Path]
 
     def images_by_channel(self) -> dict[str, Path]:
-        """Return the images by channel: the file's stem less the folder's name, `t1` for p07_t1."""
+        """Return the folder's images by the name of their channel.
+
+        That name is the file's stem without the folder's name: `t1` for p07/p07_t1.nii.
+        """
         return {
             image_stem(path).replace(self.path.name, "").strip(SEPARATORS): path
             for path in self.images.values()
@@ -77,10 +80,13 @@ def list_cases(query: FolderQuery) -> list[Case]:
 
 
 def require_real_classes(cases: Sequence[Case]) -> None:
-    """Check that the folders are classes, not the same patients' modalities or masks.
+    """Check that the folders that were taken for classes really are classes.
+
+    They aren't if most volumes' names recur in several folders, as with a folder per modality, or
+    if some of the folders seem to hold masks.
 
     Raises:
-        InputError: If they don't seem to be.
+        InputError: If the folders don't seem to be classes.
     """
     class_of = {
         Path(case.images[0]): case.category for case in cases if case.category and not case.dropped
@@ -124,15 +130,16 @@ def _scan_folder(path: Path) -> _Folder:
             continue
         files = folder.masks if is_mask_name(stem) else folder.images
         key = pairing_key(stem)
-        # x.png and x.jpg are two images.
+        # x.png and x.jpg are two images with one key, so the later goes by its whole name.
         files[file.name if key in files else key] = file
     return folder
 
 
 def _common_channels(folders: Sequence[_Folder]) -> frozenset[str]:
-    """Return the channels, such as `t1` and `t2`, if the folders are patients; otherwise none.
+    """Return the channels, such as `t1` and `t2`, if each folder is a patient's; otherwise none.
 
-    They are patients if at least two, and half of all, have a mask and images of the same names.
+    The folders count as patients if at least two of them, and at least half, have a mask and the
+    same set of channel names.
     """
     channel_sets = Counter(
         frozenset(folder.images_by_channel())
@@ -170,9 +177,10 @@ def _patient_case(folder: _Folder, channels: frozenset[str], query: FolderQuery)
 
 
 def _image_cases(folder: _Folder, query: FolderQuery, *, are_stems_unique: bool) -> list[Case]:
-    """Return a case for each image in a folder, and a dropped one for each mask without one.
+    """Return a case for each image in a folder, and a dropped case for each mask without an image.
 
-    The folder's name is their class. It starts their names too, unless `are_stems_unique`.
+    Unless the folder is the root, its name is the cases' class. That class is also a prefix of the
+    cases' names, unless the images' stems are unique across all folders.
     """
     category = None if folder.path == query.root else folder.path.name
     # Such as x_mask_1.png beside x_mask.png, each with the key of its image.

@@ -106,6 +106,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
     for _, file in index.images[~is_slice].iterrows():
         cases.append(_case_of_2d_image(file, query, is_by_class=is_by_class))
     no_series = DropReason("no image", "a mask refers to this series, which isn't there")
+    # The loop over the series has popped their segments, so those that are left have no images.
     cases += [Case(uid, uid, dropped=no_series) for uid in sorted(segments_by_series)]
     cases += _unreadable_cases(index.unused, index.images.loc[is_slice, "path"])
     return cases
@@ -122,7 +123,8 @@ def index_folder(root: Path) -> DicomIndex:
 def has_classes(root: Path) -> bool:
     """Return whether there is a folder per class: several patients in each, and no masks.
 
-    This is judged by a few files. If all patients have the same id, examinations count instead.
+    This is judged by a few files. If all files have the same PatientID, each folder must have
+    several examinations instead.
     """
     examinations_by_folder = []
     for folder in visible_folders(root):
@@ -148,7 +150,10 @@ def _identify(path: Path) -> Dataset | None:
 
 
 def _first_examinations(folder: Path) -> set[_Examination] | None:
-    """Return enough examinations to tell if a folder has several patients; None if it has masks."""
+    """Return the examinations of a folder's first images; None if a mask file is met first.
+
+    Headers are read only until they show two patients, or `_NUM_EXAMINATIONS` examinations.
+    """
     examinations = set()
     num_read: Counter[Path] = Counter()
     for name in walk_files(folder):
@@ -185,11 +190,12 @@ def _require_several_patient_ids(images: pd.DataFrame, root: Path) -> None:
 
 
 def _match_masks_to_series(masks: pd.DataFrame, images: pd.DataFrame) -> pd.DataFrame:
-    """Return the masks to use, each with the UID of the series that it segments.
+    """Return the rows of the mask files to use, each with the UID of the series that it segments.
 
-    Anonymised masks may refer to UIDs that no longer exist. Then the only series of their
-    examination counts; positions are compared when they are read. The same masks often exist in
-    both formats. Then the SEG counts, because it defines them voxel by voxel.
+    An anonymised mask may refer to a UID that no longer exists. If its examination has only one
+    series, it is assigned to that series; their positions are compared later, on reading. If a
+    series has both SEG and RTSTRUCT files, only the SEG files are kept: they often hold the same
+    masks, and define them voxel by voxel.
     """
     known_series = set(images["series_uid"])
     series_by_study = images.groupby("study_uid")["series_uid"].unique()
@@ -276,7 +282,11 @@ def _case_of_2d_image(file: _FileRow, query: FolderQuery, *, is_by_class: bool) 
 
 
 def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> list[Case]:
-    """Return a dropped case for each damaged file. One beside a series shows as a gap instead."""
+    """Return a dropped case for each .dcm file that couldn't be used.
+
+    Files in the same folder as any of the `slice_paths` are left out: a damaged slice shows as a
+    gap in its series instead.
+    """
     series_folders = {Path(path).parent for path in slice_paths}
     return [
         Case(file.path, file.path, dropped=DropReason(file.reason, file.detail))

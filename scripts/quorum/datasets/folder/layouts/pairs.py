@@ -53,7 +53,7 @@ class _Declaration:
 
 
 def recognises(root: Path) -> bool:
-    """Return whether a folder of images stands beside one of masks, or is described as such."""
+    """Return whether the root has a dataset.json, or a folder of images beside one of masks."""
     return (root / DATASET_JSON).is_file() or bool(_find_pairs(root))
 
 
@@ -97,7 +97,10 @@ def strip_channel_number(stem: str) -> str:
 
 
 def _find_pairs(root: Path) -> list[_FolderPair]:
-    """Return the folders of images in the root or one level below; none if no mask is there."""
+    """Return each folder of images, in the root or one level below, with its folders of masks.
+
+    The result is empty if no folder of images has a folder of masks beside it.
+    """
     pairs = []
     for parent in (root, *visible_folders(root)):
         folders = visible_folders(parent)
@@ -224,7 +227,11 @@ def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:
 
 
 def _why_incomplete(name: str, paths: list[Path], num_channels: int | None) -> DropReason | None:
-    """Return why a mask is dropped if its image or a channel is missing. One file may hold all."""
+    """Return why to drop the mask `name`: its image or a channel is missing. Otherwise None.
+
+    `paths` are the image's files: one per channel, or a single one with all channels.
+    `num_channels` is what dataset.json declares, if anything.
+    """
     if not paths:
         return DropReason("no image", f"the mask {name} has none")
     if num_channels is None or len(paths) == num_channels:
@@ -244,7 +251,8 @@ def _why_incomplete(name: str, paths: list[Path], num_channels: int | None) -> D
 def _require_one_part_per_patient(cases: Sequence[Case], root: Path) -> None:
     part_of: dict[str, str | None] = {}
     for case in cases:
-        if part_of.setdefault(case.patient, case.published_part) != case.published_part:
+        first_part = part_of.setdefault(case.patient, case.published_part)
+        if first_part != case.published_part:
             raise InputError(
                 f"the patient {case.patient} is in both imagesTr and imagesTs of {root}",
                 "each patient in one of the two",

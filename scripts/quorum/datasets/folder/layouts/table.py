@@ -160,10 +160,10 @@ def _other_columns(columns: Iterable[str]) -> list[str]:
 
 
 def _find_file(root: Path, cell: str) -> Path:
-    """Return the file that a cell names.
+    """Return the path of the file that a cell names; `root / cell` if it is found nowhere.
 
-    The table may come from Windows, or from a computer where its folder was elsewhere. Then the
-    longest end of the path that exists here counts.
+    The table may come from Windows, or from a computer where its folder was elsewhere. So leading
+    folders are removed from the path one by one, until the rest exists below the root.
     """
     parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
     ends = [root.joinpath(*parts[start:]) for start in range(len(parts))]

@@ -39,7 +39,10 @@ def score_submission(folder: Path, protocol: Luna16Submission) -> Measurements:
 
 
 def score_candidates(candidates: pd.DataFrame, reference: Luna16Reference) -> Measurements:
-    """Return the protocol's measurements for a table in the format of a submission."""
+    """Return the CPM and the sensitivities of candidates in the format of a LUNA16 submission.
+
+    For `cpm_without_exclusions`, a candidate on an excluded finding counts as a false positive.
+    """
     tables = Luna16Tables(candidates, reference.nodules, reference.excluded, reference.series_uids)
     curves = _resampled_curves(tables)
     strict_curves = _resampled_curves(tables._replace(excluded=tables.excluded.iloc[:0]))
@@ -58,7 +61,10 @@ def _resampled_curves(tables: Luna16Tables) -> FloatArray:
 
 
 def _translate(series: pd.Series, numbers: list[str], series_uids: list[str]) -> pd.Series:
-    """Return the UIDs of numbered series. Leading zeros don't count."""
+    """Return the UID of each series that a submission names by a number.
+
+    `numbers` and `series_uids` list the same series in the same order. Leading zeros are ignored.
+    """
     uid_of = {number.lstrip("0"): uid for number, uid in zip(numbers, series_uids, strict=True)}
     uids = series.str.lstrip("0").map(uid_of)
     if uids.isna().any():

@@ -43,7 +43,7 @@ class _Scores(NamedTuple):
 def run_experiment(
     tables: AnnotationTables, first_release: Collection[str], protocol: MalignancyFromRatings
 ) -> Measurements:
-    """Return the protocol's measurements.
+    """Count the annotations, and train and test each classifier of malignancy on random splits.
 
     Args:
         tables: All annotations.
@@ -85,6 +85,7 @@ def polygon_area_px(contours: Sequence[Contour]) -> float:
     for contour in contours:
         rows = contour.rows.astype(float)
         columns = contour.columns.astype(float)
+        # The shoelace formula.
         area_px = abs(rows @ np.roll(columns, 1) - columns @ np.roll(rows, 1)) / 2
         total_px += area_px if contour.is_inclusion else -area_px
     return total_px
@@ -104,10 +105,11 @@ def thresholded_auc(probabilities: FloatArray, is_positive: BoolArray) -> float:
 def upper_bound(
     vectors: IntArray, labels: BoolArray, train: IntArray, test: IntArray, is_wrong: BoolArray
 ) -> float:
-    """Return the accuracy if a classifier erred only where equal features have different labels.
+    """Return the test accuracy if only the errors on conflicting features were counted.
 
-    On such features that occur in training, its own errors count. On those that occur only in the
-    test, the rarer label does.
+    Features conflict if samples that share them have different labels, so that no classifier can
+    get all of them right. If such features also occur in training, the classifier's actual errors
+    on them count. If they occur only in the test, the samples with the rarer label count as errors.
 
     Args:
         vectors: A number for each sample, the same for equal features: (samples,).

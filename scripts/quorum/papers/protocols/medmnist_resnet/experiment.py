@@ -27,7 +27,10 @@ class RunPredictions(NamedTuple):
 
 
 def train_and_score(protocol: MedMnistResNet, files: Path, checkpoints: Path) -> Measurements:
-    """Return the protocol's measurements, given the folders of its file and its checkpoints."""
+    """Train each network with each seed, and return their test scores and the baselines'.
+
+    `files` is the folder of the set's file, and `checkpoints` that of the runs' checkpoints.
+    """
     entry = SETS[protocol.set]
     parts = {part: read_part(files / entry.file_name, entry, part) for part in PARTS}
     is_positive = parts["test"].labels[:, 0] == 1
@@ -57,12 +60,16 @@ def score_baselines(train: LabelledImages, test: LabelledImages) -> Measurements
 
 
 def summarize_runs(runs: Sequence[RunPredictions], is_positive: BoolArray) -> Measurements:
-    """Return one network's measurements, given which test images are of class 1: (images,)."""
+    """Return one network's test AUC and accuracy, from its runs with different seeds.
+
+    `best_epoch` and `last_epoch` are means over the runs. `best_run` is the run whose best epoch
+    has the highest test score. `is_positive` (images,) says which test images are of class 1.
+    """
     at_best = [_resampled_scores(run.best_epoch, is_positive) for run in runs]
     at_last = [_resampled_scores(run.last_epoch, is_positive) for run in runs]
     measurements = {}
     for metric in ("auc", "accuracy"):
-        # Both are (runs, 1 + resamples).
+        # Both are (runs, 1 + resamples); column 0 is the score on the test set as it is.
         best_scores = np.stack([scores[metric] for scores in at_best])
         last_scores = np.stack([scores[metric] for scores in at_last])
         best_run = best_scores[:, 0].argmax()

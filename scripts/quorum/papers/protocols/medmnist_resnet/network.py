@@ -103,7 +103,10 @@ def _flat_convolution(
 
 
 def _inflated_convolution(num_in: int, num_out: int, kernel: int, stride: int) -> nn.Conv3d:
-    """Return a convolution whose cubes start as a flat kernel spread over z (Carreira 2017)."""
+    """Return a 3D convolution whose initial kernels are a random 2D kernel repeated along z.
+
+    The weights are divided by the number of repeats ("inflation", Carreira 2017).
+    """
     flat = _flat_convolution(num_in, num_out, kernel, stride, flat_axis=0)
     convolution = nn.Conv3d(num_in, num_out, kernel, stride, kernel // 2, bias=False)
     with torch.no_grad():

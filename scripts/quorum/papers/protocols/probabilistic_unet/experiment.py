@@ -21,7 +21,10 @@ from quorum.papers.resuming import checkpoint_key, train_or_resume
 def train_and_score(
     protocol: ProbabilisticUNetProtocol, files: Path, checkpoints: Path
 ) -> Measurements:
-    """Return the protocol's measurements, given the folders of its files and its checkpoints."""
+    """Train the network with each seed, and return its test scores and the parts' sizes.
+
+    `files` is the folder of the tar archives, and `checkpoints` that of the runs' checkpoints.
+    """
     parts = {part: read_crops(files / f"{part}.tar") for part in ("train", "val", "test")}
     measurements = {}
     for part, crops in parts.items():

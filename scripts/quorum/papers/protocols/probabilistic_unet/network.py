@@ -76,7 +76,10 @@ class KohlUNet(nn.Module):
         return features
 
     def _decode(self, features: Tensor, latents: Tensor) -> Tensor:
-        """Return the logits (batch, classes, y, x) for one value (batch, latents) per image."""
+        """Return logits (batch, classes, y, x) from the U-Net's features and the latent variables.
+
+        `latents` is (batch, latents), and is repeated at every pixel.
+        """
         joined = torch.cat([features, spread_like(latents, features)], dim=1)
         logits: Tensor = self.score(self.join(joined))
         return logits

@@ -25,16 +25,20 @@ class PixelScores(NamedTuple):
 
 
 def score_photographs(folder: Path, max_background_red: int) -> Measurements:
-    """Return the protocol's measurements for a folder of the data set `fundus`."""
+    """Score the second reader's masks against the first's, in a folder of the data set `fundus`.
+
+    The scores are means over the photographs, within the field of view and in the whole image.
+    """
     samples = DATASETS.parse({"kind": "fundus", "root": str(folder)}).list_samples({})
     scores: dict[str, list[PixelScores]] = {"field_of_view": [], "whole_image": []}
     for sample in samples:
         case = sample.recipe_as(Case)
         is_inside = field_of_view(_first_channel(case.images[0]), max_background_red)
-        first, second = (_first_channel(path) > 0 for path in case.mask_files if path)
-        scores["field_of_view"].append(score_pixels(second[is_inside], first[is_inside]))
-        scores["whole_image"].append(score_pixels(second, first))
+        first_mask, second_mask = (_first_channel(path) > 0 for path in case.mask_files if path)
+        scores["field_of_view"].append(score_pixels(second_mask[is_inside], first_mask[is_inside]))
+        scores["whole_image"].append(score_pixels(second_mask, first_mask))
 
+    # The patients of CHASE_DB1 are children.
     children = [sample.patient_id for sample in samples]
     measurements = {"photographs": Measurement(len(samples))}
     for region, rows in scores.items():
@@ -45,10 +49,13 @@ def score_photographs(folder: Path, max_background_red: int) -> Measurements:
 
 
 def field_of_view(red: Array, max_background_red: int) -> BoolArray:
-    """Return where a photograph (y, x) shows the retina."""
+    """Return where a photograph shows the retina, given its red channel (y, x).
+
+    That is the largest region above `max_background_red`, with its holes filled.
+    """
     regions, _ = ndimage.label(red > max_background_red)
     sizes = np.bincount(regions.ravel())
-    largest = 1 + sizes[1:].argmax()
+    largest = 1 + sizes[1:].argmax()  # label 0 is the background
     is_inside: BoolArray = ndimage.binary_fill_holes(regions == largest)
     return is_inside
 
@@ -65,7 +72,7 @@ def score_pixels(mask: BoolArray, reference: BoolArray) -> PixelScores:
 
 
 def _first_channel(path: str) -> Array:
-    """Return the first channel of a photograph, which is red: (y, x)."""
+    """Return the first channel (y, x) of an image file. In a photograph, that is red."""
     values, _ = read_image(path)
     plane: Array = values[0, 0]
     return plane

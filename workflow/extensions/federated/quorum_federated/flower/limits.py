@@ -30,16 +30,16 @@ def is_body_bounded(headers: Mapping[str, str]) -> bool:
 
 
 def list_objects(tree: ObjectTree) -> list[str]:
-    """Return the IDs of a message's objects; a ValueError if they are too many."""
+    """Return the IDs of all objects in a message's tree; a ValueError if there are too many."""
     object_ids = [branch.object_id for branch in iterate_object_tree(tree)]
     _check_count(len(object_ids))
     return object_ids
 
 
 def assemble_message(message_id: str, objects: dict[str, bytes]) -> Message:
-    """Return the message that consists of these objects; a ValueError if they make none."""
+    """Deserialise a message from its objects; a ValueError if they are invalid or too many."""
     try:
-        # An array can name the same chunk many times.
+        # An array can name one chunk many times, and so grow far beyond the bytes received.
         _check_count(sum(_count_chunks(content) for content in objects.values()))
         message = inflate_object_from_contents(message_id, objects)
     except Exception as error:

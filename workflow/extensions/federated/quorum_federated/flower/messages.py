@@ -76,7 +76,7 @@ class Abort(Settings):
 
 
 def pack(document: Settings | None = None, weights: WeightVector | None = None) -> RecordDict:
-    """Return the content of a message."""
+    """Return a message's content: an optional document as JSON, and optional weights."""
     content = RecordDict()
     if document is not None:
         content["document"] = ConfigRecord({"json": document.model_dump_json()})
@@ -102,7 +102,7 @@ def unpack_weights(content: RecordDict, sender: str) -> WeightVector:
 
 
 def reading_message(sender: str, errors: type[Exception]) -> AbstractContextManager[None]:
-    """Turn the errors that a damaged or made-up message causes in a block into an `InputError`."""
+    """Return a context manager that turns `errors` from reading a message into an `InputError`."""
     return reading(
         f"the message of {sender}",
         "one of serve_sites or join_sites",

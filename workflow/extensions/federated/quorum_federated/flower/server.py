@@ -110,7 +110,10 @@ class _Sites:
         LOG.info("all sites have joined")
 
     def ask(self, message_type: str, contents: Mapping[str, RecordDict]) -> dict[str, RecordDict]:
-        """Send each site its content, and return the replies; leave out those that fail."""
+        """Send each remaining site its content, wait, and return the replies' contents by site.
+
+        A site that replies with an error or too late is left out of the rest of the training.
+        """
         message_ids = {
             name: self._send(name, message_type, content)
             for name, content in contents.items()
@@ -133,7 +136,13 @@ class _Sites:
         return answers
 
     def train(self, names: list[str], global_weights: WeightVector) -> dict[str, WeightVector]:
-        """Return the weights of the sites that have trained from the global ones, by name."""
+        """Let the named sites train from the global weights; return their new weights by site.
+
+        A site that fails, or sends unreadable or impossible weights, is left out from now on.
+
+        Raises:
+            InputError: If no site is left.
+        """
         replies = self.ask(TRAIN, dict.fromkeys(names, pack(weights=global_weights)))
         trained = {}
         for name, content in replies.items():
@@ -192,15 +201,21 @@ class _Sites:
 def _check_agreement(
     sites: _Sites, counts: Mapping[str, int]
 ) -> tuple[FederatedConfig, WeightVector]:
-    """Return the strategy and the first weights, if all sites have what was agreed."""
+    """Greet all sites, and check that they have the agreed samples and the same experiment.
+
+    Return the experiment's strategy, and the first site's untrained weights to start from.
+
+    Raises:
+        InputError: If a site doesn't reply, or differs in number of samples, settings or seed.
+    """
     assignments = {name: pack(Assignment(site=name, counts=dict(counts))) for name in counts}
     replies = sites.ask(GREET, assignments)
     if failures := list(sites.left_out.values()):
         raise InputError(f"a site is missing ({failures[0]})", "all of them", "start again")
 
     greetings = {name: unpack_document(replies[name], Greeting, name) for name in counts}
-    first = next(iter(counts))
-    shared = greetings[first].model_dump(exclude={"num_samples"})
+    first_site = next(iter(counts))
+    shared = greetings[first_site].model_dump(exclude={"num_samples"})
     for name, greeting in greetings.items():
         if greeting.num_samples != counts[name]:
             raise InputError(
@@ -212,21 +227,28 @@ def _check_agreement(
         if differences:
             quoted = "; ".join(differences)[:_MAX_QUOTED_CHARACTERS]
             raise InputError(
-                f"{first} and {name} train differently: {quoted}",
+                f"{first_site} and {name} train differently: {quoted}",
                 "one experiment and seed",
                 "give all sites the same",
             )
-    strategy = FederatedConfig.parse(greetings[first].settings.get("strategy"), f"the site {first}")
-    return strategy, unpack_weights(replies[first], first)
+    strategy = FederatedConfig.parse(
+        greetings[first_site].settings.get("strategy"), f"the site {first_site}"
+    )
+    return strategy, unpack_weights(replies[first_site], first_site)
 
 
 def _find_impossible(
     trained: Mapping[str, WeightVector], global_weights: WeightVector
 ) -> dict[str, InputError]:
-    """Return what is wrong with weights that can't be the result of a round, by site."""
+    """Return an error for each site whose weights can't be the result of a round.
+
+    Such weights are too many or too few, aren't finite, or have a norm above `MAX_NORM_RATIO` times
+    the usual one: the global weights' norm or about the sites' median, whichever is larger.
+    """
     norms = {name: _norm(weights) for name, weights in trained.items()}
     finite_norms = sorted(norm for norm in norms.values() if np.isfinite(norm))
-    # The largest of the lower half, so that no site is its own measure, not even the only one.
+    # The median is taken as the largest of the lower half, and as 0 for a single site. So a site
+    # can't raise its own limit by sending huge weights.
     lower_half = finite_norms[: len(finite_norms) // 2]
     median_norm = max(lower_half, default=0.0)
     usual_norm = max(_norm(global_weights), median_norm)

@@ -112,7 +112,10 @@ class _FleetGrid(InMemoryGrid):
         return message.metadata.message_id
 
     def _complete(self, header: Message) -> Message | None:
-        """Return a reply with its content or an error; None while some of it is missing."""
+        """Return the whole reply for a header; None while some of its content hasn't arrived.
+
+        If the content can't be read, the returned message carries an error instead.
+        """
         if header.has_error():
             return header
         store = self.state.object_store
@@ -142,7 +145,10 @@ def _register(state: LinkState, certificate: Path) -> int:
 
 @contextlib.contextmanager
 def _running(state: LinkState) -> Iterator[Run]:
-    """Keep a run of Flower alive, with this process as its task. It has no bundle of code (FAB)."""
+    """Create a Flower run, which all messages need, and send its heartbeats while a block runs.
+
+    This process acts as the run's server task. The run has no Flower App Bundle (FAB) of code.
+    """
     run_id = state.create_run(
         fab_id=None,
         fab_version=None,
@@ -170,7 +176,10 @@ def _running(state: LinkState) -> Iterator[Run]:
 
 
 def _fleet_api_only(app: ASGIApp) -> ASGIApp:
-    """Hide the SuperLink's other APIs, which ask for no key, and refuse large requests."""
+    """Return the app wrapped so that it only answers Fleet API requests of bounded size.
+
+    The SuperLink's other APIs ask for no key, so they are hidden behind status 404.
+    """
 
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
         if not scope["path"].startswith(_FLEET_API):

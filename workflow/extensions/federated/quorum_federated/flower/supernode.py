@@ -79,12 +79,14 @@ class SuperNode:
                 "host:port of serve_sites, certificates that both sides know, and a correct clock",
                 "check --server, --certificate and --server-certificate, or start the server",
             ) from error
-        # Until now, a connection that broke meant that the server refused us.
+        # While joining, a broken connection meant that the server refused this site. From now on,
+        # it is retried.
         self._retries.recoverable_exceptions = httpx.TransportError
         self._heartbeats.start()
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        # While shutting down, don't keep trying to reach a server that is gone.
         self._retries.max_tries = 1
         if error is not None:
             with contextlib.suppress(*_CONNECTION_ERRORS):
@@ -137,7 +139,10 @@ class SuperNode:
             push_objects(get_all_nested_objects(reply), push, object_ids_to_push=missing)
 
     def _report(self, error: BaseException) -> None:
-        """Reply with the error. If the server awaits no reply, only leave."""
+        """Tell the server that this site has failed.
+
+        If a message awaits a reply, the error is that reply. Otherwise the node only signs off.
+        """
         if self._unanswered is None:
             self._fleet.DeactivateNode(fleet_pb2.DeactivateNodeRequest(node_id=self._node.node_id))
             return

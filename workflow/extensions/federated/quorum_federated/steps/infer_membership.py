@@ -77,7 +77,10 @@ def infer_membership(
 def _attack(
     model: TrainedModel, samples: SampleSet, splits: pd.DataFrame, bootstrap: Bootstrap
 ) -> Row:
-    """Return how well a low loss tells a run's training samples from its held-out ones."""
+    """Return a run's row of the table `membership`.
+
+    Its value is the AUROC with which a low loss tells training samples from held-out ones.
+    """
     run = model.run
     task = model.create_task()
     parts = run_samples(

@@ -92,7 +92,10 @@ def join_sites(
 
 
 def _for_one_site(experiment: Experiment) -> Experiment:
-    """Drop the choice of sites: this machine is one site, whatever its scanners are called."""
+    """Return the experiment without its filter of training samples by `site`.
+
+    All samples on this machine count as one site, whatever their column `site` says.
+    """
     filters = dict(experiment.settings.training_samples)
     filters.pop("site", None)
     return experiment.replace(settings=experiment.settings.replace(training_samples=filters))

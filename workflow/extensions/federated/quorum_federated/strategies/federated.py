@@ -54,7 +54,11 @@ class FederatedConfig(StrategyConfig):
         return f"at each site apart (federated), with {self.rounds} exchanges of weights"
 
     def check(self, settings: TrainingConfig) -> None:
-        """Refuse what would need the samples of all sites, such as their mean age."""
+        """Raise an `InputError` for settings that would need the samples of all sites together.
+
+        These are a common validation fold, and clinical inputs, which need means such as of the
+        age.
+        """
         if settings.has_validation_fold or settings.clinical:
             raise InputError(
                 "a federated training has no common validation fold, and knows no clinical data",

@@ -120,8 +120,8 @@ def _generate_nodules(model: TrainedModel, samples: SampleSet, seed: int) -> Ite
             "a model for generation or adversarial",
             "choose another model",
         )
-    known = set(model.calibration_as(GenerationCalibration).sample_id)
-    indices = [index for index, name in enumerate(samples.sample_id) if str(name) in known]
+    training_ids = set(model.calibration_as(GenerationCalibration).sample_id)
+    indices = [index for index, name in enumerate(samples.sample_id) if str(name) in training_ids]
     predict, device = load_predictor_for(model, samples)
     store = load_store(samples, indices, device=device, arrays=task.arrays, columns=task.columns)
 

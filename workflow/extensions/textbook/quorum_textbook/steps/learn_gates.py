@@ -42,6 +42,7 @@ def _learn_gate(run: RunSpec, gate: str, group: ProcessGroup) -> Row:
     trainer = Trainer(run.settings.task.create(run), Stores(store, store), group)
     trainer.fit()
 
+    # The last two tensors of the state are those of the perceptron's only linear layer.
     *_, layer_weights, layer_bias = trainer.network.cpu().state_dict().values()
     weights = layer_weights[0].double().numpy()
     bias = float(layer_bias)

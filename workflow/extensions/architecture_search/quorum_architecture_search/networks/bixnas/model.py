@@ -78,13 +78,15 @@ class BiXNet(nn.Module):
     def _join(
         self, features: Tensor, levels: list[Tensor], kind: SkipKind, iteration: int, target: int
     ) -> Tensor:
-        """Return the mean of a level's features and of those that skips bring, weighted by `gates`.
+        """Return the weighted mean of a level's features and those that arrive through its skips.
+
+        The level's own features have the weight 1, and each skip has its weight in `gates`.
 
         Args:
             features: Of the main path: (batch, channel, z, y, x), like the result.
-            levels: Those that the skips come from, the finest first.
+            levels: The features of the levels that skips can come from, the finest first.
             kind: The table that lists the skips.
-            iteration: Their row in it.
+            iteration: The skips' row in that table.
             target: The level of `features`.
         """
         total = features

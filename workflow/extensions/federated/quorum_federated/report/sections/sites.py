@@ -49,7 +49,10 @@ class Sites(Section):
         return table[table["experiment"].isin(self.tables["runs"]["experiment"])]
 
     def _measure_tables(self) -> list[Table]:
-        """Return a table of the classifiers' AUROC at each site, or none if there are none."""
+        """Return a list with one table, of each classifier's or rating network's AUROC by site.
+
+        The list is empty if the study has no such networks.
+        """
         site_of = self.tables["splits"].set_index("patient_id")["site"]
         rows = []
         for measure in _MEASURES:
@@ -71,14 +74,19 @@ class Sites(Section):
         return [self.table("sites-measures", rows)] if rows else []
 
     def _dice_tables(self) -> list[Table]:
-        """Return the difference from the reader left out, and the Dice; one column per site."""
+        """Return two tables by site: each model's Dice minus a reader's, and the Dice of both.
+
+        The list is empty if the study has no Dice by site.
+        """
         if "by_group" not in self.tables:
             return []
         groups = self._of_trained_experiments(self.inputs.ordered("by_group"))
         groups = groups[groups["group"] == "site"]
         if groups.empty:
             return []
-        groups = groups[groups["part"] == groups["part"].iloc[0]]  # not the test set too
+        # Keep the first row's part, so that cross-validation and test set aren't mixed.
+        groups = groups[groups["part"] == groups["part"].iloc[0]]
+        # `level` is the site's name. Each site gets a `key` that names its column in the tables.
         keys = {site: f"site{number}" for number, site in enumerate(groups["level"].unique())}
         groups = groups.assign(key=groups["level"].map(keys))
         labels = {
@@ -109,7 +117,10 @@ class Sites(Section):
         return make_table("sites", caption, rows, headings, terms=self.terms)
 
     def _mean_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> Table:
-        """Return each model's Dice by site, and the reader's; see `_difference_table`."""
+        """Return each model's mean Dice by site, with a last row for the reader who was left out.
+
+        The arguments are those of `_difference_table`.
+        """
         minutes = (self.tables["runs"].groupby("experiment")["cpu_s"].sum() / 60).to_dict()
         rows = []
         reader_row: Record = {"experiment": f"{self.terms.reader} left out"}

@@ -23,16 +23,18 @@ class ConditionalUNet(nn.Module):
     def __init__(self, config: InpaintingUNetConfig, num_inputs: int, num_outputs: int) -> None:
         super().__init__()
         layers = Layers(config.dimensions)
-        num_images = min(num_inputs, NUM_IMAGE_CHANNELS)
-        # It embeds the condition. Trained models have its weights under this name.
+        num_image_channels = min(num_inputs, NUM_IMAGE_CHANNELS)
+        # `words` embeds the condition. Saved models have its weights under this name.
         self.words = nn.Sequential(
-            nn.Linear(num_inputs - num_images, _EMBEDDING_WIDTH),
+            nn.Linear(num_inputs - num_image_channels, _EMBEDDING_WIDTH),
             nn.SiLU(),
             nn.Linear(_EMBEDDING_WIDTH, _EMBEDDING_WIDTH),
         )
         self.down = nn.ModuleList(
             _FiLMBlock(layers, num_in, num_out, stride=1 if level == 0 else 2)
-            for level, (num_in, num_out) in enumerate(pairwise([num_images, *config.channels]))
+            for level, (num_in, num_out) in enumerate(
+                pairwise([num_image_channels, *config.channels])
+            )
         )
         self.up = nn.ModuleList(
             _FiLMBlock(layers, coarse + fine, fine, stride=1)
@@ -69,7 +71,7 @@ class _FiLMBlock(nn.Module):
         second = layers.Conv(num_out, num_out, 3, padding=1)
         self.convs = nn.ModuleList([first, second])
         self.norm = nn.GroupNorm(NUM_GROUPS, num_out, affine=False)
-        # It returns a gain for each convolution, and then a shift for each.
+        # From the embedding, `say` computes a gain for each convolution, and then a shift for each.
         self.say = nn.Linear(_EMBEDDING_WIDTH, 4 * num_out)
 
     def forward(self, features: Tensor, embedding: Tensor) -> Tensor:

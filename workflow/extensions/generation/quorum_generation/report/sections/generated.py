@@ -34,12 +34,16 @@ class GeneratedNodules(Section):
     optional_tables = ("painted_volumes",)
 
     def build(self) -> Content:
-        """Return how well descriptions are read back, how new the nodules are, and some of them."""
+        """Return tables on how well generated nodules match their descriptions, and pictures.
+
+        Another table shows how similar they are to training nodules, to reveal copies.
+        """
         nodules = self.inputs.ordered("generated_nodules")
         groups = self.inputs.ordered("generated_summary").groupby(
             ["experiment", "word"], sort=False
         )
-        # Each word of generated nodules beside the same of real ones.
+        # `word` is an attribute of the description, such as texture. Reorder the rows, so that each
+        # attribute's rows for generated and for real nodules follow each other.
         correlations = pd.concat(group for _, group in groups).replace("diameter_mm", "diameter")
         likeness = nodules.groupby(["experiment", "subject"], sort=False)["likeness"]
         tables = [
@@ -50,13 +54,14 @@ class GeneratedNodules(Section):
         ]
         if "painted_volumes" in self.tables:
             files = self.inputs.ordered("painted_volumes").groupby("experiment", sort=False)["file"]
+            # `file` is missing for nodules that were too small to keep, and "count" skips those.
             counts = files.agg(generated="size", kept="count").reset_index()
             tables.append(self.table("generated-volumes", counts))
 
         strips = []
         for experiment, rows in nodules.groupby("experiment", sort=False):
             strips += self._draw_strips(experiment, rows)
-        # The attributes whose correlation may be 0.
+        # The attributes that the generator may have ignored: their interval reaches down to 0.
         unread = correlations[(correlations["subject"] == GENERATED) & (correlations["low"] <= 0)]
         unread_words = unread.groupby("experiment", sort=False)["word"].agg(", ".join).to_dict()
         return Content(tables=tables, values={"strips": strips, "unread_words": unread_words})
@@ -84,7 +89,7 @@ class GeneratedNodules(Section):
     def _nearest_training_slice(self, nodule: Record) -> Array:
         """Return the middle slice (y, x) of the training nodule most like a generated one.
 
-        It is cropped to that one's size, in grey values from 0 to 255.
+        It is cropped to the size of the generated nodule's picture, in grey values from 0 to 255.
         """
         samples = self.inputs.require_samples()
         volume = samples.image(samples.index_of[nodule["nearest_id"]])[0]

@@ -94,6 +94,7 @@ def _critic_logits(trainer: "Trainer", images: Tensor, batch: GenerationBatch) -
 
     The images are (batch, 1, z, y, x); `batch` has their balls and descriptions.
     """
+    # The critic takes the same inputs as the generator, but has no use for the time.
     time = torch.zeros(len(images), device=images.device)
     inputs = network_inputs(images, images, batch.balls, batch.descriptions, time)
     logits: Tensor = trainer.network.get_submodule(_CRITIC)(inputs)

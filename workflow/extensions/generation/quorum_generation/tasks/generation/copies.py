@@ -29,9 +29,10 @@ def thumbnails(images: Tensor) -> Tensor:
 
 
 def nearest_neighbours(new: Tensor, known: Tensor) -> Neighbours:
-    """Compare `thumbnails` with known ones, and with all their mirror images.
+    """Return the known image that correlates most with each new one, or with a mirror image of it.
 
-    Both are (images, z, y, x); the result has one entry per new image.
+    Both arguments are `thumbnails`: (images, z, y, x). These have mean 0, so their cosine
+    similarity is their correlation.
     """
     known_directions = normalize(known.flatten(1))
     correlations = []

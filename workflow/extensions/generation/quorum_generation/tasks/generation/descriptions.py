@@ -26,6 +26,7 @@ _TYPICAL_DIAMETER_MM = 10
 
 def describe(store: Store) -> Tensor:
     """Return a store's nodules as (n, 6): the diameter [mm], then five mean ratings."""
+    # The column is (sample, rating, reader), with nan for missing readers.
     ratings = store.columns["ratings"][:, RATING_ROWS].float().nanmean(2)
     return torch.cat([store.columns["diameter_mm"].float()[:, None], ratings], 1)
 

@@ -91,10 +91,10 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         self.judge: RatingJudge | None = None
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return all samples.
+        """Return all the given indices, after checking the size of the voxels.
 
         Raises:
-            InputError: If a voxel isn't 1 mm, because the balls count voxels.
+            InputError: If voxels aren't 1 mm wide, which `ball_masks` relies on.
         """
         if samples.spacing_mm != 1:
             raise InputError(
@@ -181,7 +181,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         return GenerationCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> GenerationCalibration:
-        """Keep a thumbnail of each training nodule."""
+        """Return a thumbnail of each training nodule, with which `score` looks for copies."""
         batches = center_crops(stores.train, self.settings)
         known = torch.cat([thumbnails(batch.inputs.cpu()) for batch in batches])
         return GenerationCalibration(
@@ -198,20 +198,26 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
     def score(
         self, predict: Predict, store: Store, calibration: GenerationCalibration
     ) -> pd.DataFrame:
-        """Return one row for each nodule as it is, and one for a nodule painted in its place.
+        """Return two rows for each nodule: one for the real one, one for a nodule painted over it.
 
-        The painted nodule has the real one's diameter, but another nodule's ratings. The real one's
-        ratings go with its size and surroundings: they'd be read back even if the generator ignored
-        them.
+        The painted nodule is asked to have the real one's diameter, but shuffled ratings. A
+        nodule's own ratings correlate with its size and surroundings, so the judge would seem to
+        recover them from the image even if the generator ignored them.
         """
-        real = describe(store)
-        order = torch.randperm(len(real), generator=torch.Generator().manual_seed(self.run.seed))
-        asked = real.clone()
-        asked[:, 1:] = real[order, 1:]
+        real_descriptions = describe(store)
+        order = torch.randperm(
+            len(real_descriptions), generator=torch.Generator().manual_seed(self.run.seed)
+        )
+        asked_descriptions = real_descriptions.clone()
+        # Column 0 is the diameter, and the others are ratings.
+        asked_descriptions[:, 1:] = real_descriptions[order, 1:]
 
         tables = []
-        for batch in self.repaint(predict, store, asked):
-            versions = ((REAL, batch.real, real), (GENERATED, batch.generated, asked))
+        for batch in self.repaint(predict, store, asked_descriptions):
+            versions = (
+                (REAL, batch.real, real_descriptions),
+                (GENERATED, batch.generated, asked_descriptions),
+            )
             for subject, images, descriptions in versions:
                 table = self._describe_images(images, batch.balls, calibration)
                 table["sample_id"] = store.sample_id[batch.rows]
@@ -245,7 +251,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         masks = nodule_masks(images, balls)
         volumes_mm3 = masks.sum((1, 2, 3, 4))
         read_back = np.full((len(images), len(ATTRIBUTES)), np.nan)
-        # The diameter of a ball of that volume.
+        # Column 0 is the diameter of a ball of that volume. The ratings stay nan without a judge.
         read_back[:, 0] = 2 * (3 * volumes_mm3 / 4 / np.pi) ** (1 / 3)
         if self.judge is not None:
             read_back[:, 1:] = self.judge(images, masks)[:, RATING_ROWS]
@@ -286,10 +292,14 @@ def network_inputs(
 
 
 def _compare_descriptions(nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
-    """Return the error of the diameter, and the correlation of each rating that was read back."""
+    """Return one row per attribute on how well the images match the descriptions asked for.
+
+    The diameter gets its mean absolute error. Each rating gets the correlation between the asked
+    value and the judge's, with an interval; it has no row if the judge's values are missing.
+    """
     asked = np.stack(nodules["said"])
     read_back = np.stack(nodules["measured"])
-    # The diameter correlates in any case, because the ball depends on it.
+    # Column 0 is the diameter. Its correlation would say nothing: it also sets the ball's size.
     error_mm = np.abs(read_back[:, 0] - asked[:, 0]).mean()
     rows: list[Row] = [{"word": ATTRIBUTES[0], "error_mm": error_mm}]
 

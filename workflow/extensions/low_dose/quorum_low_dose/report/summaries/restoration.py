@@ -21,13 +21,17 @@ class RestorationSummary(Summary):
     table = "dose_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
-        """Return the main network's result."""
+        """Return which share of the nodules lost at low dose the main network gives back.
+
+        The result's rows are the detector's sensitivity on restored, low-dose and full-dose scans.
+        """
         sensitivities = results[results["measure"] == "nodules found"]
         experiment = self.inputs.main_experiment(sensitivities["experiment"])
         by_version = sensitivities[sensitivities["experiment"] == experiment].set_index("version")
         restored = by_version.loc["restored"]
         shares = results[results["measure"] == "share given back"]
         given_back = shares[shares["experiment"] == experiment].iloc[0]
+        # In this row, `num_nodules` is the number found at full dose minus that at low dose.
         num_lost = max(int(given_back["num_nodules"]), 0)
         rows = [ResultRow(version, estimate_in(by_version.loc[version])) for version in _VERSIONS]
         rows += other_experiments(sensitivities[sensitivities["version"] == "restored"], experiment)

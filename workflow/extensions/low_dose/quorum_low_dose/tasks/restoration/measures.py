@@ -72,7 +72,10 @@ def summarize_doses(scores: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
 
 
 def _apply_threshold(scores: pd.DataFrame) -> _Detections:
-    """Return what one version's rows report at the threshold for one false positive per scan."""
+    """Return the detections in one version of the scans, at one false positive per scan.
+
+    `scores` has that version's rows. Each version gets its own threshold of probability.
+    """
     tables = as_luna16(scores, "network")
     threshold = threshold_at(match_candidates(tables), OPERATING_RATE)
     is_reported = tables.candidates["probability"] >= threshold
@@ -87,7 +90,12 @@ def _apply_threshold(scores: pd.DataFrame) -> _Detections:
 
 
 def _compare_with_full_dose(detections: _Detections, full: _Detections, num_runs: float) -> Row:
-    """Return the nodules erased and invented per run, and the errors of size and suspicion."""
+    """Return how one version's detections and measurements differ from those at full dose.
+
+    Erased nodules are found at full dose, but not in this version. Invented ones are false
+    positives at spots where nothing was reported at full dose. Both counts are means over the runs.
+    The errors of volume and suspicion take the values at full dose as true.
+    """
     volume_mm3 = detections.tables.nodules["volume_mm3"].to_numpy(float)
     true_volume_mm3 = full.tables.nodules["volume_mm3"].to_numpy(float)
     has_volume = true_volume_mm3 > 0
@@ -125,7 +133,8 @@ def _share_given_back(versions: dict[str, _Detections], weights: IntArray, num_r
 
 
 def _count_new(candidates: pd.DataFrame, earlier: pd.DataFrame) -> int:
-    """Return how many candidates lie more than `_SAME_SPOT_MM` from all `earlier` ones."""
+    """Count the candidates beyond `_SAME_SPOT_MM` from all `earlier` ones in the same scan."""
+    # Treat the earlier candidates as nodules of that radius, so that `hit_matrix` can match them.
     spots = earlier.assign(diameter_mm=2 * _SAME_SPOT_MM)
     count = 0
     for scan, scan_candidates in candidates.groupby("seriesuid"):

@@ -80,6 +80,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
     def make_batch(self, store: Store, draw: Draw) -> RestorationBatch:
         """Return the crops of a draw at both doses."""
         crops = crop_batch(store, draw, self.settings.train_crop_vox, self.settings)
+        # `masks` holds all of the store's further arrays, so also the image at low dose.
         low_dose = normalize(crops.masks["low_dose"].float()[:, None], self.settings.hu_window)
         return RestorationBatch(low_dose, crops.inputs, crops.is_valid[:, None].float())
 
@@ -90,9 +91,10 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         return (errors * batch.counted).sum() / batch.counted.sum().clamp(min=1)
 
     def restore(self, predict: Predict, image_hu: Tensor) -> Tensor:
-        """Return a whole scan at low dose, int16 (z, y, x), restored."""
+        """Return the restored version of a whole low-dose scan; both are int16 (z, y, x) [HU]."""
         low_hu, high_hu = self.settings.hu_window
         inputs = normalize(image_hu.float()[None, None], self.settings.hu_window)
+        # The network predicts a correction, on the scale where the HU window spans -1 to 1.
         change_hu = predict(inputs)[0, 0] * (high_hu - low_hu) / 2
         return (image_hu + change_hu).round().clamp(_MIN_HU, _MAX_HU).to(image_hu.dtype)
 
@@ -112,6 +114,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         """
         model = load_judge(judges, self.run, task="detection", equal_settings=("hu_window",))
         detection = model.create_task()
+        # The result isn't needed: `select` checks the scans, and records their spacing.
         detection.select(samples, list(range(len(samples))), "the samples")
         predict = load_predictor(model).predict
         self.detect = functools.partial(detection.score, predict, calibration=model.calibration)
@@ -164,5 +167,6 @@ def _error_hu(image_hu: Tensor, scan: Store) -> Tensor:
 
     It is compared with the image at full dose in `scan`, a store of one sample.
     """
+    # In this data set, the readers' mask is that of the lungs.
     lungs = scan.arrays["readers"][0, 0] > 0
     return (image_hu - scan.arrays["image"][0, 0])[lungs].float().abs().mean()

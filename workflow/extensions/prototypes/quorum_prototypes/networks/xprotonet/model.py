@@ -64,7 +64,7 @@ class XProtoNet(nn.Module):
         return self.last(self._compare(image).similarities)
 
     def evidence(self, inputs: Tensor) -> Evidence:
-        """Return what the logits of inputs (batch, channel, z, y, x) are made of."""
+        """Return the `Evidence` of each prototype in inputs (batch, channel, z, y, x)."""
         return self._compare(prepare_inputs(self, inputs, self.dimensions))
 
     def intrinsic_map(self, inputs: Tensor) -> Tensor:
@@ -77,7 +77,11 @@ class XProtoNet(nn.Module):
         return (evidence.maps * contributions[:, :, None, None, None]).sum(1, keepdim=True)
 
     def _compare(self, image: Tensor) -> Evidence:
-        """Return where each prototype occurs in images (batch, channel, z, y, x), and how alike."""
+        """Return the evidence of each prototype in images that `prepare_inputs` has prepared.
+
+        The image's features are summed with the prototype's occurrence map as weights, and that sum
+        is compared with the prototype by cosine similarity.
+        """
         features = self.features(image)
         maps = self.locate(features)
         described = self.describe(features)

@@ -126,9 +126,9 @@ class PrototypesTask(ClassificationTask):
         target = train.columns["target"]
         features, similarities = self._gather_evidence(network, train)
         nearest = nearest_samples(similarities, target, train.columns["patient_number"])
-        # Each prototype becomes the features that it found in its nearest sample.
-        prototypes = torch.arange(len(nearest))
-        network.prototypes.copy_(features[nearest, prototypes])
+        # Each prototype is replaced by the features that its map pools in its nearest sample.
+        prototype_numbers = torch.arange(len(nearest))
+        network.prototypes.copy_(features[nearest, prototype_numbers])
 
         _, similarities = self._gather_evidence(network, train)
         network.last.weight.copy_(torch.from_numpy(fit_last_layer(similarities, target)))
@@ -138,7 +138,10 @@ class PrototypesTask(ClassificationTask):
         )
 
     def list_evidence(self, model: TrainedModel, network: nn.Module, inputs: Tensor) -> list[Row]:
-        """Return the terms of one crop's logit, one for each prototype; see `ListsEvidence`."""
+        """Return one row per prototype with its share of one crop's logit: similarity times weight.
+
+        This implements `ListsEvidence`.
+        """
         network = cast(XProtoNet, network)
         sample_ids = model.calibration_as(PrototypesCalibration).prototypes
         positive_class = model.run.classes[0]
@@ -210,6 +213,7 @@ def fit_last_layer(similarities: Tensor, target: Tensor) -> FloatArray:
         target: 0 or 1: (samples, 1).
     """
     signs = np.repeat([-1.0, 1.0], similarities.shape[1] // 2)
+    # With the signs moved into the terms, the optimizer only has to keep all weights at least 0.
     terms = similarities.numpy() * signs
     labels = target[:, 0].numpy() * 2.0 - 1
     class_sizes = np.where(labels > 0, (labels > 0).sum(), (labels < 0).sum())

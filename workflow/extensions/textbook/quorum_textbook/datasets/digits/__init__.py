@@ -33,6 +33,7 @@ class DigitsSource(SourceConfig):
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per digit. MNIST's official test set stays the test set."""
         samples: list[ListedSample] = []
+        # The part None stands for scikit-learn's digits, which have no official split.
         parts = ("train", "test") if self.root else (None,)
         for part in parts:
             for index, digit in enumerate(self._read_part(part).labels[: self.num_samples]):

@@ -75,7 +75,7 @@ def list_windows(root: Path | None, window_s: float) -> list[ListedSample]:
         try:
             recording = read_recording(path)
         except Dropped:
-            # Making this sample raises it again, and then it is counted.
+            # List a placeholder. Reading it later raises `Dropped` again, and is counted then.
             samples.append(ListedSample(f"file{number}", f"file{number}", Window(path)))
             continue
         for window in _windows_of(recording, path, window_s):
@@ -89,10 +89,11 @@ def list_windows(root: Path | None, window_s: float) -> list[ListedSample]:
 
 @functools.lru_cache(maxsize=1)
 def read_recording(path: str) -> Recording:
-    """Return the first waveform of a DICOM file.
+    """Return the first waveform of a DICOM file; for the path `_PYWAVELETS`, that package's ECG.
 
     Raises:
-        Dropped: If it has none, or one that is too large, incomplete or too coarse.
+        Dropped: If the file is too large or has no waveform, or the waveform has no channels,
+            missing values, or too low a sampling rate.
     """
     if path == _PYWAVELETS:
         lead = Lead("", pywt.data.ecg().astype(float), _PYWAVELETS_RATE_HZ)

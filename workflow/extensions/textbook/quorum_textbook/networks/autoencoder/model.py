@@ -37,18 +37,20 @@ class Autoencoder(Encoder):
     def loss(self, image: Tensor, progress: float) -> Tensor:
         """Return the reconstruction error of the layers in training, plus the sparsity penalty.
 
-        As `progress` goes from 0 to 1, each layer is trained alone, and at last all together.
+        `progress` is the share of the training that is done. It is divided into equal stages: one
+        for each layer, which learns alone to reconstruct its own input, and a last one for all
+        together.
         """
         depth = len(self.down)
         stage = int(progress * (depth + 1))
-        trained = range(stage, stage + 1) if stage < depth else range(depth)
-        layers_below = range(trained.start)
+        trained_layers = range(stage, stage + 1) if stage < depth else range(depth)
+        layers_below = range(trained_layers.start)
 
         inputs = self._encode(self.to_pixels(image), layers_below)[-1]
         if layers_below:
             inputs = inputs.detach()
-        codes = self._encode(inputs, trained)[1:]
-        error = functional.mse_loss(self._decode(codes[-1], trained), inputs)
+        codes = self._encode(inputs, trained_layers)[1:]
+        error = functional.mse_loss(self._decode(codes[-1], trained_layers), inputs)
         penalty = sum(self._divergence(code.mean(0)) for code in codes)
         return error + self.sparsity * penalty / inputs.shape[1]
 

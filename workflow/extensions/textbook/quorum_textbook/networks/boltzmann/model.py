@@ -74,9 +74,10 @@ class BoltzmannMachine(Encoder):
         return [code, values]
 
     def loss(self, image: Tensor, progress: float) -> Tensor:
-        """Return a loss with the gradient of contrastive divergence, for the RBM whose turn it is.
+        """Return a loss whose gradient is that of contrastive divergence, for one RBM at a time.
 
-        In a joint machine, the last turn is that of all layers together.
+        `progress` is the share of the training that is done. It is divided into equal stages, one
+        per RBM from the bottom up. A joint machine has a further stage, for all layers together.
         """
         pixels = self.to_pixels(image)
         num_stages = self.depth + 1 if self.is_joint else self.depth
@@ -122,14 +123,17 @@ class BoltzmannMachine(Encoder):
         return -lower_states @ self.lower[rbm] - functional.softplus(inputs).sum(1)
 
     def propagate_up(self, pixels: Tensor, top_layer: int) -> list[Tensor]:
-        """Return the probabilities (batch, unit) of layers 0 to `top_layer`, each from the last."""
+        """Return the probabilities (batch, unit) of layers 0 to `top_layer`, in one upward pass."""
         states = [pixels]
         for rbm in range(top_layer):
             states.append(self._upper_given(states[-1], rbm))
         return states
 
     def sample_rbm(self, lower_states: Tensor, rbm: int) -> Tensor:
-        """Return an RBM's lower probabilities (batch, unit) after Gibbs sampling from these."""
+        """Run `num_sweeps` of Gibbs sampling in one RBM, starting from states of its lower layer.
+
+        Return the lower layer's probabilities (batch, unit) after the last sweep.
+        """
         for _ in range(self.num_sweeps):
             upper_states = self._upper_given(lower_states, rbm).bernoulli()
             lower_states = self._lower_given(upper_states, rbm)

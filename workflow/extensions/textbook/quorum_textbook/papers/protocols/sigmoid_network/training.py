@@ -56,7 +56,7 @@ class SigmoidLayers:
         The inputs are (batch, pixels), and the targets one-hot (batch, classes).
         """
         activations = self.activations(inputs)
-        # The gradient by a layer's outputs, times the learning rate.
+        # The gradient with respect to the current layer's outputs, times the learning rate.
         step = (activations[-1] - targets) * (learning_rate / len(inputs))
         for layer in reversed(range(len(self.weights))):
             outputs = activations[layer + 1]
