@@ -48,7 +48,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     files_with_real_data = {item.path for item in items if "real_data" in item.fixturenames}
 
     def rank(path: Path) -> int:
+        """Return a file's turn; the lowest comes first."""
         if path in files_with_tiny_run:
+            # test_tiny_run makes the run, before all else. Its users go with the last slow folder.
             return -1 if path.stem == "test_tiny_run" else slowest_folders.index("browser")
         if path.parent.name in slowest_folders:
             return slowest_folders.index(path.parent.name)

@@ -83,6 +83,7 @@ def check(device: str, folder: Path, side: int = MATRIX_SIDE) -> list[str]:
     """Print a line per task; return the tasks whose losses differ between CPU and device."""
     peak = peak_flops(device, side)
     print(f"bf16 peak: {peak / 1e12:.0f} TFLOP/s")
+    # Losses are compared with the plain settings, and time is measured with the fast ones.
     plain = make_runs(folder / "plain", **PLAIN)
     fast = make_runs(folder / "fast", **FAST)
     wrong = []
@@ -90,7 +91,8 @@ def check(device: str, folder: Path, side: int = MATRIX_SIDE) -> list[str]:
         on_cpu = mean_loss("cpu", *plain[name])
         on_device = mean_loss(device, *plain[name])
         tolerance = 0.3 if name in RANDOM_TASKS else 0.01
-        if not abs(on_device / on_cpu - 1) <= tolerance:
+        is_close = abs(on_device / on_cpu - 1) <= tolerance  # false for nan
+        if not is_close:
             wrong.append(name)
         step_s, flops = measure_step(device, *fast[name])
         print(

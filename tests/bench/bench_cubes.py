@@ -189,6 +189,7 @@ def load_usual_script(folder: Path, root: Path):
         scans = pylidc.query(pylidc.Scan)
         scan = scans.filter(pylidc.Scan.series_instance_uid == SERIES_UID).first()
         volume = scan.to_volume(verbose=False)  # (rows, columns, slices)
+        # Zooming by the voxels' size in mm gives voxels of 1 mm.
         factors = np.array([scan.pixel_spacing, scan.pixel_spacing, scan.slice_spacing])
         cubes = {"image": [], "mask": []}
         for annotations in scan.cluster_annotations():

@@ -98,13 +98,15 @@ def main():
         folder = Path(name)
         shard = store_series(folder, args, endpoint)
         command = shard.command()
-        times = []
+        measurements = []
         separate_cores()
         for _ in range(args.repeats + 1):
             shutil.rmtree(shard.results, ignore_errors=True)
-            times.append(measure_command(command))
-            print(f"{times[-1][0]:.2f} s, {times[-1][1]:.0f} MB", flush=True)
-        seconds = statistics.median(wall_s for wall_s, _ in times[1:])
+            measurements.append(measure_command(command))
+            last_s, last_peak_mb = measurements[-1]
+            print(f"{last_s:.2f} s, {last_peak_mb:.0f} MB", flush=True)
+        # The first run only warms up.
+        seconds = statistics.median(wall_s for wall_s, _ in measurements[1:])
         size_mb = sum(row["num_bytes"] for row in shard.rows) / 1e6
         line = f"a line of {args.line_mbit} Mbit/s" if args.line_mbit else "loopback"
         print(f"{size_mb:.0f} MB over {line}: {seconds:.2f} s, {size_mb / seconds:.0f} MB/s")

@@ -116,21 +116,22 @@ def main():
     start = clocks()
     theirs = pylidc_groups(list(ours))
     times["pylidc"] = since(start)
-    same = sum(ours[uid] == theirs[uid] for uid in ours)
+    num_same = sum(ours[uid] == theirs[uid] for uid in ours)
     figures = {
         "scans": len(ours),
-        "scans_with_the_same_groups": same,
+        "scans_with_the_same_groups": num_same,
         "groups": sum(map(len, ours.values())),
     }
+    # Each entry of `times` is (wall, CPU) seconds, and is compared with pylidc's.
     for name, seconds in times.items():
-        for clock, ours_s, theirs_s in zip(("clock", "cpu"), seconds, times["pylidc"], strict=True):
-            figures[f"{name}_{clock}_s"] = round(ours_s, 2)
+        for clock, own_s, pylidc_s in zip(("clock", "cpu"), seconds, times["pylidc"], strict=True):
+            figures[f"{name}_{clock}_s"] = round(own_s, 2)
             if name != "pylidc":
-                figures[f"{name}_{clock}_times_faster"] = round(theirs_s / ours_s, 1)
+                figures[f"{name}_{clock}_times_faster"] = round(pylidc_s / own_s, 1)
     print(json.dumps(figures, indent=1))
     if args.out:
         Path(args.out).write_text(json.dumps(figures, indent=1) + "\n")
-    raise SystemExit(0 if same == len(ours) else 1)
+    raise SystemExit(0 if num_same == len(ours) else 1)
 
 
 if __name__ == "__main__":

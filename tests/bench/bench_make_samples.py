@@ -79,7 +79,10 @@ def write_cases(root: Path, num_cases: int):
         rng = np.random.default_rng(number)
         center = shape * rng.uniform(0.4, 0.6, 3)
         squared_distance = (((voxels - center) / shape) ** 2).sum(axis=-1)
-        mask = (squared_distance < 0.06).astype(np.uint8) + (squared_distance < 0.01)
+        is_organ = squared_distance < 0.06
+        is_tumour = squared_distance < 0.01
+        # The tumour lies in the organ, so the labels are 1 for the organ and 2 for the tumour.
+        mask = is_organ.astype(np.uint8) + is_tumour
         image = (rng.normal(-50, 25, SHAPE) + 90 * mask).astype(np.int16)
         write_volume(root / "imagesTr" / f"case{number:03d}_0000.nii.gz", image)
         write_volume(root / "labelsTr" / f"case{number:03d}.nii.gz", mask)

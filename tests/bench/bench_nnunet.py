@@ -148,6 +148,7 @@ def report(name: str, result: Result) -> None:
 
 
 def main() -> None:
+    """Train both for the same time, then ours for shares of it, and print the comparisons."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--fold", type=int, default=2)
     parser.add_argument("--minutes", type=float, default=40)
@@ -160,6 +161,7 @@ def main() -> None:
     contest = prepare(arguments)
     budget_s = 60 * arguments.minutes
 
+    # The pilot's last epoch tells how many epochs fit into the time.
     contest.run_nnunet(NNUNET_PILOT_EPOCHS)
     num_epochs = max(NNUNET_PILOT_EPOCHS, round(budget_s / contest.nnunet_epochs_s()[-1]))
     nnunet = contest.run_nnunet(num_epochs)

@@ -42,7 +42,7 @@ def build_targets(project: Path, *targets):
 
 def disk_use(results: Path) -> tuple[int, int, int]:
     """Return the bytes of images and of cubes, and the number of shards with images."""
-    images = cubes = 0
+    image_bytes = cube_bytes = 0
     shards = set()
     for folder, _, names in os.walk(results):
         parts = Path(folder).relative_to(results).parts
@@ -50,13 +50,14 @@ def disk_use(results: Path) -> tuple[int, int, int]:
             try:
                 size = os.stat(os.path.join(folder, name)).st_size
             except FileNotFoundError:
+                # The run has deleted or moved it since it was listed.
                 continue
             if parts[:1] == (".partial",) or parts[:1] == ("download_images",):
-                images += size
+                image_bytes += size
                 shards |= {part for part in parts if part.startswith("shard")}
             elif parts[:1] == ("make_samples",):
-                cubes += size
-    return images, cubes, len(shards)
+                cube_bytes += size
+    return image_bytes, cube_bytes, len(shards)
 
 
 def watch(results: Path, is_over: threading.Event, seen: list[tuple[int, int, int]]):
@@ -78,6 +79,7 @@ def main():
         folder = Path(name)
         project = copy_project(folder / "project")
         config = project / "config" / "streamed.yaml"
+        # A first plan, without index and budget, only tells which series the server needs.
         config.write_text(CONFIG.format(endpoint=endpoint, index="null", budget="null", **values))
         build_targets(project, "results/plan_shards/shards.csv")
         tables = real_tables()
@@ -91,6 +93,8 @@ def main():
         )
         stand_ins.write_index(folder / "index.parquet", folders)
         stand_ins.move_to_server(endpoint, folders)
+
+        # Plan again, with the index of these series, and estimate the disk space.
         index = f'"{folder / "index.parquet"}"'
         config.write_text(
             CONFIG.format(endpoint=endpoint, index=index, budget=args.budget_gb, **values)
@@ -100,6 +104,8 @@ def main():
             read_table(results / "plan_shards" / "shards.csv", "shard_sizes"),
             concurrent=args.at_once,
         )
+
+        # Make the cubes, while a thread measures the disk space.
         is_over = threading.Event()
         seen = []
         watcher = threading.Thread(target=watch, args=(results, is_over, seen))
@@ -108,7 +114,7 @@ def main():
         build_targets(project, *shards)
         is_over.set()
         watcher.join()
-        images, cubes, num_shards = (max(column) for column in zip(*seen, strict=True))
+        max_images, max_cubes, num_shards = (max(column) for column in zip(*seen, strict=True))
         peak = max(image_bytes + cube_bytes for image_bytes, cube_bytes, _ in seen)
         print(
             f"{estimate.num_series} series of {estimate.fetched_gb * 1e3:.0f} MB in {args.shards} "
@@ -118,9 +124,9 @@ def main():
             f"estimated peak {estimate.peak_gb * 1e3:.0f} MB, budget {args.budget_gb * 1e3:.0f} MB"
         )
         print(
-            f"seen: {peak / 1e6:.0f} MB (images {images / 1e6:.0f} MB of {num_shards} shards, "
-            f"cubes {cubes / 1e6:.0f} MB); left at the end {disk_use(results)[0] / 1e6:.0f} MB of "
-            "images"
+            f"seen: {peak / 1e6:.0f} MB (images {max_images / 1e6:.0f} MB of {num_shards} shards, "
+            f"cubes {max_cubes / 1e6:.0f} MB); left at the end "
+            f"{disk_use(results)[0] / 1e6:.0f} MB of images"
         )
 
 

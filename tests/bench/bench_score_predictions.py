@@ -124,12 +124,13 @@ def write_predictions(path: Path, cubes: SampleSet, num_samples: int, generator)
         num_samples=num_samples,
     ) as writer:
         for row in range(len(cubes)):
+            # The share of the four readers who drew each voxel; each has one bit.
             share = np.bitwise_count(cubes.readers(row)[0]) / 4
             noise = generator.normal(0, 0.1, share.shape) * (share > 0)
             probability = np.clip(share + noise, 0, 1)
-            for column in range(len(OFFSETS_MM)):
-                shifted = np.roll(probability, column, axis=2)
-                writer.put(row, column, click=[20, 40, 40], box=box, probability=shifted)
+            for click_number in range(len(OFFSETS_MM)):
+                shifted = np.roll(probability, click_number, axis=2)
+                writer.put(row, click_number, click=[20, 40, 40], box=box, probability=shifted)
             if num_samples:
                 masks = [np.roll(share, shift % 3, axis=1) >= 0.5 for shift in range(num_samples)]
                 writer.put_samples(row, box, np.stack(masks))

@@ -37,8 +37,9 @@ def _describe(detector: TrainedModel, scan: Scan, nodules: pd.DataFrame) -> str:
     probabilities = np.array([candidate.probability for candidate in candidates])
     is_hit = hit_matrix(centers_mm, nodules.rename(columns=TO_LUNA16)).any(1)
     num_others = (probabilities[~is_hit] >= MIN_CANDIDATE_PROBABILITY).sum()
-    best = is_hit.argmax()
-    outcome = f"rank {best + 1}, {probabilities[best]:.2f}" if is_hit.any() else "missed"
+    # The most probable candidates come first, and `argmax` finds the first True.
+    first_hit = is_hit.argmax()
+    outcome = f"rank {first_hit + 1}, {probabilities[first_hit]:.2f}" if is_hit.any() else "missed"
     return f"{scan.geometry.spacing_mm[0]:.2f} mm: {outcome}, {num_others} others"
 
 

@@ -179,7 +179,7 @@ def bench_streaming(folder: Path, args) -> None:
 
 
 def bench_precision(store, precision: str, folder: Path, args) -> None:
-    """Print one row of the table of steps."""
+    """Print one row of the table of steps: item 3 above, with the columns of `bench_steps`."""
     speed = {"precision": precision}
     trainer = trainer_on(args.device, default_task(speed=speed), store, checkpoint_folder=folder)
     constant_task = with_constant_batch(default_task(speed=speed), store)
@@ -193,12 +193,13 @@ def bench_precision(store, precision: str, folder: Path, args) -> None:
     (saving_s,) = median_times(3, lambda _: trainer.save())
     with FlopCounterMode(display=False) as counter:
         constant_step(0)
-    flops = counter.get_total_flops() / step_s
+    flops = counter.get_total_flops() / step_s  # per second
+    # A product of two matrices takes side³ multiplications, and as many additions.
     peak_flops = 2 * side**3 / product_s
-    hours = 5 * SETTINGS.max_steps * step_s / 3600
+    five_folds_h = 5 * SETTINGS.max_steps * step_s / 3600
     print(
         f"{precision}  {step_s:6.4f}  {constant_s:10.4f}  {constant_s / step_s:5.3f}"
-        f"  {flops / 1e9:5.1f}  {flops / peak_flops:20.3f}  {hours:15.3f}  {saving_s:8.3f}"
+        f"  {flops / 1e9:5.1f}  {flops / peak_flops:20.3f}  {five_folds_h:15.3f}  {saving_s:8.3f}"
     )
 
 

@@ -111,14 +111,15 @@ def _read_scans(folders: dict[str, Path]) -> list[_Scan]:
     patients = read_table(PRETRAINED / "patients.csv", "pretrained_patients")
     scans = []
     for row in pd.read_csv(_HERE / "real_scans.csv", keep_default_na=False).to_dict("records"):
-        table = folders["out"] / f"{row['patient_id']}_{row['series_uid'][-8:]}.csv"
-        if not table.is_file():
+        findings_csv = folders["out"] / f"{row['patient_id']}_{row['series_uid'][-8:]}.csv"
+        if not findings_csv.is_file():
             image = folders[row["folder"]] / row["image"]
             series_uid = "" if image.name.endswith(".nii.gz") else row["series_uid"]
             reading = quorum.read_scan(image, series_uid=series_uid)
-            write_table(reading.table(), table, "scan_findings")
+            write_table(reading.table(), findings_csv, "scan_findings")
+        # Where the patient was in the pretrained models' split; empty for any other patient.
         parts = sorted(patients["part"][patients["patient_id"] == row["patient_id"]])
-        findings = read_table(table, "scan_findings")
+        findings = read_table(findings_csv, "scan_findings")
         scans.append(
             _Scan(row["patient_id"], row["series_uid"], row["description"], parts, findings)
         )

@@ -71,8 +71,8 @@ def ellipsoid(center_mm: Sequence[float], radii_mm: Sequence[float]) -> NDArray[
 def make_chest() -> NDArray[np.int16]:
     """Return a body with two lungs and a ball in each: (z, y, x) in HU."""
     hu = np.full(SHAPE, -1000)
-    hu[ellipsoid((95, 100, 125), (1000, 85, 115))] = 40
-    for x_mm in (70, 180):
+    hu[ellipsoid((95, 100, 125), (1000, 85, 115))] = 40  # the body, far longer than the scan
+    for x_mm in (70, 180):  # the right and the left lung
         hu[ellipsoid((95, 100, x_mm), (80, 60, 42))] = -850
     for center_mm, diameter_mm in zip(NODULE_CENTERS_ZYX_MM, NODULE_DIAMETERS_MM, strict=True):
         hu[ellipsoid(center_mm, [diameter_mm / 2] * 3)] = 30
@@ -311,7 +311,9 @@ def test_a_nodule_can_be_segmented_by_hand_where_no_lungs_are_found(page, tmp_pa
 def test_the_page_finds_the_same_mass_as_read_scan(page, tmp_path):
     """A mass fills the whole width of the left lung; the right lung keeps its nodule."""
     hu = make_chest()
-    hu[ellipsoid((100, 100, 180), (22, 70, 50)) & (hu < -500) & ellipsoid(*LEFT_LUNG_MM)] = 35
+    disc_wider_than_lung = ellipsoid((100, 100, 180), (22, 70, 50))
+    is_aerated = hu < -500
+    hu[disc_wider_than_lung & is_aerated & ellipsoid(*LEFT_LUNG_MM)] = 35
     path = tmp_path / "mass.nii.gz"
     write_volume(path, hu, Geometry.regular(SHAPE, SPACING_MM), "")
     findings = read_in_chromium(page, path)
@@ -361,6 +363,7 @@ def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
 
 @pytest.mark.slow
 def test_in_the_report_a_finding_is_removed_segmented_again_and_restored(report, python_results):
+    """The first finding lies in the middle of the canvas, where each way of adding segments it."""
     original = listed_findings(report)
     assert_same_findings(original, python_results / "findings.csv")
     canvas = report.locator("#scan")

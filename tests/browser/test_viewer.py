@@ -35,12 +35,13 @@ BLUE = 2
 
 @pytest.fixture(scope="module")
 def report(tmp_path_factory) -> Path:
-    """A report on 4 phantoms, 3 of which open in the viewer; the first one has explanations."""
+    """A report on 4 phantoms with heat maps; 3 of them open in the viewer."""
     require(NIIVUE.is_file(), "NiiVue is not installed (make viewer)")
     folder = tmp_path_factory.mktemp("viewer")
     inputs = make_inputs(folder / "inputs", 4)
     cubes = open_shards(inputs["shards"])
-    # One map is 1 in the readers' union and 0 elsewhere, the other is 0 everywhere.
+    # (samples, methods, z, y, x). The trained network's map is 1 in the readers' union and 0
+    # elsewhere; the randomised one's is 0 everywhere.
     values = np.stack([np.stack([cubes.readers(k)[0] > 0]) for k in range(4)]).astype(float)
     run = {"experiment": "unet3d", "fold": 0, "seed": 0, "data_kind": "phantom"}
     maps = folder / "maps.h5"

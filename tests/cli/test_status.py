@@ -67,12 +67,16 @@ def test_the_status_lists_running_waiting_and_failed_jobs(folder):
 
 
 def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
+    """The run has 1 job of list_series (done), 2 of make_samples, and 2 of train_model.
+
+    One training has been running since second 90.
+    """
     costs = {"list_series": 30, "make_samples": 60, "train_model": 90}
     # Without its log, the training gives no estimate of its own.
     (folder / "train.log").unlink()
-    # In 100 s: 30 s of finished work and 10 s of a running training, out of 330 s.
+    # In 100 s: 30 s of finished work and 10 s of a running training, out of 30 + 2 * 60 + 2 * 90.
     assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (330 - 40) / 40)
-    # A rule without a measurement gets the mean of the others, 45 s.
+    # A rule without a measurement gets the mean of the others, 45 s: 240 s of work in all.
     del costs["train_model"]
     assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (240 - 40) / 40)
     # A running job counts as at most 90 % done, however long it takes.

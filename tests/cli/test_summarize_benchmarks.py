@@ -58,6 +58,7 @@ def test_runs_of_different_images_are_kept_apart(tmp_path):
     for kind, memory in (("phantom", 400), ("cut_out", 200)):
         run = tmp_path / kind
         write(run / "benchmarks" / "check_samples" / "a.tsv", wall_s=1, memory=memory, cpu_s=1)
+        # The tables of check_images tell a run's kind of data, even if the first one has no rows.
         (run / "check_images").mkdir()
         (run / "check_images" / "shard00.csv").write_text("series_uid,data_kind\n")
         (run / "check_images" / "shard01.csv").write_text(f"series_uid,data_kind\n1,{kind}\n")

@@ -108,6 +108,7 @@ def test_nnunets_labels_become_nested_structures_of_their_drawn_size(nnunet):
     samples = made.samples
     assert samples.structures == ["liver", "tumour"]
     liver, tumour = samples.readers(0)
+    # The boxes that `make_case` draws.
     assert liver.sum() == 4 * 12 * 14
     assert tumour.sum() == 2 * 4 * 4
     assert (liver[tumour > 0] == 1).all()
@@ -215,7 +216,8 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
     make_seg(series[0], mask).save_as(root / "seg.dcm")
     # The DICOMDIR of a patient's CD is passed over.
     FileSet().write(root)
-    # With 0.7 mm per pixel, starting at (-20, -30): the same pixels of the second slice.
+    # The RTSTRUCT outlines the same pixels, but only on slice 1, at z = 3 mm. Its corners lie half
+    # a pixel outside them. Pixels have 0.7 mm, and the first is at (-20, -30).
     left, right = -20 + 0.7 * np.array([4.5, 14.5])
     top, bottom = -30 + 0.7 * np.array([9.5, 19.5])
     corners = [(left, top), (right, top), (right, bottom), (left, bottom)]
@@ -235,6 +237,7 @@ def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):
 
 
 def test_only_names_csv_identifies_the_patients_even_of_dropped_series(tmp_path):
+    """Doe's series is sound. Roe's lacks a file and Poe's has a torn one, so both are dropped."""
     root = tmp_path / "data"
     mask = np.ones((4, ROWS, COLUMNS), np.uint8)
     names = ("Doe Jane", "Roe_Rick", "Poe (Ann)")
@@ -269,6 +272,7 @@ def test_several_readers_of_a_dicom_series_are_kept_apart(tmp_path, reader):
     """
     root = tmp_path / "data"
     series = write_series(root / "ct", [0, 3, 6, 9], FrameOfReferenceUID="1.2.4")
+    # The last axis has two readers and an algorithm. The second reader leaves out slice 2.
     masks = np.zeros((4, ROWS, COLUMNS, 3), np.uint8)
     masks[1:3, 10:20, 5:15] = 1
     masks[2, 10:20, 5:15, 1] = 0

@@ -30,13 +30,19 @@ def list_scan(folder, reads: list[list[Ball]]):
 
 
 def test_each_reads_mask_joins_its_nodule_whatever_the_order_of_the_segments(tmp_path):
-    lows = [LOWER._replace(radius_mm=radius_mm) for radius_mm in (4, 5, 6, 7)]
-    reads = [[lows[0], UPPER], [UPPER, lows[1]], [lows[2], UPPER], [UPPER, lows[3]]]
+    """Four reads draw two nodules, in alternating order. Each gives the lower its own radius."""
+    lower_balls = [LOWER._replace(radius_mm=radius_mm) for radius_mm in (4, 5, 6, 7)]
+    reads = [
+        [lower_balls[0], UPPER],
+        [UPPER, lower_balls[1]],
+        [lower_balls[2], UPPER],
+        [UPPER, lower_balls[3]],
+    ]
     source, (low, high) = list_scan(tmp_path, reads)
     assert (low.dropped, high.dropped) == (None, None)
 
     cube = source.read_sample(low, ReadContext())
-    volumes_mm3 = [ball.mask().sum() * np.prod(SPACING_MM) for ball in lows]
+    volumes_mm3 = [ball.mask().sum() * np.prod(SPACING_MM) for ball in lower_balls]
     assert cube.labels["volume_native_mm3"][:4] == pytest.approx(volumes_mm3)
     voxels_on_grid = [(cube.readers >> read & 1).sum() for read in range(4)]
     assert voxels_on_grid == pytest.approx(volumes_mm3, abs=1), "a cube's voxel has 1 mm³"

@@ -44,7 +44,7 @@ def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction)
     covered = cubes.coverage(0) > 0
     image = cubes.image(0)[0]
     # Interpolation reproduces the linear field, except at the edge, where its kernel is cut off.
-    box = cubes.coverage_box[0]
+    box = cubes.coverage_box[0]  # z0 y0 x0 z1 y1 x1
     inner = box_mask([*(box[:3] + 1), *(box[3:] - 1)], covered.shape)
     assert (covered == box_mask(box, covered.shape)).all()
     assert np.abs(image - expected_hu)[inner].max() <= 1
@@ -54,11 +54,12 @@ def test_every_covered_voxel_is_where_its_lps_position_says(tmp_path, direction)
 def assert_center_is_the_nodules(center, direction):
     """Check that a centre in LPS [mm] is at the pixel and slice where the readers drew."""
     sign_x, sign_y = direction
-    # Back to pixels of 0.5 mm. Every other reader drew one column further on.
-    columns = (center[0] - ORIGIN[0]) / (0.5 * sign_x)
-    rows = (center[1] - ORIGIN[1]) / (0.5 * sign_y)
-    assert (rows, center[2]) == pytest.approx((ROW, Z_MM))
-    assert columns == pytest.approx(COLUMN + 0.5, abs=0.51)
+    # Back to pixels of 0.5 mm. Half of the readers drew around COLUMN and half around COLUMN + 1,
+    # so the centre may lie anywhere between the two.
+    column = (center[0] - ORIGIN[0]) / (0.5 * sign_x)
+    row = (center[1] - ORIGIN[1]) / (0.5 * sign_y)
+    assert (row, center[2]) == pytest.approx((ROW, Z_MM))
+    assert column == pytest.approx(COLUMN + 0.5, abs=0.51)
 
 
 def box_mask(box, shape):
@@ -74,10 +75,11 @@ def test_masks_lie_on_the_image_that_they_segment(tmp_path, direction):
     hu, _ = volume_hu(direction)
     # The voxels that `block()` encloses, in the cut-out's indices. They are made bright.
     inside = np.zeros(hu.shape, bool)
-    rows = ROW - ROW0
-    columns = COLUMN - COLUMN0
-    slices = 20 - SLICE0  # the middle of the block's slices, 17 to 23
-    inside[slices - 3 : slices + 4, rows - 7 : rows + 8, columns - 5 : columns + 6] = True
+    y = ROW - ROW0
+    x = COLUMN - COLUMN0
+    z = 20 - SLICE0  # the middle of the block's slices, 17 to 23
+    # The contour runs 8 rows and 6 columns from this centre, just outside the mask.
+    inside[z - 3 : z + 4, y - 7 : y + 8, x - 5 : x + 6] = True
     cubes = make_cubes(
         make_inputs(
             tmp_path,

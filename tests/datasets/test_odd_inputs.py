@@ -344,6 +344,7 @@ def test_nan_voxels_are_uncovered_and_filled_from_the_rest(tmp_path):
     for sample in read(tmp_path).values():
         assert sample.coverage[:, 5:].all()
         assert not sample.coverage[:, :5].any()
+        # They are filled with the lowest of the other values.
         assert sample.image.min() == VOLUME[:, 5:].min()
 
 
@@ -386,7 +387,7 @@ def test_a_jpeg_mask_is_thresholded_at_half_and_dropped_if_it_has_grey_areas(tmp
     for name, level in (("edges", 0), ("areas", 120)):
         # A disc with a soft edge, which is half white at a radius of 15.
         mask = np.clip(255 * (15.5 - np.hypot(rows - 30, columns - 40)), 0, 255)
-        mask[:10] = level
+        mask[:10] = level  # a band above the disc: black, or a grey area
         write(tmp_path / f"images/{name}.png", rows + columns)
         (tmp_path / "masks").mkdir(exist_ok=True)
         Image.fromarray(mask.astype(np.uint8)).save(tmp_path / f"masks/{name}.jpg", quality=60)
@@ -488,6 +489,7 @@ def test_a_change_behind_a_link_is_noticed(tmp_path):
     write(tmp_path / "disk" / "a.nii", VOLUME)
     (tmp_path / "mine").mkdir()
     (tmp_path / "mine" / "images").symlink_to(tmp_path / "disk")
+    # A link back makes a loop, which must not be followed forever.
     (tmp_path / "disk" / "circle").symlink_to(tmp_path / "mine")
     before = listing_digest(tmp_path / "mine")
     write(tmp_path / "disk" / "a.nii", VOLUME[1:])
@@ -551,10 +553,10 @@ def test_the_balls_of_the_archive_are_where_they_should_be(archive, name, reason
             assert sample.reason in reasons_for_dropping
             continue
         ball = sample.readers[0] > 0
-        places = np.array([sample.geometry.index_to_lps(voxel) for voxel in np.argwhere(ball)])
-        half_voxel = np.array(sample.spacing_mm)[::-1] / 2
-        assert (np.abs(places.mean(axis=0) - BALLS[sample.patient_id]) < half_voxel).all()
-        # Half of the fractional masks' pixels at the edge count.
+        lps_mm = np.array([sample.geometry.index_to_lps(voxel) for voxel in np.argwhere(ball)])
+        half_voxel_xyz = np.array(sample.spacing_mm)[::-1] / 2
+        assert (np.abs(lps_mm.mean(axis=0) - BALLS[sample.patient_id]) < half_voxel_xyz).all()
+        # A ball has a radius of 6 mm. Half of the fractional masks' pixels at the edge count.
         assert ball.sum() * np.prod(sample.spacing_mm) == pytest.approx(
             4 / 3 * np.pi * 6**3, rel=0.12
         )

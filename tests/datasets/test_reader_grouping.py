@@ -281,6 +281,7 @@ def test_pieces_become_one_annotation_of_the_nodule(tmp_path):
     assert row["annotation_ids"][2].count("+") == 1, "the ids of the two pieces are joined by +"
     assert row["subtlety_values"] == [3.0, 3.0, 2.0]  # those of the larger piece
     annotations = read_table(tmp_path / "annotations.csv", "annotations")
+    # A session is one reader's: their pieces add up, and the nodule gets the readers' mean.
     volumes = annotations.groupby("session")["volume_mm3"].sum()
     assert row["volume_mm3"] == pytest.approx(volumes.mean())
 
@@ -335,5 +336,5 @@ def test_only_two_of_the_fourteen_scans_that_pylidc_cannot_group_stay_unresolved
     ours = ours[ours["series_uid"].isin(scans)]
     assert set(ours["series_uid"]) == scans
     assert (ours["num_annotations"] <= 4).all()
-    left = ours[ours["is_unresolved"]]
-    assert set(left["patient_id"]) == {"LIDC-IDRI-0055", "LIDC-IDRI-0404"}
+    still_unresolved = ours[ours["is_unresolved"]]
+    assert set(still_unresolved["patient_id"]) == {"LIDC-IDRI-0055", "LIDC-IDRI-0404"}

@@ -153,6 +153,7 @@ def kernel_value(scan, origin_lps_mm, index) -> float:
     positions_mm = scan.geometry.along_axes_mm(origin_lps_mm + np.array(index[::-1], float))
     weights_by_axis = []
     for axis, position_mm in zip(scan.geometry.axes, positions_mm, strict=True):
+        # A triangle: 1 at the position, and 0 at a distance of the coarser grid's spacing.
         closeness = 1 - np.abs(axis.centers_mm - position_mm) / max(axis.spacing_mm, 1.0)
         weights_by_axis.append([(k, closeness[k]) for k in np.flatnonzero(closeness > 0)])
     values = []

@@ -103,11 +103,12 @@ def test_a_whole_scan_of_lidc_has_luna16s_nodule(real_data):
     (listed,) = source.list_samples({})
     sample = read(source, listed)
     luna16 = pd.read_csv(real_data / "luna16" / "annotations.csv", index_col="seriesuid")
-    ((*expected_center, diameter_mm),) = luna16[
-        luna16.index.str.endswith(SERIES_UID_END)
-    ].to_numpy()
+    is_of_scan = luna16.index.str.endswith(SERIES_UID_END)
+    (only_nodule,) = luna16[is_of_scan].to_numpy()
+    *expected_center, diameter_mm = only_nodule
 
     (box,) = sample.labels["nodules"]
+    # In a box, the first voxel extends from 0 to 1, so a place's index is half a voxel less.
     center = sample.geometry.index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert np.abs(center - expected_center).max() < 0.5
     assert (box[3] - box[0]) * 2 == pytest.approx(diameter_mm, rel=0.02)

@@ -44,16 +44,16 @@ def compare(a, b, spacing_mm=SPACING_MM, **options) -> dict[str, float]:
 
 @pytest.mark.parametrize("measure", MEASURES.values(), ids=MEASURES)
 def test_a_measure_has_the_values_that_it_declares(measure):
+    """A measure's `example` is its value for a cube of 6 mm against one half of it."""
     cube = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 9))), (1, 1, 1))
     half = GridMask(block((12, 12, 12), ((3, 9), (3, 9), (3, 6))), (1, 1, 1))
     nothing = GridMask(np.zeros((12, 12, 12), bool), (1, 1, 1))
     assert measure.value(MaskPair(cube, half, readers_distance_mm=0.5)) == pytest.approx(
         measure.example
     )
-    is_same = measure.value(MaskPair(half, cube, readers_distance_mm=0.5)) == pytest.approx(
-        measure.example
-    )
-    assert is_same == measure.is_symmetric
+    swapped_value = measure.value(MaskPair(half, cube, readers_distance_mm=0.5))
+    is_same_if_swapped = swapped_value == pytest.approx(measure.example)
+    assert is_same_if_swapped == measure.is_symmetric
     # With one empty mask, an overlap is 0 and a distance is the penalty; with two, undefined.
     if measure.is_overlap or measure.is_distance:
         for pair in (
@@ -137,6 +137,7 @@ def test_surface_dice_dice_and_iou_match_monai(tolerance_mm):
     for seed in range(8):
         a = blobs(seed)
         b = blobs(seed + 100)
+        # MONAI takes one-hot masks: (batch, background and foreground, z, y, x).
         masks = [np.stack([~mask, mask])[None].astype(np.float32) for mask in (a, b)]
         pair = [torch.from_numpy(mask) for mask in masks]
         theirs = compute_surface_dice(*pair, class_thresholds=[tolerance_mm], spacing=SPACING_MM)

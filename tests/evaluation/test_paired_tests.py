@@ -162,6 +162,7 @@ def test_the_mean_kendall_tau_matches_scipy():
 
 
 def test_spread_over_folds_and_seeds():
+    """The mean lift is 0.05 for seed 0 and 0.15 for seed 1, but 0.1 in both folds."""
     scores = pd.concat(
         [
             make_scores(seed=0, lift=0.0),
@@ -174,7 +175,7 @@ def test_spread_over_folds_and_seeds():
     table = pd.DataFrame(rows).set_index(["measure", "reference", "over"])
     seeds = table.loc[("dice", "others", "seeds")]
     assert seeds["num_values"] == 2
-    assert seeds["largest"] - seeds["smallest"] == pytest.approx(0.1)  # half of the nodules
+    assert seeds["largest"] - seeds["smallest"] == pytest.approx(0.1)
     assert seeds["standard_deviation"] == pytest.approx(0.1 / 2**0.5)
     folds = table.loc[("dice", "others", "folds")]
     assert folds["standard_deviation"] == pytest.approx(0, abs=1e-9)
@@ -182,6 +183,7 @@ def test_spread_over_folds_and_seeds():
 
 
 def test_bland_altman_bias_limits_and_slope_of_known_volumes():
+    """The consensus of each of four nodules has 100 mm³, and the model's volumes are off."""
     scores = make_scores(nodules=4)
     is_model = (scores["subject"] == "model") & (scores["reference"] == "consensus")
     errors = np.array([-20.0, 0, 10, 30])
@@ -194,9 +196,10 @@ def test_bland_altman_bias_limits_and_slope_of_known_volumes():
     # The mean of the errors.
     assert row["bias"] == pytest.approx(5)
     assert row["standard_deviation"] == pytest.approx(np.std(errors, ddof=1))
-    width = 1.96 * np.std(errors, ddof=1)
-    assert (row["limit_low"], row["limit_high"]) == pytest.approx((5 - width, 5 + width))
-    assert row["slope"] == pytest.approx(2)  # the mean increases half as fast as the difference
-    share = table.loc[("model", "consensus", "percent")]
-    assert share["bias"] == pytest.approx(np.mean(100 * errors / (100 + errors / 2)))
+    half_width = 1.96 * np.std(errors, ddof=1)
+    assert (row["limit_low"], row["limit_high"]) == pytest.approx((5 - half_width, 5 + half_width))
+    # The error is fitted against the mean of both volumes, which is 100 + error / 2.
+    assert row["slope"] == pytest.approx(2)
+    percent_row = table.loc[("model", "consensus", "percent")]
+    assert percent_row["bias"] == pytest.approx(np.mean(100 * errors / (100 + errors / 2)))
     assert {index[0] for index in table.index} == {"model", "reader"}

@@ -76,10 +76,15 @@ def score_pair(predicted, reference, spacing_mm=1.0, distance_mm=None):
 
 
 def test_concentric_balls_have_their_analytic_scores():
+    """The model's radius is 12 mm and the readers' 8 mm, so the surfaces are 4 mm apart.
+
+    That is beyond the surface Dice's tolerance of 1 mm, and within the readers' of 4.5 mm.
+    """
     row = score_pair(ball(12), ball(8), distance_mm=4.5)
     volumes = [4 / 3 * np.pi * radius**3 for radius in (8, 12)]
-    assert row["dice"] == pytest.approx(2 * volumes[0] / sum(volumes), rel=0.02)
-    assert row["volume_error_mm3"] == pytest.approx(volumes[1] - volumes[0], rel=0.02)
+    readers_mm3, model_mm3 = volumes
+    assert row["dice"] == pytest.approx(2 * readers_mm3 / sum(volumes), rel=0.02)
+    assert row["volume_error_mm3"] == pytest.approx(model_mm3 - readers_mm3, rel=0.02)
     assert row["volume_error_share"] == pytest.approx((12 / 8) ** 3 - 1, rel=0.03)
     assert row["assd_mm"] == pytest.approx(4, abs=0.4)
     assert row["hd95_mm"] == pytest.approx(4, abs=0.7)
@@ -91,6 +96,7 @@ def test_concentric_balls_have_their_analytic_scores():
 
 
 def test_distances_are_in_mm():
+    """The same two balls, 3 voxels apart (x = 27 and 24), with voxels of 1 mm and of 0.5 mm."""
     coarse = score_pair(ball(8, center_x=27), ball(8), spacing_mm=1.0)
     fine = score_pair(ball(8, center_x=27), ball(8), spacing_mm=0.5)
     assert coarse["center_distance_mm"] == pytest.approx(3)
@@ -124,10 +130,11 @@ def test_every_pair_is_there_once(scored):
     names = [f"reader{k}" for k in range(1, 5)]
     others = [f"others{k}" for k in range(1, 5)]
     model = {(0.0, "model", name) for name in ["consensus", "latent", *names, *others]}
-    alone = {(0.0, f"reader{k}", f"others{k}") for k in range(1, 5)}
-    alone |= {(0.0, name, "consensus") for name in names}
-    pairs = {(0.0, a, b) for a in names for b in names if a < b}
-    assert set(scored) == model | alone | pairs | {(4.0, "model", "consensus")}
+    reader_against_group = {(0.0, f"reader{k}", f"others{k}") for k in range(1, 5)}
+    reader_against_group |= {(0.0, name, "consensus") for name in names}
+    reader_pairs = {(0.0, a, b) for a in names for b in names if a < b}
+    off_center = {(4.0, "model", "consensus")}
+    assert set(scored) == model | reader_against_group | reader_pairs | off_center
 
 
 def test_a_single_reader_has_no_comparison():
@@ -153,20 +160,22 @@ def test_only_covered_voxels_count_for_model_and_readers_and_their_border_is_no_
     readers = as_bits([block(0, 10, 10)] * 4)
     coverage = np.zeros(SHAPE, bool)
     coverage[2:, :, :13] = True
-    outside = block(0, 10, 10) | block(12, 20, 20)  # the second block is not covered
+    with_extra_block = block(0, 10, 10) | block(12, 20, 20)  # the second block is not covered
     references = reference_masks(readers, num_readers=4)
-    row = rows_by_pair(
-        score_structure({0.0: outside}, references, coverage=coverage, spacing_mm=SPACING_MM)
+    rows = rows_by_pair(
+        score_structure(
+            {0.0: with_extra_block}, references, coverage=coverage, spacing_mm=SPACING_MM
+        )
     )
-    assert row[0.0, "model", "consensus"]["dice"] == 1
+    assert rows[0.0, "model", "consensus"]["dice"] == 1
     # Of the block's 6 x 6 x 6 voxels, 4 slices and 3 columns are covered.
-    assert row[0.0, "model", "consensus"]["volume_mm3"] == 4 * 6 * 3
+    assert rows[0.0, "model", "consensus"]["volume_mm3"] == 4 * 6 * 3
     smaller = block(0, 10, 10) & (np.arange(30) < 12)
     cut = rows_by_pair(
         score_structure({0.0: smaller}, references, coverage=coverage, spacing_mm=SPACING_MM)
     )
-    # The model's edge at x = 12 is a real surface; the reference continues beyond the covered
-    # region and has no surface there, so the distance is large.
+    # This mask ends before x = 12, within the covered region, so that end is a surface. The
+    # reference continues beyond the covered region, and has no surface to match it.
     assert cut[0.0, "model", "consensus"]["hd95_mm"] > 0
 
 

@@ -177,23 +177,23 @@ FAULTS = {
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_bad_file_excludes_its_series_and_no_other(tmp_path, name):
     fault, reason = FAULTS[name]
-    bad = write_series(tmp_path / "images" / "bad", EVEN)
+    bad_paths = write_series(tmp_path / "images" / "bad", EVEN)
     write_series(tmp_path / "images" / "good", EVEN, SeriesInstanceUID=GOOD)
     for index, path in enumerate(sorted((tmp_path / "images" / "good").iterdir())):
         edit(path, SOPInstanceUID=f"{GOOD}.{index + 1}")
     # The files are listed before the fault, as if it happened after find_images.
     files = [
         {
-            "images_uid": series,
-            "series_uid": series,
+            "images_uid": series_uid,
+            "series_uid": series_uid,
             "path": str(path.relative_to(tmp_path / "images")),
             "kind": "dicom",
             "data_kind": "scan",
         }
-        for series, folder in ((SERIES_UID, "bad"), (GOOD, "good"))
+        for series_uid, folder in ((SERIES_UID, "bad"), (GOOD, "good"))
         for path in sorted((tmp_path / "images" / folder).iterdir())
     ]
-    fault(bad)
+    fault(bad_paths)
     nodules = [
         listed_nodule("a", low_z_mm=4.0, high_z_mm=8.0),
         listed_nodule("b", low_z_mm=4.0, high_z_mm=8.0, series_uid=GOOD),

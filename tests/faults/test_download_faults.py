@@ -202,7 +202,7 @@ def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
     for path in files[:3]:
         (partial / path.name).write_bytes(path.read_bytes())
     (partial / files[1].name).write_bytes(invert_middle_byte(files[1].read_bytes()))
-    (partial / f"{files[3].name}1234").write_bytes(b"half")
+    (partial / f"{files[3].name}1234").write_bytes(b"half")  # under a temporary name
     (partial / "stray.dcm").write_bytes(b"stray")
     result = run_download(shard)
     assert result.returncode == 0, result.stderr
@@ -211,8 +211,8 @@ def test_only_what_is_missing_or_wrong_is_fetched_again(network, tmp_path):
     assert not list((tmp_path / "results" / "shard00").rglob("stray.dcm"))
     key = shard.rows[0]["crdc_series_uuid"]
     # The requests for the first series' files, whose names start with "1-".
-    objects = [path.rsplit("/", 1)[1] for path in proxy.log if f"/{key}/1-" in path]
-    assert set(objects) == {files[1].name, files[3].name}
+    fetched_names = [path.rsplit("/", 1)[1] for path in proxy.log if f"/{key}/1-" in path]
+    assert set(fetched_names) == {files[1].name, files[3].name}
 
 
 def test_a_refused_connection_is_a_one_line_error(network, tmp_path):

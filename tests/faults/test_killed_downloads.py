@@ -102,7 +102,7 @@ def finish(project, targets=TARGETS) -> str:
 
 
 def kill_something(process, generator: random.Random) -> str:
-    """Kill Snakemake or one of its jobs, whichever is running; return what was killed."""
+    """Kill Snakemake or one of its jobs, at random; return its name, or "" if none was left."""
     victims = []
     with contextlib.suppress(psutil.Error):
         for child in psutil.Process(process.pid).children(recursive=True):
@@ -138,7 +138,10 @@ def names_in(project) -> set[str]:
 
 
 def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
-    """Kill runs at random times; after every third, let one finish, and compare."""
+    """Kill runs at random times; after every third kill and the last, let one finish.
+
+    Its files and cubes must be those of `finished`. Then the shards are removed, to start over.
+    """
     copy = folder / "project"
     generator = random.Random(seed)
     killed = []
@@ -150,8 +153,8 @@ def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
         if name := kill_something(process, generator):
             killed.append(name)
         process.communicate(timeout=600)
-        # Without a name, nothing was left to kill.
-        if not name or len(killed) % 3 == 0 or len(killed) == num_kills:
+        has_ended_by_itself = not name
+        if has_ended_by_itself or len(killed) % 3 == 0 or len(killed) == num_kills:
             output = finish(copy)
             assert names_in(copy) == finished.names, f"{killed}\n{output[-4000:]}"
             cubes = cubes_of(copy)

@@ -263,13 +263,15 @@ def _jpeg_scan(pixels: np.ndarray) -> bytes:
 
 def _jpeg_code(difference: int) -> str:
     """Return a difference as 0s and 1s: its number of bits (its category), then these bits."""
+    # Differences are taken modulo 2**16, from -2**15 to 2**15 - 1.
     wrapped = (difference + 2**15) % 2**16 - 2**15
     category = abs(wrapped).bit_length()
     if category in (0, 16):
         # Each of these has only one value.
         return f"{category:05b}"
-    ones_complement = wrapped if wrapped > 0 else wrapped + (1 << category) - 1
-    return f"{category:05b}{ones_complement:0{category}b}"
+    # A negative difference is written as its magnitude with all bits inverted.
+    bits = wrapped if wrapped > 0 else wrapped + (1 << category) - 1
+    return f"{category:05b}{bits:0{category}b}"
 
 
 def _jpeg_prediction(pixels: np.ndarray, y: int, x: int) -> int:

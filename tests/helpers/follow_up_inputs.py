@@ -42,7 +42,8 @@ def with_scaled_nodule(scan: Scan, center_lps_mm, *, radius_mm: float, volume_ra
     # 1 within the ball, falling to 0 at the reach.
     strength = np.interp(distances_mm, [radius_mm, reach_mm], [1, 0])
     # A voxel takes its value from nearer the centre if the ball grows, and vice versa.
-    stretch = 1 + strength * (volume_ratio ** (-1 / 3) - 1)
+    old_per_new_radius = volume_ratio ** (-1 / 3)
+    stretch = 1 + strength * (old_per_new_radius - 1)
     corner_vox = np.reshape([side.start for side in box], (3, 1, 1, 1))
     sources_vox = center_vox + offsets_vox * stretch - corner_vox
     voxels = scan.voxels.copy()

@@ -99,9 +99,13 @@ def chest_hu(points_lps_mm: FloatArray) -> Array:
     """Return the HU (..) at points (.., 3) of a body with lungs, a spine, and a nodule."""
     x, y, z = np.moveaxis(points_lps_mm, -1, 0)
     hu = np.full(x.shape, -1000.0)
-    hu[np.hypot(x / 145, y / 105) < 1] = TISSUE_HU
-    hu[np.hypot(x, y - 45) < 18] = 700  # the spine
-    hu[((np.abs(x) - 70) / 50) ** 2 + (y / 75) ** 2 + (z / 90) ** 2 < 1] = LUNG_HU
+    body = np.hypot(x / 145, y / 105) < 1
+    spine = np.hypot(x, y - 45) < 18
+    # Two ellipsoids, 70 mm to either side of the middle.
+    lungs = ((np.abs(x) - 70) / 50) ** 2 + (y / 75) ** 2 + (z / 90) ** 2 < 1
+    hu[body] = TISSUE_HU
+    hu[spine] = 700
+    hu[lungs] = LUNG_HU
     depth_mm = NODULE_RADIUS_MM - np.linalg.norm(points_lps_mm - NODULE_LPS_MM, axis=-1)
     # The nodule has a soft edge, as if by partial volume.
     hu += (TISSUE_HU - LUNG_HU) * np.clip(0.5 + depth_mm / _EDGE_MM, 0, 1)
@@ -158,9 +162,8 @@ def write_slices(
             "RescaleIntercept": _INTERCEPT_HU,
         }
         attributes = usual | tags
-        stored = change(slice_hu(corner_lps_mm, right, down)) - (
-            attributes["RescaleIntercept"] or 0
-        )
+        hu = change(slice_hu(corner_lps_mm, right, down))
+        stored = hu - (attributes["RescaleIntercept"] or 0)
         dataset = ct_dataset(index, 0.0, stored.astype(np.int16), **usual)
         for keyword, value in tags.items():
             if value is None:

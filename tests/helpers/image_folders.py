@@ -122,7 +122,8 @@ def write_brain(
     """Write an examination with one series per description, each on its own grid, and a SEG.
 
     Every series has a bright cube where the tumour is, at the same place in the patient. The SEG
-    refers to the series number `seg_at`, and `changes` are its elements.
+    refers to the series with the index `seg_at`, and `changes` are its elements. If no series has
+    that index, there is no SEG.
     """
     ids = {"PatientID": f"UPENN-GBM-0000{patient}", "StudyInstanceUID": f"1.2.826.{patient}"}
     for number, description in enumerate(descriptions):

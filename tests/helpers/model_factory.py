@@ -272,7 +272,7 @@ def _liver_and_tumour(shape: Sequence[int], number: int) -> np.ndarray:
     """Return two readers' masks of the image `number`, as bits: (2 structures, z, y, x).
 
     The liver is the middle half of each axis; the second reader leaves out its first four rows.
-    They agree on the tumour in it, which grows with `number`. The last image has none.
+    They agree on the tumour in it, which grows with `number`. The last image has no tumour.
     """
     first_reader = 0b01
     second_reader = 0b10

@@ -130,7 +130,10 @@ def _lumpy_section(
 def _nodule_row(
     scan: ScanSpec, nodule: NoduleSpec, annotations: dict[str, list[Contour]]
 ) -> dict[str, object]:
-    """Return a row of the table `nodules`. Every rating but calcification equals the texture."""
+    """Return a row of the table `nodules`. Every rating but calcification equals the texture.
+
+    The nodule's centre is the middle of the box around all its contours.
+    """
     uid = series_uid(scan["patient_id"])
     ids = list(annotations)
     row = {
@@ -142,14 +145,14 @@ def _nodule_row(
         "reader_status": [],
     }
     contours = [contour for reader in annotations.values() for contour in reader]
-    for axis, center, values in (
+    for axis, center_key, values in (
         ("row", "center_row_px", np.concatenate([contour.rows for contour in contours])),
         ("column", "center_column_px", np.concatenate([contour.columns for contour in contours])),
         ("z_mm", "center_z_mm", np.array([contour.z_mm for contour in contours])),
     ):
         row[f"min_{axis}"] = values.min()
         row[f"max_{axis}"] = values.max()
-        row[center] = (values.min() + values.max()) / 2
+        row[center_key] = (values.min() + values.max()) / 2
     for rating in RATINGS:
         value = _NO_CALCIFICATION if rating == "calcification" else nodule.get("texture", _SOLID)
         row[f"{rating}_values"] = [value] * len(ids)

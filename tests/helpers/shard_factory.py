@@ -93,7 +93,9 @@ def cube_fields(data_kind: str = "phantom") -> tuple[SampleField, ...]:
 def make_cube(number: int, spec: CubeSpec, radius_mm: float | None = None) -> Sample:
     """Return a ball in noise, on a grid of 1 mm; each reader's mask is a slightly different ball.
 
-    Without `radius_mm`, radius and ratings are random. With it, balls above 5 mm are malignant.
+    Without `radius_mm`, radius and ratings are random. With it, the malignancy is 5 for a radius
+    above 5 mm, else 1. In uncovered slices, masks are empty and the image repeats the nearest
+    covered slice.
     """
     rng = np.random.default_rng([spec.seed, number])
     radius = rng.uniform(3, 8) if radius_mm is None else radius_mm

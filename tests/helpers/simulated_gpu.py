@@ -150,7 +150,7 @@ def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> 
         raise RuntimeError("Cannot re-initialize CUDA in forked subprocess (simulated)")
     _refuse_mixed_devices(operation, args, kwargs)
     if operation.overloadpacket in _RESHAPING_IN_PLACE:
-        # The wrapper has a shape of its own, which must follow that of its values.
+        # A `GpuTensor` has a shape of its own. This reshapes it; the call below, its values.
         with no_dispatch():
             operation(*args, **kwargs)
 
@@ -161,7 +161,8 @@ def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> 
     if target == devices.CPU:
         return results
 
-    # An operation in place returns its own argument.
+    # An operation in place returns its own argument. So a result that is an input's values becomes
+    # that same input again, and only the others become a new `GpuTensor`.
     mutated_inputs = inputs if operation._schema.is_mutable else []
     input_by_host_id = {id(getattr(tensor, "on_host", tensor)): tensor for tensor in mutated_inputs}
 

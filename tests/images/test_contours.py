@@ -160,6 +160,7 @@ def test_masks_equal_pylidcs_boolean_mask():
         ours = contours[str(annotation.id)]
         z_mm = z_by_series[annotation.scan.series_instance_uid]
         box = contour_box(ours, z_mm)
+        # pylidc's axes are (row, column, slice), and its ranges include their upper end.
         rows, columns, slice_range = ((low, high + 1) for low, high in annotation.bbox_matrix())
         assert box == (slice_range, rows, columns)
         theirs = annotation.boolean_mask().transpose(2, 0, 1)

@@ -120,6 +120,8 @@ def test_a_header_that_names_a_file_elsewhere_is_refused(tmp_path, suffix):
     (tmp_path / "secret.raw").write_bytes(VOLUME.tobytes())
     (tmp_path / "images").mkdir()
     path = write(tmp_path / "images" / f"a{suffix.lower()}", VOLUME)
+    # Keep only the header, and point it to the secret. An NRRD's header ends at an empty line; an
+    # .mhd file is all header, and its last line names the file of its voxels.
     head = path.read_bytes().split(b"\n\n")[0].decode("latin-1").splitlines()
     if suffix == ".mhd":
         head[-1] = "ElementDataFile = ../secret.raw"

@@ -20,4 +20,5 @@ def test_a_mass_at_the_wall_is_inside_the_filled_lungs():
     trachea = (x - 60) ** 2 + (y - 45) ** 2 < 2**2
     filled = fill_sides((lungs & ~mass) | trachea, middle=60)
     assert filled[lungs].mean() > 0.97
+    # These columns lie between the first lung, which ends at 54, and the trachea, from 59 on.
     assert not filled[:, 20:70, 56:59].any(), "nothing between the lungs"

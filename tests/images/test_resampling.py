@@ -154,7 +154,9 @@ def ball_mask(geometry, radius_mm):
     st.tuples(*[st.floats(-0.5, 0.5)] * 3),
 )
 def test_a_mask_keeps_its_volume(spacing, radius_mm, phase):
+    """A ball is resampled to a grid of 1 mm, which `phase` shifts by up to half a voxel."""
     spacing_z, spacing_xy = spacing
+    # 24 mm and 5 voxels along each axis: room for the largest ball, and an empty border.
     shape = (int(24 / spacing_z) + 5, *[int(24 / spacing_xy) + 5] * 2)
     geometry = box_geometry(shape, (spacing_z, spacing_xy, spacing_xy))
     mask = ball_mask(geometry, radius_mm)

@@ -124,9 +124,13 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
     headers = series_headers(header_table(scan.rows, scan.root), UID)[box[0]]
     ranges = [side.indices(length)[:2] for side, length in zip(box, values.shape, strict=True)]
     geometry = scan.geometry.part(ranges)
+    # Moved from the upright grid back to the tilted slices, it is nearly the ball that was written.
     stored = np.concatenate([on_stored_slice(mask, geometry, header) for header in headers])
-    assert stored.shape == masks[box[0]].shape
-    assert (stored != masks[box[0]]).sum() < 0.05 * masks.sum()
+    written = masks[box[0]]
+    assert stored.shape == written.shape
+    assert (stored != written).sum() < 0.05 * masks.sum()
+
+    # Saved as a SEG and read again, it is the upright ball.
     seg = make_nodule_seg(
         headers,
         stored[None],
@@ -149,7 +153,9 @@ def test_contours_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):
         if mask.any():
             # At a level near 0, the line runs along the first pixels outside the mask.
             (line,) = find_contours(np.pad(mask, 1).astype(float), 0.01)
+            # The last point repeats the first, and the padding has moved all of them by 1.
             rows, columns = np.rint(line[:-1].T - 1).astype(int)
-            contours.append(Contour(position[2], True, rows, columns))
+            is_inclusion = True
+            contours.append(Contour(position[2], is_inclusion, rows, columns))
     native = rasterize_readers([contours], scan.raster, margin_mm=2.0)
     check_ball(native.readers > 0, native.geometry)

@@ -151,7 +151,9 @@ def test_the_workload_and_peak_disk_of_all_of_lidc_idri():
     assert workload.items_per_job["predict_samples"] * 5 == pytest.approx(897)
     num_clicks = len(study.config.predict_samples.click_offsets_mm)
     samples_gb = 897 * (CUBE_MB + num_clicks * PREDICTION_MB) / 1e3
-    assert workload.peak_disk_gb == pytest.approx(128.4 * 559 / 1018 * 2 / 32 + samples_gb)
+    cohort_images_gb = 128.4 * 559 / 1018
+    images_at_once_gb = cohort_images_gb * 2 / 32
+    assert workload.peak_disk_gb == pytest.approx(images_at_once_gb + samples_gb)
 
 
 def test_phantoms_take_disk_space_and_local_files_are_already_there(tmp_path):

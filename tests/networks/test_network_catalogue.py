@@ -97,7 +97,7 @@ def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, 
     assert logits.shape == target.shape
     assert torch.isfinite(logits).all()
 
-    # Random weights keep the gradients from cancelling.
+    # Each logit gets a random factor, because the gradients of a plain sum can cancel.
     loss = (logits * torch.randn_like(logits)).sum()
     if isinstance(network, HasSegmentationLoss):
         loss = loss + training_loss(network, image, target)

@@ -117,7 +117,8 @@ def test_a_submission_with_series_numbers_is_mapped_to_uids_and_scored(tmp_path)
     measurements = protocol.measure(PaperInputs(files=tmp_path))
     # The strongest candidate lies on an excluded finding, and the other two on the nodules.
     assert measurements["cpm"].value == 1
-    # One false positive in two scans comes first, so two of the seven rates find nothing.
+    # Without exclusions, it is a false positive: 1/2 per scan before any nodule is found. The CPM
+    # is the mean sensitivity at seven such rates, and at the lowest two (1/8, 1/4) that is 0.
     assert measurements["cpm_without_exclusions"].value == pytest.approx(5 / 7)
 
     (tmp_path / "dpn26bs32.csv").write_text(f"{submission}4\t0\t0\t0\t0.1\n")

@@ -233,7 +233,8 @@ def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, s
     In that scan, it is measured in the record's overview, with voxels of 2 mm.
     """
     place_before = tuple(np.add(NODULE_LPS_MM, TABLE_SHIFT_MM))
-    first = reader.read(years_earlier(scaled(present, 1 / 4), 2), points_lps_mm=[place_before])
+    two_years_ago = years_earlier(scaled(present, 1 / 4), 2)
+    first = reader.read(two_years_ago, points_lps_mm=[place_before])
     records = {
         "last": record,
         "first": record_scan(first.scan, first.lungs, first.findings),
@@ -246,6 +247,7 @@ def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, s
 
     write_table(timeline_rows(loaded, segmenter), tmp_path / "timeline.csv", "nodule_timeline")
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
+    # The rows are in the order of their dates: first, middle, last.
     assert timeline["nodule"].tolist() == [1, 1, 1], "the same nodule on all three dates"
     assert datetime.date.fromisoformat(timeline["date"][2]) == record.examination.date
     assert timeline["rank"].isna().tolist() == [False, True, False]
@@ -281,6 +283,7 @@ def test_a_real_scan_warped_by_up_to_20_mm_is_registered_within_2_mm(record):
 
     voxels = np.argwhere(record.lungs.mask)[::5000]
     points = [record.lungs.geometry.index_to_lps(voxel).tolist() for voxel in voxels]
+    # `Resample` takes a point's value from where the warp sends it: that is its earlier place.
     expected = np.array([warp.TransformPoint(point) for point in points])
     registered = np.array([registration.estimate(point) for point in points])
     assert np.linalg.norm(points - expected, axis=1).mean() > 4, "the error without registration"

@@ -52,13 +52,15 @@ def test_every_map_is_highest_on_the_spot_that_makes_the_logit():
     methods = ["grad_cam", "cam", "occlusion"]
     maps = explain_crop(Smoother(), *bright_spot(), methods=methods, patch_vox=PATCH_VOX)
     assert list(maps) == methods
-    # Nothing outside the spot raises the logit, but a patch can extend beyond its edge.
+    # The spot is [4:8, 4:8, 8:12]. Nothing outside it raises the logit, but a patch of 4 voxels can
+    # extend 3 beyond its edge.
     _, is_near = bright_spot(np.s_[1:11, 1:11, 5:15])
+    middle_of_spot = np.s_[5:7, 5:7, 9:11]
     for method, heat_map in maps.items():
         assert heat_map.shape == SHAPE, method
         assert heat_map.min() >= 0, method
         assert heat_map[~is_near].max() <= 1e-6, method
-        assert heat_map[5:7, 5:7, 9:11].min() > 0.5 * heat_map.max(), method
+        assert heat_map[middle_of_spot].min() > 0.5 * heat_map.max(), method
 
 
 def test_the_coarsest_layer_is_the_one_that_halves_the_input():

@@ -146,6 +146,7 @@ def assert_the_nodule_is_reported(out):
     assert findings["center_lps_mm"][0] == pytest.approx([57.9, 85.3, -115.0], abs=3)
     assert findings["texture"].tolist() == ["solid"]
     assert (out / "finding-1.seg.dcm").is_file()
+    # The SR's last container starts with the text on what the models are known to miss.
     evaluations = pydicom.dcmread(out / "finding.sr.dcm").ContentSequence[-1]
     assert evaluations.ContentSequence[0].TextValue == KNOWN_MISSES
 
@@ -186,6 +187,7 @@ def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
     """Three algorithms segmented this tumour three times each; our segmenter never saw it."""
     folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz").folder
     read_scan(image=folder, out_folder=tmp_path / "out", config=ReadingConfig())
+    # A finding's SEG has two segments: the mask as readers would draw it, then the tight one.
     tight = planes_of(tmp_path / "out" / "finding-1.seg.dcm", segment=2)
     others = [planes_of(path) for path in folder.glob("*/seg/*.dcm")]
     assert len(others) == 9

@@ -63,7 +63,11 @@ def slices_near_nodules(series: AnnotatedSeries) -> list[int]:
 
 
 def _draw_image(series: AnnotatedSeries) -> np.ndarray:
-    """Return all slices of a series: int16 (slice, row, column) [HU]."""
+    """Return all slices of a series: int16 (slice, row, column) [HU].
+
+    They show plain lung, and a nodule wherever at least half of its readers marked one. To stay
+    small, they end a margin after the last row and column of any nodule.
+    """
     num_rows = min(SLICE_SIDE, series.nodules["max_row"].max() + _MARGIN_PX)
     num_columns = min(SLICE_SIDE, series.nodules["max_column"].max() + _MARGIN_PX)
     image = np.full((len(series.z_mm), num_rows, num_columns), _LUNG_HU, np.int16)

@@ -18,5 +18,6 @@ def test_the_report_says_which_maps_explain_nothing():
     )
     verdicts = {row["method"]: row["is_better"] for row in judge_heat_maps(tests)}
     assert verdicts == {"class activation map": "yes", "occlusion": "no: it explains nothing"}
+    # A verdict needs `bootstrap.MIN_PATIENTS`, which is 10.
     of_seven_patients = judge_heat_maps(tests[tests["patient_id"].isin(list("abcdefg"))])
     assert {row["is_better"] for row in of_seven_patients} == {"too few patients"}

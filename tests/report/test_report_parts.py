@@ -48,8 +48,9 @@ def test_a_contour_encloses_the_masks_area():
     mask = np.zeros((40, 80, 80), bool)
     mask[20, 30:50, 35:45] = True
     view = pictures.choose_view(mask, mask)
-    first = pictures.contour_path(mask, view).split("M")[1].rstrip("Z")
-    points = np.array([[float(v) for v in pair.split()] for pair in first.split("L")])
+    # The path has an outline "Mx yLx y..Z" for each plane, the axial one first.
+    axial = pictures.contour_path(mask, view).split("M")[1].rstrip("Z")
+    points = np.array([[float(v) for v in pair.split()] for pair in axial.split("L")])
     x, y = points.T
     # The shoelace formula.
     area = abs(np.dot(x, np.roll(y, 1)) - np.dot(y, np.roll(x, 1))) / 2

@@ -25,9 +25,10 @@ def test_ratings_are_shown_with_the_known_diagnoses(tmp_path):
     diagnoses["diagnosis"] = ["benign", "malignant, primary", "malignant, metastatic", "unknown"]
     section = Ratings(ReportInputs(tables=tables | {"diagnoses": diagnoses})).build()
     aurocs, characteristics, by_diagnosis = section.tables
+    # 2 sources of masks x 3 kinds of AUROC x (4 predictors + the model's gain over 3 of them).
     assert len(aurocs.rows) == 42
     assert len(characteristics.rows) == 2 * 9  # sources of masks, ratings
-    assert len(by_diagnosis.rows) == 6
+    assert len(by_diagnosis.rows) == 6  # for each source of masks: model, readers, diameter
 
 
 @pytest.mark.parametrize(("data_kind", "num_figures"), [("scan", 2), ("pasted", 1)])

@@ -86,11 +86,12 @@ def assert_same_arrays(stored, index, sample):
     box = tuple(map(slice, start, start + sample.shape_vox))
 
     def as_given(array):
+        """Undo the centring and the flips."""
         return flip_array(array[..., *box], sample.geometry.canonical_flips())
 
     coverage = np.ones(sample.shape_vox) if sample.coverage is None else sample.coverage
     assert np.array_equal(as_given(stored.coverage(index)), coverage)
-    assert stored.coverage(index).sum() == coverage.sum()
+    assert stored.coverage(index).sum() == coverage.sum()  # so it is 0 outside the box
     assert stored.image(index).dtype == sample.image.dtype
     assert np.array_equal(as_given(stored.image(index)), sample.image)
     assert np.array_equal(as_given(stored.readers(index)), sample.readers)
@@ -102,12 +103,14 @@ def assert_boxes_keep_their_place_in_lps(stored, index, sample):
     """Check that a sample's stored boxes have the same place in LPS as those that it was given."""
     assert np.array_equal(stored.direction[index].reshape(3, 3), np.eye(3))
     boxes = stored.columns["boxes"][index]
+    is_filler = np.isnan(boxes).all(axis=1)
     # Two corners (z, y, x) each. Boxes count from a voxel's edge, and indices from its centre.
-    corners = boxes[~np.isnan(boxes).all(axis=1)].reshape(-1, 2, 3) - 0.5
+    corners = boxes[~is_filler].reshape(-1, 2, 3) - 0.5
     after_mm = stored.origin_lps_mm[index] + (corners * stored.spacing_zyx_mm)[..., ::-1]
     given_corners = sample.labels["boxes"].reshape(-1, 3) - 0.5
     before_mm = [sample.geometry.index_to_lps(corner) for corner in given_corners]
     before_mm = np.reshape(before_mm, (-1, 2, 3))
+    # A flip exchanges a box's two ends along that axis, so the lower and upper ones are compared.
     assert np.allclose(after_mm.min(axis=1), before_mm.min(axis=1))
     assert np.allclose(after_mm.max(axis=1), before_mm.max(axis=1))
 

@@ -23,6 +23,7 @@ def test_with_sacct_a_failed_job_is_retried_and_both_are_charged_to_the_account(
     accounting, tiny_copy
 ):
     """A failed job is submitted again, and the end of the second one is detected."""
+    # Without their results, these rules must run again.
     for rule in ("check_samples", "accept_samples"):
         shutil.rmtree(tiny_copy / "results" / rule)
     with submitting(tiny_copy, ACCEPTED, *TOO_LITTLE_MEMORY, has_accounting=True) as process:
@@ -31,5 +32,7 @@ def test_with_sacct_a_failed_job_is_retried_and_both_are_charged_to_the_account(
     argv = ("sacct", "-n", "-X", "-P", "-o", "JobID,State,Account", "-j")
     lines = accounting.run(*argv, ",".join(submissions(tiny_copy))).stdout.splitlines()
     rows = [line.split("|") for line in lines]
-    assert [row[1].split()[0] for row in rows] == ["FAILED", "COMPLETED"]
-    assert {row[2] for row in rows} == {ACCOUNT}
+    states = [row[1].split()[0] for row in rows]
+    assert states == ["FAILED", "COMPLETED"]
+    accounts = {row[2] for row in rows}
+    assert accounts == {ACCOUNT}

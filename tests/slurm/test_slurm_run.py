@@ -39,7 +39,7 @@ def test_the_tables_equal_those_of_the_local_run_except_for_times_and_memory(slu
             )
         else:
             assert COST_COLUMNS & set(on_slurm.columns), name
-        if name.endswith("times.csv"):  # the longest first
+        if name.endswith("times.csv"):  # its rows are sorted by time, so their order can differ
             on_slurm, local = (
                 table.sort_values("rule", ignore_index=True) for table in (on_slurm, local)
             )

@@ -169,6 +169,7 @@ def test_each_faulty_lidc_series_gets_the_decision_that_the_step_documents(tmp_p
     nodules = nodules[nodules["series_uid"] == series["series_uid"]].itertuples()
     rows = [listed_nodule(row.sample_id, row.min_z_mm, row.max_z_mm) for row in nodules]
     rows = rows or [listed_nodule("n", z_mm[half], z_mm[half + 2])]
+    # The duplicates' real places are unknown, so every third position from the middle on gets one.
     doubled = [z_mm[half + 3 * index] for index in range(num_doubled)]
     finding, kept = check(tmp_path, z_mm + doubled, rows)
     assert finding.num_doubled == finding.num_doubled_different == num_doubled
@@ -323,6 +324,7 @@ def test_uneven_slices_throughout_exclude_the_series(tmp_path):
 def test_a_gantry_tilt_is_measured_and_repaired_unless_it_is_slight(tmp_path, angle_deg, decision):
     paths = write_series(tmp_path / "images", EVEN_Z_MM)
     for z_mm, path in zip(EVEN_Z_MM, paths, strict=True):
+        # The slices' corner, usually at x = -20 and y = -30 mm, moves along y as they rise.
         y = -30 + z_mm * np.tan(np.radians(angle_deg))
         edit(path, ImagePositionPatient=[-20.0, round(y, 6), z_mm])
     findings, _ = run_check(
@@ -471,10 +473,12 @@ def test_padding_is_what_lies_in_the_declared_range_or_below_the_hu_limit(tmp_pa
     data.add_new("PixelPaddingValue", "US", 63536)
     data.add_new("PixelPaddingRangeLimit", "US", 63586)
     data.save_as(paths[0])
+    # With an intercept of 500, no pixel is below the limit of -1500 HU: only the range counts.
     _, is_padding = read_all(paths)
     assert np.argwhere(is_padding[0]).tolist() == [[0, 0], [0, 1]]
+    # With one of 50, all four are below it.
     edit(paths[0], RescaleIntercept=50)
-    _, is_padding = read_all(paths)  # -1600 + 50 is below the limit of -1500
+    _, is_padding = read_all(paths)
     assert np.argwhere(is_padding[0]).tolist() == [[0, 0], [0, 1], [0, 2], [0, 3]]
 
 
@@ -556,9 +560,15 @@ ORIGIN = (-20.0, -30.0)
 
 
 def volume_case(tmp_path, direction=(1, 1, 1), suffix=".nii.gz", **changes):
-    """Check a cut-out of rows 2-8, columns 1-9, slices 4-9; return finding, slices, path."""
+    """Check a cut-out of rows 2-8, columns 1-9, slices 4-9; return finding, slices, path.
+
+    `direction` has the signs of its axes x, y and z; with -1 for z, slice 9 is stored first.
+    Of `changes`, `origin` and `spacing_xyz` go into the file, and all others into its row of the
+    table `files`.
+    """
     direction = np.diag(direction).astype(float)
     array = (np.arange(6 * 7 * 9).reshape(6, 7, 9) - 500).astype(np.int16)
+    # From the series' origin, 1 column and 2 rows of 0.7 mm each.
     origin = (
         ORIGIN[0] + 1 * 0.7 * direction[0, 0],
         ORIGIN[1] + 2 * 0.7 * direction[1, 1],

@@ -66,6 +66,7 @@ def test_a_series_is_pseudonymised_and_the_changes_are_listed(tmp_path):
     assert first.file_meta.MediaStorageSOPInstanceUID == first.SOPInstanceUID
     actions = removed[removed["file"] == removed["file"].iloc[0]].set_index("keyword")["action"]
     assert actions["PatientName"] == "changed"
+    # This element is usually kept, but in `IDENTITY` it holds the patient's name.
     assert "named the patient" in actions["ManufacturerModelName"]
 
 
@@ -134,9 +135,9 @@ def test_a_name_hidden_outside_the_pixel_values_is_removed(tmp_path, syntax, is_
         np.random.default_rng(0).integers(-2048 * is_signed, 2047, drawn.shape).astype(np.int16)
     )
     bits = {"BitsStored": 12, "HighBit": 11, "PixelRepresentation": is_signed}
-    (path,) = write_series(
-        tmp_path / "in", [0.0], [(pixels & 0x0FFF) | (drawn.astype(np.int16) << 12)]
-    )
+    low_12_bits = pixels & 0x0FFF
+    name_in_bit_12 = drawn.astype(np.int16) << 12
+    (path,) = write_series(tmp_path / "in", [0.0], [low_12_bits | name_in_bit_12])
     recode(path, syntax)
     data = pydicom.dcmread(path)
     for keyword, value in bits.items():

@@ -39,7 +39,7 @@ def summary():
 
 
 def test_dice_against_the_other_readers_and_its_paired_difference(summary):
-    """In `make_scores`, the readers add 0.025 to the base on average, and the model 0.1 more."""
+    """`make_scores` has a mean base Dice of 0.73. Readers add 0.025, and the model 0.1 more."""
     others = summary.xs("others", level="reference")
     assert others.loc["dice", "value"] == pytest.approx(0.73 + 0.1 + 0.025)
     assert others.loc["reader_dice", "value"] == pytest.approx(0.73 + 0.025)
@@ -89,13 +89,14 @@ def test_seeds_are_averaged_within_nodules_and_folds_pooled():
 @pytest.mark.slow
 def test_a_comparison_without_the_models_dice_is_dropped_for_the_reader_too():
     scores = make_scores()
+    # "others4" is the consensus without reader 4; both the model and reader 4 are compared with it.
     lost = (scores["sample_id"] == "nodule00") & (scores["reference"] == "others4")
     scores.loc[lost & (scores["subject"] == "model"), "dice"] = np.nan
     # If this Dice counted, the difference would exceed the 0.1 of `make_scores`.
     scores.loc[lost & (scores["subject"] == "reader4"), "dice"] = 0.0
     row = by_measure(scores).loc[("dice_difference", "others")]
     assert row["value"] == pytest.approx(0.1)
-    assert row["num_nodules"] == 4
+    assert row["num_nodules"] == 4  # all: that nodule still has its three other comparisons
 
 
 @pytest.mark.slow

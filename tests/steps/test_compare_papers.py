@@ -66,7 +66,7 @@ def test_our_result_is_given_in_the_papers_metric(papers):
     assert dice["our_low"] < dice["our_value"] < dice["our_high"]
     assert (dice["our_num_nodules"], dice["our_num_patients"]) == (20, 10)
     iou = ours.loc[("DGCA V-Net (2025)", "IoU"), "our_value"]
-    # The same four values of Dice, each turned into an IoU.
+    # The base cycles through 0.70, 0.72, 0.74 and 0.76. Each Dice is turned into an IoU.
     dices = [0.7 + 0.02 * k + 0.15 for k in range(4)]
     assert iou == pytest.approx(sum(d / (2 - d) for d in dices) / 4)
 
@@ -81,6 +81,7 @@ def test_our_readers_agreement_is_shown_by_the_definition_nearest_to_the_papers(
 def test_a_topic_without_a_run_of_ours_has_a_reason_in_place_of_our_value(papers):
     rest = papers[papers["topic"] != "segmentation"]
     assert rest["our_value"].isna().all()
+    # `OTHER_TASKS` has one fixed reason per topic; that of "distribution" names the missing run.
     tasks = rest[rest["topic"] != "distribution"]
     reasons = tasks.groupby("topic")["no_value_reason"].unique().explode()
     assert reasons.to_dict() == OTHER_TASKS

@@ -70,6 +70,7 @@ def test_inverted_cases_are_found():
     assert cases.loc[~is_inverted, "is_suspect"].mean() < 0.03
     summary = inverted_summary(annotations, cases, BOOTSTRAP)
     shares = summary[summary["statistic"] == "inverted_share_of_early"]
+    # One share for lobulation, and one for spiculation.
     assert shares["value"].tolist() == pytest.approx([0.25, 0.25], abs=0.05)
 
 
@@ -104,7 +105,9 @@ def test_lidc_has_far_fewer_inverted_cases_than_the_100_that_tcia_reports(real_d
     cases, summary = run_compare_ratings(real_tables(), tmp_path)
     shares = summary[summary["statistic"] == "inverted_share_of_early"].set_index("rating")
     assert (shares["high"] < 0.07).all()  # TCIA's 100 of 399 would be 0.25
+    # Only early cases are said to be inverted, so the later ones show the rate of false alarms.
     later_suspect_share = cases[~cases["is_early"]]["is_suspect"].mean()
     assert cases[cases["is_early"]]["is_suspect"].mean() < later_suspect_share + 0.02
+    # Both ratings rise with malignancy, in early and later cases; on inverted scales they'd fall.
     correlations = summary[summary["statistic"].str.startswith("correlation")]["value"]
     assert (correlations > 0.3).all()

@@ -57,7 +57,11 @@ def make_ensemble(kind, lift, **options):
 
 @pytest.fixture
 def study(tmp_path):
-    """Freeze the plan, and return a function from scores to the step's tables."""
+    """Freeze the plan, and return a function from scores to the step's tables, as in `TABLES`.
+
+    It takes the scores of `runs` on the folds, and those of `ensembles` on the test set. Each
+    ensemble is logged as an access to the test set.
+    """
     frozen_plan = freeze(tmp_path)
     access_log = tmp_path / "test_set_accesses"
 
@@ -65,6 +69,7 @@ def study(tmp_path):
         frozen = read_frozen_plan(frozen_plan)
         for ensemble in ensembles:
             experiment = ensemble["experiment"].iloc[0]
+            # The plan's file stands in for the predictions, which these tests don't have.
             log_test_set_access(access_log, experiment, predictions=[frozen_plan], frozen=frozen)
         samples = {
             "sample_id": runs[0]["sample_id"].unique(),
@@ -292,9 +297,11 @@ def test_the_p_value_and_the_interval_agree():
     bootstrap = Bootstrap(resamples=1999, seed=3)
     mean = bootstrap.mean(values, patients)
     outcomes = set()
-    # Put minus the margin just above, and then just below, the interval's lower end.
+    # The model is not inferior if the interval's lower end is above -margin. Each margin is chosen
+    # so that the lower end is `gap` above that limit: too low twice, then high enough twice.
     for gap in (-0.004, -0.001, 0.001, 0.004):
         margin = gap - mean.low
+        # The test is one-sided, so 0.025 corresponds to one end of the 95 % interval.
         is_significant = non_inferiority_p(values, patients, margin, bootstrap) < 0.025
         assert is_significant == (mean.low > -margin)
         outcomes.add(is_significant)
@@ -304,9 +311,9 @@ def test_the_p_value_and_the_interval_agree():
 @given(st.lists(st.floats(-5, 5), min_size=1, max_size=4, unique=True), st.floats(-6, 6))
 def test_a_value_falls_into_one_group_whose_label_holds_it(edges, value):
     edges = sorted(round(edge, 1) for edge in edges)
-    order = int(np.digitize(value, edges))
-    assert order == sum(value >= edge for edge in edges)
-    label = level_label(edges, order)
+    group_index = int(np.digitize(value, edges))
+    assert group_index == sum(value >= edge for edge in edges)
+    label = level_label(edges, group_index)
     assert label.startswith("below") == (value < edges[0])
     assert label.endswith("or more") == (value >= edges[-1])
 

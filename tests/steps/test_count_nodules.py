@@ -91,9 +91,11 @@ def test_a_mark_that_overlaps_two_nodules_counts_for_both():
 def test_nodules_with_four_readers_in_only_one_grouping_are_listed_with_the_reason():
     """Three nodules have four readers in only one of the two groupings, each for its own reason.
 
-    Marks 3 and 4 are by the same reader; 8 and 9 are one reader's pieces; pylidc lacks h.
+    Marks 3 and 4 are by the same reader; 8 and 9 are one reader's pieces; pylidc lacks h, as it
+    does marks that aren't rated. The nodule of a to d is the same in both, and so isn't listed.
     """
     by_pylidc = nodules(["1", "2", "3", "4"], ["5", "6", "7", "8", "9"], list("abcd"), list("efg"))
+    # Each mark has the same id in the XML as in pylidc. Only the sessions of 1 to 4 matter.
     xml_of = {name: name for names in by_pylidc["annotation_ids"] for name in names}
     by_reader = nodules(["1", "2", "3"], ["4"], ["5", "6", "7", "8+9"], list("abcd"), list("efgh"))
     session_of = dict.fromkeys(xml_of, 1) | {"1": 1, "2": 2, "3": 3, "4": 3}
@@ -117,8 +119,8 @@ def test_the_count_nearest_to_the_papers_is_marked_and_the_differences_are_shown
     def count(definition, num, num_by_four):
         return Count.of_sizes(definition, pd.Series([4] * num_by_four + [1] * (num - num_by_four)))
 
-    candidates = [count("one", 90, 39), count("two", 101, 50), count("three", 95, 40)]
-    compared = compare_counts(candidates, Publication("A paper", 100, marked_by_all=40))
+    alternatives = [count("one", 90, 39), count("two", 101, 50), count("three", 95, 40)]
+    compared = compare_counts(alternatives, Publication("A paper", 100, marked_by_all=40))
     table = check_table(funnel_table([("A", compared)]), "funnel", "test")
     assert table["definition"].tolist() == ["A paper", "one", "two", "three"]
     assert table["difference"].tolist()[1:] == [-10, 1, -5]

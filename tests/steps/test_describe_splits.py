@@ -89,6 +89,7 @@ def inputs(tmp_path):
     for table, rows in {"nodules": nodules, "splits": splits, "findings": findings}.items():
         write_table(fill_rows(table, rows), tmp_path / f"{table}.csv", table)
     headers = [{"series_uid": uid, "header": header(values)} for uid, values in HEADERS.items()]
+    # Each header is there twice, as for a series of two slices.
     pq.write_table(pa.Table.from_pylist(headers * 2), tmp_path / "headers.parquet")
     runs = [fill_rows("scores", score_rows(seed)) for seed in (0, 1)]
     return {

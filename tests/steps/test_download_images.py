@@ -60,7 +60,7 @@ def test_a_shard_is_downloaded_completely_with_its_manifest_and_table_of_files(s
     assert shard.stray_files() == []
     assert not (shard.results / ".partial").exists()
     manifest = read_table(shard.results / f"{SHARD}.manifest.csv", "manifest")
-    assert sorted(manifest["z_mm"]) == sorted(2 * Z_MM)
+    assert sorted(manifest["z_mm"]) == sorted(2 * Z_MM)  # the list twice, for the two series
     assert manifest["sop_instance_uid"].is_unique
     files = read_table(shard.results / f"{SHARD}.csv", "files")
     assert set(files["data_kind"]) == {"scan"}
@@ -91,6 +91,7 @@ def test_a_resumed_download_fetches_no_file_that_is_already_there(shard, monkeyp
 def test_a_verified_file_that_was_damaged_since_is_fetched_again(shard, monkeypatch):
     run_download(shard)
     before = shard.digests()
+    # Back in .partial, the shard looks like a download that stopped after its files were verified.
     partial = shard.results / ".partial" / SHARD
     partial.parent.mkdir()
     os.replace(shard.results / SHARD, partial)

@@ -101,7 +101,7 @@ def segment_image(path: Path, number: int) -> sitk.Image:
     ]
     indices.sort(key=lambda index: heights_mm[index])
     steps_mm = np.diff(heights_mm[indices])
-    assert np.ptp(steps_mm) < 1e-3
+    assert np.ptp(steps_mm) < 1e-3  # an image needs evenly spaced slices
 
     image = sitk.GetImageFromArray(seg.pixel_array[indices].astype(np.uint8))
     row_mm, column_mm = map(float, shared.PixelMeasuresSequence[0].PixelSpacing)
@@ -321,7 +321,7 @@ def test_nifti_masks_of_a_turned_series_are_on_the_grid_of_that_series(phantom, 
     path = next(out.rglob("*.consensus.nii.gz"))
     image = sitk.ReadImage(path)
     assert image.GetSize()[:2] == (512, 512)
-    assert image.GetDirection() == (-1, 0, 0, 0, -1, 0, 0, 0, 1)
+    assert image.GetDirection() == (-1, 0, 0, 0, -1, 0, 0, 0, 1)  # turned by 180 degrees around z
     assert bytes(nibabel.load(path).header["descrip"]).startswith(b"PHANTOM consensus")
     table = read_table(out / "masks.csv", "exported_masks")
     assert table["num_voxels"].iloc[0] == sitk.GetArrayFromImage(image).sum()
@@ -339,6 +339,7 @@ def test_nifti_of_uneven_slices_is_refused_unless_it_is_on_the_cubes_grid(phanto
     assert not out.exists()
 
     export(phantom.results, out, nodules=[UNEVEN], grid="cube")
+    # The files are named <sample_id>.<content>.nii.gz.
     contents = {path.name.split(".")[1] for path in (out / UNEVEN).iterdir()}
     assert contents == {"consensus", "prediction", "probability", "image"}
 

@@ -78,7 +78,10 @@ def run_bundle(bundle: Path, image: Path, point_lps_mm, out: Path) -> Path:
 
 
 def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
-    """Return the mask that Quorum predicts without flips."""
+    """Return the mask (z, y, x) that Quorum predicts for the first cube, without flips.
+
+    The network sees a crop that is centred on `click_vox` (z, y, x).
+    """
     calibration = model.calibration_as(NoduleCalibration)
     operating_point = calibration.operating_point()
     start = np.round(click_vox - (np.array(model.settings.crop_vox) - 1) / 2).astype(int)

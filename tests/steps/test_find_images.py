@@ -66,6 +66,7 @@ def test_dicom_is_found_in_any_layout_under_any_name(tmp_path, layout, suffix):
 
 
 def test_luna16_is_read_as_it_is_and_its_lung_masks_are_not(tmp_path):
+    """LUNA16 names a scan and its lung mask alike. The scan is in a folder `subset<number>`."""
     root = tmp_path / "root"
     write_volume(root / "subset3" / f"{SERIES_UID}.mhd", HU)
     write_volume(root / "seg-lungs-LUNA16" / f"{SERIES_UID}.mhd", HU)
@@ -97,6 +98,7 @@ def test_every_file_that_is_not_used_has_its_reason(tmp_path):
     write_series(root / "other", [0.0], SeriesInstanceUID="1.2.3.4")
     write_series(root / "phantom", [0.0], QualityControlImage="YES")
     write_series(root / "named", [0.0], SeriesDescription="Quorum phantom")
+    # A UID of the kind that phantoms have doesn't by itself make a phantom.
     write_series(root / "random", [0.0], SeriesInstanceUID="2.25.123")
     write_series(root / "no_uid", [0.0], SOPInstanceUID="../../etc")
     # This copy is found first, so its original, 1-006.dcm, counts as the duplicate.
@@ -131,9 +133,11 @@ def test_symbolic_links_are_followed_without_loops_or_duplicates(tmp_path):
     outside = tmp_path / "outside"
     paths = write_series(root / "in", EVEN_Z_MM)
     foreign = write_series(outside, EVEN_Z_MM, SeriesInstanceUID=SECOND_UID)
+    # Links to a folder outside, to one that is already inside, and back to the root.
     (root / "folder").symlink_to(outside)
     (root / "again").symlink_to(root / "in")
     (outside / "loop").symlink_to(root)
+    # One slice becomes a link to a file outside.
     paths[0].rename(tmp_path / "elsewhere.bin")
     paths[0].symlink_to(tmp_path / "elsewhere.bin")
     files, unused = find(tmp_path, root)

@@ -38,7 +38,11 @@ def nodules():
 
 
 def pylidc_rule(points: list[np.ndarray], tolerance: float) -> np.ndarray:
-    """Return each annotation's group by pylidc 0.2.3's loop, given each one's points (n, 3)."""
+    """Return each annotation's group by pylidc 0.2.3's loop, given each one's points (n, 3).
+
+    Annotations whose nearest points are within the tolerance are joined. The tolerance shrinks
+    until no group has more than four, the number of readers, or until it is below 0.1.
+    """
     number = len(points)
     distances = np.zeros((number, number))
     for i in range(number):
@@ -208,10 +212,12 @@ def differing_series(uids, nodules) -> list[str]:
 
 @pytest.mark.slow
 def test_pylidc_itself_gives_the_same_groups_for_a_selection_of_series(nodules):
-    sizes = nodules.groupby("series_uid")["num_annotations"].sum()
+    num_annotations = nodules.groupby("series_uid")["num_annotations"].sum()
     unresolved = set(nodules.loc[nodules["is_unresolved"], "series_uid"])
-    # The three smallest unresolved series, and 26 more with at most 12 annotations, which are fast.
-    few = sizes[sizes.index.isin(unresolved)].sort_values().index[:3]
-    sample = sizes[(sizes <= 12) & ~sizes.index.isin(unresolved)].index[::25]
-    assert len(sample) > 20
-    assert differing_series([*few, *sample], nodules) == []
+    is_unresolved = num_annotations.index.isin(unresolved)
+    # Series with few annotations are fast: the three unresolved ones with the fewest, and every
+    # 25th of the others with at most 12.
+    unresolved_uids = num_annotations[is_unresolved].sort_values().index[:3]
+    resolved_uids = num_annotations[(num_annotations <= 12) & ~is_unresolved].index[::25]
+    assert len(resolved_uids) > 20
+    assert differing_series([*unresolved_uids, *resolved_uids], nodules) == []

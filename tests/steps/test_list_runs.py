@@ -71,7 +71,10 @@ def tables_of(folder, *records) -> tuple[pd.DataFrame, pd.DataFrame]:
 
 
 def test_a_row_holds_the_runs_settings_costs_and_gains_in_dice(tmp_path):
-    """In `CALIBRATION`, flips raise the Dice from 0.70 to 0.75, postprocessing from 0.72."""
+    """The expected values are those of `make_record`.
+
+    Its `CALIBRATION` has a Dice of 0.75: 0.70 without flips, and 0.72 without postprocessing.
+    """
     runs, _ = tables_of(tmp_path, make_record("a"))
     row = runs.iloc[0]
     assert (row["network"], row["losses"], row["precision"]) == ("unet3d", "dice:1", "bf16")

@@ -48,13 +48,14 @@ def test_features_have_the_values_that_pyradiomics_published(real_data):
         for name in ("image", "label")
     )
     box = tight_box(label == 1, margin=0)
+    # MIRP's options for computing as PyRadiomics does.
     options = {"base_discretisation_method": "fixed_bin_size_pyradiomics", "ibsi_compliant": False}
     options |= dict.fromkeys(("glcm_spatial_method", "glrlm_spatial_method"), "3d_average")
     features = texture_features(image[box], label[box] == 1, 1.0, **options)
     features = {
         name: value for name, value in features.items() if not name.startswith(DEFINED_DIFFERENTLY)
     }
-    assert len(features) == 74
+    assert len(features) == 74  # so that none goes unchecked by being missing
     for name, value in features.items():
         family = FAMILIES[name.partition("_")[0]]
         table = pd.read_csv(folder / "baseline" / f"baseline_{family}.csv", index_col=0)["brain1"]
@@ -111,8 +112,8 @@ def test_features_on_which_readers_agree_predict_the_ratings(tmp_path):
         config=BootstrapConfig(bootstrap_resamples=100),
     )
     stability = read_table(tmp_path / "tables/radiomics_stability.csv", "radiomics_stability")
-    used = stability.set_index("feature")["num_folds"].to_dict()
-    assert used == {"far": 4, "noise": 0, "volume": 5}
+    num_folds_using = stability.set_index("feature")["num_folds"].to_dict()
+    assert num_folds_using == {"far": 4, "noise": 0, "volume": 5}
     summary = read_table(tmp_path / "tables/rating_summary.csv", "rating_summary")
     area = summary[(summary["measure"] == "auroc") & (summary["subject"] == "model")]
     assert area["value"].item() == 1, "these phantoms are suspicious by their size"

@@ -197,7 +197,7 @@ def test_a_point_gives_what_predict_samples_gives_on_the_same_crop(model, nodule
     assert prediction.probability.shape == CROP
     assert np.array_equal(nodule.crop_start, nodule.click_vox - np.array(CROP) // 2)
     crop = tuple(map(slice, nodule.crop_start, nodule.crop_start + CROP))
-    # It is stored as float16, with values below 0.001 as 0.
+    # predict_samples stores its probabilities as float16, with values below 0.001 as 0.
     assert np.abs(prediction.probability - nodule.probability[crop]).max() < 2e-3
     assert np.array_equal(prediction.image, nodule.image[crop])
     corner_lps_mm = nodule.geometry.index_to_lps(nodule.crop_start)
@@ -217,7 +217,7 @@ def test_the_library_returns_typed_findings_and_writes_nothing(model, chest, tmp
     assert finding.segmentation.measurements.volume_mm3 == 9**3
     assert finding.ratings is None
     assert reading.known_misses == KNOWN_MISSES
-    assert reading.limitations[0].startswith("Thick slices")
+    assert reading.limitations[0].startswith("Thick slices")  # those of `chest` are 5 mm apart
     (row,) = reading.table().to_dict("records")
     assert row["volume_mm3"] == 9**3
     assert row["lung_rads"] == finding.recommendations["lung_rads"].answer
@@ -541,7 +541,7 @@ def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
         Candidate((70, 0, 0), 0.9),
         Candidate((72, 1, 0), 0.8),  # in the same nodule
         Candidate((-70, 0, 0), 0.7),
-        Candidate((-70, 40, 0), 0.6),  # where nothing whole is segmented
+        Candidate((-70, 40, 0), 0.6),  # `draw_cube` fills its whole crop, so no nodule is whole
     ]
     detector = replace_detector(monkeypatch, candidates)
     findings = read(chest, detection_model=detector, config=CONFIG.replace(max_findings=1))
@@ -676,7 +676,10 @@ def test_a_lesion_of_40_mm_is_called_a_mass_and_gets_no_brock_risk(
 
 @pytest.mark.slow
 def test_a_new_nodule_is_ranked_before_an_unchanged_one(read, chest, out, monkeypatch):
-    """Both have one size. The one on the right, at x < 0, is less probable but new."""
+    """Both have one size. The one on the right, at x < 0, is less probable but new.
+
+    It was "absent" in the earlier scan. The other is "unclear" there, so it shows no change.
+    """
 
     def compare(_comparer, _earlier, later, days):
         return Change("absent" if later.center_lps_mm[0] < 0 else "unclear", days)

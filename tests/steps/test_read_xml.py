@@ -57,6 +57,7 @@ def reading(tmp_path_factory):
 
 def test_annotations_hold_session_ratings_and_ids(reading):
     annotations = reading["annotations"]
+    # In `READING`, a, b and c have contours, and a is rated 1, 2, 3, 4, 5, 1, 2, 3, 4.
     assert annotations["session"].tolist() == [1, 2, 2]
     assert annotations["mark_id"].tolist() == ["a", "b", "c"]
     assert annotations["patient_id"].unique().tolist() == ["PATIENT-0000"]
@@ -121,6 +122,7 @@ def test_folder_zip_tar_and_any_order_give_the_same_bytes(tmp_path):
 
 
 def test_duplicate_files_and_chest_films_are_left_out_with_their_reason(tmp_path):
+    # The root element IdriReadMessage marks the reading of a chest film.
     files = FILES | {"tcia-lidc-xml/9.xml": message([], "1.2.3", root="IdriReadMessage")}
     xml = write_folder(tmp_path / "xml", files)
     by_file = read_all(read(tmp_path / "out", xml, (SERIES, "1.2.4")))["files"].set_index("file")
@@ -131,12 +133,14 @@ def test_duplicate_files_and_chest_films_are_left_out_with_their_reason(tmp_path
         "9.xml": False,
         "readme.txt": False,
     }
+    # Of two files with the same sessions, the one with the lower message UID is used.
     assert by_file.loc["185/2.xml", "reason"] == "same_as_another_file"
     assert by_file.loc["185/2.xml", "detail"] == "185/3.xml"
     assert by_file.loc["9.xml", "reason"] == "chest_film"
 
 
 def test_the_correction_replaces_its_original(tmp_path):
+    # The original has annotations; the correction has four blank sessions.
     files = {"157/161.xml": READING, "161-resubmitted-correction.xml": message([session()] * 4)}
     result = read_all(read(tmp_path / "out", write_folder(tmp_path / "xml", files)))
     assert len(result["annotations"]) == 0
@@ -187,6 +191,7 @@ def test_self_crossing_agrees_with_a_check_of_all_pairs_of_edges(points):
     st.lists(st.sampled_from([(1, 0), (0, 1), (1, 1), (1, -1), (-1, 0)]), min_size=3, max_size=12)
 )
 def test_self_crossing_agrees_with_that_check_for_steps_of_one_pixel(steps):
+    """The check is `any_edges_cross`, which tries all pairs of edges."""
     points = [(20, 20)]
     for step in steps:
         points.append((points[-1][0] + step[0], points[-1][1] + step[1]))

@@ -180,6 +180,7 @@ def test_sampled_masks_are_scored_as_a_distribution(score, of_test_set, tmp_path
     # `of_test_set` has three shifted copies of each mask.
     assert (distributions["num_samples"] == 3).all()
     assert (distributions["samples_diversity"] > 0).all()
+    # Without the pairs of a mask with itself, the diversities that are subtracted are larger.
     assert (distributions["ged_squared_distinct"] < distributions["ged_squared"]).all()
 
 

@@ -29,12 +29,14 @@ def write(path, mask, *, spacing=1.0, origin=ORIGIN, flips=(1, 1, 1)):
 
     Its place in the patient stays the same. `origin` is in LPS, and like `spacing` in mm.
     """
-    sides = np.array(mask.shape[::-1]) - 1
+    # SimpleITK orders the axes as (x, y, z).
+    last_indices = np.array(mask.shape[::-1]) - 1
     signs = np.array(flips[::-1])
     array = mask[:: flips[0], :: flips[1], :: flips[2]].astype(np.uint8)
     image = sitk.GetImageFromArray(np.ascontiguousarray(array))
     image.SetSpacing((spacing,) * 3)
-    image.SetOrigin(np.where(signs < 0, origin + sides * spacing, origin))
+    # A reversed axis starts at what was its last voxel.
+    image.SetOrigin(np.where(signs < 0, origin + last_indices * spacing, origin))
     image.SetDirection(np.diag(signs).astype(float).ravel())
     sitk.WriteImage(image, str(path))
     return path
@@ -74,6 +76,7 @@ def test_a_clicked_lesion_is_scored_as_by_score_structure_in_any_orientation(tmp
     prediction = ball((20, 26, 30), 7)
     masks = [write(tmp_path / f"r{k}.nii.gz", m | far, flips=flips) for k, m in enumerate(drawn)]
     table = scores(predicted(tmp_path / "p", {"point1": (prediction, (20, 25, 30))}), masks)
+    # In each voxel, bit k says whether reader k drew it.
     bits = sum(m.astype(np.uint8) << k for k, m in enumerate(drawn)).astype(np.uint8)
     expected = score_structure(
         {0.0: prediction},
@@ -119,7 +122,10 @@ def test_a_whole_scan_is_scored_by_lesion_and_stray_parts_are_counted(tmp_path):
 
 
 def test_the_summary_counts_lesions_found_missed_and_in_doubt(tmp_path):
-    """Four readers: two lesions that all marked, one of a single reader, and one missed."""
+    """All four readers marked three lesions, of which two are found. Only one marked a fourth.
+
+    Candidate 1 is exact, 2 is shifted, 3 is on the doubtful lesion and isn't counted, 4 is false.
+    """
     clear = ball((20, 25, 15), 6) | ball((20, 25, 45), 4) | ball((8, 8, 8), 3)
     doubtful = ball((34, 40, 8), 3)
     masks = [write(tmp_path / f"r{k}.nii.gz", clear | (doubtful & (k == 0))) for k in range(4)]
@@ -215,7 +221,7 @@ def test_bad_masks_folders_and_settings_are_refused(tmp_path):
         ([mask, other], "all on the same grid"),
         ([empty], "masks are empty"),
         ([tmp_path / "t.nii.gz"], "can't be read"),
-        ([mask] * 9, "9 masks"),
+        ([mask] * 9, "9 masks"),  # more readers than a byte has bits
     ):
         with pytest.raises(InputError, match=message):
             scores(folder, masks)

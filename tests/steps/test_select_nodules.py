@@ -40,8 +40,8 @@ def run_select_nodules(
 def adds_up(attrition: pd.DataFrame) -> bool:
     """Return whether each criterion starts with what the last one left, and loses what it drops."""
     chained = list(attrition["num_in"])[1:] == list(attrition["num_out"])[:-1]
-    differences = attrition["num_in"] - attrition["num_dropped"] == attrition["num_out"]
-    return chained and bool(differences.all())
+    is_balanced = attrition["num_in"] - attrition["num_dropped"] == attrition["num_out"]
+    return chained and bool(is_balanced.all())
 
 
 def local_files(series_uids, **volume) -> pd.DataFrame:

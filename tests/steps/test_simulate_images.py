@@ -246,19 +246,22 @@ def render_ball(attachment: str):
     # A chest whose right lung contains the image's centre.
     chest = make_chest(AXIAL_PIXELS * 0.7, (-150.0, 150.0), seeded_rng(0, "chest"))
     center_mm = np.array([-85.0, 0.0, 0.0])
-    wall_mm = center_mm - np.array([8.0, 0.0, 0.0])
-    # Far from any wall: the nearest one is bent until it touches the ball.
-    free_mm = -float(lung_with_sites(chest, *wall_mm))
-    shift_mm = free_mm + WALL_CONTACT_MM if attachment == "wall" else 0.0
-    site = Site(center_mm, 8.5, attachment, wall_mm, shift_mm)
+    nearest_to_wall_mm = center_mm - np.array([8.0, 0.0, 0.0])  # a point on the ball's surface
+    # The signed distance to the lungs is negative inside them.
+    gap_to_wall_mm = -float(lung_with_sites(chest, *nearest_to_wall_mm))
+    # For "wall", the wall is bent across that gap, until it touches the ball.
+    shift_mm = gap_to_wall_mm + WALL_CONTACT_MM if attachment == "wall" else 0.0
+    site = Site(center_mm, 8.5, attachment, nearest_to_wall_mm, shift_mm)
     chest = chest.with_site(site)
     mask = ball(8.0, 21)
+    # The mask's first voxel is 10 before the ball's centre along each axis; z = 0 is slice 25.
     corner = (15, round(float(slab.row_of(0))) - 10, round(float(slab.column_of(-85))) - 10)
     latent = Latent(mask, corner)
     body = make_body(latent, slab, Tissue(), seeded_rng(0, "body"))
     tubes = feeding_vessels(NO_TUBES, chest, seeded_rng(0, "vessel"))
     texture = np.zeros((len(slab.z_mm), AXIAL_PIXELS // 4 + 1, AXIAL_PIXELS // 4 + 1), np.float32)
     image = render_slices(chest, slab, tubes, [body], texture)
+    # The mask's 21 voxels, and 10 more on each side.
     window = tuple(slice(start - 10, start + 31) for start in corner)
     return image[window], np.pad(mask, 10)
 
@@ -300,7 +303,7 @@ def test_noise_has_the_stated_size_and_correlations(correlation):
     along_z = np.corrcoef(noise[2].ravel(), noise[3].ravel())[0, 1]
     np.testing.assert_allclose(along_z, correlation, atol=0.03)
     along_x = np.corrcoef(noise[:, :, :-1].ravel(), noise[:, :, 1:].ravel())[0, 1]
-    assert along_x > 0.5
+    assert along_x > 0.5  # within a slice, the noise is smooth whatever `correlation` is
 
 
 def test_the_image_carries_the_noise_that_was_asked_for(files, inputs):
@@ -309,7 +312,8 @@ def test_the_image_carries_the_noise_that_was_asked_for(files, inputs):
     # The corner is air, -1000 HU. The scanner's lower limit cuts off some of its noise.
     corner = image[4:60, 4:60]
     assert abs(np.median(corner) + 1000) < 5
-    # Only the upper half of the noise is intact. Its root mean square is the noise's sigma.
+    # Only the upper half of the noise is intact. Its root mean square is the noise's sigma, which
+    # `simulate` sets to 25 HU.
     above = corner[corner > -1000] + 1000
     np.testing.assert_allclose(np.sqrt((above**2).mean()), 25.0, rtol=0.1)
 
@@ -322,8 +326,8 @@ def test_resampling_a_mask_to_thinner_planes_keeps_its_volume(num_slices, spacin
     mask[1:-1, 4:-4, 4:-4] = rng.random((num_slices, size, size)) < 0.8
     mask[1, 4, 4] = True  # never empty
     z_mm = np.arange(len(mask)) * spacing_mm
-    share, _, steps_mm = to_sub_planes(mask, z_mm)
-    volume = (share.sum(axis=(1, 2)) * steps_mm).sum()
+    share, _, thicknesses_mm = to_sub_planes(mask, z_mm)
+    volume = (share.sum(axis=(1, 2)) * thicknesses_mm).sum()
     np.testing.assert_allclose(volume, mask.sum() * spacing_mm, rtol=0.01)
     # Nothing spreads to the first or last rows.
     assert share[:, :2].max() == share[:, -2:].max() == 0
@@ -369,9 +373,10 @@ def test_the_slab_holds_every_cube_and_no_more_than_it_needs(inputs):
     nodule = nodule_of(inputs, ROTATED)
     z_mm = np.arange(-340, -100, 2.5)
     needed = needed_slices([nodule], z_mm)
+    # The first and the last slice lie beyond the cube, by at most one spacing of 2.5 mm.
     assert needed[0] < nodule.center_z_mm - 20 <= needed[0] + 2.5
     assert needed[-1] - 2.5 <= nodule.center_z_mm + 20 < needed[-1]
-    short_z_mm = z_mm[-42:-38]  # four slices through the nodule
+    short_z_mm = z_mm[-42:-38]  # four slices through the nodule, which is at z = -200 mm
     np.testing.assert_array_equal(needed_slices([nodule], short_z_mm), short_z_mm)
 
 

@@ -170,6 +170,7 @@ def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(t
     program, seen = stand_in
     train_nnunet(**arguments_of(cohort, program))
     job = json.loads(seen.read_text())
+    # The job has the settings of `arguments_of`.
     assert (job["epochs"], job["iterations_per_epoch"], job["batch_size"]) == (1, 2, 3)
     assert job["flips"] is False
     with open_predictions(tmp_path / "p.h5") as file:
@@ -217,8 +218,9 @@ def test_each_structure_of_a_whole_image_gets_its_prediction(tmp_path):
 def native_cohort(folder, direction=(1, 1), shape_vox=(40, 80, 80)):
     """Write cut-outs of a bright block for three patients; return train_nnunet's arguments.
 
-    The first nodule's cut-out, with slices of 2 mm and pixels of 0.5 mm, contains a block of 7
-    slices, 15 rows and 11 columns with 50 HU in -800 HU.
+    The nodules n1 to n3, in the folds 0 to 2, are copies of one. Its cut-out, with slices of 2 mm
+    and pixels of 0.5 mm, contains a block of 7 slices, 15 rows and 11 columns with 50 HU in
+    -800 HU, which all four readers drew. `direction` has the signs of the cut-out's x and y axes.
     """
     image_hu = np.full((24, 90, 100), -800)
     image_hu[9:16, 33:48, 45:56] = 50
@@ -273,6 +275,7 @@ def test_a_prediction_from_native_inputs_lies_on_the_cubes_grid(tmp_path, stand_
     job = json.loads(seen.read_text())
     assert job["spacings_mm"] == [[2.0, 0.5, 0.5]]
     assert job["flips"] is True
+    # The run on fold 0 predicts that fold's n1, and is validated on the next fold's n2.
     assert job["split"] == {"train": ["n3"], "val": ["n2"]}
     with open_predictions(tmp_path / "p.h5") as file:
         assert file.attrs["experiment"] == "nnunet_native_small"
@@ -309,15 +312,20 @@ def test_native_inputs_without_their_tables_or_images_are_refused(tmp_path, stan
     arguments = native_cohort(tmp_path) | {"python": program}
     with pytest.raises(InputError, match="without --slices and --contours"):
         train_nnunet(**arguments | {"slices": None, "contours": None})
+
+    # The table lists no slices.
     (slices_path,) = arguments["slices"]
     slices = read_table(slices_path, "series_slices")
     write_table(slices.iloc[:0], slices_path, "series_slices")
     with pytest.raises(InputError, match=r"n3 has no native images .*inputs: \[cubes\]"):
         train_nnunet(**arguments)
+
+    # It lists them again, but their file is gone.
     write_table(slices, slices_path, "series_slices")
     (tmp_path / slices["path"].iloc[0]).unlink()
     with pytest.raises(InputError, match="can't be read"):
         train_nnunet(**arguments)
+
     nodules = read_table(arguments["nodules"], "nodules")
     write_table(nodules.iloc[:2], arguments["nodules"], "nodules")
     with pytest.raises(InputError, match="lacks the nodule n3"):
@@ -440,7 +448,8 @@ def test_nnunet_itself_resumes_where_it_was_killed(tmp_path):
         command, log, lambda: any((tmp_path / "work").rglob("checkpoint_latest.pth"))
     )
     assert "Epoch 0" in first
-    assert "Epoch 2" not in first
+    assert "Epoch 2" not in first  # the last of the three
+    # The log counts the predicted images, so this is a moment after training has ended.
     second = killed_once(command, log, lambda: "images: 1 of" in log.read_text())
     assert "Epoch 0" not in second
     assert "Epoch 2" in second

@@ -69,6 +69,7 @@ def score_first_reader(images, folder, finds_tumour=True):
 
 
 def test_model_and_readers_are_compared_by_structure(images, tmp_path):
+    """The model copies reader 1. Of two readers, `others1` is reader 2, and `others2` reader 1."""
     scores = read_tables(score_first_reader(images, tmp_path)["scores"], "scores")
     dice = scores.set_index(["subject", "reference", "structure"])["dice"].sort_index()
     assert (dice["model", "reader1"].dropna() == 1).all()
@@ -118,6 +119,7 @@ def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, tmp_pa
     monkeypatch.setattr(prediction_files, "MAX_PROBABILITY_VOX", 1)
     large = tables_in(tmp_path / "large", has_only_masks=True)
     assert large["scores"].equals(small["scores"])
+    # Only the Brier score needs the probabilities.
     assert large["distributions"]["brier_band"].isna().all()
     assert large["distributions"]["ged_squared"].equals(small["distributions"]["ged_squared"])
 

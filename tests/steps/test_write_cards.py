@@ -147,7 +147,8 @@ def test_checklists_and_cards_use_exactly_the_answers_that_are_defined():
     asked = {answer for _number, _section, _topic, answer in items}
     cards = "".join((CARD_TEMPLATES / f"{name}.md.j2").read_text() for name in CARDS)
     answers = set(load_yaml(CARD_TEMPLATES / "answers.yaml"))
-    assert asked | set(re.findall(r"\banswers\.(\w+)", cards)) == answers
+    quoted_in_cards = set(re.findall(r"\banswers\.(\w+)", cards))
+    assert asked | quoted_in_cards == answers
 
 
 @pytest.fixture(scope="module")
@@ -175,6 +176,7 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     networks = network_settings(segmenters)
     # Of many different ways to train, the methods describe only the last.
     is_sweep = len(set(map(describe_training, networks))) > MAX_RECIPES
+    # Phrases of the methods, each with whether it is true of this study.
     study_claims = {
         "with pylidc's definitions": study.read_annotations.source == "pylidc",
         "and a locked test set": study.split_patients.test_fraction > 0,

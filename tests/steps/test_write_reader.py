@@ -26,6 +26,7 @@ def detection_tables():
     scans = pd.DataFrame({"sample_id": [f"scan{number}" for number in range(NUM_SCANS)]})
     scans = scans.assign(patient_id=scans["sample_id"], fold=scans.index % 2)
     scans = scans.merge(pd.DataFrame({"seed": [0, 1]}), how="cross")
+    # Nine candidates per scan, 50 mm apart. The nodule lies under the first, at x = 0.
     candidates = scans.merge(pd.DataFrame({"center_x_mm": 50.0 * np.arange(9)}), how="cross")
     candidates = candidates.assign(
         center_y_mm=0.0, center_z_mm=0.0, texture=5.0, num_readers=np.nan
@@ -33,7 +34,8 @@ def detection_tables():
     is_hit = candidates["center_x_mm"] == 0
     parts = [candidates[is_hit].assign(subject="nodule", diameter_mm=10.0, probability=np.nan)]
     for subject in ("network", "first_stage"):
-        probability = expit(generator.normal(np.where(is_hit, 3, -3)))
+        mean_logit = np.where(is_hit, 3, -3)
+        probability = expit(generator.normal(mean_logit))
         parts.append(candidates.assign(subject=subject, probability=probability))
     scores = pd.concat(parts, ignore_index=True).assign(experiment="x", data_kind="pasted")
     return summarize(scores, resamples=100, seed=0)
@@ -81,6 +83,7 @@ class ShardsWithOneTumour:
 def test_the_models_get_their_patients_their_calibration_and_a_card(tmp_path, monkeypatch):
     """The pretrained models pose as a study's results; the card's numbers are `study_tables`'."""
     tables = study_tables()
+    # The patients whose nodules were pasted; `scanned` is also in the table `samples`.
     (tmp_path / "volumes.csv").write_text("patient_id\ndonor\ndonor\nscanned\n")
     block = {"kind": "pasted_nodules", "root": str(tmp_path), "volumes": "volumes.csv"}
     description = SimpleNamespace(source=DATASETS.parse(block))

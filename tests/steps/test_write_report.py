@@ -88,9 +88,8 @@ def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, s
             assert ("The images are simulated" in path.read_text()) == (kind == "phantom"), path
         for path in report.glob("assets/tables/*.csv"):
             is_without_images = path.stem.startswith(("reader", "agreement", "papers", *PROVENANCE))
-            assert set(pd.read_csv(path)["data_kind"]) <= {"none" if is_without_images else kind}, (
-                path
-            )
+            table_kinds = set(pd.read_csv(path)["data_kind"])
+            assert table_kinds <= {"none" if is_without_images else kind}, path
 
 
 def test_a_report_on_few_patients_warns_against_conclusions(phantom, scan):
@@ -262,6 +261,7 @@ def test_every_local_link_resolves_and_ids_are_unique(phantom):
         for target in re.findall(r'(?:href|src)="([^"]+)"', page):
             path, _, anchor = target.partition("#")
             if not target.startswith(("https:", "data:")):
+                # A link without a path leads to an anchor in its own page.
                 assert not path or (phantom.folder / path).is_file(), (name, target)
                 assert not anchor or anchor in ids[Path(path).stem or name], (name, target)
 

@@ -49,7 +49,8 @@ def test_a_learnable_label_is_learned(runs, tmp_path):
 
 def assert_compared_with_the_diameter(tables) -> None:
     summary = tables["classifier_summary"]
-    pooled = summary[summary["fold"].isna() & (summary["measure"] == "auroc")].set_index("subject")
+    is_over_all_folds = summary["fold"].isna()
+    pooled = summary[is_over_all_folds & (summary["measure"] == "auroc")].set_index("subject")
     assert pooled.index.tolist() == ["classifier", "diameter", "difference"]
     assert pooled.loc["diameter", "value"] == 1.0, "the label of these phantoms is their diameter"
     assert set(tables["classifier_calibration"]["subject"]) == {"classifier", "diameter"}
@@ -98,18 +99,18 @@ def test_a_fold_of_one_class_and_an_unknown_label_are_refused(runs, label, messa
 
 def classify_invented_columns(cohort, folder, label):
     """Add three columns to a copy of the cohort; train and score a classifier of some of them."""
-    numbers = np.arange(24)
+    numbers = np.arange(24)  # of the cohort's nodules: two shards of 12
     columns = {
         "class": np.array(["small", "middle", "large"] * 8, dtype=h5py.string_dtype()),
         "is_odd": numbers % 2.0,
         "is_old": (numbers > 9).astype(float),
     }
     shards = [folder / path.name for path in cohort.shards]
-    for number, shard in enumerate(shards):
-        shutil.copy(cohort.shards[number], shard)
+    for shard_number, shard in enumerate(shards):
+        shutil.copy(cohort.shards[shard_number], shard)
         with h5py.File(shard, "a") as file:
             for name, values in columns.items():
-                file[name] = values[numbers // 12 == number]
+                file[name] = values[numbers // 12 == shard_number]
     cohort = dataclasses.replace(cohort, folder=folder, shards=shards)
     changes = CLASSIFIER | {"task": {"name": "classification", "label": label}}
     return train_runs(cohort, folder, "invented", folds=(0, 1), **changes).score(folder / "tables")
@@ -118,12 +119,13 @@ def classify_invented_columns(cohort, folder, label):
 def test_three_classes_exclude_each_other(runs, tmp_path):
     tables = classify_invented_columns(runs.cohort, tmp_path, "class")
     scores = tables["classifier_scores"]
+    # A sample's probabilities add up to 1, and it has one predicted and one true class.
     by_sample = scores.groupby("sample_id")[["probability", "is_called", "is_true"]].sum()
     np.testing.assert_allclose(by_sample.astype(float), 1, atol=1e-6)
     summary = tables["classifier_summary"]
     assert set(summary["class"]) == {"all", "small", "middle", "large"}
     is_right = scores.loc[scores["is_called"], "is_true"]
-    overall_accuracy = summary["value"].iloc[0]
+    overall_accuracy = summary["value"].iloc[0]  # the row of the class `all` comes first
     assert overall_accuracy == pytest.approx(is_right.mean())
     # Each of the eight held-out nodules is counted once.
     assert tables["classifier_confusion"]["num_scores"].sum() == 8

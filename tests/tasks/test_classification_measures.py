@@ -102,8 +102,9 @@ def test_the_difference_is_paired_and_its_interval_needs_enough_patients(
     summary = summarize(scores, resamples=50, seed=0)
     differences = summary[(summary["subject"] == "difference") & summary["fold"].isna()]
     assert (differences["value"] == 0).all(), "both predict the same"
-    differences = differences[differences["measure"] != "calibration_error"]
-    assert (differences["low"].notna() == has_interval).all()
+    # The calibration error never has an interval.
+    resampled = differences[differences["measure"] != "calibration_error"]
+    assert (resampled["low"].notna() == has_interval).all()
 
 
 def test_a_single_run_has_a_row_without_an_interval():

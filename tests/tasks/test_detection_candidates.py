@@ -41,7 +41,8 @@ def test_peaks_lie_where_nodules_are(is_flipped):
     if is_flipped:
         expected[:, 0] = crop_vox[0] - 1 - expected[:, 0]
     for center in expected:
-        assert np.abs(peaks.centers_vox - center).max(1).min() < 0.3
+        distances_vox = np.abs(peaks.centers_vox - center).max(1)  # of each peak
+        assert distances_vox.min() < 0.3
     assert len(peaks.centers_vox) == 2
     assert peaks.stage_probabilities[0] == pytest.approx(1)
 
@@ -62,7 +63,11 @@ def probability_among(others):
 
 
 def test_a_candidate_counts_less_among_clutter_but_not_among_sure_nodules():
-    """Many weak candidates in a scan lower a probability of 0.7, and a clean scan raises it."""
+    """Many weak candidates in a scan lower a probability of 0.7, and a clean scan raises it.
+
+    The clutter is measured on the 40 most probable candidates below 0.5. Its effect is capped, so
+    candidates of 0.49 do little more than those of 0.1.
+    """
     assert 0.3 < probability_among([0.49] * 40) < probability_among([0.1] * 40) < 0.4
     assert probability_among([0.01] * 40) > 0.8
     assert probability_among([0.99] * 50 + [0.1] * 40) == probability_among([0.1] * 40)

@@ -45,7 +45,9 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
     assert len(finder.find_nodules(model, scan, min_probability=probabilities[5])) == 6
 
     boxes = phantom.labels["nodules"]
-    largest = boxes[(boxes[:, 3] - boxes[:, 0]).argmax()]
+    heights_vox = boxes[:, 3] - boxes[:, 0]
+    largest = boxes[heights_vox.argmax()]
+    # A box's end is exclusive, hence the -1.
     center_mm = phantom.geometry.index_to_lps((largest[:3] + largest[3:] - 1) / 2)
     radius_mm = (largest[3] - largest[0]) * SPACING_MM[0] / 2
     positions_mm = np.array([candidate.center_lps_mm for candidate in candidates[:5]])

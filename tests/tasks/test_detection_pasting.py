@@ -51,6 +51,7 @@ def test_pasted_nodules_are_where_their_boxes_say(store):
     batch = batch_of(detector(), store, step=0)
     # Boxes are (crop, nodule, 6). The first nodule is the scan's own.
     pasted_boxes = batch.boxes[:, 1:]
+    # A box of nan is no nodule. The crops after the first `BATCH_SIZE` are the screened ones.
     assert pasted_boxes[BATCH_SIZE:].isnan().all(), "screened crops stay as they are"
     pasted = pasted_boxes[..., 0].isfinite().nonzero().tolist()
     assert len(pasted) >= BATCH_SIZE

@@ -86,13 +86,17 @@ def test_nodules_of_fewer_than_three_readers_do_not_count():
 
 
 def test_each_reader_is_scored_against_the_others_and_so_is_the_network():
+    """Each of four readers is left out in turn, and should find what two or more others saw.
+
+    Two nodules seen by four count 4 times each, and are always found. One seen by three counts 4
+    times, and is found 3 times. One seen by two counts only for the 2 readers who missed it.
+    """
     tables = summarize(detections_of_read_scans(), resamples=10, seed=0)
-    beside = tables["detection_readers"].set_index("subject")
-    # Of 4 x 2 + 4 + 2 nodules that two others saw, the readers who were left out saw 4 x 2 + 3.
-    assert beside.loc["reader", "sensitivity"] == pytest.approx((4 * 2 + 3) / (4 * 2 + 4 + 2))
+    by_subject = tables["detection_readers"].set_index("subject")
+    assert by_subject.loc["reader", "sensitivity"] == pytest.approx((4 * 2 + 3) / (4 * 2 + 4 + 2))
     # One mark that no other reader made, in four readings of two scans.
-    assert beside.loc["reader", "false_positives_per_scan"] == 1 / 8
-    assert beside.loc["network", "sensitivity"].tolist() == [1.0] * len(FALSE_POSITIVE_RATES)
+    assert by_subject.loc["reader", "false_positives_per_scan"] == 1 / 8
+    assert by_subject.loc["network", "sensitivity"].tolist() == [1.0] * len(FALSE_POSITIVE_RATES)
 
 
 def test_a_test_scan_is_scored_once_per_folds_model_but_counted_once():

@@ -105,6 +105,7 @@ def test_any_network_can_start_from_an_encoder_of_other_patients(tmp_path):
 
     (model,) = load_models([path], Experiment.read(experiment), "phantom", "segmentation")
     before = encoder_weights["features.1.conv.weight"].flatten()
+    # The encoder is added beside the network, and its weights get that prefix.
     after = model.weights["beside.features.1.conv.weight"].flatten()
     # Training has changed the weights, but they still resemble those of the encoder.
     assert not torch.equal(after, before)

@@ -28,6 +28,7 @@ def test_each_kind_of_target_from_four_readers_masks():
     masks = [[bits >> reader & 1 for bits in range(16)] for reader in range(4)]
 
     def targets(name, present=0b1111):
+        """Return the targets of this kind; `present` has a bit for each reader of the sample."""
         return make_targets(
             name,
             readers,
@@ -119,9 +120,10 @@ def test_dice_cross_entropy_focal_and_tversky_losses_by_hand():
     assert loss_of(weights, undecided, target) == pytest.approx(expected, abs=1e-4)
     # (1 - p)^2 of each voxel's cross-entropy.
     assert loss_of({"focal": 1.0}, undecided, target) == pytest.approx(math.log(2) / 4, abs=1e-5)
-    # False positives count 0.3, false negatives 0.7: four of eight each.
+    # Tversky's index is TP / (TP + 0.3 FP + 0.7 FN). Predicting all voxels gives TP = FP = 4.
     everything = loss_of({"tversky": 1.0}, undecided + 50, target)
     assert everything == pytest.approx(1 - 4 / (4 + 0.3 * 4), abs=1e-4)
+    # A probability of 0.5 everywhere gives TP = FP = FN = 2.
     half = loss_of({"tversky": 1.0}, undecided, target)
     assert half == pytest.approx(1 - 2 / (2 + 0.3 * 2 + 0.7 * 2), abs=1e-4)
 

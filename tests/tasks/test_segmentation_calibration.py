@@ -58,7 +58,7 @@ def test_flips_are_turned_back():
     # A temperature divides the logits of every flip.
     softer, _ = crop_probability(echo, store, flips=flips, temperature=2.0, **options)
     assert torch.allclose(softer, torch.sigmoid(image / 2), atol=1e-6)
-    # The window from -1000 to 400 HU becomes -1 to 1.
+    # The first crop is (16, 32, 32) from (1, 2, 3). Its window of -1000 to 400 HU becomes -1 to 1.
     first_crop = torch.from_numpy((hu[0, 1:17, 2:34, 3:35] + 1000) / 700 - 1).float()
     assert torch.allclose(plain[0], torch.sigmoid(first_crop), atol=1e-6)
 
@@ -138,11 +138,13 @@ def test_a_fold_of_empty_masks_is_calibrated_and_the_tie_goes_to_the_component_s
 def test_each_reference_is_the_majority_without_one_reader():
     generator = np.random.default_rng(2)
     readers = generator.integers(0, 16, (3, *CUBE), dtype=np.uint8)
+    # Each reader has one bit: the second nodule keeps three readers, and the third only one.
     readers[1] &= 0b111
     readers[2] &= 0b1
     is_covered = generator.random(readers.shape) < 0.9
     readers_per_nodule = [4, 3, 1]
-    store = made_store(readers, readers > 7, readers_per_nodule, is_covered)
+    any_image = readers > 7  # the references don't depend on it
+    store = made_store(readers, any_image, readers_per_nodule, is_covered)
     run = tiny_run_spec(crop_vox=CUBE)
     (batch,) = predict_center_crops(see_brightness, store, run, against="others")
 
@@ -169,7 +171,10 @@ def test_the_threshold_is_chosen_for_what_the_mask_is_compared_with():
     readers[0, 7:13, 17:23, 17:23] = 0b111
     is_narrow = readers == 0b111
     is_wide = readers > 0
-    store = made_store(readers, np.select([is_narrow, is_wide], [400, -200], -1000), num_readers=3)
+    # The network below gives 0.95 in the narrow mask, 0.61 in the rest of the wide one, and 0.05
+    # outside. So a threshold of 0.7 predicts the narrow mask, and one of 0.4 the wide one.
+    image_hu = np.select([is_narrow, is_wide], [400, -200], -1000)
+    store = made_store(readers, image_hu, num_readers=3)
 
     def point_against(reference):
         options = {"consensus": 1.0, "chosen_against": reference}

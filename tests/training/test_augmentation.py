@@ -66,13 +66,16 @@ def test_a_wider_view_shows_the_surroundings_and_nothing_beyond_the_sample_count
 
 def test_soft_targets_stay_shares_of_the_readers_and_follow_the_image():
     # A bright ball of radius 6. Two readers drew it with a radius of 5, and two with 7.
-    distance_vox = np.linalg.norm(np.indices((20, 40, 40)).T - (9, 16, 23), axis=-1).T[None]
+    center_vox = (9, 16, 23)
+    # Transposing puts each voxel's index (z, y, x) last. The result is (1, z, y, x).
+    distance_vox = np.linalg.norm(np.indices((20, 40, 40)).T - center_vox, axis=-1).T[None]
     readers = np.select([distance_vox < 5, distance_vox < 7], [0b1111, 0b0101])
     store = made_store(readers, distance_vox < 6, num_readers=4)
     task = tiny_task(target="soft", batch_size=8, **ALWAYS)
     batch = task.make_batch(store, task.sample_batch(store, BatchKey(seed=0, number=0)))
     assert batch.target.unique().tolist() == [0, 0.5, 1]
     assert batch.inputs.abs().max() <= 1
+    # Where all readers drew, the image is still bright; where none did, it is dark.
     assert (batch.inputs[batch.target == 1] > 0).float().mean() > 0.95
     assert (batch.inputs[batch.target == 0] < 0).float().mean() > 0.999
 

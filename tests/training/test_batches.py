@@ -82,7 +82,9 @@ def test_a_draw_shifts_flips_and_hides_only_what_the_settings_allow(store, seed,
 def test_an_epoch_visits_every_nodule_once_over_all_ranks(num_nodules, size, world_size, seed):
     nodules = range(num_nodules)
     visits = []
-    for number in range(math.ceil(2 * num_nodules / (size * world_size))):
+    # In each step, every rank takes a batch of `size` nodules.
+    steps_for_two_epochs = math.ceil(2 * num_nodules / (size * world_size))
+    for number in range(steps_for_two_epochs):
         for rank in range(world_size):
             visits += list(sample_by_epoch(nodules, size, BatchKey(seed, number, rank, world_size)))
     assert sorted(visits[:num_nodules]) == list(nodules)
@@ -158,7 +160,8 @@ def test_hidden_slices_repeat_the_last_visible_one_and_never_count(store):
     draw = plain_draw(sample=[0], start=[[2, 4, 4]])
     draw.hidden = torch.tensor([[2, 1]])  # at the lower and the upper end
     inputs, _, is_valid = crop_batch(store, draw, CROP, tiny_settings())
-    # Covered slices are 3 .. 16; visible 5 .. 15, in the crop 3 .. 13.
+    # The store covers the slices 3 to 16, so 5 to 15 stay visible. The crop starts at slice 2, so
+    # these are its slices 3 to 13.
     assert is_valid[0].any(dim=(1, 2)).tolist() == [3 <= z <= 13 for z in range(16)]
     for hidden, shown in [(0, 3), (2, 3), (14, 13), (15, 13)]:
         assert torch.equal(inputs[0, 0, hidden], inputs[0, 0, shown])
@@ -212,8 +215,8 @@ def test_crops_of_a_small_sample_stay_in_it(store):
     draws = [draw_of(uneven, settings, number) for number in range(200)]
     starts = torch.cat([draw.start for draw in draws])
     is_small = torch.cat([draw.sample for draw in draws]) % 2 == 1
-    # Along z, 4 voxels are spare. Along y, the sample spans 3 to 36, so a crop starts near 3 or 4.
-    # Along x, it is narrower than the crop, which is centred.
+    # The central crop starts at (2, 4, 4). It moves as far as its sample has voxels to spare: the
+    # small one has 4 along z, 1 along y and none along x, where the full one has 8.
     assert set(starts[is_small, 0].tolist()) == set(range(5))
     assert set(starts[is_small, 1].tolist()) <= {3, 4, 5}
     assert set(starts[is_small, 2].tolist()) == {4}

@@ -32,7 +32,7 @@ def cohort(tmp_path_factory):
     cohort = make_cohort(tmp_path_factory.mktemp("clinical"), radii_mm=radii_mm)
     for number, path in enumerate(cohort.shards):
         patient_numbers = 6 * number + np.arange(12) // 2
-        is_old = patient_numbers < 5
+        is_old = patient_numbers < 5  # fold k has the patients k and k + 5
         with h5py.File(path, "r+") as file:
             file["age"] = np.where(is_old, 75.0, 35.0)
             file["sex"] = np.array(["f", "m", ""] * 4, h5py.string_dtype())
@@ -82,7 +82,8 @@ def test_an_image_that_is_flagged_as_absent_does_not_affect_the_output(name):
     network = build(name, num_inputs=2, num_outputs=3)
     network = add_clinical_branch(network, widths=[1, 2], num_outputs=3, first_channel=1).eval()
 
-    # Channels: the image, whether it is there, two of a number, and a mask.
+    # Channels: 0 the image, 1 whether it is there, 2 whether a clinical number is known, 3 that
+    # number, and 4 a mask, which counts as a part of the image.
     inputs = torch.randn(1, 5, 32, 32, 32)
     inputs[:, 1:4] = torch.tensor([1.0, 1.0, 0.5])[:, None, None, None]
     other_image = inputs.clone()

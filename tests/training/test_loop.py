@@ -61,7 +61,8 @@ def test_the_kept_weights_are_the_average_of_those_of_every_step(cohort, tmp_pat
     second = train(cohort, tmp_path / "second", max_steps=2)
     kept = train(cohort, tmp_path / "average", max_steps=2, ema_decay=0.9)
     for name, value in kept.items():
-        # The decay of step k is (1 + k) / (10 + k) while that is below 0.9.
+        # The old average is weighted by (1 + k) / (10 + k) in step k, counted from 0, while that is
+        # below `ema_decay`: by 1/10, and then by 2/11.
         average = 0.1 * initial[name] + 0.9 * first[name]
         average = 2 / 11 * average + 9 / 11 * second[name]
         assert torch.allclose(value, average, atol=1e-6), name

@@ -200,6 +200,7 @@ def test_a_trial_is_two_whole_steps(cohort):
     assert trial_steps._step_fits(trainer, batch_size=5)
     sizes, dtypes, has_gradients, state_sizes = zip(*calls, strict=True)
     # Two steps of two batches: the second batch adds to gradients, the second step has moments.
+    # The third batch of a step needs no more memory, so a trial leaves it out.
     assert sizes == (5,) * 4
     assert set(dtypes) == {torch.bfloat16}
     assert has_gradients == (False, True) * 2

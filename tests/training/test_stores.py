@@ -69,6 +69,7 @@ def test_streamed_batches_equal_those_in_memory_and_read_only_crops(cohort, disp
     assert len(Steps(task, streamed, seed=0, first=2)) == 6 - 2
 
     for number in range(6):
+        # A streamed step brings a store of its own, with only what its crops need.
         step = Steps(task, streamed, seed=0, first=number)[0]
         ((store, draw),) = step.draws
         assert step.number == number

@@ -124,7 +124,7 @@ def test_a_toy_task_learns_resumes_exactly_and_scores(store, tmp_path):
     calm.fit()
     ended = trainer_on("cpu", PreemptedBrightness(run), store, checkpoint_folder=tmp_path)
     ended.fit()
-    assert ended.state.step == 18
+    assert ended.state.step == 18  # where `PreemptedBrightness` sends SIGTERM
     resumed = trainer_on("cpu", MeanBrightness(run), store, checkpoint=load_newest(tmp_path))
     resumed.fit()
 

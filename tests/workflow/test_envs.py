@@ -74,7 +74,10 @@ FLOWER_PACKAGES = set(read_pins(FLOWER_LIST.read_text().splitlines()))
 
 
 def with_dependencies(names) -> set[str]:
-    """Return packages and all their dependencies, by the metadata of installed packages."""
+    """Return packages and all their dependencies, by the metadata of installed packages.
+
+    `GPU_LIBRARIES` and the packages in `LEFT_OUT` are neither listed nor followed.
+    """
     packages = set()
     pending = [(name, ()) for name in names]
     done = set()
@@ -88,6 +91,7 @@ def with_dependencies(names) -> set[str]:
         packages.add(normalized(name))
         for text in importlib.metadata.requires(name) or []:
             need = Requirement(text)
+            # It applies if its condition holds here, without an extra or with a requested one.
             if need.marker is None or any(
                 need.marker.evaluate({"extra": extra}) for extra in ("", *extras)
             ):

@@ -23,11 +23,11 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
         "nnunet_native_small",
         "nnunet_small",
     ]
-    report = result.stdout.split("rule write_report:")[1].split("output:")[0]
+    report_inputs = result.stdout.split("rule write_report:")[1].split("output:")[0]
     for name in ("nnunet_small", "nnunet_native_small"):
         for path in ("train_nnunet/{}/fold0_seed0.h5", "score_predictions/{}/fold0_seed0.csv"):
-            assert path.format(name) in report
-    # That table is an extra, which is only made on request.
+            assert path.format(name) in report_inputs
+    # The table of `compare_networks` is only made on request.
     assert "compare_networks" not in {job.split(":")[0] for job in jobs}
 
 

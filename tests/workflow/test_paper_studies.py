@@ -70,6 +70,7 @@ def test_the_subsets_of_luna16_are_its_folds(tmp_path):
 
 
 def test_a_scan_of_luna16_has_its_nodule_and_an_excluded_one_outside_the_coverage(tmp_path):
+    """Of the three excluded findings of `write_luna16`, only the nodule of 6 mm gets a box."""
     source = DATASETS.parse({"kind": "luna16", "root": str(write_luna16(tmp_path, num_subsets=2))})
     first_listed, _ = source.list_samples({})
     scan = source.read_sample(first_listed, ReadContext())

@@ -103,6 +103,7 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
         "final_models=[unet3d]",
         "papers=all",
     ]
+    # Each key completes `source={kind: ...}`. Its targets are planned in addition to `all`.
     targets_by_source = {
         "phantom": [f"results/{path}" for path in OTHER_TARGETS],
         "idc": [],
@@ -114,7 +115,8 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
         config = ["--config", *settings, f"source={{kind: {source}}}"]
         result = snakemake(folder, "-n", "-p", *config, "--", "all", *targets)
         jobs += planned_commands(result)
-        assert "root" not in source or images.name in result.stdout
+        uses_own_images = "root" in source
+        assert not uses_own_images or images.name in result.stdout
     for study in ("config/nlst501.yaml", "config/medmnist_xray.yaml"):
         jobs += planned_commands(snakemake(folder, "-n", "-p", "--configfile", study))
     return jobs

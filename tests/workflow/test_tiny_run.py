@@ -96,11 +96,12 @@ def test_no_nodule_is_lost(tiny_run):
         pd.read_parquet(path)["sample_id"] for path in (results / "plan_shards").glob("*.parquet")
     ]
     assert sorted(pd.concat(planned)) == sorted(selected)
-    volumes = set(pd.read_csv(results / "check_samples" / "volumes.csv")["sample_id"])
+    # The table `volumes` has rows for every nodule that became a sample.
+    in_shards = set(pd.read_csv(results / "check_samples" / "volumes.csv")["sample_id"])
     dropped = [
         pd.read_csv(path)["sample_id"] for path in (results / "make_samples").glob("*.dropped.csv")
     ]
-    assert volumes | set(pd.concat(dropped)) == selected
+    assert in_shards | set(pd.concat(dropped)) == selected
     assert len(selected) > 0
 
 

@@ -98,8 +98,8 @@ def test_a_changed_scan_is_read_again_with_its_timeline_and_a_removed_one_is_dro
     assert series["scan_id"][THIN_UID] == series_before["scan_id"][THIN_UID]
     assert series["scan_id"][FOLLOW_UP_UID] not in before.shard_by_scan_id
     assert OTHER_PATIENTS_UID not in series.index
-    assert len(after.shard_by_scan_id) == 2
-    assert after.patient_shards != before.patient_shards
+    assert len(after.shard_by_scan_id) == 2  # P1's thin series and follow-up
+    assert after.patient_shards != before.patient_shards  # P1's timeline has a new shard
 
 
 def test_a_series_in_an_archive_is_chosen_and_damaged_scans_are_listed_as_unusable(scans):
@@ -111,6 +111,7 @@ def test_a_series_in_an_archive_is_chosen_and_damaged_scans_are_listed_as_unusab
     series, _ = list_folder(scans)
 
     assert series.loc[OTHER_PATIENTS_UID, ["status", "location"]].tolist() == ["chosen", "cd.zip"]
+    # What is too damaged to be a series is listed under its location instead of a UID.
     assert series["status"]["broken.zip"] == "unusable"
     assert series.loc["cut", ["status", "patient_id"]].tolist() == ["unusable", "P3"]
 

@@ -49,6 +49,7 @@ export function voxelsUnderBrush(grid, { horizontal, vertical }, from, to, diame
  */
 function distanceToSegment([x, y], [endX, endY]) {
   const squaredLength = endX ** 2 + endY ** 2;
+  // Where the segment is nearest to the point: 0 at the origin, 1 at its end.
   const along = squaredLength > 0 ? clamp((x * endX + y * endY) / squaredLength, 0, 1) : 0;
   return Math.hypot(x - along * endX, y - along * endY);
 }

@@ -98,6 +98,7 @@ export function connectKeyboard(viewer, editor) {
       Enter: () => editor.addAtCursor(),
       Delete: () => editor.removeSelected(),
       Escape: () => editor.deselect(),
+      // The space bar sets an end of the ruler, or else dabs the brush once at the cursor.
       " ": () => {
         if (ELEMENTS.tool.value === "ruler") {
           setRulerEndAtCursor(viewer);

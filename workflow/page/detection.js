@@ -87,7 +87,8 @@ function findPeaks(heatMap, paddedShape, { image, mask }) {
   }
   peaks.sort((a, b) => heatMap[b.offset] - heatMap[a.offset] || a.offset - b.offset);
 
-  // Neighbours can be equally high: the first one counts.
+  // Neighbouring peaks can be equally high, and only the first of them counts. So twice as many as
+  // needed are compared, to have enough left.
   const highest = peaks.slice(0, 2 * MAX_CANDIDATES);
   const distinct = highest.filter((peak, rank) => {
     return !highest.slice(0, rank).some((earlier) => areNeighbours(peak, earlier));

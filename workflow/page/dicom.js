@@ -105,6 +105,7 @@ function encodeDataset(dataset) {
   const chunks = attributes.flatMap(([keyword, value]) => {
     const { tag, vr } = DICTIONARY[keyword];
     const bytes = padToEvenLength(encodeValue(value, vr), vr);
+    // A length of 32 bits comes after two reserved bytes of 0 (PS3.5 7.1.2).
     const length = LONG_VRS.includes(vr)
       ? [uint16(0), uint32(bytes.length)]
       : [uint16(bytes.length)];

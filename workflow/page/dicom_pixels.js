@@ -154,6 +154,7 @@ function countValueBits({ attributes, transferSyntax }, bytes) {
   };
   if (JPEG_LS.test(transferSyntax)) return Math.min(bitsStored, precisionByte(JPEG_LS_FRAME));
   if (!JPEG_2000.test(transferSyntax)) return bitsStored;
+  // In JPEG 2000, the byte's highest bit is the sign, and the others are the precision minus 1.
   return Math.min(bitsStored, (precisionByte(JPEG_2000_SIZE) & JPEG_2000_PRECISION_BITS) + 1);
 }
 
@@ -168,6 +169,7 @@ function lowestBits(samples, numBits, isSigned) {
   const numUnused = INTEGER_BITS - numBits;
   const values = new Int32Array(samples.length);
   for (let i = 0; i < samples.length; i++) {
+    // Shifting left drops the unused bits. On the way back, >> repeats the sign; >>> adds zeros.
     const atTop = samples[i] << numUnused;
     values[i] = isSigned ? atTop >> numUnused : atTop >>> numUnused;
   }

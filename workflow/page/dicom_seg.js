@@ -140,7 +140,9 @@ export function writeDicomSeg(scan, findings, headers, reader) {
     segments.push(describeSegment(segmentNumber, i + 1, columns));
     frames.push(...describeFrames(segmentNumber, mask, scan, headers));
   }
+  // The slices of a multi-frame file share its UID, and each file is referenced once.
   const files = groupBy(headers, (header) => textOf(header, "SOPInstanceUID"));
+  // 2024-01-31T12:30:59.000Z gives 20240131 and 123059.
   const [date, time] = new Date().toISOString().replace(/[-:]/g, "").split(/[T.]/);
 
   return writeDicom({
@@ -290,7 +292,9 @@ function describeFrames(segmentNumber, mask, scan, headers) {
   return range(mask.shape[0]).map((z) => {
     const position = indexToLps(scan, [mask.start[0] + z, 0, 0]);
     const distancesMm = sliceHeightsMm.map((mm) => Math.abs(mm - heightMm(position)));
-    const source = headers[Math.max(0, distancesMm.indexOf(Math.min(...distancesMm)))];
+    const nearest = distancesMm.indexOf(Math.min(...distancesMm));
+    // It is -1 if a header's position is no number; then the first slice is referenced.
+    const source = headers[Math.max(0, nearest)];
     const sourceImage = { ...referenceTo(source), PurposeOfReferenceCodeSequence: [SOURCE_IMAGE] };
     const frameNumber = textOf(source, "ReferencedFrameNumber");
     if (frameNumber) sourceImage.ReferencedFrameNumber = frameNumber;

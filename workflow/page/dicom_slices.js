@@ -65,7 +65,7 @@ export async function readSliceHeaders(file) {
 /**
  * Return what a file's attributes say about one of its frames.
  * @param {Attributes} attributes
- * @param {number | null} frameIndex
+ * @param {number | null} frameIndex Null for a single image without per-frame attributes.
  */
 function describeFrame(attributes, frameIndex) {
   /** @param {Keyword} name */
@@ -73,6 +73,7 @@ function describeFrame(attributes, frameIndex) {
   const measures = group("PixelMeasuresSequence");
   const rescale = group("PixelValueTransformationSequence");
   const spacingMm = measures.numbers("PixelSpacing");
+  // A multi-frame file numbers the scanner's passes here, and not in AcquisitionNumber.
   const pass = group("FrameContentSequence").number("TemporalPositionIndex");
   return {
     attributes,
@@ -137,6 +138,9 @@ function plainFrames({ attributes, content }, numFrames) {
 
 /**
  * Return the codestream of each frame of a compressed file (PS3.5 A.4).
+ *
+ * A frame consists of one or more fragments. The offset table, which says where each frame starts,
+ * is only read if there are several frames, and not as many as fragments.
  * @param {DicomFile} file
  * @param {number} numFrames
  */
@@ -150,6 +154,7 @@ async function compressedFrames({ attributes, content }, numFrames) {
   const tableBytes = new Uint8Array(await join([offsetTable]).arrayBuffer());
   const offsets = Array.from(readNumbers(tableBytes, NUMBER_TYPES.uint32, true));
   if (offsets.length !== numFrames) throw new Error("its frames can't be told apart");
+  // An offset counts from the table's end to the item header of a frame's first fragment.
   const frameStarts = offsets.map((offset) => offsetTable.end + ITEM_HEADER_BYTES + offset);
   return frameStarts.map((frameStart, index) => {
     const frameEnd = frameStarts[index + 1] ?? Infinity;

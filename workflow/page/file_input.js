@@ -1,6 +1,8 @@
 // Get files from the user: chosen in a dialog, or dropped anywhere on the page.
 
 /**
+ * Call `onFiles` with the files that the user chooses in an input, or drops anywhere on the page. A
+ * dropped folder is replaced by the files in it.
  * @param {HTMLElement} dropZone It holds the file inputs.
  * @param {(files: File[] | Promise<File[]>) => void} onFiles
  */
@@ -12,6 +14,7 @@ export function connectFileInput(dropZone, onFiles) {
       input.value = "";
     });
   }
+  // The browser only allows a drop if this event's default is prevented.
   document.addEventListener("dragover", (event) => event.preventDefault());
   document.addEventListener("drop", (event) => {
     event.preventDefault();

@@ -33,15 +33,19 @@ export async function readNrrd(file, neighbours) {
   const lengths = numbersIn(fields.get("sizes"));
   const directions = fields.get("space directions") ?? "";
   const encoding = fields.get("encoding") ?? "";
+  // A first axis without a direction holds channels.
   if (directions.startsWith("none") || !["raw", "gzip", "gz"].includes(encoding)) {
     throw new Error("this page can't read such an NRRD file; convert it to NIfTI");
   }
   const isRas = /^(RAS|right-anterior-superior)/.test(fields.get("space") ?? "");
   const isLas = /^(LAS|left-anterior-superior)/.test(fields.get("space") ?? "");
+  // One vector per axis, as in "(0.7,0,0) (0,0.7,0) (0,0,2.5)". Without them, `spacings` is used.
   const steps = directions.match(/\(.*?\)/g)?.map(numbersIn);
   const origin = numbersIn(fields.get("space origin") ?? "0 0 0");
-  const affine = [...(steps ?? stepsOf(fields.get("spacings"))).slice(0, 3), origin].map(
-    ([x, y, z]) => (isRas ? swapRasLps([x, y, z]) : [x, isLas ? -y : y, z]),
+  const spatialSteps = (steps ?? stepsOf(fields.get("spacings"))).slice(0, 3);
+  // Convert to LPS, which any space other than RAS and LAS is taken to be.
+  const affine = [...spatialSteps, origin].map(([x, y, z]) =>
+    isRas ? swapRasLps([x, y, z]) : [x, isLas ? -y : y, z],
   );
   const dataName = fields.get("data file") ?? fields.get("datafile");
   const stored = dataName ? findDataFile(dataName, neighbours) : rest;

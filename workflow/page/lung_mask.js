@@ -37,6 +37,7 @@ export function findLungMask(image) {
   const air = maskWhere(data, (hu) => hu < AIR_BELOW_HU);
   const openAir = connectedToSides(air, shape);
   const inBody = withinBody(image);
+  // Air that is connected to the outside still counts within the body, as behind an open airway.
   const innerAir = maskWhere(air, (isAir, i) => isAir > 0 && (inBody[i] > 0 || !openAir[i]));
   const regions = labelComponents(innerAir, shape);
   const sizes = lungLikeSizes(regions, image, inBody);
@@ -46,7 +47,7 @@ export function findLungMask(image) {
   removeBowel(lungs, image);
   const isOpen = lungs.some((isLung, offset) => isLung && openAir[offset]);
   if (isOpen) {
-    // An open airway leads on to the throat and the sinuses.
+    // An open airway leads on to the throat and the sinuses: clear all slices above the lungs.
     lungs.fill(0, ravelIndex([firstSliceAboveLungs(lungs, image), 0, 0], shape));
   }
   return closeGaps(lungs, image);
@@ -65,7 +66,7 @@ export function bodyMidline({ data, shape }) {
  * Return the lungs, each filled up to its convex hull in every slice: a mass at the wall is inside.
  * @param {Uint8Array} lungs
  * @param {Grid} grid
- * @param {number} midline
+ * @param {number} midline The column between the two lungs; each side gets its own hull.
  */
 export function fillConvexHulls(lungs, { shape }, midline) {
   const [depth, height, width] = shape;
@@ -145,6 +146,7 @@ function withinBody({ data, coverage, shape }) {
   const softTissue = maskWhere(data, (hu, i) => hu > SOFT_TISSUE_ABOVE_HU && coverage[i] > 0);
   // The erosion removes the table's shell and blankets.
   const { labels, sizes } = labelComponents(erode(softTissue, shape, 1), shape);
+  // The body is the largest component. The search starts at 1, since label 0 is the background.
   const bodyLabel = sizes.indexOf(maximum(sizes), 1);
   const numSides = new Uint8Array(data.length);
 
@@ -155,11 +157,11 @@ function withinBody({ data, coverage, shape }) {
    * @param {number} length
    */
   function castRay(start, stride, length) {
-    let isBehindBody = false;
+    let hasMetBody = false;
     for (let i = 0; i < length; i++) {
       const offset = start + i * stride;
-      isBehindBody ||= labels[offset] === bodyLabel;
-      if (isBehindBody) numSides[offset]++;
+      hasMetBody ||= labels[offset] === bodyLabel;
+      if (hasMetBody) numSides[offset]++;
     }
   }
 
@@ -216,12 +218,14 @@ function selectLungs({ labels, sizes }, openAir, shape) {
   const largestLabel = sizes.indexOf(largestSize);
   const largest = maskWhere(labels, (label) => label === largestLabel);
   const baseSlice = quantileIndex(countAlong(largest, shape, 0), LUNG_BASE_FRACTION);
+  // By label, the smallest share of the largest region's size; it differs for one with open air.
   const minFractions = sizes.map(() => MIN_LUNG_VOLUME_FRACTION);
   for (let offset = 0; offset < labels.length; offset++) {
     if (openAir[offset]) minFractions[labels[offset]] = MIN_OPEN_LUNG_VOLUME_FRACTION;
   }
   const isLung = sizes.map(() => false);
-  for (const label of labels.subarray(ravelIndex([baseSlice, 0, 0], shape))) {
+  const labelsFromBaseUp = labels.subarray(ravelIndex([baseSlice, 0, 0], shape));
+  for (const label of labelsFromBaseUp) {
     isLung[label] = sizes[label] >= minFractions[label] * largestSize;
   }
   return maskWhere(labels, (label) => isLung[label]);
@@ -289,11 +293,13 @@ function firstSliceAboveLungs(lungs, { shape, spacingMm }) {
 function closeGaps(mask, { shape, spacingMm }) {
   const coarseSpacingMm = spacingMm.map((mm) => 2 * mm);
   const padding = coarseSpacingMm.map((mm) => Math.ceil(LUNG_CLOSING_RADIUS_MM / mm) + 1);
-  // The edges are repeated, so that a lung that the scan cuts off isn't eroded there.
+  // Along each axis, the fine index that each voxel of the padded, coarse grid is taken from. The
+  // padding repeats the edges, so that a lung that the scan cuts off isn't eroded there.
   const toCoarse = AXES.map((axis) => {
     const side = Math.ceil(shape[axis] / 2);
     return range(side + 2 * padding[axis]).map((i) => 2 * clamp(i - padding[axis], 0, side - 1));
   });
+  // The way back: the coarse index that each fine voxel is taken from.
   const toFine = AXES.map((axis) =>
     range(shape[axis]).map((i) => Math.floor(i / 2) + padding[axis]),
   );

@@ -109,7 +109,9 @@ function doubtsAboutLungs(lungs, midline) {
     doubts.push(`Implausible lungs of ${Math.round(volumeMl)} ml: findings may lie outside them.`);
   }
   const voxelsPerColumn = countAlong(lungs.data, lungs.shape, 2);
+  // Columns run from the patient's right to the left.
   const rightFraction = sum(voxelsPerColumn.slice(0, midline)) / sum(voxelsPerColumn);
+  // The side with less lung.
   const side = rightFraction < 0.5 ? "right" : "left";
   const smallerFraction = Math.min(rightFraction, 1 - rightFraction);
   if (smallerFraction < MIN_SIDE_FRACTION) {

@@ -50,7 +50,8 @@ function massComponents(isMass, { image, mask }) {
   const numInLungs = new Int32Array(sizes.length);
   for (const [offset, label] of labels.entries()) numInLungs[label] += isInLungs[offset];
 
-  const minSize = ((Math.PI / 6) * MIN_MASS_DIAMETER_MM ** 3) / product(image.spacingMm);
+  const smallestSphereMm3 = (Math.PI / 6) * MIN_MASS_DIAMETER_MM ** 3;
+  const minSize = smallestSphereMm3 / product(image.spacingMm);
   return range(sizes.length)
     .filter((label) => label > 0 && sizes[label] >= minSize)
     .filter((label) => numInLungs[label] / sizes[label] >= MIN_MASS_FRACTION_IN_LUNGS)

@@ -223,14 +223,18 @@ function propagateDistances({ squaredMm2, nearest }, length, stride, spacingMm) 
   const lowestFrom = new Float64Array(length);
 
   for (let line = 0; line < squaredMm2.length / length; line++) {
-    const lineStart = Math.floor(line / stride) * stride * length + (line % stride);
+    // The flat array consists of blocks of `stride` lines, whose first voxels follow each other.
+    const blockStart = Math.floor(line / stride) * stride * length;
+    const lineStart = blockStart + (line % stride);
 
+    // Build the envelope as a stack of parabolas, whose top is `last`.
     let last = -1;
     for (let position = 0; position < length; position++) {
       const offset = lineStart + position * stride;
       const height = squaredMm2[offset];
       if (height === Infinity) continue;
-      // Drop the parabolas that the new one hides.
+      // Drop the parabolas that the new one hides. It is lower than the top one from their
+      // intersection on, so it hides that if they intersect before that one becomes the lowest.
       let intersection = -Infinity;
       for (; last >= 0; last--) {
         const vertex = vertices[last];
@@ -246,6 +250,7 @@ function propagateDistances({ squaredMm2, nearest }, length, stride, spacingMm) 
     }
     if (last < 0) continue;
 
+    // Read each voxel's new distance off the parabola that is the lowest there.
     let lowest = 0;
     for (let position = 0; position < length; position++) {
       while (lowest < last && lowestFrom[lowest + 1] < position) lowest++;

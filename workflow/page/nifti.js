@@ -148,6 +148,9 @@ export function readNifti(file) {
  *
  * The sform is preferred to the qform, unless it is an identity matrix, which counts as a
  * placeholder. If the header has neither, the affine comes from pixdim.
+ *
+ * It is in doubt if there are only placeholders, if the two forms disagree, or if it holds nothing
+ * but voxel sizes.
  * @param {Header} header
  * @returns {{affine: Affine, doubt?: string}}
  */
@@ -164,6 +167,7 @@ function chooseAffine(header) {
   const [affine, other = affine] = forms;
   const [steps, otherSteps] = [affine, other].map((form) => form.slice(0, 3).flat());
   const doAgree = steps.every((mm, i) => Math.abs(mm - otherSteps[i]) <= FORM_TOLERANCE_MM);
+  // A qform can't describe a shear, so it has to differ from a sheared sform.
   if (!doAgree && !isSheared(affine)) return { affine, doubt: GEOMETRY_DOUBTS.formsDisagree };
   const diagonal = onlySpacing(AXES.map((axis) => Math.abs(affine[axis][axis]))).flat();
   const isOnlySpacing = affine.flat().every((mm, i) => mm === diagonal[i]);
@@ -235,13 +239,16 @@ export function writeNifti({ shape, spacingMm, originLpsMm, axes, data }) {
 
   const steps = AXES.map((axis) => axes[axis].map((cosine) => spacingMm[axis] * cosine));
   const affineColumns = [...steps.toReversed(), originLpsMm].map(swapRasLps);
+  // The affine's three rows, one after the other: srow_x, srow_y and srow_z.
   const sform = AXES.flatMap((row) => affineColumns.map((column) => column[row]));
 
   const { fields } = NIFTI_1;
   view.setInt32(fields.sizeof_hdr.offset, NIFTI_1.headerBytes, true);
+  // The number of axes, then the lengths of all seven that NIfTI allows, x first.
   setShorts(fields.dim.offset, [3, ...shape.toReversed(), 1, 1, 1, 1]);
   setShorts(fields.datatype.offset, [data instanceof Int16Array ? INT16 : UINT8]);
   setShorts(BITPIX_OFFSET, [8 * data.BYTES_PER_ELEMENT]);
+  // The first value is the qform's handedness, and no spacing.
   setFloats(fields.pixdim.offset, [1, ...spacingMm.toReversed()]);
   setFloats(fields.vox_offset.offset, [DATA_OFFSET]);
   setFloats(fields.scl_slope.offset, [1]);

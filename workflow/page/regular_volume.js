@@ -143,6 +143,8 @@ function upright(stack) {
   if ([...rowShifts, ...columnShifts].every((px) => Math.abs(px) < MIN_SHIFT_PX)) return stack;
 
   const [numSlices, numRows, numColumns] = stack.shape;
+  // The new grid reaches from the lowest shift to the highest, in the first slice's pixels. So its
+  // row y is a slice's own row y + firstRow - shift, and the same goes for columns.
   const firstRow = Math.floor(Math.min(...rowShifts));
   const firstColumn = Math.floor(Math.min(...columnShifts));
   const shape = [
@@ -210,16 +212,19 @@ function interpolate(pixels, shape, row, column) {
 function evenlySpaced(stack) {
   const storedMm = positionsOf(stack);
   const meanStepMm = storedMm[storedMm.length - 1] / (storedMm.length - 1);
+  // How far each slice is from its place in an even stack, in steps.
   const deviations = storedMm.map((mm, index) => Math.abs(mm / meanStepMm - index));
   if (Math.max(...deviations) <= MAX_EVEN_DEVIATION) return stack;
 
   const stepsMm = differences(storedMm).map((mm) => roundTo(mm, 3));
+  // A longer step is a gap, which isn't interpolated.
   const maxStepMm = Math.max(MAX_INTERPOLATED_MM, HOLE_FACTOR * median(stepsMm));
   const evenMm = evenPositions(storedMm, stepsMm);
   const shape = [evenMm.length, ...stack.shape.slice(1)];
   checkSize(shape);
   const even = { shape, data: new Int16Array(product(shape)) };
   for (const [index, mm] of evenMm.entries()) {
+    // The new slice lies between the stored slices `below` and `below + 1`, `fraction` of the way.
     const lastBefore = storedMm.findLastIndex((stored) => stored <= mm);
     const below = clamp(lastBefore, 0, stepsMm.length - 1);
     const fraction = (mm - storedMm[below]) / (storedMm[below + 1] - storedMm[below]);
@@ -248,11 +253,12 @@ function evenlySpaced(stack) {
  * @param {number[]} stepsMm The distances between them.
  */
 function evenPositions(storedMm, stepsMm) {
-  const byLength = sortedByKeys(range(stepsMm.length), (step) => [stepsMm[step]]);
-  const fineStep = byLength[Math.floor(FINE_STEP_QUANTILE * stepsMm.length)];
-  const spacingMm = stepsMm[fineStep];
-  const anchorMm = storedMm[fineStep];
+  const indicesByLength = sortedByKeys(range(stepsMm.length), (step) => [stepsMm[step]]);
+  const fineStepIndex = indicesByLength[Math.floor(FINE_STEP_QUANTILE * stepsMm.length)];
+  const spacingMm = stepsMm[fineStepIndex];
+  const anchorMm = storedMm[fineStepIndex];
   const aboveMm = storedMm[storedMm.length - 1] - anchorMm;
+  // The whole steps that fit on each side of the anchor, with a tolerance. Positions start at 0.
   const numBelow = Math.floor(anchorMm / spacingMm + MAX_EVEN_DEVIATION);
   const numAbove = Math.floor(aboveMm / spacingMm + MAX_EVEN_DEVIATION);
   checkSize([numBelow + numAbove]);
@@ -292,11 +298,13 @@ function describeSteps(stepsMm, maxStepMm) {
  * @returns {Volume}
  */
 function canonical(stored) {
-  /** @type {(axes: number[]) => number[]} For a candidate order of the stored axes, their
-   *   cosines with the directions to the head, the back and the left. */
-  const cosinesOf = (axes) => AXES.map((axis) => stored.axes[axes[axis]][LPS_COMPONENTS[axis]]);
-  const [order] = sortedByKeys(AXIS_ORDERS, (candidate) => {
-    const closeness = sum(cosinesOf(candidate).map(Math.abs));
+  /** @type {(axisOrder: number[]) => number[]} For an order of the stored axes, their cosines with
+   *   the directions to the head, the back and the left. */
+  const cosinesOf = (axisOrder) =>
+    AXES.map((axis) => stored.axes[axisOrder[axis]][LPS_COMPONENTS[axis]]);
+  // The order that is closest to these directions; `order[axis]` is the stored axis to put there.
+  const [order] = sortedByKeys(AXIS_ORDERS, (axisOrder) => {
+    const closeness = sum(cosinesOf(axisOrder).map(Math.abs));
     return [-roundTo(closeness, 4)];
   });
   const signs = cosinesOf(order).map((cosine) => (cosine < 0 ? -1 : 1));

@@ -40,6 +40,8 @@ function kernelsBetween(source, target) {
     const isDownsampling = sourceMm < targetMm * (1 - TOLERANCE_VOX);
 
     return range(target.shape[axis]).map((i) => {
+      // The target voxel's centre as a fractional index of the source, whose voxel k reaches from
+      // k - 0.5 to k + 0.5.
       const position = (targetOrigin[axis] * sourceMm + i * targetMm) / sourceMm;
       const triangle = isDownsampling
         ? triangleWeights(position, targetMm / sourceMm, length)
@@ -111,6 +113,7 @@ function sliceResampler({ shape: [, height, width] }, rowKernels, columnKernels)
 
   return (slice) => {
     input.set(slice.subarray(firstRow * width, stopRow * width), firstRow * width);
+    // First along x, only in the rows that a row kernel uses.
     for (let x = 0; x < newWidth; x++) {
       const { first, weights } = columnKernels[x];
       for (let y = firstRow; y < stopRow; y++) {
@@ -120,6 +123,7 @@ function sliceResampler({ shape: [, height, width] }, rowKernels, columnKernels)
         alongX[y * newWidth + x] = value;
       }
     }
+    // Then along y: each output row is a weighted sum of rows of `alongX`.
     output.fill(0);
     for (const [y, { first, weights }] of rowKernels.entries()) {
       const outputRow = output.subarray(y * newWidth, (y + 1) * newWidth);
@@ -145,6 +149,7 @@ function applyKernels(source, [sliceKernels, rowKernels, columnKernels], readSli
   const resampleSlice = sliceResampler(source, rowKernels, columnKernels);
 
   for (let z = 0; z < source.shape[0]; z++) {
+    // This source slice's weight in each target slice; 0 where the kernel doesn't reach it.
     const sliceWeights = sliceKernels.map(({ first, weights }) => weights[z - first] ?? 0);
     if (sliceWeights.every((weight) => weight === 0)) continue;
     const slice = readSlice(z);
@@ -216,6 +221,7 @@ export function resampleImage(scan, target) {
   const source = relevantPart(scan, target);
   const kernels = kernelsBetween(source, target);
   const slices = range(source.shape[0]).map((z) => axialSlice(source.data, source.shape, z));
+  // For each slice, the mask of its measured pixels, or null if all of them are measured.
   const measured = slices.map(measuredPixels);
 
   // Normalized convolution: the sum over the measured voxels, divided by the sum of their weights.
@@ -228,14 +234,15 @@ export function resampleImage(scan, target) {
   const [sliceKernels, rowKernels, columnKernels] = kernels;
   let offset = 0;
   for (const slice of sliceKernels) {
-    const nearestSlice = measured[slice.nearest];
+    const nearestMask = measured[slice.nearest];
     for (const row of rowKernels) {
       for (const column of columnKernels) {
         const weightSum = weightSums ? weightSums[offset] : 1;
         const isInside = slice.isInside && row.isInside && column.isInside;
         const nearestPixel = row.nearest * source.shape[2] + column.nearest;
-        const isMeasured = !nearestSlice || nearestSlice[nearestPixel] === 1;
+        const isMeasured = !nearestMask || nearestMask[nearestPixel] === 1;
         if (isInside && isMeasured && weightSum > MIN_WEIGHT) {
+          // Rounded to whole HU, with halves going up.
           data[offset] = Math.floor(sums[offset] / weightSum + 0.5 + ROUNDING_TOLERANCE_HU);
           coverage[offset] = 1;
         }

@@ -207,6 +207,7 @@ export function measureComponent(prediction, tightThreshold) {
   const image = cropVolume(prediction.image, box);
   const probability = crop(prediction.probability, shape, box);
   const mask = { ...image, data: crop(prediction.mask, shape, box) };
+  // Rounded to 32 bits like the probabilities, so that one equal to the threshold reaches it.
   const cutoff = Math.fround(tightThreshold);
   const core = maskWhere(probability, (value, i) => mask.data[i] > 0 && value >= cutoff);
   const tightMask = { ...image, data: fillHoles(core, box.shape) };

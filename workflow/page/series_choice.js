@@ -58,6 +58,7 @@ export function lacksLungs(lungMl, mostLungMl) {
  * @param {Assets} assets
  */
 export async function estimateLungMl({ slices, spacingMm }, assets) {
+  // The middle slice of each of several equal parts of the series.
   const sampledSlices = range(NUM_SAMPLED_SLICES).map(
     (part) => slices[Math.floor(((part + 0.5) * slices.length) / NUM_SAMPLED_SLICES)],
   );

@@ -60,6 +60,7 @@ function resampleToSpacing(scan, spacingMm) {
     const zoom = scan.spacingMm[axis] / spacingMm[axis];
     return Math.abs(zoom - 1) <= SPACING_TOLERANCE ? 1 : zoom;
   });
+  // The first new voxel's centre, as the scan's index: half a new voxel from the corner at -0.5.
   const firstCenter = AXES.map((axis) => (spacingMm[axis] / scan.spacingMm[axis] - 1) / 2);
   const grid = {
     shape: AXES.map((axis) => Math.max(1, Math.round(scan.shape[axis] * zooms[axis]))),

@@ -77,7 +77,11 @@ async function readGzip(archive) {
   return [new File([await readUnpacked(archive)], name)];
 }
 
-/** @param {File} archive */
+/**
+ * Return the plain files in a tar archive. Each entry is a header block, then its content, padded
+ * to whole blocks.
+ * @param {File} archive
+ */
 async function readTar(archive) {
   const bytes = new Uint8Array(await readUnpacked(archive));
   const files = [];
@@ -90,6 +94,7 @@ async function readTar(archive) {
     const content = bytes.subarray(start, start + size);
     if (content.length !== size) throw new Error(`${archive.name} is not a complete tar archive`);
     if (TAR_PLAIN_FILE_TYPES.includes(type)) files.push(new File([content], longName ?? name));
+    // A name that is too long for a header is in an entry of its own, just before its file's.
     const holdsName = type === "L" || type === "x";
     longName = holdsName ? TAR_LONG_NAMES[type].exec(latin1(content))?.[1] : undefined;
     position = start + Math.ceil(size / TAR_BLOCK_BYTES) * TAR_BLOCK_BYTES;

@@ -478,6 +478,8 @@ function traceContour(mask, { horizontal, vertical }, cursor) {
   const stopRow = mask.start[vertical] + mask.shape[vertical];
   const stopColumn = mask.start[horizontal] + mask.shape[horizontal];
   const edges = new Path2D();
+  // Each voxel adds its edges to the previous column and row, as flat rectangles. So
+  // the loops go one voxel beyond the box, for the last edges.
   for (let row = mask.start[vertical]; row <= stopRow; row++) {
     for (let column = mask.start[horizontal]; column <= stopColumn; column++) {
       const here = isInside(column, row);

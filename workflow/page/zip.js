@@ -67,15 +67,17 @@ async function readView(blob, offset, length) {
  * @param {File} archive
  */
 async function findDirectory(archive) {
-  // The end record is followed only by a comment.
+  // The end record says where the directory is. Only a comment follows it, so search backwards.
   const tailLength = Math.min(archive.size, END_RECORD.length + MAX_COMMENT_LENGTH);
   const tail = await readView(archive, archive.size - tailLength, tailLength);
   let end = tailLength - END_RECORD.length;
   while (end >= 0 && tail.getUint32(end, true) !== END_RECORD.signature) end--;
   if (end < 0) throw new Error("no end record");
 
+  // In a ZIP64 archive, a locator just before it points to another end record, with 64-bit values.
   const locator = end - ZIP64_LOCATOR.length;
-  if (locator < 0 || tail.getUint32(locator, true) !== ZIP64_LOCATOR.signature) {
+  const isZip64 = locator >= 0 && tail.getUint32(locator, true) === ZIP64_LOCATOR.signature;
+  if (!isZip64) {
     const offset = tail.getUint32(end + END_RECORD.directoryOffset, true);
     return readView(archive, offset, tail.getUint32(end + END_RECORD.directorySize, true));
   }
@@ -129,6 +131,7 @@ function readPlace(fields, extraFields) {
   const values = [size, compressedSize, localHeaderOffset].map((at) => fields.getUint32(at, true));
   // The ZIP64 extra field has 64 bits for each value that is `SEE_ZIP64`, in this same order.
   if (values.includes(SEE_ZIP64)) {
+    // Skip the other extra fields. Each starts with its id and its data's length, 2 bytes each.
     let position = 0;
     while (extraFields.getUint16(position, true) !== ZIP64_EXTRA_FIELD_ID) {
       position += EXTRA_FIELD_HEADER_LENGTH + extraFields.getUint16(position + 2, true);

@@ -279,6 +279,7 @@ function setUpArrowKeys(chart) {
       const position = positionOf(link);
       const dx = position.x - start.x;
       const dy = position.y - start.y;
+      // The link's distance along the direction, and across it.
       const ahead = dx * direction.x + dy * direction.y;
       const aside = Math.abs(dx * direction.y + dy * direction.x);
       const cost = ahead + SIDEWAYS_PENALTY * aside;
@@ -348,7 +349,7 @@ function setUpGallery(cards, table) {
   const moreButton = query("#gallery-more", HTMLElement);
   const orderSelect = query("#gallery-order", HTMLSelectElement);
   let numShown = cards.children.length;
-  // Counts the table's changes, so that cards that arrive after one are dropped.
+  // Counts changes of the table and requests for cards. Cards that arrive after either are dropped.
   let tableVersion = 0;
 
   function showCount() {
@@ -358,7 +359,6 @@ function setUpGallery(cards, table) {
   }
 
   async function showNextPage() {
-    // A newer request replaces this one, so that a double click doesn't add the same cards twice.
     const requestedVersion = ++tableVersion;
     const sampleIds = shownSampleIds(table).slice(numShown, numShown + CARDS_PER_PAGE);
     const html = await loadCards(sampleIds);
@@ -370,6 +370,7 @@ function setUpGallery(cards, table) {
 
   const chosenHeading = () => headingsOf(table)[Number(orderSelect.value)];
   orderSelect.addEventListener("change", () => {
+    // Without this attribute, `sortTable` sorts in ascending order instead of turning it around.
     chosenHeading().removeAttribute("aria-sort");
     sortTable(table, chosenHeading());
   });

@@ -143,6 +143,7 @@ function upsampleAxis(voxels, [numBlocks, length, stride], factor) {
   const upsampled = zerosLike(voxels, voxels.length * factor);
   for (let block = 0; block < numBlocks; block++) {
     for (let i = 0; i < length * factor; i++) {
+      // The new voxel's centre as a fractional old index. Both grids have the same outer edges.
       const position = clamp((i + 0.5) / factor - 0.5, 0, length - 1);
       const lower = Math.floor(position);
       const upper = Math.min(lower + 1, length - 1);
@@ -218,6 +219,7 @@ function indexToLps({ originLpsMm, direction, spacingMm }, index) {
 function nearestVoxel({ originLpsMm, direction, spacingMm, shape }, lpsMm) {
   const [left, back, up] = lpsMm.map((mm, row) => mm - originLpsMm[row]);
   return shape.map((side, axis) => {
+    // `direction` is a 3 x 3 matrix, row by row. Its columns are the grid's axes x, y, z in LPS.
     const column = 2 - axis;
     const alongMm =
       direction[column] * left + direction[3 + column] * back + direction[6 + column] * up;
@@ -315,6 +317,7 @@ function niftiTypeOf(voxels, grid) {
 }
 
 /**
+ * Return a NIfTI-1 file of a volume, for NiiVue.
  * @param {Voxels} voxels One value per voxel, or four bytes of RGBA.
  * @param {Grid} grid
  */
@@ -335,12 +338,15 @@ function toNifti(voxels, grid) {
     [0, 1, 2].map((row) => mm * grid.direction[3 * row + column]),
   );
   const affineColumns = [...steps, grid.originLpsMm].map(swapLpsRas);
+  // The affine's three rows, one after the other: srow_x, srow_y and srow_z.
   const sform = [0, 1, 2].flatMap((row) => affineColumns.map((column) => column[row]));
 
   header.setInt32(NIFTI_FIELD.sizeof_hdr, NIFTI_HEADER_BYTES, true);
+  // The number of axes, then the lengths of all seven that NIfTI allows, x first.
   setShorts(NIFTI_FIELD.dim, [3, ...grid.shape.toReversed(), 1, 1, 1, 1]);
   setShorts(NIFTI_FIELD.datatype, [niftiTypeOf(voxels, grid)]);
   setShorts(NIFTI_FIELD.bitpix, [(8 * voxels.byteLength) / numVoxels(grid.shape)]);
+  // The first value is the qform's handedness, and no spacing.
   setFloats(NIFTI_FIELD.pixdim, [1, ...spacingXyzMm]);
   setFloats(NIFTI_FIELD.vox_offset, [NIFTI_DATA_OFFSET]);
   setFloats(NIFTI_FIELD.scl_slope, [1]);

@@ -44,6 +44,7 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
     text, with a warning if its target doesn't exist in the repository.
     """
     page_path = page.file.src_uri
+    # A document is a path in the repository, where links are written; a page is one on the site.
     document = _DOCUMENT_BY_PAGE.get(page_path, f"docs/{page_path}")
 
     def rewrite(link: re.Match[str]) -> str:

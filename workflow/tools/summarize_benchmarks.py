@@ -95,7 +95,11 @@ def _data_kind(results: Path) -> str:
 
 
 def _count_items(results: Path, rule: str, experiment: str, job: str) -> int:
-    """Return how many items a job processed; 1 if that is unknown."""
+    """Return how many items a job processed; 1 if that is unknown.
+
+    They are the nodules of its fold, the steps of its training, or the nodules or series of its
+    shard, depending on the rule.
+    """
     item = _ITEM_BY_RULE.get(rule)
     if rule in ("predict_baseline", "predict_samples", "score_predictions"):
         splits = read_table(results / "split_patients" / "splits.csv", "splits")
@@ -106,6 +110,7 @@ def _count_items(results: Path, rule: str, experiment: str, job: str) -> int:
         record = results / "train_model" / experiment / job / "record.json"
         return int(json.loads(record.read_bytes())["num_steps"]) if record.is_file() else 1
     if item:
+        # The remaining rules with an item have one job per shard, which is named like the shard.
         shards = read_table(results / "plan_shards" / "shards.csv", "shard_sizes").set_index(
             "shard"
         )

@@ -196,6 +196,7 @@ def _plugin_sections(base: type[Settings]) -> Iterator[str]:
     yield f"## {_TITLE_BY_BASE[base]}"
     yield f"The key `{registry.key}` selects one. Each can have settings of its own."
     common_names = [name for name in base.model_fields if name != registry.key]
+    # What all data sets have is already listed as the study's block `source`.
     if common_names and base is not SourceConfig:
         yield "All of them have:"
         yield _table(_SETTINGS_HEADINGS, _setting_rows(base, common_names, _defaults(base)))
@@ -224,9 +225,13 @@ def _changed_fields(plugin: type[Settings], base: type[Settings], key: str) -> l
 def _setting_rows(
     model: type[Settings], names: Iterable[str], defaults: Mapping[str, object], prefix: str = ""
 ) -> Iterator[Sequence[str]]:
-    """Yield a row per setting, with those of nested blocks under dotted keys."""
+    """Yield a row per setting, with those of nested blocks under dotted keys.
+
+    A setting that selects a plugin gets a single row, which links to the section of such plugins.
+    """
     properties = model.model_json_schema()["properties"]
     for name in names:
+        # This field is internal: users don't set it.
         if model is TrainingConfig and name == "auto":
             continue
         key = f"`{prefix}{name}`"
@@ -355,7 +360,11 @@ def _command_section(subcommand: Subcommand) -> Iterator[str]:
 def _flag_rows(
     function: Callable[..., object], meanings: Mapping[str, str]
 ) -> Iterator[Sequence[str]]:
-    """Yield each flag's name, default and meaning; `meanings` are by the parameter's name."""
+    """Yield each flag's name, default and meaning; `meanings` are by the parameter's name.
+
+    A parameter that is a `Settings` class has one flag per field. `snakemake_flags` is no flag
+    itself: it collects the unknown ones.
+    """
     for name, parameter in inspect.signature(function, eval_str=True).parameters.items():
         annotation = parameter.annotation
         if isinstance(annotation, type) and issubclass(annotation, Settings):

@@ -49,6 +49,7 @@ class LabelScheme:
         A structure has one label or, if structures overlap, a list: the labels of all combinations
         that include the structure. nnU-Net calls such a list a region.
         """
+        # A combination is a bit mask, with one bit for each structure that it includes.
         regions = {
             name: [label for combination, label in self.labels.items() if combination >> bit & 1]
             for bit, name in enumerate(self.structures)
@@ -90,6 +91,7 @@ def write_dataset(raw_folder: Path, inputs: SampleInputs, indices: Sequence[int]
             write_volume(folder / "imagesTr" / f"{name}_{channel:04d}{_SUFFIX}", values, geometry)
         write_volume(folder / "labelsTr" / f"{name}{_SUFFIX}", scheme.label_map(example), geometry)
 
+    # All samples have the same channels and type, so the last image stands for them all.
     normalization = _normalization(image, inputs.samples.is_hu)
     description = scheme.describe() | {
         "channel_names": {str(channel): normalization for channel in range(len(image))},

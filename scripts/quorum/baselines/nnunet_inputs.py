@@ -37,8 +37,12 @@ class PlacedImage:
     geometry: Geometry
 
     def crop(self, grid: Geometry) -> "PlacedImage":
-        """Return the voxels whose centres lie inside the extent of a parallel grid."""
+        """Return the voxels whose centres lie inside the extent of a parallel grid.
+
+        Along an axis on which no centre does, the voxel nearest to the grid's middle is kept.
+        """
         box = []
+        # Adding these turns positions along the grid's axes into positions along the image's.
         shifts_mm = self.geometry.along_axes_mm(grid.origin_lps_mm)
         for axis, wanted, shift_mm in zip(self.geometry.axes, grid.axes, shifts_mm, strict=True):
             start, stop = axis.index_range(
@@ -242,6 +246,7 @@ def _native_grid(series: Geometry, cube: Geometry) -> Geometry:
     parallel to the series, with its axes in those directions too.
     """
     canonical = series.canonical()
+    # Adding these turns positions along the cube's axes into positions along the series'.
     shifts_mm = canonical.along_axes_mm(cube.origin_lps_mm)
     first_voxel_mm = []
     shape = []
@@ -249,7 +254,8 @@ def _native_grid(series: Geometry, cube: Geometry) -> Geometry:
         low_mm = wanted.lower_mm[0] + shift_mm
         high_mm = wanted.upper_mm[-1] + shift_mm
         anchor_mm = float(axis.centers_mm[axis.nearest((low_mm + high_mm) / 2)])
-        # The range of the voxels within the cube, counted from that at the anchor.
+        # Voxel k is centred at anchor + k * spacing. Those from low to high are kept, including
+        # one that misses an end only by a rounding error.
         start = int(np.ceil((low_mm - anchor_mm) / axis.spacing_mm - _ROUNDING_VOX))
         stop = int(np.floor((high_mm - anchor_mm) / axis.spacing_mm + _ROUNDING_VOX)) + 1
         first_voxel_mm.append(anchor_mm + start * axis.spacing_mm)

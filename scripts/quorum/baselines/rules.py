@@ -157,7 +157,10 @@ class Threshold(Baseline):
         return max(candidates, key=lambda candidate: candidate.mean_dice(cases))
 
     def segment(self, case: Case) -> BoolArray:
-        """Return the mask (z, y, x). For speed, only a window around the click is searched."""
+        """Return the component at the click of the bright voxels within the radius: (z, y, x).
+
+        For speed, only a window around the click is searched.
+        """
         reach_vox = int(np.ceil(self.radius_mm / case.spacing_mm)) + 1
         clicked_voxel = np.floor(case.click + 0.5).astype(int)
         start = np.maximum(clicked_voxel - reach_vox, 0)
@@ -167,9 +170,9 @@ class Threshold(Baseline):
         is_bright = (case.image[window] >= self.threshold_hu) & case.coverage[window]
         voxels_per_mm = np.full(3, 1 / case.spacing_mm)
         squared_mm2 = _squared_distances(is_bright.shape, case.click - start, voxels_per_mm)
-        candidates = is_bright & (squared_mm2 <= self.radius_mm**2)
+        is_near_and_bright = is_bright & (squared_mm2 <= self.radius_mm**2)
         mask = np.zeros(case.image.shape, bool)
-        mask[window] = _component_at(candidates, clicked_voxel - start, squared_mm2)
+        mask[window] = _component_at(is_near_and_bright, clicked_voxel - start, squared_mm2)
         return mask
 
 
@@ -295,10 +298,12 @@ def ellipsoid_dice(
         """Return how many of some covered voxels lie in each mask: (factor, threshold)."""
         histogram = np.zeros((len(FACTORS) + 1, len(thresholds_hu) + 1), int)
         np.add.at(histogram, (first_factor[selection], num_reached[selection]), 1)
-        # The last row is beyond all ellipsoids, and the first column below all thresholds.
+        # Ellipsoid f holds the voxels of rows 0 to f. The last row is beyond all ellipsoids.
         within_factor = histogram.cumsum(0)[:-1]
-        from_threshold_on = within_factor[:, ::-1].cumsum(1)[:, ::-1]
-        return from_threshold_on[:, 1:]
+        # Summed from the right, column n counts the voxels that reach at least n thresholds.
+        reaching_at_least = within_factor[:, ::-1].cumsum(1)[:, ::-1]
+        # To reach the threshold with the index t is to reach at least t + 1 of them.
+        return reaching_at_least[:, 1:]
 
     total_sizes = count_in_masks(slice(None)) + case.reference.sum()
     overlaps = count_in_masks(case.reference[case.coverage])

@@ -49,6 +49,7 @@ def _run_checks(call: SnakemakeCall) -> Iterator[Check]:
     yield readiness.check_bucket(config.source)
 
     if call.profile_location is None:
+        # This run doesn't use a profile, but a later one may use the bundled one.
         if bundled := Profile.find(SLURM_PROFILE):
             yield from readiness.check_partitions(bundled, is_used=False)
     elif profile is None:

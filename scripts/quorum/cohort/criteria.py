@@ -91,9 +91,9 @@ def select_cohort(
         cohort.keep("series among the local files", is_local, note)
         cohort.keep("centre inside a local volume", inside_volumes(cohort.nodules, files, slices))
     if config.num_patients:
-        candidates = shuffle_patients(cohort.nodules["patient_id"], config.seed)
-        drawn = candidates[: config.num_patients]
-        note = f"{len(drawn)} of {len(candidates)} patients, seed {config.seed}"
+        shuffled = shuffle_patients(cohort.nodules["patient_id"], config.seed)
+        drawn = shuffled[: config.num_patients]
+        note = f"{len(drawn)} of {len(shuffled)} patients, seed {config.seed}"
         cohort.keep_patients(f"{config.num_patients} patients drawn at random", drawn, note)
     return cohort
 
@@ -135,6 +135,7 @@ def shuffle_patients(patient_ids: Iterable[str], seed: int) -> list[str]:
 def _keep_by_annotations(cohort: Cohort, config: CohortConfig) -> None:
     """Apply the criteria on a nodule's number of annotations."""
     # Four readers marked each scan, so five annotations are two nodules, or one marked twice.
+    # Such groups are dropped with their own reason, unless the settings allow that many.
     limit = max(NUM_READERS, config.max_annotations)
     is_one_nodule = cohort.nodules["num_annotations"] <= limit
     num_series = cohort.nodules.loc[~is_one_nodule, "series_uid"].nunique()

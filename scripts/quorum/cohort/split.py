@@ -55,7 +55,8 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
         fold: The run's fold, from 0. `num_folds` stands for the final model, which trains on all
             folds for use on new images: nothing is left to score it on.
         num_folds: The number of folds of the split.
-        has_validation: If not, the run also trains on the validation fold.
+        has_validation: If not, the run also trains on the validation fold. A final model
+            always does: it validates on all the folds that it trains on.
 
     Raises:
         InputError: If the fold doesn't exist, or there are too few folds.
@@ -163,6 +164,8 @@ def run_samples(
     train = usable(parts.train, train)
 
     if not has_validation:
+        # No fold is set aside, so training samples validate: those of `parts.validate`, or any
+        # if none of these is trained on.
         trained = set(train)
         trained_in_validation_fold = [k for k in validate if k in trained]
         validate = (trained_in_validation_fold or train)[:MAX_VALIDATION_SAMPLES]

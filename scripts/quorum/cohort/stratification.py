@@ -103,6 +103,7 @@ def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:
             "each patient in one part, so that test patients are unseen in training",
             "set source.published_split: false to split the patients here",
         )
+    # By now, each patient has a single part. Only `test` and folds are kept, not `train`.
     part_of = {
         patient: part for patient, (part,) in parts_by_patient.items() if _KEPT_PART.fullmatch(part)
     }

@@ -317,6 +317,7 @@ class TrainingConfig(Settings):
             block = changes.get(key)
             new_name = block.get("name") if isinstance(block, Mapping) else None
             if new_name in (None, plugin.name):
+                # The plugin stays. Its name is added, as the written settings may leave it out.
                 content[key] = {"name": plugin.name, **content.get(key, {})}
             else:
                 # Another plugin is named, so the old one's settings are discarded.

@@ -176,13 +176,15 @@ def two_sided_p(differences: FloatArray) -> float:
     if not len(resampled):
         return np.nan
     smallest_p = 2 / (len(resampled) + 1)
-    num_beyond_zero = min((resampled <= 0).sum(), (resampled >= 0).sum())
-    if num_beyond_zero:
-        return float(min(1, (1 + num_beyond_zero) * smallest_p))
+    num_on_rarer_side = min((resampled <= 0).sum(), (resampled >= 0).sum())
+    if num_on_rarer_side:
+        # Twice the share, with 1 added to both counts so that it is never 0.
+        return float(min(1, (1 + num_on_rarer_side) * smallest_p))
     spread = resampled.std()
     if not spread:
         return 0.0
-    return float(min(smallest_p, 2 * norm.sf(abs(resampled.mean()) / spread)))
+    normal_p = 2 * norm.sf(abs(resampled.mean()) / spread)
+    return float(min(smallest_p, normal_p))
 
 
 def significant_signs(differences: Sequence[Difference]) -> list[int | None]:

@@ -164,6 +164,8 @@ def list_files(folder: str | Path) -> list[ListedFile]:
     for parent, subfolders, names in os.walk(folder, followlinks=True):
         real_parent = os.path.realpath(parent)
         if real_parent in visited_folders:
+            # A link leads here again. This folder's own files are listed under this path too,
+            # but emptying the list stops `os.walk` from going deeper.
             subfolders.clear()
         subfolders.sort()
         visited_folders.add(real_parent)

@@ -118,6 +118,7 @@ class ConfigRegistry(Registry[Config]):
         Raises:
             InputError: If the name or a setting is wrong.
         """
+        # A block that has been parsed already is returned as it is.
         for plugin in self._plugins.values():
             if isinstance(block, plugin):
                 return block

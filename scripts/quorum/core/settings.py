@@ -117,6 +117,7 @@ def unique(items: _Items) -> _Items:
 def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -> InputError:
     """Return pydantic's first complaint as one line that says what to write instead."""
     # A misspelled key often causes other errors too, so it is reported first.
+    # `min` finds it because False sorts before True; without one, it takes the first error.
     problem = min(error.errors(), key=lambda problem: problem["type"] != "extra_forbidden")
     keys, owner, field = _locate(model, problem["loc"])
     key_path = ".".join(keys) or "the top level"
@@ -137,6 +138,7 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
         choices = re.findall(r"'([^']*)'", problem["msg"])
         if closest := difflib.get_close_matches(problem["input"], choices, n=1):
             reason += f"; did you mean {closest[0]!r}?"
+    # An item that a list lacks is "missing" too, but its location doesn't end with a key.
     if problem["type"] == "missing" and str(problem["loc"][-1]) == keys[-1]:
         block = ".".join(keys[:-1]) or "the top level"
         return InputError(f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add it")

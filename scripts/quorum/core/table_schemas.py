@@ -134,10 +134,12 @@ def _expand_entry(entry: str | Block, path: Path) -> list[Column]:
     if "columns_of" in stated:
         return list(load_schema(str(stated["columns_of"])).columns)
     if "name" not in stated:
+        # This raises the error that says what the entry lacks.
         return [Column.parse(stated, origin=f"a column in {path}")]
     shared = _shared_columns()
-    group = shared.get(str(stated["name"]))
-    names = group if isinstance(group, list) else [str(stated["name"])]
+    # A shared name stands for a group's list of names, or for the definition of one column.
+    definition = shared.get(str(stated["name"]))
+    names = definition if isinstance(definition, list) else [str(stated["name"])]
     return [
         Column.parse(shared.get(name, {}) | stated | {"name": name}, f"the column {name} in {path}")
         for name in names

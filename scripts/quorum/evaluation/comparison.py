@@ -63,7 +63,7 @@ SampleValues: TypeAlias = dict[MeasureKey, pd.DataFrame]
 
 
 def read_runs(paths: Iterable[Path], table: str) -> pd.DataFrame:
-    """Read the same table of several runs as one.
+    """Read the same table of several runs as one. Each file has one run; empty ones are skipped.
 
     Raises:
         InputError: If there is no run, if one is given twice, or if the kinds of data differ.
@@ -71,7 +71,8 @@ def read_runs(paths: Iterable[Path], table: str) -> pd.DataFrame:
     tables = [read_table(path, table) for path in paths]
     tables = [rows for rows in tables if len(rows)]
     run_counts = Counter(tuple(rows[_RUN].iloc[0]) for rows in tables)
-    if set(run_counts.values()) != {1}:
+    has_each_run_once = set(run_counts.values()) == {1}  # false without any run, too
+    if not has_each_run_once:
         raise InputError(
             f"a run's table of {table} was given twice, or not at all",
             "each run once",

@@ -108,6 +108,7 @@ def score_distribution(
         band_probability = probability[band.window][band.mask]
         band_share = share_of_readers(readers[band.window], len(reader_indices))[band.mask]
 
+    # For the energy distance, each mask becomes a flat row of the covered voxels around all masks.
     window = tight_box(*masks, readers > 0)
     is_covered = coverage[window]
     model_voxels = np.stack([mask[window][is_covered] for mask in masks])
@@ -177,6 +178,9 @@ def bin_rows(bins: FloatArray) -> list[Row]:
 
 def energy_distance(samples: BoolArray, readers: BoolArray) -> EnergyDistance:
     """Return 2 E[d(S, Y)] - E[d(S, S')] - E[d(Y, Y')], with d = 1 - IoU.
+
+    In `ged_squared`, the last two means include each mask's pair with itself. In
+    `ged_squared_distinct` and the diversities they don't, so these need two masks, or are nan.
 
     Source: Kohl 2018, arXiv 1806.05034, equation 2 and its code (V-statistic); Szekely 2013.
 

@@ -204,9 +204,9 @@ def non_inferiority_p(
 ) -> float:
     """Return the one-sided p value for a mean advantage at or below minus the margin.
 
-    p is the fraction of resampled means at or below -margin. The resamples are the interval's, so
-    p < 0.025 if the interval's lower end is above -margin (to within two resamples). Without an
-    interval, p is nan.
+    p is the fraction of resampled means at or below -margin, with one more such mean counted so
+    that p is never 0. The resamples are the confidence interval's, so p < 0.025 if its lower end is
+    above -margin (to within two resamples). Without an interval, p is nan.
 
     Args:
         advantages: By how much the model is better than a reader, (samples,).
@@ -247,7 +247,7 @@ def _pair_nodules(scores: pd.DataFrame, min_readers: int) -> dict[MeasureKey, pd
     rows = central_clicks(scores)
     errors_mm3 = rows["volume_error_mm3"].astype(float)
     # The error is a share of the mean of both volumes, so that segmenting too little costs as much
-    # as segmenting too much.
+    # as segmenting too much. The reference's volume is `volume_mm3` minus the error.
     means_mm3 = rows["volume_mm3"].astype(float) - errors_mm3 / 2
     rows = rows.assign(**{_VOLUME_SHARE: errors_mm3.abs() / means_mm3})
 

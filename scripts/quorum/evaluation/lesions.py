@@ -91,7 +91,8 @@ def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consens
     """Return the lesions in the readers' masks (z, y, x), and which of them must be found.
 
     A lesion is a connected component of the union of all masks. Only the voxels of its consensus
-    get its label.
+    get its label. It must be found if at least half of the readers marked it, unless its consensus
+    is empty.
     """
     components, num_lesions = ndimage.label(readers > 0, structure=TOUCHING)
     labels = np.zeros(readers.shape, np.int32)
@@ -99,8 +100,10 @@ def _consensus_lesions(readers: ReaderBits, num_readers: int, consensus: Consens
     is_one_reader = str(consensus).startswith("reader")
     for number, window in enumerate(ndimage.find_objects(components), start=1):
         lesion = np.where(components[window] == number, readers[window], 0)
-        num_marking = int(np.bitwise_or.reduce(lesion, axis=None)).bit_count()
+        marking_reader_bits = int(np.bitwise_or.reduce(lesion, axis=None))
+        num_marking = marking_reader_bits.bit_count()
         # As in a nodule's scores, the majority is taken among the readers who marked the lesion.
+        # A consensus such as `reader3` numbers its reader among all of them.
         num_voters = num_readers if is_one_reader else num_marking
         mask = consensus_mask(lesion, num_voters, None, consensus)
         labels[window][mask] = number

@@ -178,7 +178,11 @@ class Measure:
         return self._column.meaning
 
     def value(self, pair: MaskPair, penalty_mm: float = np.nan) -> float:
-        """Return the measure of a pair. A distance is `penalty_mm` if one mask is empty."""
+        """Return the measure of a pair.
+
+        If one mask is empty, an overlap is 0 and a distance is `penalty_mm`; if both are, they are
+        nan. Otherwise, a measure of surfaces is nan unless both masks have a surface.
+        """
         if pair.num_empty == 2 and (self.is_overlap or self.is_distance):
             return np.nan
         if pair.num_empty == 1 and self.is_overlap:

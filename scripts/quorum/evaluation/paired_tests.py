@@ -67,11 +67,12 @@ def sign_flip_test(
             many are drawn.
         seed: Seed of that draw.
     """
-    names, patient_numbers = np.unique(np.asarray(patients), return_inverse=True)
+    patient_ids, patient_numbers = np.unique(np.asarray(patients), return_inverse=True)
     values = np.nan_to_num(np.asarray(differences, float))
-    patient_sums = np.zeros((len(names), values.shape[1]))
+    patient_sums = np.zeros((len(patient_ids), values.shape[1]))
     np.add.at(patient_sums, patient_numbers, values)
     observed = np.abs(patient_sums.sum(0))
+    # p is the share of flips whose sum is extreme: as far from 0 as the observed one, or further.
     min_extreme_sums = observed - _TIE_TOLERANCE * np.maximum(1, observed)
 
     def count_extreme(signs: FloatArray) -> FloatArray:
@@ -79,10 +80,10 @@ def sign_flip_test(
         counts: FloatArray = (np.abs(signs @ patient_sums) >= min_extreme_sums).sum(0, dtype=float)
         return counts
 
-    if 2 ** len(names) <= max_flips:
-        all_signs = np.array(list(itertools.product((1, -1), repeat=len(names))), np.float32)
+    if 2 ** len(patient_ids) <= max_flips:
+        all_signs = np.array(list(itertools.product((1, -1), repeat=len(patient_ids))), np.float32)
         return SignFlipResult(count_extreme(all_signs) / len(all_signs), len(all_signs))
-    counts = [count_extreme(signs) for signs in _random_signs(len(names), max_flips, seed)]
+    counts = [count_extreme(signs) for signs in _random_signs(len(patient_ids), max_flips, seed)]
     # The observed signs count as one more flip, so that p is never 0.
     return SignFlipResult((np.sum(counts, axis=0) + 1) / (max_flips + 1), max_flips)
 
@@ -116,10 +117,11 @@ def compare_pairs(
         table["no_claim_reason"] = NO_CLAIM[data_kind]
     else:
         too_few = pd.Series(f"fewer than {MIN_PATIENTS} patients", table.index)
-        table["no_claim_reason"] = too_few.mask(is_tested)
+        table["no_claim_reason"] = too_few.mask(is_tested)  # missing for the tested pairs
     is_different = (table["p_adjusted"] < plan.experiments_alpha).astype("boolean")
+    allows_no_claim = table["no_claim_reason"].notna()
     return table.assign(
-        is_different=is_different.mask(table["no_claim_reason"].notna()),
+        is_different=is_different.mask(allows_no_claim),  # missing there: neither true nor false
         num_tests=int(is_tested.sum()),
         test="patient_sign_flip",
         correction=plan.experiments_correction,
@@ -131,6 +133,8 @@ def rank_rows(
     values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap
 ) -> list[Row]:
     """Rank the experiments by one measure, and say how stable that is under resampling.
+
+    Only the untruncated samples that have a value in every experiment count.
 
     Returns:
         Rows of the table `ranks`, the best first, without the columns on the kind of data.
@@ -144,6 +148,7 @@ def rank_rows(
     means = table.mean().to_numpy()
     ranks = _rank(means, key.measure)
     resampled_ranks = _rank(_resampled_means(table, patients, bootstrap), key.measure)
+    # (resamples, experiments). In `share_first`, experiments that tie split a resample equally.
     is_first = resampled_ranks == resampled_ranks.min(axis=1, keepdims=True)
     ranking = pd.DataFrame(
         {
@@ -172,12 +177,16 @@ def mean_kendall_tau(ranks: FloatArray, resampled_ranks: FloatArray) -> float:
         ranks: (experiments,). For a single experiment, the result is nan.
         resampled_ranks: (resamples, experiments).
     """
-    # All pairs of experiments, and which of the two is ahead.
+    # All pairs of experiments, and which of the two is ahead: -1, 1, or 0 for a tie.
     first, second = np.triu_indices(len(ranks), 1)
     order = np.sign(ranks[first] - ranks[second])
     resampled_order = np.sign(resampled_ranks[:, first] - resampled_ranks[:, second])
+    # Tau-b is the pairs in the same order minus those in the opposite one, divided by the geometric
+    # mean of both rankings' numbers of untied pairs. It is undefined if a ranking is all ties.
     concordance = resampled_order @ order
-    scale = np.sqrt((order**2).sum() * (resampled_order**2).sum(1))
+    num_untied = (order**2).sum()
+    num_resampled_untied = (resampled_order**2).sum(1)
+    scale = np.sqrt(num_untied * num_resampled_untied)
     taus = np.divide(concordance, scale, out=np.full(len(scale), np.nan), where=scale > 0)
     return float(np.nanmean(taus)) if np.isfinite(taus).any() else np.nan
 

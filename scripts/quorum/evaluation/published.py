@@ -135,7 +135,11 @@ class OurRuns:
         return OurResult(experiment, data_kind, CONSENSUS, estimate, readers)
 
     def _readers_agreement(self, scores: pd.DataFrame, measure: str) -> dict[str, float]:
-        """Return our readers' mean agreement by each definition that the scores allow."""
+        """Return our readers' mean agreement by each definition that the scores allow.
+
+        A reader is compared with another one (`pairs`), with the majority of the `others`, or with
+        the majority of `all`. The scores hold the last only if that majority is the consensus.
+        """
         readers = scores[scores["subject"] != MODEL]
         definitions = {"pairs": against_single_readers(readers), "others": against_others(readers)}
         if self.consensus == "majority":
@@ -154,6 +158,7 @@ class OurRuns:
         held_out = _join_distinct(scores["fold"], ", ")
         num_folds = len(set(self.splits["part"]) - {TEST_PART})
         inputs = "the nodule's centre from a reader; 1 mm grid, covered region"
+        # Only cubes around nodules have a diameter.
         if scores["diameter_mm"].isna().all():
             inputs = "whole images"
         num_patients = scores["patient_id"].nunique()

@@ -233,13 +233,14 @@ def _row(measure: str, estimate: CohortEstimate, note: str | None = None) -> Row
 def _slice_rows(readers: Sequence[Sequence[Contour]], center_z_mm: float) -> list[Row]:
     """Return rows of `extremes` for the contours in the slice that most readers drew in.
 
-    Of several such slices, it takes the one nearest to `center_z_mm`.
+    Of several such slices, it takes the one nearest to `center_z_mm`, and of two such, the lower.
     """
-    num_readers: Counter[float] = Counter()
+    num_readers_by_z: Counter[float] = Counter()
     for contours in readers:
-        num_readers.update({contour.z_mm for contour in contours})
+        num_readers_by_z.update({contour.z_mm for contour in contours})
     shown_z_mm = max(
-        sorted(num_readers), key=lambda z_mm: (num_readers[z_mm], -abs(z_mm - center_z_mm))
+        sorted(num_readers_by_z),
+        key=lambda z_mm: (num_readers_by_z[z_mm], -abs(z_mm - center_z_mm)),
     )
     return [
         {

@@ -50,8 +50,12 @@ def coincidences(counts: IntArray) -> FloatArray:
 
 @np.errstate(invalid="ignore", divide="ignore")
 def krippendorff_alpha(matrix: FloatArray, level: MeasurementLevel) -> FloatArray:
-    """Return alpha of summed `coincidences`, (..., scale, scale); nan if all values are equal."""
-    marginals = matrix.sum(axis=-1)
+    """Return alpha of summed `coincidences`, (..., scale, scale); nan if all values are equal.
+
+    Alpha is 1 minus the ratio of two mean distances: between two values of the same nodule
+    (observed), and between any two values (expected by chance).
+    """
+    marginals = matrix.sum(axis=-1)  # how often each value of the scale was given
     if level == "nominal":
         distances = 1.0 - np.eye(matrix.shape[-1])
     else:
@@ -60,7 +64,9 @@ def krippendorff_alpha(matrix: FloatArray, level: MeasurementLevel) -> FloatArra
         distances = (midranks[..., :, None] - midranks[..., None, :]) ** 2
     observed = (matrix * distances).sum(axis=(-2, -1))
     expected = (marginals[..., :, None] * marginals[..., None, :] * distances).sum(axis=(-2, -1))
-    alpha: FloatArray = 1.0 - (marginals.sum(axis=-1) - 1) * observed / expected
+    # Of n values, `observed` sums over n weighted pairs, and `expected` over n (n - 1) pairs.
+    num_values = marginals.sum(axis=-1)
+    alpha: FloatArray = 1.0 - (num_values - 1) * observed / expected
     return alpha
 
 
@@ -71,8 +77,9 @@ def icc_terms(measurements: Sequence[ArrayLike]) -> FloatArray:
         measurements: The readers' values for each nodule; nan is missing.
 
     Returns:
-        (nodules, 6): 1, n, n², n mean, n mean², and the sum of squares within the nodule. All are 0
-        for fewer than two values, which say nothing about agreement.
+        (nodules, 6). For a nodule's n values: 1, n, n², n * mean, n * mean², and the sum of squared
+        deviations from the mean. All are 0 for fewer than two values, which say nothing about
+        agreement.
     """
     terms = np.zeros((len(measurements), _NUM_ICC_TERMS))
     for row, given in enumerate(measurements):
@@ -95,8 +102,10 @@ def intraclass_correlation(sums: FloatArray) -> FloatArray:
     """
     terms = np.moveaxis(sums, -1, 0)
     num_nodules, num_values, squared_counts, total, squared_means, squares_within = terms
-    # The mean squares between and within nodules.
-    between = (squared_means - total**2 / num_values) / (num_nodules - 1)
+    # The sum over nodules of n * (the nodule's mean - the mean of all values)², multiplied out.
+    squares_between = squared_means - total**2 / num_values
+    # The mean squares: each sum of squares, divided by its degrees of freedom.
+    between = squares_between / (num_nodules - 1)
     within = squares_within / (num_values - num_nodules)
     k0 = (num_values - squared_counts / num_values) / (num_nodules - 1)
     icc: FloatArray = (between - within) / (between + (k0 - 1) * within)

@@ -51,9 +51,12 @@ def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
 def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     """Sort samples into subgroups.
 
-    A numeric column that the plan names is divided at the plan's edges. If the samples have no
-    such column, every numeric column is divided into thirds; otherwise the unplanned ones are
-    skipped. A text column gets one level per value, unless it has more than `_MAX_TEXT_LEVELS`.
+    Each column is a group, and is divided into levels:
+
+    - Numbers, if the plan names any of the covariates: at the plan's edges. Columns that it
+      doesn't name are skipped.
+    - Numbers, if it names none: into thirds.
+    - Texts and booleans: a level per value. With more than `_MAX_TEXT_LEVELS`, it is skipped.
 
     Args:
         samples: The table `samples`.
@@ -167,6 +170,7 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
     results["pair_dice"] = pair_dice.mean()
     results["lowest_pair_dice"] = pair_dice.min()
     results = results.join(_paired_dice(central))
+    # This is the fifth-reader test, not the test set.
     results["is_in_test"] = ~results["is_truncated"].astype(bool) & results["difference"].notna()
     return results
 

@@ -83,10 +83,10 @@ def spread_rows(values: SampleValues) -> list[Row]:
     for key in COMPARED:
         if key not in values:
             continue
-        runs = untruncated(values[key])
-        samples = runs.groupby(["fold", "sample_id"], as_index=False)["value"].mean()
+        runs = untruncated(values[key])  # a row per sample and run
+        sample_means = runs.groupby(["fold", "sample_id"], as_index=False)["value"].mean()
         means_by_unit = {
-            "folds": samples.groupby("fold")["value"].mean(),
+            "folds": sample_means.groupby("fold")["value"].mean(),
             "seeds": runs.groupby("seed")["value"].mean(),
             "runs": runs.groupby(["fold", "seed"])["value"].mean(),
         }
@@ -124,6 +124,7 @@ def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     rows = []
     for (subject, reference), compared in comparisons.items():
         errors_mm3 = compared["volume_error_mm3"].astype(float)
+        # The error is the subject's volume minus the reference's, so their mean lies half-way.
         means_mm3 = compared["volume_mm3"].astype(float) - errors_mm3 / 2
         errors_percent = 100 * errors_mm3 / means_mm3.where(means_mm3 > 0)
         for scale, errors in (("mm3", errors_mm3), ("percent", errors_percent)):

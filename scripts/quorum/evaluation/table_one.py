@@ -79,7 +79,8 @@ def characterize_nodules(
     series = series.merge(demographics, on="series_uid", how="left")
     table = table.merge(series, on="series_uid", how="left")
     for characteristic in CHARACTERISTICS:
-        if not characteristic.edges:
+        is_text = not characteristic.edges
+        if is_text:
             texts = table[characteristic.name].astype(object)
             table[characteristic.name] = texts.where(texts.notna(), UNKNOWN)
     return table
@@ -117,6 +118,7 @@ def performance_rows(
         nodules: From `characterize_nodules`.
         bootstrap: For the confidence intervals.
     """
+    # For each way to group the nodules, every nodule's level. `_OVERALL` puts all into one level.
     levels = {_OVERALL: _OVERALL, "part": nodules["part"]}
     for characteristic in CHARACTERISTICS:
         values = nodules[characteristic.name]

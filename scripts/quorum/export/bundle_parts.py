@@ -64,7 +64,11 @@ class CheckDataKindd:
         self.trained_on = "phantom" if data_kind == "phantom" else "patient"
 
     def __call__(self, data: _Data) -> _Data:
-        """Return the data unchanged. Its `image` must still be a path."""
+        """Return the data unchanged. Its `image` must still be a path.
+
+        Raises:
+            InputError: If the image is a phantom and the weights are from patients, or vice versa.
+        """
         path = str(data["image"])
         image_kind = "phantom" if _is_phantom(path) else "patient"
         if image_kind != self.trained_on:
@@ -103,8 +107,10 @@ class CropAtPointd(Cropd):  # type: ignore[misc]
                 "a point inside the image, in LPS mm",
                 "correct point_lps_mm",
             )
-        start = np.round(point - (self.size - 1) / 2).astype(int)
-        start = np.clip(start, 0, np.maximum(shape - self.size, 0))
+        centered_start = np.round(point - (self.size - 1) / 2).astype(int)
+        # Along an axis on which the image is smaller than the crop, all of it is taken.
+        last_start = np.maximum(shape - self.size, 0)
+        start = np.clip(centered_start, 0, last_start)
         slices = Crop.compute_slices(roi_start=start, roi_end=np.minimum(start + self.size, shape))
         for key in self.key_iterator(data):
             result[key] = self.cropper(data[key], slices)

@@ -69,6 +69,7 @@ def write_findings(findings: Sequence[Finding], scan: Scan, folder: Path) -> lis
     origin = findings[0].origin
     run_label = f"{origin.experiment} fold {origin.fold} seed {origin.seed}"
     prefix = PHANTOM_PREFIX if scan.is_phantom else ""
+    # A finding from a user's click or box has no probability.
     is_automatic = all(finding.probability is not None for finding in findings)
     labels = [f"{prefix}{run_label}", f"{prefix}tight, {run_label}"]
     subjects = [Subject(label[:MAX_LABEL_LENGTH], run_label, is_automatic) for label in labels]
@@ -192,7 +193,10 @@ def _recording_failure(path: Path, failures: list[str]) -> Iterator[None]:
 def _on_stored_slices(
     nodule: NoduleMasks, headers: Sequence[Dataset]
 ) -> tuple[list[Dataset], BoolArray]:
-    """Return the slices that a nodule touches, and its masks (subjects, slices, rows, columns)."""
+    """Return the slices that a nodule touches, and its masks (subjects, slices, rows, columns).
+
+    If it touches none, there are no masks either.
+    """
     box = [
         (start, start + side)
         for start, side in zip(nodule.start, nodule.masks.shape[1:], strict=True)

@@ -142,6 +142,7 @@ def refer_to_frames(seg: Dataset, headers: Sequence[Dataset]) -> None:
     `scan_headers` presents each frame to highdicom as a made-up slice. This replaces the SEG's
     references to those slices. For a series of single slices, it does nothing.
     """
+    # By a made-up slice's UID, the reference to its real file and frame.
     frames = {
         header.SOPInstanceUID: header.SourceImageSequence[0]
         for header in headers
@@ -202,12 +203,15 @@ def on_stored_slice(masks: BoolArray, geometry: Geometry, header: Dataset) -> Bo
     if not -1 < corner[normal_axis] < masks.shape[1 + normal_axis]:
         return stored
 
-    # Only the pixels around the masks' box are interpolated.
+    # Only the pixels around the masks' box are interpolated. Its 8 corners are taken one voxel
+    # outside the masks, as far as interpolation reaches, and projected to (row, column).
     box_corners = np.array(list(itertools.product(*[(-1, side) for side in masks.shape[1:]])))
     box_corners_px = (box_corners - corner) @ np.linalg.pinv(steps).T
     start_px = np.floor(box_corners_px.min(axis=0)).astype(int).clip(0, stored.shape[1:])
     stop_px = np.ceil(box_corners_px.max(axis=0)).astype(int).clip(0, stored.shape[1:])
     for subject, mask in enumerate(masks):
+        # The output is a volume of one slice: pixel (0, row, column) is read from the voxel
+        # offset + row * row_step + column * column_step.
         inside_share = affine_transform(
             mask.astype(np.float32),
             matrix=np.column_stack([np.zeros(3), steps]),

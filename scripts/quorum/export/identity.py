@@ -119,11 +119,13 @@ def has_text(pixels: Array) -> bool:
     is_letter &= rights - lefts <= _MAX_LETTER_WIDTH * heights
 
     letters = np.column_stack([heights, bottoms, lefts, rights])[is_letter]
-    heights, bottoms, lefts, _ = letters.T
+    letter_heights, letter_bottoms, letter_lefts, _ = letters.T
+    # Each letter is compared with all letters, and so counts itself.
     for height, bottom, _, right in letters:
-        is_on_line = abs(bottoms - bottom) <= _MAX_BASELINE_DIFFERENCE * height
-        is_as_high = abs(heights - height) <= _MAX_HEIGHT_DIFFERENCE * height
-        is_near = abs(lefts - right) <= _MIN_LETTERS * _MAX_LETTER_WIDTH * height
+        is_on_line = abs(letter_bottoms - bottom) <= _MAX_BASELINE_DIFFERENCE * height
+        is_as_high = abs(letter_heights - height) <= _MAX_HEIGHT_DIFFERENCE * height
+        word_width_px = _MIN_LETTERS * _MAX_LETTER_WIDTH * height
+        is_near = abs(letter_lefts - right) <= word_width_px
         if np.count_nonzero(is_on_line & is_as_high & is_near) >= _MIN_LETTERS:
             return True
     return False
@@ -182,6 +184,7 @@ def _clear_unused_bits(content: bytes, dataset: Dataset) -> bytes:
     values = np.frombuffer(content, f"{byte_order}{kind}{dataset.BitsAllocated // 8}")
     bits_above = dataset.BitsAllocated - 1 - dataset.HighBit
     bits_below = dataset.HighBit + 1 - dataset.BitsStored
+    # The unused bits are pushed out at the top, then at the bottom, and the rest is moved back.
     # Shifting right repeats a signed value's sign in the bits above it, as the standard wants.
     stored_values = (values << bits_above) >> (bits_above + bits_below)
     cleared: Array = stored_values << bits_below
@@ -210,6 +213,7 @@ def _identity_pattern(dataset: Dataset) -> re.Pattern[str]:
     """Return a regular expression that finds the patient's identity in a text after `_fold`.
 
     It matches each part of the name, and the values of `_NUMBER_KEYWORDS`: IDs and the birth date.
+    They must be whole words of at least two characters, except in scripts without spaces.
     """
     terms = re.split(r"[\s^=,.]+", _fold(str(dataset.get("PatientName", ""))))
     for keyword in _NUMBER_KEYWORDS:

@@ -240,6 +240,8 @@ def _display_windows(whole_image_model: TrainedModel | None) -> list[_DisplayWin
     training_window = _DisplayWindow("the network’s", black, white)
     if whole_image_model.run.image_unit == "HU":
         return [*ct_windows, training_window]
+    # Without a unit, 8-bit images keep their values, and all others were scaled to `FULL_SCALE`.
+    # The upper end of the network's window tells which of the two it was trained on.
     highest = _MAX_8_BIT_VALUE if white == _MAX_8_BIT_VALUE else FULL_SCALE
     return [_DisplayWindow("all values", 0, highest), training_window]
 
@@ -300,6 +302,7 @@ def _nifti_around_lungs(scan: Scan, lungs: Lungs) -> bytes:
 
     corners = [grid.lps_to_index(corner) for corner in lungs.box_lps_mm(_LUNG_MARGIN_MM)]
     first_voxel, last_voxel = np.rint(corners).clip(min=0).astype(int)
+    # `swapaxes` returns a view, so this overwrites `image` on both sides of the lungs' box.
     for axis in range(3):
         slices_along_axis = image.swapaxes(0, axis)
         slices_along_axis[: first_voxel[axis]] = OUTSIDE_HU

@@ -35,7 +35,7 @@ def close_ups(findings: Sequence[Finding], follow_up: FollowUp) -> dict[int, lis
 
 def earlier_scan_files(follow_up: FollowUp) -> dict[str, bytes]:
     """Return the latest earlier scan, as the files that workflow/page/earlier_scan.js reads."""
-    earlier = follow_up.scans.records[-2]
+    earlier = follow_up.scans.records[-2]  # the last record is the present scan
     landmarks = [
         {"present": present_lps_mm, "earlier": earlier_lps_mm}
         for present_lps_mm, earlier_lps_mm in [
@@ -45,6 +45,7 @@ def earlier_scan_files(follow_up: FollowUp) -> dict[str, bytes]:
     ]
     # A record that is still in memory has one detail: the whole scan.
     around_lungs = earlier.details[0].between(*earlier.lungs.box_lps_mm(_LUNG_MARGIN_MM))
+    # To the nearest multiple of the step, in integers.
     rounded_hu = (
         (around_lungs.image_hu + _DISPLAY_STEP_HU // 2) // _DISPLAY_STEP_HU * _DISPLAY_STEP_HU
     )

@@ -87,7 +87,8 @@ class _PageNetwork(nn.Module):
             return predict_masses(self.network, image, self.model.settings.hu_window)
         inputs = normalize(image[:, :1].clone(), self.model.settings.hu_window)
         if self.role == "rating":
-            inputs = torch.cat([inputs, image[:, 1:] * 2 - 1], 1)
+            signed_mask = image[:, 1:] * 2 - 1  # -1 and 1, the range of the normalized image
+            inputs = torch.cat([inputs, signed_mask], 1)
         logits: Tensor = self.network(inputs)
         match self.role:
             case "rating":
@@ -97,7 +98,7 @@ class _PageNetwork(nn.Module):
             case "segmentation":
                 temperature = self.model.calibration_as(NoduleCalibration).temperature
                 return to_probability(logits, temperature)
-            case _:
+            case _:  # `WHOLE`
                 # The page blends the logits of overlapping windows.
                 return logits
 
@@ -120,6 +121,7 @@ def _model_settings(role: str, model: TrainedModel) -> dict[str, object]:
     """Return what the page's JavaScript must know to run a model in its role."""
     settings: dict[str, object] = {
         "cropVox": model.settings.crop_vox,
+        # For each pass of the network, the axes to flip (0 is z).
         "flips": [flip.nonzero()[:, 0].tolist() for flip in flip_sets(model.settings.flip_axes)],
         "spacingMm": min(model.run.spacing_zyx_mm),
     }

@@ -89,8 +89,10 @@ class RoughChest:
         # From -1 at the front of the lungs to 1 at their back.
         depths = (np.arange(num_rows) - _middle(self._rows)) / ((np.ptp(self._rows) + 1) / 2)
         nearest, farthest = SPINE_RANGE
-        back_ml = self._to_ml(bone_per_row[(depths > nearest) & (depths < farthest)].sum())
-        front_ml = self._to_ml(bone_per_row[(-depths > nearest) & (-depths < farthest)].sum())
+        is_spine_row = (depths > nearest) & (depths < farthest)
+        back_ml = self._to_ml(bone_per_row[is_spine_row].sum())
+        is_mirrored_spine_row = (-depths > nearest) & (-depths < farthest)
+        front_ml = self._to_ml(bone_per_row[is_mirrored_spine_row].sum())
         return front_ml > max(MIN_BONE_ML, MIN_FRONT_PER_BACK_BONE * back_ml)
 
     def _to_ml(self, num_voxels: int) -> float:

@@ -122,7 +122,7 @@ def annotation_mask(contours: Sequence[Contour], slice_z_mm: ArrayLike, box: Box
         deviation_mm = abs(slice_z_mm[index] - z_mm)
         if not deviation_mm <= MAX_Z_DEVIATION_MM:
             if z_mm < slice_z_mm[0] or z_mm > slice_z_mm[-1]:
-                continue
+                continue  # beyond the series' ends, so it is clipped
             # Drawn on the nearest slice, it would shift unnoticed.
             raise InputError(
                 f"a contour at z = {z_mm} mm lies {deviation_mm:.2f} mm from the nearest slice",
@@ -142,6 +142,7 @@ def slice_masks(
     """
     if not contours:
         return {}
+    # Within a slice, inclusions come first, so that exclusions can be cut out of them.
     ordered = sorted(contours, key=lambda contour: (contour.z_mm, not contour.is_inclusion))
     areas = fill_contours(ordered, row_range, column_range)
     _, num_rows, num_columns = areas.shape
@@ -183,14 +184,16 @@ def fill_contours(contours: Sequence[Contour], row_range: Range, column_range: R
     edges = _edges_of(contours, row_range[0], column_range[0])
     edge, column = _crossed_columns(edges, num_columns)
 
-    # A crossing flips the pixels of its column, from row 0 down to itself.
+    # A pixel is inside if an odd number of edges cross its column below it (at larger rows). Each
+    # crossing is counted at the last pixel above it; one above row 0 affects no pixel.
     last_row = np.minimum(_last_row_before_crossing(edges, edge, column), num_rows - 1)
     flat_index = (edges.contour[edge] * num_rows + last_row) * num_columns + column
     num_crossings = np.bincount(flat_index[last_row >= 0], minlength=num_pixels)
     is_odd = (num_crossings & 1).astype(bool).reshape(len(contours), num_rows, num_columns)
-    # From the last row upwards: a pixel is inside if an odd number of crossings lie below it.
-    is_inside: BoolArray = np.logical_xor.accumulate(is_odd[:, ::-1], axis=1)
-    return is_inside[:, ::-1]
+    # A running XOR from the last row upwards tells whether all those below a pixel add up to odd.
+    is_odd_bottom_up = is_odd[:, ::-1]
+    is_inside_bottom_up: BoolArray = np.logical_xor.accumulate(is_odd_bottom_up, axis=1)
+    return is_inside_bottom_up[:, ::-1]
 
 
 class _Edges(NamedTuple):
@@ -205,15 +208,16 @@ class _Edges(NamedTuple):
 
 def _edges_of(contours: Sequence[Contour], first_row: int, first_column: int) -> _Edges:
     """Return all edges of closed contours, in pixels from (first_row, first_column)."""
-    sizes = np.array([len(contour.rows) for contour in contours])
+    num_points = np.array([len(contour.rows) for contour in contours])
     rows = np.concatenate([contour.rows for contour in contours], dtype=np.int64)
     columns = np.concatenate([contour.columns for contour in contours], dtype=np.int64)
     rows -= first_row
     columns -= first_column
     next_point = np.arange(len(rows)) + 1
     # A contour's last point leads back to its first.
-    next_point[sizes.cumsum() - 1] -= sizes
-    contour_index = np.repeat(np.arange(len(sizes)), sizes)
+    last_points = num_points.cumsum() - 1
+    next_point[last_points] -= num_points
+    contour_index = np.repeat(np.arange(len(num_points)), num_points)
     return _Edges(contour_index, rows, columns, rows[next_point], columns[next_point])
 
 
@@ -229,6 +233,7 @@ def _crossed_columns(edges: _Edges, num_columns: int) -> tuple[IntArray, IntArra
     first_column = np.maximum(np.minimum(edges.start_column, edges.end_column) + 1, 0)
     stop_column = np.minimum(np.maximum(edges.start_column, edges.end_column) + 1, num_columns)
     counts = np.maximum(stop_column - first_column, 0)
+    # With the counts 2, 0, 3, `edge` is 0 0 2 2 2, and `number_within_edge` is 0 1 0 1 2.
     edge = np.repeat(np.arange(len(counts)), counts)
     first_crossing = np.cumsum(counts) - counts
     number_within_edge = np.arange(len(edge)) - first_crossing[edge]
@@ -246,9 +251,11 @@ def _last_row_before_crossing(edges: _Edges, edge: IntArray, column: IntArray) -
     # The crossing is at the row end_row - numerator / width. Integers keep ties exact.
     width = np.abs(run)
     numerator = (end_column - column) * (end_row - edges.start_row[edge]) * np.sign(run)
-    rounded_up = -(-numerator // width)
-    next_larger = numerator // width + 1
-    last_row: IntArray = end_row - np.where(run > 0, rounded_up, next_larger)
+    # How many rows to go up from end_row to the nearest pixel at or above the crossing, and to the
+    # nearest strictly above it. They differ only if the crossing lies exactly on a pixel.
+    to_at_or_above = -(-numerator // width)  # the quotient, rounded up
+    to_strictly_above = numerator // width + 1
+    last_row: IntArray = end_row - np.where(run > 0, to_at_or_above, to_strictly_above)
     return last_row
 
 

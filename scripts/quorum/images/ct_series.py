@@ -107,6 +107,7 @@ def _remarks_on_slices(selection: SliceSelection) -> list[str]:
         remarks.append("it has no RescaleIntercept, so its values were taken for HU")
     if not selection.is_axial:
         remarks.append("its slices aren't axial: an axial series gives more precise sizes")
+    # An unknown thickness counts as infinite, so that it gives no remark.
     thickness_mm = selection.thickness_mm or math.inf
     if selection.spacing_mm > MAX_SPACING_PER_THICKNESS * thickness_mm:
         remarks.append(

@@ -161,7 +161,10 @@ def _choose_affine(header: "Nifti1Header") -> tuple[FloatArray, str | None]:
 
     A NIfTI header can state two affines, the sform and the qform. As in nibabel, the sform is
     preferred, unless it is only a placeholder (`_is_identity`). If the header states neither, the
-    affine is made from the voxel size. The doubt is a sentence for the user, or None.
+    affine is made from the voxel size.
+
+    The doubt is a sentence for the user if there are only placeholders, if the two forms disagree,
+    or if the affine holds nothing but a voxel size. Otherwise it is None.
     """
     stated_affines = []
     if header["sform_code"] > 0 and header.get_sform()[:3].any():
@@ -176,10 +179,14 @@ def _choose_affine(header: "Nifti1Header") -> tuple[FloatArray, str | None]:
 
     affine = informative[0]
     steps = affine[:, :3]
-    # With both forms, the last is the qform. It can't hold a shear, so a sheared sform may differ.
-    if np.abs(steps - informative[-1][:, :3]).max() > FORM_TOLERANCE_MM and not _is_sheared(steps):
+    # With both forms, the last is the qform. A single form is compared with itself.
+    last_steps = informative[-1][:, :3]
+    forms_differ = np.abs(steps - last_steps).max() > FORM_TOLERANCE_MM
+    # A qform can't hold a shear, so a sheared sform may differ from it.
+    if forms_differ and not _is_sheared(steps):
         return affine, FORMS_DISAGREE
-    # As from `np.diag([*spacing, 1])`. No scanner's slices have this direction and place.
+    # A positive diagonal and zeros elsewhere, as from `np.diag([*spacing, 1])`. No scanner's slices
+    # have this direction and place.
     is_only_spacing = np.array_equal(affine, np.eye(3, 4) * np.abs(affine))
     return affine, SIDE_UNKNOWN if is_only_spacing else None
 

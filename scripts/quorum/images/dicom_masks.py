@@ -73,6 +73,7 @@ def read_masks(scan: Scan, sources: Iterable[MaskSource], num_structures: int) -
         raise Dropped("contours without image", detail)
 
     slices = even_slices(scan)
+    # From the stored slices to evenly spaced ones: each takes the nearest, or stays empty in a gap.
     readers = readers[:, slices.nearest]
     readers[:, ~slices.is_covered] = 0
     return readers
@@ -214,21 +215,25 @@ def _move_to_grid(
     """
     points = _to_grid(frame_points, geometry)
     corner = points[0]
-    # (3, 2): how one pixel down (column 0) and one pixel right (column 1) in the frame change the
-    # position along the normal (row 0), the row and the column in the series.
+    corner_px = corner[1:]
+    # What one pixel down (column 0) and one pixel right (column 1) in the frame are in the series.
     steps = (points[1:] - corner).T
-    if np.abs(steps[0]).max() * max(mask.shape) > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
+    normal_steps_mm = steps[0]
+    to_series = steps[1:]  # (2, 2), to the series' rows and columns
+    off_plane_mm = np.abs(normal_steps_mm).max() * max(mask.shape)  # across the whole frame
+    if off_plane_mm > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
         raise BadFile("mask on other planes", "its slices aren't parallel to those of the series")
     slice_index = _slice_at(corner[0], geometry)
 
-    deviation_px = np.abs([*(steps[1:] - np.eye(2)), corner[1:]]).max()
+    # On the same grid, the steps are the identity and the corner is the pixel (0, 0).
+    deviation_px = np.abs([*(to_series - np.eye(2)), corner_px]).max()
     if deviation_px < _SAME_GRID_PX and mask.shape == geometry.shape[1:]:
         return _Plane(name, slice_index, mask)
-    to_frame = np.linalg.inv(steps[1:])
+    to_frame = np.linalg.inv(to_series)
     share = scipy.ndimage.affine_transform(
         mask.astype(np.float32),
         matrix=to_frame,
-        offset=-to_frame @ corner[1:],
+        offset=-to_frame @ corner_px,
         output_shape=geometry.shape[1:],
         order=1,
         mode="grid-constant",
@@ -279,7 +284,8 @@ def _to_grid(points_lps_mm: ArrayLike, geometry: Geometry) -> FloatArray:
     and column [pixels].
     """
     offsets_mm: FloatArray = np.asarray(points_lps_mm, float) - geometry.origin_lps_mm
-    points = (offsets_mm @ geometry.direction)[:, ::-1]
+    along_xyz_mm = offsets_mm @ geometry.direction
+    points = along_xyz_mm[:, ::-1]
     for index, axis in enumerate(geometry.axes[1:], start=1):
         points[:, index] = (points[:, index] - axis.centers_mm[0]) / axis.spacing_mm
     return points

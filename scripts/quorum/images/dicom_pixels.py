@@ -81,7 +81,8 @@ def read_slices_hu(
             raise ValueError(f"rows {row_range}, columns {column_range} exceed {row.path}")
         hu[index] = stored[box] * np.float64(row.slope) + row.intercept
         is_padding[index] = is_declared_padding[box]
-    if "modality" not in slices or slices["modality"].isin(["CT"]).all():
+    is_ct = "modality" not in slices or slices["modality"].isin(["CT"]).all()
+    if is_ct:
         is_padding |= hu < PADDING_BELOW_HU
     return hu, is_padding
 
@@ -182,7 +183,9 @@ def read_picture(path: Path) -> tuple[Array, Geometry]:
     if (header.slope, header.intercept) != (1, 0):
         values = (values * header.slope + header.intercept).astype(np.float32)
     if header.photometric == "MONOCHROME1":
-        values = values.max(where=~is_padding, initial=values.min()) - values
+        # NumPy needs `initial` for the case that all pixels are padding.
+        highest_measured = values.max(where=~is_padding, initial=values.min())
+        values = highest_measured - values
     if is_padding.any():
         values = np.where(is_padding, np.nan, values).astype(np.float32)
     return values[None, None], geometry

@@ -141,6 +141,8 @@ class Axis:
     def contains(self, positions_mm: ArrayLike) -> BoolArray:
         """Return for each position whether it lies within a voxel (excluding its upper end)."""
         positions = np.asarray(positions_mm, float)
+        # Only the last voxel that starts at or before a position can hold it. Both of its ends are
+        # lowered by the tolerance, so that a position on a border belongs to the voxel above.
         index = np.searchsorted(self.lower_mm, positions + _TOLERANCE_MM, side="right") - 1
         index = np.clip(index, 0, len(self) - 1)
         is_above_start: BoolArray = positions >= self.lower_mm[index] - _TOLERANCE_MM
@@ -288,8 +290,9 @@ class Geometry:
         direction = self.direction.copy()
         for axis, is_flipped in enumerate(flips):
             if is_flipped:
+                # The origin moves to the last voxel, from which the flipped axis measures.
                 origin = origin + self.vector(axis) * self.axes[axis].centers_mm[-1]
-                direction[:, 2 - axis] *= -1
+                direction[:, 2 - axis] *= -1  # its columns are x, y, z; the axes are z, y, x
                 axes[axis] = self.axes[axis].flipped()
         return Geometry(_triple(axes), origin, direction)
 
@@ -319,6 +322,8 @@ def nearest_index(values: ArrayLike, ascending: ArrayLike) -> IntArray:
     values = np.asarray(values, float)
     ascending = np.asarray(ascending)
     last = len(ascending) - 1
+    # Each value lies between the entries `left` and `right`. Beyond an end, these are the two
+    # outermost ones; with a single entry, both are 0.
     right = np.clip(np.searchsorted(ascending, values), min(1, last), last)
     left = np.maximum(right - 1, 0)
     return np.where(values - ascending[left] <= ascending[right] - values, left, right)

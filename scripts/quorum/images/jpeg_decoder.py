@@ -56,8 +56,8 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
     # libjpeg would make up the missing rows.
     if _END_OF_IMAGE not in encoded:
         raise ValueError("the frame is cut short: it has no end-of-image marker")
-    # With a buffer of the header's size, a codestream can't claim more memory than that.
     shape = (runner.rows, runner.columns, runner.samples_per_pixel)
+    # A codestream can't claim more memory than this buffer: two bytes for each of these samples.
     # imagecodecs takes any buffer, although its types name only arrays.
     buffer: Any = bytearray(2 * math.prod(shape))
     if runner.transfer_syntax in uid.JPEGLSTransferSyntaxes:

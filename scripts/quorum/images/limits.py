@@ -118,9 +118,10 @@ def count_frames(header: Dataset) -> int:
 
 def check_inflated_size(stream: BinaryIO) -> None:
     """Raise BadFile if the deflated rest of a stream is truncated or expands beyond the limit."""
-    inflater = zlib.decompressobj(-zlib.MAX_WBITS)
+    inflater = zlib.decompressobj(-zlib.MAX_WBITS)  # negative: the stream has no zlib header
     num_bytes = 0
     while not inflater.eof:
+        # At most 1 MB is inflated at a time, counted and discarded. Unused input comes first.
         block = inflater.unconsumed_tail or stream.read(1 << 16)
         if not block:
             raise BadFile("truncated", "its deflated stream has no end")
@@ -130,7 +131,7 @@ def check_inflated_size(stream: BinaryIO) -> None:
 
 
 def check_bounds(header: Dataset) -> None:
-    """Raise BadFile if the header claims more pixels than any CT slice or series has."""
+    """Raise BadFile if the header claims no pixels, or more than any image or series has."""
     rows = header.get("Rows")
     columns = header.get("Columns")
     frames = count_frames(header)
@@ -156,7 +157,8 @@ def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> None:
 
     file_bytes = os.stat(stream.name).st_size
     length = _read_pixel_data_length(stream, syntax)
-    if length == UNDEFINED_LENGTH:
+    is_compressed = length == UNDEFINED_LENGTH
+    if is_compressed:
         _check_fragments(stream, file_bytes)
         return
     bytes_left = file_bytes - stream.tell()

@@ -103,6 +103,9 @@ def read_lung_masks(scan: Scan, spacing_mm: float) -> LungMasks:
 def read_lungs(scan: Scan, spacing_mm: float) -> LungCrop:
     """Return the part of a scan around its lungs, on a grid of this spacing.
 
+    The lungs are never searched on a grid finer than `MIN_SPACING_MM`. For a finer one, their mask
+    is interpolated.
+
     Raises:
         InputError: If the scan shows no lungs.
     """
@@ -141,6 +144,7 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
         coverage = np.ones(image_hu.shape, bool)
     # Beyond the field of view, the image only repeats its rim: that is no body.
     in_body = _within_body((image_hu > SOFT_HU) & coverage) & coverage
+    # Enclosed air always counts; air that is open to the outside only where the body surrounds it.
     labels, _ = ndimage.label(air & (in_body | ~open_air))
     sizes = _lung_like_sizes(labels, image_hu, in_body)
     largest_mm3 = sizes.max() * np.prod(spacing_mm)
@@ -264,8 +268,9 @@ def _select_lungs(labels: NDArray[np.int32], sizes: NDArray[np.intp], open_air: 
         sizes: Each region's number of voxels, by its label.
         open_air: The air that is connected to that outside the body: (z, y, x).
     """
-    areas = np.count_nonzero(labels == int(sizes.argmax()), axis=(1, 2))
-    above_base = slice(_quantile_index(areas, BASE_SHARE), None)
+    largest = labels == int(sizes.argmax())
+    areas_of_largest = np.count_nonzero(largest, axis=(1, 2))
+    above_base = slice(_quantile_index(areas_of_largest, BASE_SHARE), None)
     shares = sizes / sizes.max()
     lungs = np.zeros(labels.shape, bool)
     for label in np.flatnonzero(shares >= MIN_VOLUME_SHARE).tolist():
@@ -295,8 +300,10 @@ def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) ->
         return lungs
 
     bowel = is_bowel[labels]
+    # `edt` gives each voxel's distance to the nearest one that is False.
     to_bowel_mm = edt.edt(~bowel, anisotropy=tuple(spacing_mm), parallel=1)
-    to_lung_mm = edt.edt(~cores | bowel, anisotropy=tuple(spacing_mm), parallel=1)
+    outside_lung_cores = ~cores | bowel
+    to_lung_mm = edt.edt(outside_lung_cores, anisotropy=tuple(spacing_mm), parallel=1)
     # Only the parts that still reach the base's top slice are connected to the lungs, and stay.
     parts, _ = ndimage.label(lungs[base] & (to_lung_mm <= to_bowel_mm))
     remaining = lungs.copy()
@@ -332,7 +339,8 @@ def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     pads = [int(np.ceil(CLOSING_MM / step)) + 1 for step in coarse_spacing_mm]
     # The ends are repeated, so that a lung that the scan cuts off isn't eroded there.
     coarse = np.pad(mask[::2, ::2, ::2], [(pad, pad) for pad in pads], mode="edge")
-    # SciPy takes four times as long for whole lungs (but less for nodules, and in 2D).
+    # `edt` gives each voxel's distance to the nearest one that is False. SciPy takes four times as
+    # long for whole lungs (but less for nodules, and in 2D).
     dilated = edt.edt(~coarse, anisotropy=coarse_spacing_mm, parallel=1) <= CLOSING_MM
     closed = edt.edt(dilated, anisotropy=coarse_spacing_mm, parallel=1) > CLOSING_MM
     # Back to the mask's grid: drop the pads, and repeat each voxel.
@@ -347,7 +355,8 @@ def _fill_hull(plane: Mask) -> None:
         return
     labels, _ = ndimage.label(plane)
     sizes = np.bincount(labels[plane])
-    points = _ends_of_rows((sizes >= MIN_AREA_SHARE * sizes.max())[labels])
+    is_large_by_label = sizes >= MIN_AREA_SHARE * sizes.max()
+    points = _ends_of_rows(is_large_by_label[labels])
     if not _spans_an_area(points):
         return
     # (edges, 3): each edge's outward normal (row, column) and its offset. Inside is negative.
@@ -356,6 +365,7 @@ def _fill_hull(plane: Mask) -> None:
     last_row, last_column = points.max(axis=0)
     box = np.s_[first_row : last_row + 1, first_column : last_column + 1]
     pixels = np.mgrid[box]
+    # (edges, rows, columns). A pixel is in the hull if it is on the inner side of every edge.
     distances = np.tensordot(edges[:, :2], pixels, axes=1) + edges[:, 2, None, None]
     plane[box] |= (distances < 1e-6).all(axis=0)  # 0, but for rounding
 

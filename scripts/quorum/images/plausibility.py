@@ -50,7 +50,8 @@ def shows_body(geometry: Geometry) -> bool:
 def check_hu(values: NDArray[np.int16]) -> None:
     """Raise BadFile unless an image (z, y, x) of a body is in HU.
 
-    It must have enough values near -1000 (air) and near 0 (soft tissue).
+    It must have enough values near -1000 (air) and near 0 (soft tissue), and few near 1024, where
+    soft tissue lies if the RescaleIntercept wasn't applied.
     """
     sample = values[::SAMPLE_STEP_VOX, ::SAMPLE_STEP_VOX, ::SAMPLE_STEP_VOX]
     measured = sample[sample != OUTSIDE_HU]

@@ -122,6 +122,8 @@ def _upright(stack: SliceStack) -> SliceStack:
     if np.abs(shifts_px).max() < MIN_SHIFT_PX:
         return stack
 
+    # The enlarged slices start at `first_px`, counted from the first slice's corner. In another
+    # slice's own pixels, that is `first_px` minus its shift.
     first_px = np.floor(shifts_px.min(axis=0))
     extra_px = np.ceil(shifts_px.max(axis=0)) - first_px
     shape = [int(length) for length in stack.hu.shape[1:] + extra_px]
@@ -190,6 +192,7 @@ def _even_positions_mm(stored_mm: FloatArray) -> FloatArray:
     if not spacing_mm > 0:
         raise BadFile("no spacing", "its slices have the same position")
     anchor_mm = stored_mm[fine_step_index]
+    # Whole steps from the anchor to either end. The outermost may overshoot by the tolerance.
     num_below = math.floor(anchor_mm / spacing_mm + MAX_EVEN_DEVIATION)
     num_above = math.floor((stored_mm[-1] - anchor_mm) / spacing_mm + MAX_EVEN_DEVIATION)
     check_size([num_below + num_above])

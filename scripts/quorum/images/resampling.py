@@ -59,7 +59,7 @@ def resample_image(
         hu: (z, y, x).
         is_padding: Where the scanner measured nothing. It is never blended into neighbours.
         geometry: That of both arrays, in canonical orientation.
-        grid: Where to resample them.
+        grid: Where to resample them. Its uncovered voxels get the nearest covered one's value.
     """
     require_geometry(hu, geometry)
     require_geometry(is_padding, geometry)
@@ -69,6 +69,8 @@ def resample_image(
     coverage = is_inside[0][:, None, None] & is_inside[1][:, None] & is_inside[2]
 
     if is_padding.any():
+        # A weighted mean of the measured voxels alone: padding adds 0 to the sum, which is then
+        # divided by the weight of the others.
         measured_share = _measured_share(is_padding, weights)
         is_measured = measured_share > _MIN_WEIGHT
         measured_hu = hu.copy()
@@ -204,6 +206,8 @@ def _linear_weights(axis: Axis, positions_mm: FloatArray) -> FloatArray:
     """
     if len(axis) == 1:
         return np.ones((len(positions_mm), 1))
+    # A position lies `fraction` of the way from the voxel `left` to the next. Beyond an end, the
+    # clips give all weight to the outermost voxel.
     left = np.searchsorted(axis.centers_mm, positions_mm, side="right") - 1
     left = np.clip(left, 0, len(axis) - 2)
     step_mm = axis.centers_mm[left + 1] - axis.centers_mm[left]
@@ -243,8 +247,10 @@ def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray
         return np.zeros_like(image)
     # Most scanners measure the same circle in every slice. The nearest voxel is then in the slice.
     if (coverage == coverage[0]).all():
-        pixels = np.ravel_multi_index(tuple(_nearest_covered(coverage[0])), image.shape[1:])
-        return np.asarray(image.reshape(len(image), -1).take(pixels, axis=1))
+        # (y, x): for each pixel, the index of the nearest covered one in a flattened slice.
+        nearest = np.ravel_multi_index(tuple(_nearest_covered(coverage[0])), image.shape[1:])
+        flat_slices = image.reshape(len(image), -1)
+        return np.asarray(flat_slices.take(nearest, axis=1))
     slices, rows, columns = _nearest_covered(coverage)
     return np.asarray(image[slices, rows, columns])
 

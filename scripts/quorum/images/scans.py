@@ -183,6 +183,7 @@ class Scan:
         """Return this CT with all its `voxels`, so that each file is decoded only once."""
         shape = self.geometry.shape
         voxels = np.empty(shape, np.int16)
+        # A volume file has a single row. It is read at once, or each slab would decode it again.
         slab_vox = _SLAB_VOX if len(self.rows) > 1 else shape[0]
         for box in _slabs(shape, slab_vox):
             hu, is_padding = self.read(box)
@@ -457,14 +458,16 @@ def _upright_raster(geometry: Geometry, corners_lps_mm: FloatArray, shifts_px: A
         shifts_px: Each slice's shift in rows and columns: (slices, 2).
     """
     axis_z, axis_y, axis_x = geometry.axes
-    first_row, first_column = np.floor(shifts_px.min(axis=0)).astype(int).tolist()
-    last_row, last_column = np.ceil(shifts_px.max(axis=0)).astype(int).tolist()
-    axis_y = axis_y.continued(first_row, len(axis_y) + last_row - first_row)
-    axis_x = axis_x.continued(first_column, len(axis_x) + last_column - first_column)
+    # The grid starts at the smallest shift, and is larger than a slice by the range of the shifts.
+    min_down_px, min_right_px = np.floor(shifts_px.min(axis=0)).astype(int).tolist()
+    max_down_px, max_right_px = np.ceil(shifts_px.max(axis=0)).astype(int).tolist()
+    axis_y = axis_y.continued(min_down_px, len(axis_y) + max_down_px - min_down_px)
+    axis_x = axis_x.continued(min_right_px, len(axis_x) + max_right_px - min_right_px)
     height_mm = axis_z.centers_mm[-1] - axis_z.centers_mm[0]
+    # How the corner moves per mm of height, without the part along the normal.
     lean = (corners_lps_mm[-1] - corners_lps_mm[0]) / height_mm - geometry.vector(0)
     upright = replace(geometry, axes=(axis_z, axis_y, axis_x))
-    return Raster(upright, first_row, first_column, tuple(lean))
+    return Raster(upright, min_down_px, min_right_px, tuple(lean))
 
 
 def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
@@ -477,8 +480,11 @@ def _scanned_share(raster: Raster, nodule: NodulePlace) -> float:
     down_px, right_px = raster.shifts_px(positions_mm[1])
     rows = np.array([nodule.min_row, nodule.center_row_px, nodule.max_row], float)
     columns = np.array([nodule.min_column, nodule.center_column_px, nodule.max_column], float)
-    y_mm = axis_y.centers_mm[0] + (rows - (raster.row0 - down_px)) * axis_y.spacing_mm
-    x_mm = axis_x.centers_mm[0] + (columns - (raster.column0 - right_px)) * axis_x.spacing_mm
+    # Where the scan's array starts among the pixels of the slice through the nodule's centre.
+    first_row = raster.row0 - down_px
+    first_column = raster.column0 - right_px
+    y_mm = axis_y.centers_mm[0] + (rows - first_row) * axis_y.spacing_mm
+    x_mm = axis_x.centers_mm[0] + (columns - first_column) * axis_x.spacing_mm
     return (
         _share_on_axis(axis_z, *positions_mm)
         * _share_on_axis(axis_y, *y_mm)

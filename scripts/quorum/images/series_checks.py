@@ -53,7 +53,8 @@ def check_dicom(
             None for a series of any kind.
         root: The folder that the files' paths are relative to.
         config: Limits on its geometry.
-        num_expected: Its number of files according to a public index, if there is one.
+        num_expected: Its number of files according to a public index, if there is one. It is
+            ignored unless the files' `data_kind` is "scan".
     """
     first_file = files.iloc[0]
     if first_file.data_kind != "scan":
@@ -70,9 +71,9 @@ def check_dicom(
 
     headers = only_slices(images)
     measurements |= _measure_headers(headers)
-    is_axial_ct = nodules is not None
+    must_be_axial_ct = nodules is not None
     if fault := why_unusable(
-        headers, first_file.images_uid, first_file.data_kind, is_axial_ct=is_axial_ct
+        headers, first_file.images_uid, first_file.data_kind, is_axial_ct=must_be_axial_ct
     ):
         return excluded(fault, measurements)
 

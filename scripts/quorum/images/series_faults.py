@@ -33,9 +33,9 @@ def only_slices(headers: list[SliceHeader]) -> list[SliceHeader]:
     Localizers are left out, unless there is nothing else. So are images that show another plane
     than most, or have no position and another size, but only if they are few (`_MAX_ASIDE_SHARE`).
     """
-    candidates = [header for header in headers if not header.is_localizer] or headers
+    remaining = [header for header in headers if not header.is_localizer] or headers
     usual_orientation, usual_shape = mode(
-        (header.orientation, header.shape) for header in candidates
+        (header.orientation, header.shape) for header in remaining
     )
 
     def is_usual(header: SliceHeader) -> bool:
@@ -43,10 +43,11 @@ def only_slices(headers: list[SliceHeader]) -> list[SliceHeader]:
             return header.shape == usual_shape
         return is_parallel(header.orientation, usual_orientation)
 
-    usual = [header for header in candidates if is_usual(header)]
-    if len(candidates) - len(usual) <= max(1, _MAX_ASIDE_SHARE * len(candidates)):
+    usual = [header for header in remaining if is_usual(header)]
+    num_unusual = len(remaining) - len(usual)
+    if num_unusual <= max(1, _MAX_ASIDE_SHARE * len(remaining)):
         return usual
-    return candidates
+    return remaining
 
 
 def why_unusable(

@@ -164,6 +164,8 @@ def is_orthonormal(orientation: Orientation) -> bool:
 def count_steps(ratios: FloatArray, max_deviation: float) -> tuple[int, int]:
     """Return how many slices are missing, and how many steps are uneven.
 
+    A step of about k times the median, for k of 2 or more, isn't uneven: it lacks k - 1 slices.
+
     Args:
         ratios: Each step divided by the median step.
         max_deviation: Ratios that deviate from 1 by up to this are even.
@@ -207,8 +209,10 @@ def tilt_and_drift(positions_mm: FloatArray, direction: FloatArray) -> tuple[flo
     across_mm = positions_mm - np.outer(along_mm, direction)
     along_mm = along_mm - along_mm.mean()
     across_mm = across_mm - across_mm.mean(axis=0)
+    # By least squares, how far the slices move in plane per mm along the normal: (3,).
     slope = along_mm @ across_mm / (along_mm @ along_mm)
-    drift_mm = np.linalg.norm(across_mm - np.outer(along_mm, slope), axis=1).max()
+    residuals_mm = across_mm - np.outer(along_mm, slope)
+    drift_mm = np.linalg.norm(residuals_mm, axis=1).max()
     return math.degrees(math.atan(np.linalg.norm(slope))), float(drift_mm)
 
 
@@ -300,7 +304,7 @@ def _choose_by_number(
     """Return which of several different slices at one position to keep.
 
     It is the only one whose InstanceNumber lies between those of the positions below and above;
-    failing that, the first.
+    failing that, the one with the lowest. `headers` must be sorted by that number.
 
     Raises:
         ValueError: If their InstanceNumbers are missing or equal.

@@ -189,6 +189,7 @@ def _without_repeated_passes(stack: Sequence[SliceHeader]) -> list[SliceHeader]:
     position_mm = dict(zip(stack, _positions_mm(stack), strict=True))
     passes = defaultdict(list)
     for header in sorted(stack, key=_storage_order):
+        # As text, because a missing thickness is nan, which doesn't equal itself.
         thickness = str(header.slice_thickness_mm)
         passes[header.acquisition_number, header.kernel, thickness].append(header)
 

@@ -188,7 +188,7 @@ def _why_off_slices(file: VolumeFile, geometry: Geometry, series_z_mm: FloatArra
     lowest = int(file.slice0)
     is_top_down = geometry.vector(0)[2] < 0
     if is_top_down:
-        # `slice0` is then a cut-out's highest slice.
+        # `slice0` is then a cut-out's highest slice. A whole series always reaches down to slice 0.
         lowest = lowest - num_slices + 1 if file.is_cut_out else 0
     expected_mm = series_z_mm[lowest : lowest + num_slices]
 
@@ -236,6 +236,7 @@ def _reach_of_contours(file: VolumeFile, geometry: Geometry) -> _Boxes:
     z_mm = _slice_z_mm(geometry)
     # Half a slice to its edge, one slice of widening, and the tolerance of positions.
     margin_mm = (0.5 + 1 + GAP_SHARE) * geometry.spacing_mm[0]
+    # Both corners belong to the box, so one past the last row and column is the widening.
     row_after_last = file.row0 + file.num_rows
     column_after_last = file.column0 + file.num_columns
     return _Boxes(

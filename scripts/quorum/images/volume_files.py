@@ -180,13 +180,14 @@ def read_nifti(path: Path, box: Box) -> Array:
 
     header = read_nifti_header(path)
     check_size(header.get_data_shape())
+    # An offset of 0 would point into the header. The voxels then start right after it.
     if not header.get_data_offset():
         header.set_data_offset(header.single_vox_offset)
     num_voxel_bytes = math.prod(header.get_data_shape()) * header.get_data_dtype().itemsize
     num_bytes = header.get_data_offset() + num_voxel_bytes
     with _open_nifti(path) as stream:
         content = stream.read(num_bytes)
-        # gzip verifies its checksum only at the end of the file.
+        # Read on and discard the rest, up to a limit: gzip verifies its checksum only at the end.
         for _ in range(_MAX_VOLUME_BYTES // _BLOCK_BYTES):
             if not stream.read(_BLOCK_BYTES):
                 break
@@ -195,6 +196,7 @@ def read_nifti(path: Path, box: Box) -> Array:
 
     stored = ArrayProxy(io.BytesIO(content), header)
     box_xyz = tuple(slice(*ends) for ends in box[::-1])
+    # The file's axes are (x, y, z, ..); a 2D image has no z.
     array = stored[box_xyz[: stored.ndim]]
     return np.ascontiguousarray(array.T, array.dtype.newbyteorder("="))
 

@@ -190,10 +190,11 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     shards = [row["shard"] for row in _read_rows(assignment)] if assignment.is_file() else []
     samples_tables = [results / "make_samples" / f"{shard}.samples.csv" for shard in shards]
     dropped_tables = [results / "make_samples" / f"{shard}.dropped.csv" for shard in shards]
-    collected = results / "check_samples" / "samples.csv"
-    made_s = max((path.stat().st_mtime for path in samples_tables if path.is_file()), default=0)
-    if collected.is_file() and collected.stat().st_mtime >= made_s:
-        return [collected], [collected.with_name("dropped.csv")]
+    joined = results / "check_samples" / "samples.csv"
+    shard_times_s = (path.stat().st_mtime for path in samples_tables if path.is_file())
+    newest_shard_s = max(shard_times_s, default=0)
+    if joined.is_file() and joined.stat().st_mtime >= newest_shard_s:
+        return [joined], [joined.with_name("dropped.csv")]
     return samples_tables, [results / "list_samples" / "dropped.csv", *dropped_tables]
 
 

@@ -266,7 +266,12 @@ def seconds_per_item(rule: str, costs: pd.DataFrame) -> float:
 
 
 def work_per_step(settings: TrainingConfig) -> float:
-    """Return a number that is proportional to the multiplications in one training step."""
+    """Return a number that is proportional to the multiplications in one training step.
+
+    A convolution multiplies each input channel for each output channel, so the work grows with the
+    square of the network's first width. An automatic crop or batch size isn't known yet; a batch
+    then counts as `STEP_VOXELS`.
+    """
     width = settings.network.to_dict().get("channels", [_DEFAULT_WIDTH])[0]
     is_crop_automatic = "crop_vox" in settings.auto and settings.training_crop_vox is None
     if is_crop_automatic or "batch_size" in settings.auto:
@@ -289,6 +294,7 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
     samples = _list_samples(config, collection)
     size = _mean_size(config, samples)
 
+    # Without `shape_vox`, samples are whole images, which take less time per voxel than cubes.
     time_share = 1.0 if config.make_samples.shape_vox else _WHOLE_IMAGE_SHARE
     cubes_read = len(samples) * max(size.as_read * time_share, _MIN_SIZE_IN_CUBES)
     cubes_stored = len(samples) * max(size.as_stored, _MIN_SIZE_IN_CUBES)
@@ -306,6 +312,8 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
         "score_predictions": cubes_per_fold,
         "score_experiment": num_runs * len(samples) * size.as_stored / num_folds,
     }
+
+    # Only simulated and downloaded images take new space on the disk.
     series_mb = PHANTOM_SERIES_MB if config.source.series_rule == "simulate_images" else 0.0
     if collection and collection.size_gb:
         series_mb = 1e3 * collection.size_gb / collection.num_series
@@ -383,7 +391,8 @@ def _placeholders(num_samples: int, num_series: int) -> list[ListedSample]:
 def _mean_size(config: StudyConfig, samples: list[ListedSample]) -> _SizeInCubes:
     """Return the samples' mean size as read and as stored, in cubes of `_MEASURED_CUBE_VOXELS`.
 
-    Only a few images are measured. Images that aren't on this machine count as a chest CT.
+    If the study sets the samples' shape, both sizes are that shape's. Otherwise, samples are whole
+    images, of which a few are measured. Images that aren't on this machine count as a chest CT.
     """
     grid = config.make_samples
     if grid.shape_vox:
@@ -393,7 +402,8 @@ def _mean_size(config: StudyConfig, samples: list[ListedSample]) -> _SizeInCubes
     sizes = []
     is_downloaded = config.source.series_rule == _DOWNLOAD_RULE
     measurable = [] if is_downloaded else samples
-    for sample in measurable[:: math.ceil(len(samples) / _NUM_MEASURED_IMAGES)]:
+    stride = math.ceil(len(samples) / _NUM_MEASURED_IMAGES)
+    for sample in measurable[::stride]:
         with contextlib.suppress(InputError, Dropped):
             sizes.append(measure_listed(config.source, sample))
     sizes = sizes or [_CHEST_CT]

@@ -137,8 +137,11 @@ def lock_results(results: Path) -> None:
     """
     lock = results / ".lock"
     host = socket.gethostname()
+    # A lock that is missing, or isn't valid JSON, has no owner.
     with contextlib.suppress(FileNotFoundError, ValueError):
         owner = json.loads(lock.read_text(encoding="utf-8"))
+        # The processes of another machine can't be seen, so its lock always counts as held.
+        # `live_processes` returns two lists, runs and jobs; `any` asks whether either has entries.
         if owner["host"] != host or any(live_processes(Path(owner["folder"]))):
             raise InputError(
                 f"another run writes to {results}: on {owner['host']}, in {owner['folder']}",

@@ -93,6 +93,7 @@ def check_torch(profile: Profile | None) -> list[Check]:
     if problem is None:
         gpus = Check("GPUs", ", ".join(gpu.name for gpu in machine.gpus))
     elif submits_gpu_jobs and machine.toolkit and not has_hardware:
+        # Probably a cluster's head node: torch is built for GPUs, but only other nodes have any.
         trial = "srun --partition PARTITION --gpus 1 quorum doctor"
         gpus = Check("GPUs", f"none on this node; check a node's driver with: {trial}")
     elif must_use_gpu or has_hardware:

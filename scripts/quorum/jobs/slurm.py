@@ -103,7 +103,7 @@ def read_partitions() -> dict[str, Partition]:
     except subprocess.TimeoutExpired:
         return {}
     partitions: dict[str, Partition] = {}
-    # A partition has one line per kind of node.
+    # A partition has one line per kind of node. The one with the most GPUs is kept.
     for line in listing.stdout.splitlines():
         name, state, time_limit, gres = line.split("|")
         num_gpus = requested_gpus({"gres": gres})

@@ -129,14 +129,18 @@ class RunStatus:
         running = self.jobs_in("running")
         done_work_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
         for job in running:
+            # A running job counts with its time so far, but never as finished.
             done_work_s += min(_MAX_SHARE_DONE * self._work_s(job.rule), now_s - job.started_s)
         total_work_s = sum(
             self._work_s(rule) * count for rule, count in self.num_jobs_by_rule.items()
         )
-        if not done_work_s or done_work_s < min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_work_s):
+        enough_work_s = min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_work_s)
+        if not done_work_s or done_work_s < enough_work_s:
             return None
 
-        at_this_pace_s = (now_s - self.started_s) * (total_work_s - done_work_s) / done_work_s
+        elapsed_s = now_s - self.started_s
+        remaining_work_s = total_work_s - done_work_s
+        at_this_pace_s = elapsed_s * remaining_work_s / done_work_s
         matches = [_TIME_LEFT.search(job.last_log_line()) for job in running]
         reported_s = [float(match[1]) for match in matches if match]
         return max([at_this_pace_s, *reported_s])

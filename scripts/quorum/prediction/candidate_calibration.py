@@ -70,9 +70,8 @@ def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
     """
     rows = detections.rename(columns=TO_LUNA16)
     candidate_key = _SCAN + COORDINATES
-    first_stage_probability = rows[rows["subject"] == "first_stage"].set_index(candidate_key)[
-        "probability"
-    ]
+    first_stage_rows = rows[rows["subject"] == "first_stage"]
+    first_stage_probability = first_stage_rows.set_index(candidate_key)["probability"]
     candidates = rows[rows["subject"] == "network"].join(
         first_stage_probability.rename("first"), on=candidate_key
     )
@@ -121,9 +120,10 @@ def reliability(
     spot_table = pd.DataFrame(spot_rows, columns=["seriesuid", *COORDINATES, "diameter_mm"])
     # `find_outcomes` pairs candidates and spots by `seriesuid`, so that column holds the patient.
     by_patient = candidates.assign(seriesuid=candidates["patient_id"])
-    is_unsure = find_outcomes(by_patient, spot_table).is_hit
+    is_on_unsure_spot = find_outcomes(by_patient, spot_table).is_hit
     counted = candidates.assign(
-        is_sure=candidates["is_hit"].to_numpy(bool) | ~is_unsure,
+        # Surely right or surely wrong: all but the false candidates on unsure spots.
+        is_sure=candidates["is_hit"].to_numpy(bool) | ~is_on_unsure_spot,
         interval=pd.cut(candidates["probability"], _PROBABILITY_EDGES),
     ).query("weight > 0")
 
@@ -132,6 +132,7 @@ def reliability(
         values = rows[["probability", "is_hit", "is_sure"]].to_numpy(float)
         probability, hit_share, sure_share = np.average(values, axis=0, weights=rows["weight"])
         interval = rows["interval"].iloc[0]
+        # Every hit is sure, so hit_share / sure_share is the share of hits among the sure ones.
         bins.append(
             ReliabilityBin(
                 low=interval.left,
@@ -156,7 +157,9 @@ def known_nodules(candidates: pd.DataFrame, nodules: pd.DataFrame) -> list[Known
         ranked = candidates_by_scan.get_group(scan).sort_values("probability")[::-1]
         probabilities = ranked["probability"].to_numpy(float)
         hits = hit_matrix(ranked[COORDINATES].to_numpy(float), scan_nodules)  # (candidate, nodule)
-        num_others = int(np.sum(probabilities[~hits.any(1)] >= MIN_CANDIDATE_PROBABILITY))
+        is_on_no_nodule = ~hits.any(1)
+        is_listed = probabilities[is_on_no_nodule] >= MIN_CANDIDATE_PROBABILITY
+        num_others = int(np.sum(is_listed))
         for nodule, is_hit in zip(scan_nodules.to_dict("records"), hits.T, strict=True):
             # The candidates are ranked, so the first hit is the most probable one.
             best_index = int(is_hit.argmax())

@@ -181,13 +181,14 @@ def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray 
 def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
     """Return the class activation map (z, y, x) of one crop (1, channel, z, y, x).
 
-    It is None unless a 1 x 1 x 1 convolution returns the logits. For a segmenter, it is the logit
-    without its bias.
+    It is None unless a 1 x 1 x 1 convolution returns the logits. It is that convolution's result
+    without its bias, averaged over the outputs, and 0 where that is negative.
     """
     logits, calls = _trace_convolutions(network, inputs)
     if not calls:
         return None
     head, features, head_output = list(calls.values())[-1]
+    # A `ClassMap` returns only one of its classifier's outputs.
     outputs = network.outputs if isinstance(network, ClassMap) else slice(None)
     head_output = head_output[:, outputs]
     is_pointwise = set(head.kernel_size) == {1} and head.groups == 1
@@ -242,8 +243,11 @@ def occlusion_box(mask: BoolArray, patch_vox: Sequence[int]) -> tuple[slice, ...
     """
     voxels = np.argwhere(mask)
     patch = np.minimum(patch_vox, mask.shape)
-    start = np.maximum(voxels.min(0) - patch // 2, 0)
-    stop = np.minimum(np.maximum(voxels.max(0) + patch // 2 + 1, start + patch), mask.shape)
+    margin = patch // 2
+    start = np.maximum(voxels.min(0) - margin, 0)
+    # A box that is shorter than a patch grows at its end; at the crop's edge, at its start instead.
+    wanted_stop = np.maximum(voxels.max(0) + margin + 1, start + patch)
+    stop = np.minimum(wanted_stop, mask.shape)
     start = np.minimum(start, stop - patch)
     return tuple(map(slice, start.tolist(), stop.tolist()))
 

@@ -149,13 +149,15 @@ def _with_course(guideline: Guideline, nodule: _Nodule, history: Sequence[Interv
         return replace(nodule, course="slowly growing")
 
     # Even without growth, a nodule that reaches a higher category by size is classified by size.
-    earlier = nodule.before(latest)
+    at_earlier_size = nodule.before(latest)
     # Categories sort like their names.
-    if _answer(guideline, nodule) > _answer(guideline, earlier):
+    if _answer(guideline, nodule) > _answer(guideline, at_earlier_size):
         return nodule
-    earlier = _with_course(guideline, earlier, earlier_history)
+    earlier = _with_course(guideline, at_earlier_size, earlier_history)
     earlier_answer = _answer(guideline, earlier)
-    days_before = earlier.stable_days if earlier.earlier_answer == earlier_answer else 0
+    # The days add up only while the category stays the same from scan to scan.
+    had_kept_category = earlier.earlier_answer == earlier_answer
+    days_before = earlier.stable_days if had_kept_category else 0
     stable_days = days_before + (latest.days or 0)
     return replace(nodule, course="stable", earlier_answer=earlier_answer, stable_days=stable_days)
 

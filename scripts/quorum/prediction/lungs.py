@@ -76,7 +76,7 @@ class Lungs:
         return "left" if column > self.middle else "right"
 
     def box_lps_mm(self, margin_mm: float) -> tuple[FloatArray, FloatArray]:
-        """Return two opposite corners of the box around the lungs, or of everything without any."""
+        """Return two opposite corners of the box around the lungs; without lungs, of the grid."""
         first_voxel = np.zeros(3)
         last_voxel = np.array(self.mask.shape) - 1
         if self.mask.any():
@@ -179,7 +179,9 @@ def _missing_parts(mask: BoolArray) -> list[str]:
     if cut_ends:
         ends = " and ".join(cut_ends)
         sentences.append(f"Partial scan: the lungs continue beyond its {ends} end.")
-    if _area_cm2(mask[:, [0, -1], :]) + _area_cm2(mask[:, :, [0, -1]]) > MAX_EDGE_CM2:
+    at_front_and_back_cm2 = _area_cm2(mask[:, [0, -1], :])
+    at_sides_cm2 = _area_cm2(mask[:, :, [0, -1]])
+    if at_front_and_back_cm2 + at_sides_cm2 > MAX_EDGE_CM2:
         sentences.append("The field of view cuts the lungs: a part of them isn’t shown.")
     return sentences
 

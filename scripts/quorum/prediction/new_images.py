@@ -94,7 +94,9 @@ def list_images(folder: Path, num_channels: int) -> list[NewImage]:
     files = {stem: path for path in paths if (stem := image_stem(path))}
     if not files:
         return _list_series(folder)
-    if read_header(next(iter(files.values()))).num_channels != num_channels:
+    first_file = next(iter(files.values()))
+    has_file_per_channel = read_header(first_file).num_channels != num_channels
+    if has_file_per_channel:
         return _group_channels(folder, files, num_channels)
     # Each file holds all channels. The ending _0000 is dropped from the names only if all files
     # have it; otherwise it may be a serial number, as is common for photographs.

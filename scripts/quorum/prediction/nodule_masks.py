@@ -112,7 +112,7 @@ def plane_axes(mask: BoolArray, spacing_mm: float) -> PlaneAxes:
     labels, _ = ndimage.label(mask, _IN_SLICE)
     largest = np.bincount(labels[mask]).argmax()
     pixels_mm = np.argwhere(labels == largest)[:, 1:] * spacing_mm
-    # Each pixel is a square, not a point.
+    # Each pixel is a square, not a point, which adds a variance of side² / 12 along each axis.
     covariance = np.cov(pixels_mm.T, bias=True) + np.eye(2) * spacing_mm**2 / 12
     # A filled ellipse is four standard deviations wide along each of its axes.
     short_mm, long_mm = 4 * np.sqrt(np.linalg.eigvalsh(covariance))

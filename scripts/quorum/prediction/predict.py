@@ -84,14 +84,14 @@ class NoduleSegmenter:
         outputs = [member.predict(index, clicks) for member in self._members]
         probabilities = np.stack([output.probabilities for output in outputs])
         means = probabilities.mean(0, dtype=np.float64).astype(np.float32)
-        boxes, _, images = outputs[0]
+        boxes, _, images = outputs[0]  # all members see the same crops
         for click, box, mean, image in zip(clicks, boxes, means, images, strict=True):
             probability = postprocess_probability(
                 mean,
                 image,
                 choice=self.postprocess,
                 threshold=self.threshold,
-                point=click - box[:3],
+                point=click - box[:3],  # counted from the crop's first voxel
             )
             yield PredictedMask(click, box, probability)
 

@@ -123,6 +123,7 @@ class PredictionsWriter:
 
         text = h5py.string_dtype("utf-8")
         self._file["sample_id"] = np.array(sample_id, text)
+        # A sample's masks are all clicks of the first structure, then those of the next.
         self._file["structure"] = np.array(structures, text).repeat(len(offsets_mm))
         self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(structures))
         self._create_datasets(len(sample_id), num_masks, num_samples)

@@ -346,7 +346,8 @@ def _segment_regions(
     mass_by_region = {mass.name: mass for mass in masses}
     collector = _FindingCollector(scan, lungs, segmenter)
     for region in progress(regions, "regions"):
-        if region.probability is None:
+        is_from_user = region.probability is None  # only a network's candidate has one
+        if is_from_user:
             collector.add_users_region(region)
         else:
             collector.add_candidate(region, mass_by_region.get(region.name))

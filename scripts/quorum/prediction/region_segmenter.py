@@ -56,11 +56,12 @@ class RegionPrediction:
         if self.region.point_zyx_vox is not None and self.region.inside is None:
             mask = nearest_component(mask, self.region.point_zyx_vox)
         labels, num_components = ndimage.label(mask)
-        sizes = np.bincount(labels.ravel(), minlength=num_components + 1)[1:]
+        # Label 0 is the background, so the component at `index` has the label `index + 1`.
+        num_voxels = np.bincount(labels.ravel(), minlength=num_components + 1)[1:]
         boxes = ndimage.find_objects(labels)
         return [
             self._nodule(labels[boxes[index]] == index + 1, boxes[index])
-            for index in np.argsort(-sizes, kind="stable")
+            for index in np.argsort(-num_voxels, kind="stable")
         ]
 
     def _nodule(self, mask: BoolArray, box: tuple[slice, ...]) -> NoduleMask:
@@ -176,10 +177,11 @@ class RegionSegmenter:
         crops = crops.to(self._network.device)
         flipped = torch.cat([crops.flip(dimensions) for dimensions in self._flips])
         logits = torch.cat([self._network.predict(batch) for batch in flipped.split(_BATCH_SIZE)])
-        probabilities = to_probability(logits, self._temperature)[:, None].split(len(crops))
+        probabilities = to_probability(logits, self._temperature)[:, None]
+        probabilities_by_flip = probabilities.split(len(crops))
         restored = [
             probability.flip(dimensions)
-            for probability, dimensions in zip(probabilities, self._flips, strict=True)
+            for probability, dimensions in zip(probabilities_by_flip, self._flips, strict=True)
         ]
         return torch.stack(restored).mean(0).cpu()
 

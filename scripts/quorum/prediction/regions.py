@@ -98,7 +98,8 @@ def box_region(scan: Scan, corners_lps_mm: Corners, run: RunSpec, *, name: str) 
     grid = cube_geometry(scan.geometry, center, shape=shape.tolist(), spacing_mm=run.spacing_mm)
     start = (shape - box_vox) // 2
     inside = tuple(map(slice, start.tolist(), (start + box_vox).tolist()))
-    return Region(name, grid, (shape - 1) / 2, inside)
+    center_vox = (shape - 1) / 2
+    return Region(name, grid, center_vox, inside)
 
 
 def whole_scan_region(scan: Scan, run: RunSpec) -> Region:

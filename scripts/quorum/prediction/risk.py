@@ -102,6 +102,7 @@ def brock_risk(
         "texture": [BROCK[name] for name in textures],
         "spiculation": _terms("spiculation", is_spiculated),
     }
+    # The published transform falls as a nodule grows, and its coefficient is negative.
     size_term = (long_axis_mm / 10) ** -0.5 - BROCK["mean_size_term"]
     count_term = num_nodules - BROCK["mean_num_nodules"]
     logit = BROCK["intercept"] + BROCK["size"] * size_term + BROCK["per_nodule"] * count_term

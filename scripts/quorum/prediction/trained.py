@@ -31,7 +31,11 @@ class ModelFile(NamedTuple):
 
 
 def trained_models(place: str | Path) -> Iterator[ModelFile]:
-    """Yield the usable models below a folder, the newest first. `place` may also be one file."""
+    """Yield the usable models below a folder, the newest first. `place` may also be one file.
+
+    Each comes with its role: its task, or `WHOLE` if it segments whole images. In a folder, models
+    that were trained only for comparison are passed over.
+    """
     place = Path(place)
     paths = [place] if place.is_file() else place.rglob("model.pt")
     for path in sorted(paths, key=lambda path: path.stat().st_mtime, reverse=True):

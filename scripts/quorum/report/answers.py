@@ -96,7 +96,7 @@ def _cohort_phrases(facts: StudyFacts) -> dict[str, str]:
     """Return the texts about images and patients, by their placeholders in answers.yaml."""
     study = facts.study
     num_drawn = study.select_nodules.num_patients
-    sizes = {
+    counts_by_part = {
         part: rows["size"] for part, rows in facts.parts.items() if part not in ("all", "folds")
     }
     return {
@@ -121,9 +121,9 @@ def _cohort_phrases(facts: StudyFacts) -> dict[str, str]:
             for row in facts.attrition
         ),
         "parts": "; ".join(
-            f"{LIDC_TERMS.code_label('part', part)} ({size['num_nodules']} nodules of "
-            f"{size['num_patients']} patients)"
-            for part, size in sizes.items()
+            f"{LIDC_TERMS.code_label('part', part)} ({counts['num_nodules']} nodules of "
+            f"{counts['num_patients']} patients)"
+            for part, counts in counts_by_part.items()
         ),
     }
 

@@ -136,8 +136,9 @@ def scatter(
         _draw_dots(canvas, axes, dots, series_color(0), opacity=0.55)
         for label, level in levels.items():
             axes.axhline(level, color=INK, linewidth=1.2, linestyle="dashed")
-            place = axes.get_yaxis_transform()
+            place = axes.get_yaxis_transform()  # x = 1 is the right edge; y is in the data's unit
             axes.text(1, level, label, transform=place, ha="right", va="bottom", weight="bold")
+        # The description ends with the labels of the horizontal lines.
         sentences = [f"{y_label} against {x_label}, {len(dots)} dots", *levels]
         return canvas.finish(title, ". ".join(sentences) + ".")
 

@@ -195,7 +195,10 @@ class ReportInputs:
         return self.study.train_model.with_changes(changes, f"the experiment {experiment}")
 
     def architecture_of(self, experiment: str) -> str | None:
-        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none."""
+        """Return the name of an experiment's network, such as `2D U-Net`; None if it has none.
+
+        A network that sees single slices is called 2D, whatever its own settings say.
+        """
         runs = self.tables.get("runs")
         if runs is None or "network" not in runs:
             return None
@@ -284,7 +287,7 @@ class ReportInputs:
             if "pasted" in table_kinds:
                 table_kinds.discard("scan")  # a study of pasted nodules also has plain scans
             data_kinds |= table_kinds
-        return data_kinds - {"empty"}
+        return data_kinds - {"empty"}  # the kind of shards without any sample
 
     def _planned_experiments(self) -> set[str]:
         """Return the experiments that were scored on the test set as the analysis plan says."""

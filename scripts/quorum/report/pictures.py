@@ -209,8 +209,8 @@ def contour_path(volume: Array, view: View, level: float = 0.5) -> str:
     for number, plane in enumerate(cut_planes(np.asarray(volume, dtype=np.float32), view)):
         if plane.max() < level:
             continue
-        # A border of zeros closes every line at the window's edge. It shifts the points by one
-        # voxel, and a voxel's centre is half a voxel from its corner.
+        # A border of zeros closes every line at the window's edge. The points (x, y) then need -1
+        # for that border, and +0.5 to count from the first voxel's corner instead of its centre.
         offset = np.array([view.left_of(number) - 0.5, -0.5])
         for points in contourpy.contour_generator(z=np.pad(plane, 1)).lines(level):
             paths.append(_closed_path(np.asarray(points) + offset))
@@ -259,6 +259,7 @@ def _closed_path(points: Array) -> str:
     steps = np.diff(points, axis=0)
     # The cross product of each step with the next is 0 where the line runs straight.
     turns = np.abs(steps[:-1, 0] * steps[1:, 1] - steps[:-1, 1] * steps[1:, 0])
+    # `turns` covers the inner points. The first point is always kept, and its repetition never.
     is_corner = np.concatenate([[True], turns > 1e-6, [False]])
     corners = [f"{x:.1f} {y:.1f}" for x, y in points[is_corner]]
     return f"M{'L'.join(corners)}Z"

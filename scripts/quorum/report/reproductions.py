@@ -42,7 +42,8 @@ class Axis(NamedTuple):
         """Return an axis that holds all these values and their intervals."""
         ends = [end for each in measurements for end in (each.value, each.low, each.high)]
         finite_ends = [end for end in ends if math.isfinite(end)]
-        padding = _PADDING * (max(finite_ends) - min(finite_ends)) or 1.0
+        span = max(finite_ends) - min(finite_ends)
+        padding = (_PADDING * span) or 1.0  # an axis around a single value needs a width too
         return cls(min(finite_ends) - padding, max(finite_ends) + padding)
 
     def position(self, value: float) -> str:

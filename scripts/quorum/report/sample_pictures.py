@@ -72,9 +72,8 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
             architecture = inputs.architecture_of(name)
             label = f"{name} ({architecture})" if architecture else name
             color_class = f"tone{inputs.contour_colors[name]}"
-            layers.append(
-                Layer(f"model{number}", color_class, label, name == inputs.shown_experiment)
-            )
+            is_shown = name == inputs.shown_experiment
+            layers.append(Layer(f"model{number}", color_class, label, is_shown))
     return layers
 
 

@@ -47,6 +47,9 @@ class Example:
 def pick_examples(run: Predictions, cubes: SampleSet, consensus: Consensus) -> list[Example]:
     """Return a run's nodules at the 10th, 50th and 90th percentile of the Dice with the consensus.
 
+    Each is shown in the slice where its consensus is largest. Only voxels with image data count,
+    and nodules whose consensus has none are left out.
+
     Raises:
         InputError: If the run is of other samples.
     """
@@ -110,6 +113,7 @@ def _write_text(figure: Figure, facts: StudyFacts) -> float:
 
 def _draw_experiments(axes: Axes, experiments: Sequence[ExperimentFacts]) -> None:
     """Draw the mean Dice of each model and of a left-out reader, both with the other readers."""
+    # One row per experiment, from the top down: the model a little above y, the reader below.
     for y, experiment in enumerate(experiments):
         model = experiment.dice_with_others
         reader = experiment.reader_dice

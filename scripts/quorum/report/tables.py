@@ -161,6 +161,7 @@ class Table:
             return Cell(text, css_class="id", is_sample=True)
         if column.key == "source" and row.get("url"):
             return Cell(text, css_class="long", url=row["url"])
+        # A text that is shown under another name is sorted and searched by the stored one.
         is_relabelled = isinstance(value, str) and value != text
         return Cell(text, value if is_relabelled else None, _wrapping_class(text))
 

@@ -59,7 +59,8 @@ def _mean_auroc(scores: pd.DataFrame, weights: IntArray) -> FloatArray:
 def _select_suspicion(scores: pd.DataFrame) -> pd.DataFrame:
     """Return the rows of `rating_scores` on suspicion, with the readers' `median` rating added.
 
-    Only predictions from the readers' masks are kept, for nodules that enough readers rated.
+    Only predictions from the readers' masks are kept, for nodules that enough readers rated: the
+    default of the task's `min_readers`, whatever an experiment sets.
     """
     rows = scores[(scores["rating"] == SUSPICION) & (scores["mask_source"] == "readers")]
     rows = rows[rows["num_readers"] >= RatingConfig(name="rating").min_readers]

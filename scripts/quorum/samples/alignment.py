@@ -160,7 +160,7 @@ def _judge_shift(axis_name: str, curves: FloatArray) -> Check:
     curves = curves[np.isfinite(curves).all(axis=1)]
     if len(curves) < MIN_NODULES:
         return _too_few_to_tell(name, len(curves), _MAX_OFFSET_VOX)
-    # Faint nodules count as much as dense ones.
+    # Scale each curve by its largest contrast, so that faint nodules count as much as dense ones.
     curves = curves / np.maximum(np.abs(curves).max(axis=1, keepdims=True), 1.0)
     offset = peak_offset(curves.mean(axis=0))
     limit = max(_MAX_OFFSET_VOX, _MAX_OFFSET_SE * _offset_standard_error(curves))
@@ -195,14 +195,14 @@ def _judge_loss(
         min_loss_se: By how many standard errors the mean must drop.
     """
     name = f"alignment, {change}"
-    losses = np.subtract(stored, changed)
-    losses = losses[np.isfinite(losses)]
-    if len(losses) < MIN_NODULES:
-        return _too_few_to_tell(name, len(losses), min_loss_se)
-    standard_error = max(float(losses.std(ddof=1)) / np.sqrt(len(losses)), 1e-6)
-    loss_se = float(losses.mean() / standard_error)
-    detail = f"contrast drops by {losses.mean():.0f} HU on average over {len(losses)} nodules"
-    return Check(name, ALL_SHARDS, loss_se >= min_loss_se, loss_se, min_loss_se, detail)
+    drops_hu = np.subtract(stored, changed)
+    drops_hu = drops_hu[np.isfinite(drops_hu)]
+    if len(drops_hu) < MIN_NODULES:
+        return _too_few_to_tell(name, len(drops_hu), min_loss_se)
+    standard_error = max(float(drops_hu.std(ddof=1)) / np.sqrt(len(drops_hu)), 1e-6)
+    drop_in_se = float(drops_hu.mean() / standard_error)
+    detail = f"contrast drops by {drops_hu.mean():.0f} HU on average over {len(drops_hu)} nodules"
+    return Check(name, ALL_SHARDS, drop_in_se >= min_loss_se, drop_in_se, min_loss_se, detail)
 
 
 def _too_few_to_tell(name: str, num_nodules: int, limit: float) -> Check:

@@ -119,7 +119,8 @@ def check_patients(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
 def check_classes(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
     """Check that at least two classes occur in more than one part of the split.
 
-    A class in only one part can't be both learned and scored.
+    A class in only one part can't be both learned and scored. If there is only one class, it is
+    enough that this one does.
     """
     num_parts = listed.merge(splits, on="patient_id").groupby("class")["part"].nunique()
     num_usable = int((num_parts > 1).sum())
@@ -216,6 +217,8 @@ def check_centers(cubes: SampleSet, scope: str) -> list[Check]:
     directions = cubes.direction.reshape(-1, 3, 3)
     centers_lps_mm = cubes.origin_lps_mm + directions @ half_extent_xyz_mm
     off_center_mm = np.abs(centers_lps_mm - cubes.columns["center_lps_mm"]).max(axis=1)
+    # The diagonal has the cosine between each of a cube's axes and the patient's axis of the same
+    # name. At 0.5 or less, they are at least 60 degrees apart.
     is_turned = (directions.diagonal(axis1=1, axis2=2) <= 0.5).any(axis=1)
     offenders = list(cubes.sample_id[(off_center_mm > _MAX_OFF_CENTER_MM) | is_turned])
     return [_expect_none("centred", scope, offenders, "not centred, or an axis reversed")]
@@ -274,7 +277,9 @@ def check_volumes(volumes: pd.DataFrame) -> list[Check]:
 def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]:
     """Check the mean of some nodules' relative errors of volume, signed and absolute.
 
-    `errors` has each nodule's volume on the grid over its native volume, minus 1: (nodules,).
+    `errors` has each nodule's volume on the grid over its native volume, minus 1: (nodules,). The
+    mean of few nodules varies more by chance, so its limits are wider. The absolute error is only
+    checked for sizes that have a limit for it.
     """
     allowance = 0.0
     if len(errors) < _MANY_NODULES:

@@ -55,8 +55,10 @@ def choose_spacing(
 
     Args:
         sizes: Each image's size and spacing.
-        max_megavoxels: The most voxels in all images together [millions], for a quick run.
+        max_megavoxels: The most voxels in all images together [millions], for a quick run. The
+            median image isn't reduced below `_MIN_SEGMENTATION_VOXELS` for it.
         is_seen_whole: Whether a classifier sees the images whole, so that they must be small.
+            Then `max_megavoxels` is ignored.
     """
     shapes_vox = np.array([shape_vox for shape_vox, _ in sizes])
     spacings_mm = np.array([spacing_mm for _, spacing_mm in sizes])
@@ -95,7 +97,8 @@ def to_grid(
     """Resample a sample to a spacing.
 
     The image is interpolated linearly. As in nnU-Net, so is each mask by itself, and a voxel is
-    inside where at least half of it remains.
+    inside where at least half of it remains. A sample whose spacing is already within
+    `SPACING_TOLERANCE` keeps its voxels, and only gets the new geometry.
 
     Args:
         sample: A whole image.
@@ -104,8 +107,10 @@ def to_grid(
     """
     native = sample.geometry or Geometry.regular(sample.shape_vox, (1, 1, 1))
     shape_vox = shape_on_grid(sample.shape_vox, native.spacing_mm, spacing_mm)
-    # Both grids fill the same box, so the corners of their first voxels coincide.
-    origin_lps_mm = native.index_to_lps((np.array(spacing_mm) / native.spacing_mm - 1) / 2)
+    # Both grids fill the same box, so the corners of their first voxels coincide. The new origin
+    # is half a native voxel back to that corner, and then half a new voxel on.
+    new_voxel_in_native_vox = np.array(spacing_mm) / native.spacing_mm
+    origin_lps_mm = native.index_to_lps((new_voxel_in_native_vox - 1) / 2)
     grid = Geometry.regular(shape_vox, spacing_mm, origin_lps_mm, native.direction)
 
     deviation = np.abs(np.array(native.spacing_mm) / spacing_mm - 1)
@@ -124,6 +129,7 @@ def to_grid(
         coverage = resample_all(sample.coverage, native, grid) >= _MIN_SHARE_INSIDE
 
     labels = dict(sample.labels)
+    # A box is two corners (z, y, x), so the three factors are needed twice.
     box_scale = np.tile(np.array(shape_vox) / sample.shape_vox, 2)
     for field in fields:
         if field.shape == BOXES and field.name in labels:

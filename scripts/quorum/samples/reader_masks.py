@@ -69,6 +69,7 @@ def rasterize_readers(
     slice_z_mm = raster.position_to_z(axis_z.centers_mm)
     tilt_shifts_px = raster.shifts_px(axis_z.centers_mm)
 
+    # Slices of a tilted gantry are shifted upright below. The border has room for that shift too.
     margin_px = np.ceil(margin_mm / np.array(raster.geometry.spacing_mm[1:])) + 1
     largest_shift_px = np.ceil(np.abs(tilt_shifts_px).max(axis=0))
     border_rows, border_columns = (margin_px + largest_shift_px).astype(int)
@@ -97,7 +98,8 @@ def resample_readers(native: NativeMasks, cube: Geometry) -> PlacedArray:
     geometry = native.geometry.flipped(flips)
     native_readers = flip_array(native.readers, flips)
 
-    # The voxels of the cube's grid that lie within the masks' box, as indices (z, y, x).
+    # The first and last voxel of the cube's grid whose centres lie between those of the masks'
+    # first and last voxel, as indices (z, y, x). Either may be outside the cube.
     positions_mm = cube.positions_of(geometry)
     first_mm = np.array([positions[0] for positions in positions_mm])
     last_mm = np.array([positions[-1] for positions in positions_mm])
@@ -156,7 +158,7 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
     positions_mm = raster.z_to_position(contour_z_mm)
     deviation_mm = np.abs(axis.centers_mm[axis.nearest(positions_mm)] - positions_mm)
     lacks_slice = deviation_mm > MAX_Z_DEVIATION_MM
-    # Such a contour could only be drawn by moving it.
+    # Within a slice's thickness but off its centre, a contour could only be drawn by moving it.
     is_between_slices = lacks_slice & axis.contains(positions_mm)
     if is_between_slices.any():
         first = int(np.flatnonzero(is_between_slices)[0])
@@ -166,6 +168,7 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
             "check that it was drawn on this series",
         )
 
+    # The scanned slices within the margin, and one more for each contour that lacks a slice.
     reach_mm = max(margin_mm, axis.spacing_mm) + _ROUNDING
     low_mm = positions_mm.min() - reach_mm
     high_mm = positions_mm.max() + reach_mm

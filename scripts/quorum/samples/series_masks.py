@@ -35,6 +35,7 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
         InputError: If none does.
     """
     center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
+    # Only the geometry is used here, so the folder of the image files is left empty.
     for scan in scans_of(slices, ""):
         positions_mm = scan.geometry.along_axes_mm(center_lps_mm)
         if all(
@@ -51,7 +52,11 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
 
 
 def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> SeriesMask:
-    """Resample a cube's mask (z, y, x) to its series' grid, preserving its volume."""
+    """Resample a cube's mask (z, y, x) to its series' grid, preserving its volume.
+
+    The result covers only a box around the mask; for an empty mask, the series' first voxel.
+    """
+    # Resampling is done with the series' axes towards +z, +y, +x, and flipped back at the end.
     flips = series.canonical_flips()
     canonical = series.flipped(flips)
     if not mask.any():

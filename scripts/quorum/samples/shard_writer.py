@@ -163,6 +163,7 @@ class ShardWriter:
         """Return a sample's value for each column, with positions that match its stored arrays."""
         flips = geometry.canonical_flips()
         size_vox = self._stored_size(sample)
+        # Where `_pad_around` has put the first voxel of the sample. Boxes and origin move with it.
         offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
 
         labels = dict(sample.labels)
@@ -187,7 +188,10 @@ class ShardWriter:
         }
 
     def _append_array(self, sample: Sample, field: SampleField, array: Array) -> None:
-        """Append an array (..., z, y, x) to its dataset, which is created or widened as needed."""
+        """Append an array (..., z, y, x) to its dataset, which is created or widened as needed.
+
+        The dataset is as large as its largest array. A smaller one starts at its first voxel.
+        """
         if field.name not in self._file:
             self._create_array_dataset(field, array.shape, field.dtype or array.dtype)
         dataset = self._file[field.name]
@@ -234,6 +238,7 @@ class ShardWriter:
                 dataset = self._file.create_dataset(field.name, data=column)
                 dataset.attrs.update(unit=field.unit, meaning=field.meaning)
             elif field.name not in self._file:
+                # No sample gave a length to the axes before z, y, x, so each gets 1.
                 leading_axes = [1 for _ in field.shape.removesuffix(GRID).split()]
                 shape = (*leading_axes, *shape_vox)
                 self._create_array_dataset(field, shape, field.dtype or "int16")
@@ -309,7 +314,8 @@ def _chunk_shape(shape_vox: tuple[int, ...]) -> tuple[int, ...]:
         return shape_vox
     chunk = [1, 1, 1]
     remaining_vox = float(_CHUNK_VOX)
-    # From the shortest side on, so that thin volumes get wider chunks.
+    # The sides still to be chosen share the remaining voxels as a cube would, but none exceeds the
+    # array. The shortest comes first, so that thin volumes get wider chunks.
     for num_open_sides, axis in zip((3, 2, 1), np.argsort(shape_vox), strict=True):
         chunk[axis] = min(int(shape_vox[axis]), round(remaining_vox ** (1 / num_open_sides)))
         remaining_vox /= chunk[axis]

@@ -321,6 +321,7 @@ class SampleSet:
 
     def _read_at(self, name: str, index: int, indices_zyx: Sequence[IntArray]) -> Array:
         """Return a stored array (..., z, y, x) at ascending indices per axis, which may repeat."""
+        # Read the box from the first to the last index, then pick the indices from it in memory.
         window = [slice(indices[0], indices[-1] + 1) for indices in indices_zyx]
         in_window = np.ix_(*(indices - indices[0] for indices in indices_zyx))
         values: Array = self._read(name, index, window)[..., *in_window]
@@ -401,6 +402,7 @@ def _read_header(datasets: _Datasets, path: str) -> _ShardHeader:
     with _reading_shard(path):
         for name, dataset in datasets.items():
             if dataset.ndim >= _MIN_ARRAY_AXES:
+                # The axes between the sample and z, y, x, such as channels or structures.
                 leading_axes[name] = dataset.shape[1:-3]
             elif h5py.check_string_dtype(dataset.dtype):
                 columns[name] = dataset.asstr()[()]
@@ -418,8 +420,9 @@ def _join_column(parts: list[Array]) -> Array:
     for part in parts:
         missing = longest_row - part.shape[1:]
         if missing.any():
-            widths = [(0, 0), *((0, int(count)) for count in missing)]
-            padded_parts.append(np.pad(part, widths, constant_values=np.nan))
+            # The first axis counts the samples, and stays; every other is padded at its end.
+            pad_widths = [(0, 0), *((0, int(count)) for count in missing)]
+            padded_parts.append(np.pad(part, pad_widths, constant_values=np.nan))
         else:
             padded_parts.append(part)
     return np.concatenate(padded_parts)

@@ -143,7 +143,8 @@ def _resample_lesion(
     for bit, mask in enumerate(masks):
         renumbered |= mask << bit
 
-    # An empty border two kernels wide, even beyond the image's end.
+    # Resampling needs an empty border, even beyond the image's end. It is two kernels wide, and a
+    # kernel is as wide as a voxel of the coarser grid.
     kernel_mm = np.maximum(grid.spacing_mm, geometry.spacing_mm)
     border_vox = np.ceil(2 * kernel_mm / geometry.spacing_mm).astype(int)
     padded = np.pad(renumbered, [(width, width) for width in border_vox])
@@ -154,6 +155,7 @@ def _resample_lesion(
 
     voxel_mm3 = float(np.prod(geometry.spacing_mm))
     volumes_mm3 = [int(mask.sum()) * voxel_mm3 for mask in masks]
+    # For each reader, the diameter of a sphere with the mask's volume.
     diameters_mm = [(6 * volume / np.pi) ** (1 / 3) for volume in volumes_mm3]
     return Lesion(
         readers=in_region,

@@ -132,6 +132,7 @@ def _open_volume(path: Path) -> Scan:
     """
     header = read_ct_header(path)
     volume = regular_volume(read_ct_stack(path, header))
+    # With an unknown voxel size, a whole body is refused; a cut-out only gets a remark.
     if header.doubt == SIZE_UNKNOWN and shows_body(volume.geometry):
         raise BadFile("no geometry", SIZE_UNKNOWN.removesuffix("."))
     _check_plausible(volume)
@@ -230,10 +231,11 @@ def _describe_choice(chosen: SurveyedSeries, all_series: Sequence[SurveyedSeries
     """Return which series was read and why, and why the others weren't; nothing without others."""
     others = []
     for series in all_series:
-        # Such as the mask beside a volume.
+        # These aren't worth a mention, such as the mask beside a volume.
         is_unusable_volume = is_volume(series.paths[0]) and not series.is_usable
         if series.paths == chosen.paths or is_unusable_volume:
             continue
+        # The survey chose the best series of each study, but only `chosen` was read.
         if series.is_chosen:
             is_same_study = series.info.study_uid == chosen.info.study_uid
             reason = "you chose another" if is_same_study else "it is of another study"

@@ -52,19 +52,20 @@ def estimate_disk(
         done: The shards whose cubes exist, or will in a moment.
         present_gb: The images that are on the disk already.
     """
-    sizes_gb = shards["num_bytes"].astype(float) / 1e9
+    shard_images_gb = shards["num_bytes"].astype(float) / 1e9
     cubes_gb = shards["num_nodules"].astype(float) * CUBE_MB / 1e3
     concurrent = min(concurrent, len(shards))
-    images_gb = float(sizes_gb.nlargest(concurrent).sum())
+    # At worst, the largest shards are on the disk together.
+    peak_images_gb = float(shard_images_gb.nlargest(concurrent).sum())
     future_cubes_gb = float(cubes_gb[~shards["shard"].isin(list(done))].sum())
     return DiskEstimate(
         num_series=int(shards["num_series"].sum()),
-        fetched_gb=float(sizes_gb.sum()),
-        largest_shard_gb=float(sizes_gb.max()),
+        fetched_gb=float(shard_images_gb.sum()),
+        largest_shard_gb=float(shard_images_gb.max()),
         concurrent_shards=concurrent,
         cubes_gb=float(cubes_gb.sum()),
-        peak_gb=images_gb + float(cubes_gb.sum()),
-        needed_gb=max(0.0, images_gb + future_cubes_gb - present_gb),
+        peak_gb=peak_images_gb + float(cubes_gb.sum()),
+        needed_gb=max(0.0, peak_images_gb + future_cubes_gb - present_gb),
     )
 
 

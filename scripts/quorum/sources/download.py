@@ -113,6 +113,7 @@ class Download:
         folder = self._folder / series.series_uid
         folder.mkdir(exist_ok=True)
         if self._config.source == "tcia":
+            # This downloads the files too, so the jobs below only verify them.
             files = nbia.fetch_archive(self._client, self._config.endpoint, series, folder)
         else:
             files = s3.list_files(self._client, self._config.endpoint, series)
@@ -123,6 +124,7 @@ class Download:
         wait(jobs)
         records = [job.result() for job in jobs]
         paths = {folder / file.name for file in files}
+        # If two files hold the same instance, the next attempt starts from an empty series.
         if duplicate_message := doubled_instance(records):
             for path in paths:
                 path.unlink()
@@ -160,6 +162,7 @@ class Download:
                 "check the network and source.endpoint, and run again: complete files are kept",
             ) from error
         pause_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2 ** (num_futile_attempts - 1))
+        # Up to twice as long, at random, so that parallel jobs don't all retry at once.
         pause_s *= 1 + random.random()
         LOG.info(
             "%s: %d series incomplete, the first %s (%s); trying again in %.1f s",

@@ -112,6 +112,7 @@ def _in_our_terms(series: pd.DataFrame) -> pd.DataFrame:
     series = series.rename(columns=COLUMNS)
     series["manufacturer"] = series["manufacturer"].map(_short_manufacturer, na_action="ignore")
     series["study_date"] = series["study_date"].astype(str).str.replace("-", "")
+    # Up to here, the renamed column still holds the index's megabytes.
     series["num_bytes"] = (series["num_bytes"] * _BYTES_PER_MB).round().astype("int64")
     return series.sort_values(["patient_id", "series_uid"], ignore_index=True)
 

@@ -290,7 +290,11 @@ def _choose_instances(files: list[ImageFile]) -> tuple[list[ImageFile], list[Unu
 
 
 def _choose_volumes(files: list[ImageFile]) -> tuple[list[ImageFile], list[UnusedFile]]:
-    """Return the one volume of each series that has no DICOM files, and the other volumes."""
+    """Return the volumes to use, at most one per series, and the other volumes with the reason.
+
+    None of a series' volumes is used if it also has DICOM files, or if it is unclear which of them
+    is its CT image.
+    """
     dicom_uids = {file.series_uid for file in files if file.kind == "dicom"}
     volumes_by_series = defaultdict(list)
     for file in files:

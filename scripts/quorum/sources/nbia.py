@@ -100,6 +100,7 @@ def _read_hashes(content: zipfile.ZipFile) -> dict[str, str]:
         raise TransferError(f"the archive has no {_HASHES_NAME}") from None
     hashes = {}
     for row in csv.reader(io.StringIO(text)):
+        # A row is a file name and its MD5. Any other row, such as the heading, is skipped.
         if len(row) >= 2 and _MD5.fullmatch(row[1].strip()):
             hashes[row[0].strip()] = row[1].strip().lower()
     return hashes

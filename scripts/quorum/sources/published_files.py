@@ -80,7 +80,10 @@ def _unpack(paths: Iterable[Path], download: Download, origin: str, fix: str) ->
 
 
 def _verify(contents: Mapping[str, bytes], download: Download, origin: str, fix: str) -> None:
-    """Raise an InputError unless the files have the stated checksum; warn if none is stated."""
+    """Raise an InputError unless the files have the stated checksum; warn if none is stated.
+
+    There is one checksum for all files: that of their contents, joined in the order of their names.
+    """
     digest = hashlib.sha256() if download.sha256 else hashlib.md5(usedforsecurity=False)
     for name in sorted(contents):
         digest.update(contents[name])

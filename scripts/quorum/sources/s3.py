@@ -25,7 +25,8 @@ def list_files(client: HttpClient, endpoint: str | None, series: RemoteSeries) -
     url = bucket_url(endpoint, series)
     query = {"list-type": "2", "prefix": f"{series.crdc_series_uuid}/"}
     files: list[StoredFile] = []
-    # A listing that is longer than the index says may never end.
+    # Read page by page. Stop once there are more files than the index states: such a listing is
+    # wrong, and might never end.
     while len(files) <= series.num_instances:
         content = client.read(url, limit=_MAX_PAGE_BYTES, query=query)
         try:

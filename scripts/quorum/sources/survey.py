@@ -78,7 +78,8 @@ _StudyKey: TypeAlias = tuple[str, str]
 def survey(path: str | Path) -> Survey:
     """Return the series in a folder, an archive, a volume file or a DICOM file.
 
-    Archives inside are searched too. No damaged file raises an error: it is listed as unused.
+    A DICOMDIR stands for its folder. Archives inside are searched too. A damaged file inside raises
+    no error: it is listed as unused.
 
     Raises:
         InputError: If the path doesn't exist, or is itself a damaged archive.
@@ -209,30 +210,31 @@ def _select(info: SeriesInfo, images: Sequence[SliceHeader]) -> _DicomSeries:
 
 def _choose_for_patient(source: Path, series: Sequence[_DicomSeries]) -> list[SurveyedSeries]:
     """Return a patient's series, with the best of each study marked as chosen."""
+    # Estimating the lungs' volume reads pixels, so it is only done if several series are usable.
     has_choice = sum(member.selection is not None for member in series) > 1
     surveyed = []
-    candidates_by_study: dict[_StudyKey, list[Candidate]] = defaultdict(list)
+    contenders_by_study: dict[_StudyKey, list[Candidate]] = defaultdict(list)
     for member in series:
         selection = member.selection
         if selection is None:
             surveyed.append(_unusable(member.info, source, member.paths, member.fault))
             continue
         lung_ml = _lung_ml(source, selection) if has_choice else 0.0
-        candidate = Candidate(member.info, selection.is_axial, selection.is_derived, lung_ml)
-        candidates_by_study[member.info.study_uid, str(member.info.study_date)].append(candidate)
+        contender = Candidate(member.info, selection.is_axial, selection.is_derived, lung_ml)
+        contenders_by_study[member.info.study_uid, str(member.info.study_date)].append(contender)
 
     paths_by_uid = {member.info.series_uid: member.paths for member in series}
-    for candidates in candidates_by_study.values():
-        for rank, (candidate, reason) in enumerate(rank_series(candidates)):
+    for contenders in contenders_by_study.values():
+        for rank, (contender, reason) in enumerate(rank_series(contenders)):
             surveyed.append(
                 SurveyedSeries(
-                    candidate.info,
+                    contender.info,
                     source,
-                    paths_by_uid[candidate.info.series_uid],
+                    paths_by_uid[contender.info.series_uid],
                     is_usable=True,
                     is_chosen=rank == 0,
                     reason=reason,
-                    lung_ml=candidate.lung_ml,
+                    lung_ml=contender.lung_ml,
                 )
             )
     return surveyed

@@ -61,17 +61,18 @@ def _read_list(path: Path) -> pd.DataFrame:
     table = table.reindex(columns=["file", "series_uid", "patient_id", *_NUMBER_COLUMNS])
     for column in _NUMBER_COLUMNS:
         numbers = pd.to_numeric(table[column], errors="coerce")
-        is_whole_number = column not in _ORIGIN_COLUMNS
-        is_valid = numbers % 1 == 0 if is_whole_number else numbers.notna()
+        must_be_whole = column not in _ORIGIN_COLUMNS
+        is_valid = numbers % 1 == 0 if must_be_whole else numbers.notna()
+        # An empty cell is allowed.
         invalid = table[column][table[column].notna() & ~is_valid]
         if len(invalid):
             line = invalid.index[0] + _FIRST_LINE
             raise InputError(
                 f"line {line} of {path} has {invalid.iloc[0]!r} as {column}",
-                "a whole number" if is_whole_number else "a number",
+                "a whole number" if must_be_whole else "a number",
                 "correct that row",
             )
-        table[column] = numbers.astype("Int64" if is_whole_number else "Float64")
+        table[column] = numbers.astype("Int64" if must_be_whole else "Float64")
     return table
 
 
@@ -126,6 +127,7 @@ def _as_stated(file: ImageFile, entry: pd.Series, num_series_slices: int) -> Ima
     check_images verifies these numbers later. If the row states a start, the volume is marked as a
     cut-out, unless it starts at the series' first voxel and has all of its slices.
     """
+    # The row's numbers, named like the record's fields: `col0` becomes `column0`.
     stated = entry[list(_NUMBER_COLUMNS)].dropna().rename(_OFFSET_COLUMNS)
     file = replace(file, **stated.to_dict())
     if pd.isna(entry["slice0"]):

@@ -161,7 +161,8 @@ def _log_findings(findings: list[Row]) -> None:
         if finding["decision"] != "accepted":
             LOG.warning("%(decision)s %(series_uid)s of %(patient_id)s: %(reason)s", finding)
         if finding["decision"] == "excluded":
-            exclusion_reasons.append(str(finding["reason"]).partition(":")[0])
+            reason_without_detail = str(finding["reason"]).partition(":")[0]
+            exclusion_reasons.append(reason_without_detail)
     num_used = len(findings) - len(exclusion_reasons)
     log_counts("check_images", came_in=len(findings), dropped=exclusion_reasons, went_out=num_used)
     if findings and not num_used:

@@ -82,7 +82,8 @@ def check_samples(
     results += checks.check_counts(listed_table, all_samples.sample_id, dropped_table)
     if splits is not None:
         results += _check_split(read_table(splits, "splits"), listed_table)
-    if findings.mask_sizes:
+    are_nodules = bool(findings.mask_sizes)
+    if are_nodules:
         results += checks.check_volumes(volumes)
         results += checks.check_staple(findings.mask_sizes)
         results += _check_alignment(all_samples)

@@ -119,6 +119,7 @@ def _read_image_without_text(path: Path) -> FileDataset:
         burned_in = dataset.get("BurnedInAnnotation")
         if burned_in == "YES":
             raise BadFile("text in the image", "as its header says")
+        # The prefixes end in a dot. With a dot added, a UID matches its own class and those below.
         if burned_in != "NO" and f"{dataset.SOPClassUID}.".startswith(_CLASSES_OFTEN_WITH_TEXT):
             raise BadFile("possibly text in the image", "its header doesn't rule that out")
         check_bounds(dataset)

@@ -71,7 +71,7 @@ def compare_experiments(
     bootstrap = Bootstrap(config.bootstrap_resamples, config.seed)
     all_scores = read_runs(scores, "scores")
     all_distributions = read_runs(distributions, "distributions")
-    all_bins = read_runs(calibrations, "calibration")
+    all_calibrations = read_runs(calibrations, "calibration")
     _refuse_test_set(all_scores)
     require_same_cohort(all_scores, all_distributions)
     data_kind = all_scores["data_kind"].iloc[0]
@@ -80,11 +80,11 @@ def compare_experiments(
     summary: list[Row] = []
     offsets: list[Row] = []
     spread: list[Row] = []
-    volumes: list[Row] = []
+    bland_altman: list[Row] = []
     calibration: list[Row] = []
     for experiment, its_scores in all_scores.groupby("experiment", sort=False):
         its_distributions = all_distributions[all_distributions["experiment"] == experiment]
-        its_bins = all_bins[all_bins["experiment"] == experiment]
+        its_calibrations = all_calibrations[all_calibrations["experiment"] == experiment]
         values_by_experiment[experiment] = sample_values(its_scores, its_distributions)
         experiment_columns = {"experiment": experiment, "data_kind": data_kind}
         means = summary_rows(
@@ -93,8 +93,8 @@ def compare_experiments(
         summary += _with_columns(means, experiment_columns)
         offsets += _with_columns(offset_rows(its_scores, bootstrap), experiment_columns)
         spread += _with_columns(spread_rows(values_by_experiment[experiment]), experiment_columns)
-        volumes += _with_columns(bland_altman_rows(its_scores, bootstrap), experiment_columns)
-        calibration += _with_columns(pool_calibration(its_bins), experiment_columns)
+        bland_altman += _with_columns(bland_altman_rows(its_scores, bootstrap), experiment_columns)
+        calibration += _with_columns(pool_calibration(its_calibrations), experiment_columns)
 
     pairs = compare_pairs(values_by_experiment, data_kind=data_kind, plan=plan, bootstrap=bootstrap)
     ranks = [row for key in COMPARED for row in rank_rows(values_by_experiment, key, bootstrap)]
@@ -104,7 +104,7 @@ def compare_experiments(
     write_table(pairs, out_pairs, "pairs")
     write_table(spread, out_spread, "spread")
     write_table(ranks, out_ranks, "ranks")
-    write_table(volumes, out_bland_altman, "bland_altman")
+    write_table(bland_altman, out_bland_altman, "bland_altman")
     write_table(calibration, out_calibration, "calibration")
 
     for row in summary:

@@ -114,7 +114,8 @@ def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFra
     """Read scores, and check that they belong to their part of the split and to the cohort."""
     scores = read_runs(paths, "scores")
     is_of_test_set = scores["part"] == TEST_PART
-    if (is_of_test_set != (part == TEST_PART)).any():
+    expects_test_set = part == TEST_PART
+    if (is_of_test_set != expects_test_set).any():
         raise InputError(
             f"scores of {', '.join(scores['part'].unique())} were given for {part}",
             "cross-validation scores in --scores, test set scores in --test-scores",

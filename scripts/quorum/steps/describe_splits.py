@@ -67,7 +67,11 @@ def describe_splits(
 
 
 def _common_kind(findings: pd.DataFrame, scores: pd.DataFrame) -> str:
-    """Return the one `data_kind` of both tables; an InputError if there are no scores, or two."""
+    """Return the one `data_kind` of both tables.
+
+    Raises:
+        InputError: If there are no scores, or the tables hold several kinds.
+    """
     if scores.empty:
         fix = "train and score an experiment first"
         raise InputError("the scores are empty", "a scored run", fix)

@@ -102,6 +102,7 @@ def explain_predictions(
         LOG.info("the heat maps themselves are computed on the CPU")
 
     task = trained.create_task()
+    # A segmenter's predictions come from its file; a classifier is run here.
     if predictions:
         targets, num_left_out = _segmented_nodules(Predictions(predictions), trained, config)
     else:
@@ -197,6 +198,7 @@ def _positive_nodules(
 
     crop_vox = np.array(model.settings.crop_vox)
     central_start = (np.array(samples.shape_vox) - crop_vox) // 2
+    # A crop moves by at most a fraction of its size, and never beyond the sample's cube.
     max_shift = np.minimum(central_start, crop_vox // _MAX_SHIFT_DIVISOR)
     generator = np.random.default_rng(config.seed)
     everywhere = np.ones(crop_vox, bool)
@@ -238,6 +240,7 @@ class _Explainer:
         inputs = self._crop(index, target.start)
         network = self._network
         untrained = self._untrained
+        # Only a classifier's target names an output. ClassMap lets it be explained as a segmenter.
         if target.output is not None:
             network = ClassMap(network, target.output)
             untrained = ClassMap(untrained, target.output)
@@ -290,6 +293,7 @@ class _Explainer:
         """
         index = self._samples.index_of[target.sample_id]
         consensus = self._samples.consensus(index, self._model.run.consensus)[0]
+        # Seen from the crop, the whole cube starts at minus the crop's start.
         in_crop = paste(consensus, -target.start, target.mask.shape)
         classifier = PooledLogit(network, target.mask)
         rows = measure_maps(classifier, inputs, maps, in_crop, seed=self._config.seed)

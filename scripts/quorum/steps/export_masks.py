@@ -177,7 +177,10 @@ def _nifti_name(nodule: NoduleMasks, content: str) -> str:
 
 
 def _table_rows(run: RunMasks, nodule: NoduleMasks, format: Format) -> list[Row]:
-    """Return a nodule's rows of the table `exported_masks`, one per subject."""
+    """Return a nodule's rows of the table `exported_masks`: the consensus' and the prediction's.
+
+    An empty mask has no `file` as DICOM, since it gets no segment.
+    """
     patient_id = run.patient_id(nodule.name)
     cube_masks = run.on_cube(nodule.name)
     rows: list[Row] = []

@@ -102,7 +102,8 @@ def _log_nodules(num_annotations: int, nodules: pd.DataFrame, decisions: pd.Data
         dropped={"drawn twice by one reader": num_duplicates, "merged with a piece": num_merged},
         went_out=int(nodules["num_annotations"].sum()),
     )
-    for size, count in nodules["num_annotations"].value_counts().sort_index().items():
-        LOG.info("nodules: %d with %d annotations", count, size)
+    nodule_counts = nodules["num_annotations"].value_counts().sort_index()
+    for annotations_per_nodule, num_nodules in nodule_counts.items():
+        LOG.info("nodules: %d with %d annotations", num_nodules, annotations_per_nodule)
     num_unresolved = nodules.loc[nodules["is_unresolved"], "series_uid"].nunique()
     LOG.info("nodules: %d series are unresolved", num_unresolved)

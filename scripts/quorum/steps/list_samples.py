@@ -64,6 +64,7 @@ def list_samples(
     drops = {sample.sample_id: Dropped(*sample.dropped) for sample in listed if sample.dropped}
     sizes: list[ImageSize] = []
     if config.spacing_mm is None:
+        # The voxel size is chosen from the images' sizes. These drops include those above.
         sizes, drops = _measure_all(listed, source, threads)
     usable = [sample for sample in listed if sample.sample_id not in drops]
     dropped_rows = [
@@ -95,6 +96,7 @@ def list_samples(
 
 
 def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) -> None:
+    """Raise an InputError unless there are samples, each with a unique id and a patient id."""
     num_without_id = sum(not (sample.sample_id and sample.patient_id) for sample in listed)
     counts = Counter(sample.sample_id for sample in listed)
     duplicated = [sample_id for sample_id, count in counts.items() if count > 1]

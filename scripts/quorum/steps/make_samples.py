@@ -78,7 +78,8 @@ def make_samples(
 
     structures = data_set.structures
     fields = data_set.fields
-    if config.shape_vox is None:
+    are_whole_images = config.shape_vox is None
+    if are_whole_images:
         structures = structures or (UNNAMED_STRUCTURE,)
         fields = (PLACES, *fields)
 

@@ -102,6 +102,7 @@ def predict_samples(
     attributes = _file_attributes(trained, segmenter, samples.data_kind, part, frozen)
     LOG.info("%s: threshold %s, postprocess %s", part, segmenter.threshold, segmenter.postprocess)
     is_whole = isinstance(segmenter, WholeImageSegmenter)
+    # A probabilistic network also draws several masks of each nodule, but not on the test set.
     num_draws = 0 if frozen or is_whole else num_sampled_masks(first_model)
     sampler = MaskSampler(first_model, samples, config.seed) if num_draws else None
     with (
@@ -120,13 +121,14 @@ def predict_samples(
         for row, index in enumerate(progress(indices, "samples")):
             for column, (click, box, probability) in enumerate(segmenter.segment(index)):
                 writer.put(row, column, click=click, box=box, probability=probability)
+                # Masks are drawn for the first click only.
                 if sampler and column == 0:
                     writer.put_samples(row, box, sampler.sample(index, box))
 
     if out_gains:
-        gains = held_out_gains(
-            first_model, samples, [] if frozen else indices, allow_flips=config.flips
-        )
+        # On the test set nothing is measured, which gives an empty table.
+        measured_indices = [] if frozen else indices
+        gains = held_out_gains(first_model, samples, measured_indices, allow_flips=config.flips)
         gains = gains.assign(
             experiment=planned.name,
             data_kind=samples.data_kind,
@@ -154,10 +156,11 @@ def held_out_gains(
 
     task = model.create_task()
     predict, device = load_predictor_for(model, samples)
-    open_store = StreamedStore if model.run.structures else load_store
+    # Only models of whole images name their structures; the others segment nodules.
+    is_of_whole_images = bool(model.run.structures)
+    open_store = StreamedStore if is_of_whole_images else load_store
     store = open_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
-    # Only models of whole images name their structures, so this one segments nodules.
-    if not model.run.structures:
+    if not is_of_whole_images:
         calibration = model.calibration_as(NoduleCalibration)
         gains = measure_gains(predict, store, model.run, calibration, allow_flips=allow_flips)
     if model.settings.clinical:

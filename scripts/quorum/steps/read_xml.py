@@ -64,12 +64,14 @@ def read_xml(
 
 
 def _log_reading(tables: XmlTables) -> None:
+    """Log what was read and used, and each series without exactly one session per reader."""
     _log_usage("files", tables.files)
     _log_usage("sessions", tables.sessions)
     LOG.info("sessions: %d without marks", tables.sessions["is_blank"].sum())
     for uid, is_used in tables.sessions.groupby("series_uid")["is_used"]:
-        if len(is_used) != NUM_READERS:
-            LOG.info("sessions: series %s has %d, %d used", uid, len(is_used), is_used.sum())
+        num_sessions = len(is_used)
+        if num_sessions != NUM_READERS:
+            LOG.info("sessions: series %s has %d, %d used", uid, num_sessions, is_used.sum())
     LOG.info("marks: %d nodules with contours", len(tables.marks))
     for kind, count in tables.points["kind"].value_counts().items():
         LOG.info("marks: %d of kind %s", count, kind)

@@ -70,18 +70,18 @@ def score_predictions(
             set under another plan.
     """
     samples = open_shards(shards)
-    parts = read_table(splits, "splits")
+    split_table = read_table(splits, "splits")
     run = Predictions(predictions)
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
     indices = run.indices_in(samples)
-    _require_part(run.part, set(samples.patient_id[indices]), parts)
+    _require_part(run.part, set(samples.patient_id[indices]), split_table)
 
     readers_distance_mm = None
     if agreement is not None:
-        patients = _training_patients(run, parts)
+        patients = _training_patients(run, split_table)
         readers_distance_mm = _readers_distance_mm(
             read_table(agreement, "agreement"), samples, patients
         )
@@ -203,9 +203,11 @@ def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:
 
 
 def _training_patients(run: Predictions, splits: pd.DataFrame) -> set[str]:
-    """Return the patients that a run was trained on; for an ensemble, those of all folds."""
+    """Return the patients of a run's training folds: all but its own and the validation fold.
+
+    For predictions of the test set, or with too few folds for a validation fold, all folds count.
+    """
     folds = [part for part in splits["part"].unique() if part.startswith("fold")]
-    # An ensemble predicts the part `test`, which is no fold.
     if run.part in folds and len(folds) >= _MIN_FOLDS_OF_A_RUN:
         folds = run_parts(int(run.fold), len(folds)).train
     return set(splits.loc[splits["part"].isin(folds), "patient_id"])

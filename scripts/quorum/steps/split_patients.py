@@ -45,6 +45,7 @@ def split_patients(*, samples: Path, out_splits: Path, config: SplitConfig) -> N
     part_of = published_parts(sample_table, config.num_folds)
     unassigned = counts.drop(index=list(part_of))
     if len(unassigned):
+        # If any part is published, no test set is drawn: the other patients all go to folds.
         test_fraction = 0.0 if part_of else _feasible_test_fraction(config, len(counts))
         shares = part_shares(test_fraction, config.num_folds)
         part_of |= assign_parts(unassigned, shares, config.seed)

@@ -250,7 +250,10 @@ class _Targets:
                 yield crop, resample_probability(probabilities[0], geometry, grid)
 
     def _crops(self, index: int) -> list[_Crop]:
-        """Return the crop around each click on a nodule; a whole image is a single crop."""
+        """Return the crop around each click on a nodule; a whole image is a single crop.
+
+        That crop is the image without its padding, and its click is nan.
+        """
         samples = self.inputs.samples
         if samples.is_whole:
             start, stop = np.transpose(self.inputs.box(index))

@@ -140,6 +140,7 @@ def blur(image: Tensor, sigma_vox: Sequence[float]) -> Tensor:
             continue
         radius = math.ceil(_KERNEL_RADIUS_IN_SIGMAS * sigma)
         offsets = torch.arange(-radius, radius + 1, device=image.device)
+        # The softmax exponentiates and normalises: this is a Gaussian with the sum 1.
         weights = torch.softmax(-0.5 * (offsets / sigma) ** 2, dim=0)
         side = image.shape[axis]
         padded_indices = torch.arange(-radius, side + radius, device=image.device)

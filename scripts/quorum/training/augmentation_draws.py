@@ -103,6 +103,7 @@ def draw_gammas(config: GammaConfig, grid: BatchGrid, rng: Generator) -> Tensor:
         return torch.empty(0)
     lowest, highest = config.exponent
     median = 1 if lowest < 1 < highest else (lowest + highest) / 2
+    # Half of the exponents are uniform from `lowest` to the median, half from there to `highest`.
     exponents = np.interp(rng.random(grid.batch_size), (0, 0.5, 1), (lowest, median, highest))
     signs = np.where(rng.random(grid.batch_size) < config.inverted_share, -1, 1)
     return _as_float32(np.stack([np.where(is_changed, exponents, 1), signs], axis=1))

@@ -91,7 +91,7 @@ def resolve_auto(settings: TrainingConfig, samples: SampleStatistics | None) -> 
         auto=(), network=network, crop_vox=crop_vox.tolist(), hu_window=window, intensity=intensity
     )
     if "max_shift_vox" in auto:
-        # As far as the crop can move to either side within the sample.
+        # Half of the spare voxels, rounded up: the crop can then reach both ends of the sample.
         max_shift_vox = np.maximum(shape_vox - crop_vox + 1, 0) // 2
         settings = settings.replace(max_shift_vox=max_shift_vox.tolist())
     if "batch_size" in auto:

@@ -292,11 +292,12 @@ def _random_starts(
     max_shift = np.array(settings.max_shift_vox)
     # The voxels along each axis that a crop leaves over.
     spare = np.array(store.shape_vox) - crop_vox
-    shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
+    drawn_shift = rng.integers(-max_shift, max_shift + 1, (len(rows), 3))
 
     # Crops of a sample that is smaller than the others move less, to stay in it.
     spare_in_sample = np.clip(store.columns["size_vox"].numpy()[rows] - crop_vox, 0, spare)
-    shift = np.rint(shift * (spare_in_sample / np.maximum(spare, 1))).astype(int)
+    share_of_spare = spare_in_sample / np.maximum(spare, 1)
+    shift = np.rint(drawn_shift * share_of_spare).astype(int)
     starts: IntArray = np.clip(spare // 2 + shift, 0, spare)
     return starts
 
@@ -322,6 +323,6 @@ def _random_displacement(
         return torch.empty(0)
     num_points = [max(2, side // elastic.grid_vox + 1) for side in crop_vox]
     displacement = key.rng(Stream.ELASTIC).uniform(-limit, limit, (batch_size, 3, *num_points))
-    # A 2D image would leave its plane.
+    # No shift along an axis of one voxel: a 2D image would leave its plane.
     displacement[:, np.array(crop_vox) == 1] = 0
     return torch.from_numpy(displacement.astype(np.float32))

@@ -200,6 +200,8 @@ class _Cropper:
             array: (sample, .., z, y, x), where `..` are any axes of channels.
             index: The result of `flat_index`.
         """
+        # In the flattened array, each channel of each sample is one contiguous volume. So a voxel
+        # is at its volume's start, plus its `index` within the volume.
         channel_shape = array.shape[1:-3]
         num_channels = channel_shape.numel()
         channels = torch.arange(num_channels, device=self._rows.device)
@@ -249,6 +251,7 @@ def _warp_margin(draw: Draw, crop_vox: Sequence[int], shape_vox: Sequence[int]) 
     margin = torch.zeros(3)
     if draw.affine.numel():
         center_to_corner = (torch.tensor(crop_vox) - 1) / 2
+        # Along each axis, how far from the centre the source of any crop's corner can lie.
         farthest = (draw.affine.abs() @ center_to_corner).amax(dim=0)
         margin += (farthest - center_to_corner).clamp(min=0)
     if draw.displacement.numel():

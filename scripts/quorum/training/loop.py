@@ -92,7 +92,7 @@ class Trainer:
         self.predict = self.speed.predictor(self.speed.compile(self.network))
         self.optimizers = task.build_optimizers(self.network)
         self.average = AveragedModel(self.network, multi_avg_fn=self._move_average)
-        # The initial weights count as the first ones.
+        # Count the initial weights as averaged, or torch's first update would overwrite them.
         self.average.n_averaged.fill_(1)
 
         self.state = TrainerState()

@@ -142,7 +142,7 @@ def _processor_counters(powercap: Path) -> dict[str, _Counter]:
     """Return Linux's energy counter of each processor that this user may read, by its name."""
     counters = {}
     for domain in sorted(powercap.glob("intel-rapl:*")):
-        # A package includes its cores, so nested domains would be counted twice.
+        # intel-rapl:0 is a whole processor. Its parts, such as intel-rapl:0:0, would count twice.
         if domain.name.count(":") != 1:
             continue
         try:

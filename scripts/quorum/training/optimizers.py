@@ -84,7 +84,11 @@ class Muon(AdamW):
 
 
 def _orthogonalize(matrix: Tensor) -> Tensor:
-    """Return a matrix of the same shape and singular vectors, with singular values near 1."""
+    """Return a matrix of the same shape and singular vectors, with singular values near 1.
+
+    Normalising brings all singular values to at most 1. Each Newton-Schulz iteration then turns a
+    singular value s into a s + b s^3 + c s^5, which moves it towards 1.
+    """
     a, b, c = _NEWTON_SCHULZ_COEFFICIENTS
     matrix = matrix / torch.linalg.vector_norm(matrix).clamp(min=1e-12)
     for _ in range(_NEWTON_SCHULZ_ITERATIONS):

@@ -229,7 +229,8 @@ def load_store(
         arrays: The arrays to read.
         columns: The numeric columns to read besides `COMMON_COLUMNS`.
         device: Where the arrays go.
-        workers: Number of processes that read, if there are enough samples for them.
+        workers: Number of processes that read. None are started for few samples, nor for tiny
+            ones, which are read all at once.
 
     Raises:
         InputError: If the samples lack one of the columns.

@@ -273,8 +273,10 @@ def _inflate(kernel: Tensor, target: Tensor) -> Tensor:
 def _adapt_input_channels(kernel: Tensor, target: Tensor, num_image_channels: int | None) -> Tensor:
     """Return a first layer's kernel (out, in, ...) with as many inputs as the target's.
 
-    If the image has another number of channels than the kernel, they share the sum of its inputs
-    equally. Further inputs, such as a mask, get zeros. Any other weight is returned as it is.
+    If the image has another number of channels than the kernel has inputs, the kernel is summed
+    over its inputs, and each of the image's channels gets an equal share of that sum. Further
+    inputs, such as a mask, get zeros. A weight that already fits, or is no such kernel (a bias, for
+    example), is returned as it is.
     """
     if kernel.shape == target.shape or kernel.ndim != target.ndim or kernel.ndim < 2:
         return kernel

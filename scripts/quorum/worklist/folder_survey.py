@@ -66,10 +66,13 @@ def survey_folder(folder: Path, cache_file: Path, max_processes: int) -> FolderS
     LOG.info("%d of %d files are new or changed", len(new_paths), len(stamp_by_path))
     num_processes = min(max_processes, 1 + len(new_paths) // _MIN_FILES_PER_PROCESS)
 
+    # First pass: each file's patient. Files that have vanished drop out of the cache.
     new_patients = _map(patient_of, [folder / path for path in new_paths], num_processes, "files")
     known_patients = earlier.patient_by_path | dict(zip(new_paths, new_patients, strict=True))
     patient_by_path = {path: known_patients[path] for path in stamp_by_path}
 
+    # Second pass: each patient's series. A survey is cached under a digest of the patient's files,
+    # so it is repeated if any of them is added, changed or removed.
     paths_by_digest = {
         files_digest(paths, stamp_by_path): paths for paths in _group_by_patient(patient_by_path)
     }
@@ -123,6 +126,7 @@ def _stamp_files(folder: Path) -> tuple[dict[str, str], list[UnusedFile]]:
     unused = []
     for entry in walk(folder):
         path = entry if isinstance(entry, str) else entry.path
+        # Bytes of a path that aren't UTF-8 become question marks.
         printable_path = path.encode(errors="replace").decode()
         if isinstance(entry, UnusedFile):
             unused.append(entry._replace(path=printable_path))

@@ -74,6 +74,7 @@ def read_series_uids(path: Path) -> list[str]:
     expected = "a text file with a SeriesInstanceUID in each line"
     with reading(path, expected, "correct list_scans.series"):
         lines = path.read_text(encoding="utf-8-sig").splitlines()
+        # A first line that names a column of UIDs makes it a CSV. Only that column is searched.
         if lines and (columns := [name for name in _UID_COLUMNS if name in lines[0]]):
             lines = pd.read_csv(path, dtype=str, usecols=columns[:1]).iloc[:, 0].dropna().tolist()
     uids = [match[0] for line in lines if (match := _UID.search(line))]

@@ -124,7 +124,11 @@ def _show_nodule(nodule: Nodule, image_url: str) -> ShownFinding:
 
 
 def _title(nodule: Nodule) -> str:
-    """Return a phrase such as `Solid nodule of 9.1 mm, left lung: new`."""
+    """Return a phrase such as `Solid nodule of 9.1 mm, left lung: new`.
+
+    Diameter and change are those of the latest conclusive scan. If there is a later scan, the
+    phrase says that it couldn't be compared, and gives no change.
+    """
     finding = nodule.finding
     last_seen = nodule.last_seen
     diameter_mm = (last_seen and last_seen.diameter_mm) or finding.diameter_mm
@@ -195,6 +199,7 @@ def _limitations(patient: Patient) -> list[str]:
             sentences.append(f"{scan}: it wasn’t compared with the others; scans.csv says why.")
     last_read_date = patient.read_series[-1].date if patient.read_series else None
     newest = patient.series[-1]
+    # A newest series that failed has its sentence already.
     if last_read_date and newest.date != last_read_date and newest.status != "failed":
         sentences.append(f"A later study, of {newest.date}, wasn’t read; scans.csv says why.")
     return sentences

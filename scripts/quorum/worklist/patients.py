@@ -130,6 +130,7 @@ class Nodule:
     def sort_key(self) -> tuple[int, bool, float]:
         """Lowest for the most urgent: by category, then growing or new ones, then by diameter."""
         last_seen = self.last_seen
+        # A nodule is new if it was absent from the earlier scan, growing if it has a doubling time.
         is_changing = last_seen is not None and (
             last_seen.in_earlier == "absent" or last_seen.doubling_time_days is not None
         )
@@ -173,6 +174,7 @@ class Patient:
     @property
     def sort_key(self) -> tuple[int, list[tuple[int, bool, float]]]:
         """Lowest for the most urgent: by `urgency`, then by the most urgent nodule."""
+        # The first nodule is the most urgent. The list is empty for a patient without any.
         return URGENCIES.index(self.urgency), [nodule.sort_key for nodule in self.nodules[:1]]
 
 

@@ -59,5 +59,6 @@ def read_wanted_rows(path_by_id: Mapping[str, Path], table: str, id_column: str)
             parts.append(rows[is_wanted])
     if parts:
         return pd.concat(parts, ignore_index=True)
+    # Without rows, return an empty table. A name with * is a pattern for columns, not a column.
     fixed_columns = [name for name in column_names(table) if "*" not in name]
     return check_table(pd.DataFrame(columns=fixed_columns), table, "no shard")

@@ -111,6 +111,7 @@ def assign_shards(
         max_items: Most items in a new shard.
     """
     shard_by_id: dict[str, str] = {}
+    # Names that begin with a dot are the temporary files of unfinished writes.
     for path in sorted(folder.glob("[!.]*.json")):
         shard_by_id |= dict.fromkeys(read_shard(path, item_type), path.stem)
 

@@ -108,9 +108,10 @@ def _dicom_cases(root: Path) -> list[Case]:
     cases = []
     for examination, series_by_channel in _series_by_examination(index).items():
         uids = [series_by_channel[name][0] for name in _CHANNELS if name in series_by_channel]
+        # The mask belongs to the t1 series, which is the first of `_CHANNELS`.
         segments = _best_segments(index, uids[0], root) if "t1" in series_by_channel else []
         dropped: DropReason | None
-        if any(len(candidates) > 1 for candidates in series_by_channel.values()):
+        if any(len(channel_uids) > 1 for channel_uids in series_by_channel.values()):
             dropped = DropReason("unclear channels", "several series with the same contrast")
         else:
             present = {*series_by_channel, _MASK} if segments else set(series_by_channel)

@@ -1,5 +1,6 @@
 """What the names of files say, and how they become the names of samples."""
 
+import itertools
 import re
 import unicodedata
 from collections import Counter
@@ -71,11 +72,16 @@ def unique_plain_names(texts: Iterable[str]) -> list[str]:
     """Return the `plain_name` of each text. Those that turn out the same are numbered."""
     names = [plain_name(text) for text in texts]
     totals = Counter(names)
-    seen: Counter[str] = Counter()
+    taken = set(names)
     unique_names = []
     for name in names:
-        seen[name] += 1
-        unique_names.append(f"{name}_{seen[name]}" if totals[name] > 1 else name)
+        if totals[name] == 1:
+            unique_names.append(name)
+            continue
+        numbered_names = (f"{name}_{number}" for number in itertools.count(1))
+        free_name = next(numbered for numbered in numbered_names if numbered not in taken)
+        taken.add(free_name)
+        unique_names.append(free_name)
     return unique_names
 
 

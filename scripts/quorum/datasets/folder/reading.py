@@ -71,6 +71,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         geometry=axial_geometry(stored.geometry),
         data_kind=case.data_kind,
         labels={
+            # A list holds boxes, which need the shape (n, 6) even if there are none.
             name: np.reshape(value, (-1, 6)) if isinstance(value, list) else value
             for name, value in case.labels.items()
         },
@@ -114,6 +115,7 @@ def _read_files(case: Case) -> _StoredArrays:
     is_segmented = readers.any(axis=0)
     num_without_image = np.count_nonzero(is_segmented & ~has_value)
     max_without_image = _MAX_SHARE_WITHOUT_IMAGE * np.count_nonzero(is_segmented)
+    # An image without any value is dropped later, as an empty image.
     if has_value.any() and num_without_image > max_without_image:
         detail = f"{num_without_image} segmented voxels have no value"
         raise Dropped("contours without image", detail)
@@ -252,8 +254,8 @@ def _to_common_units(image: Array, coverage: BoolArray, *, is_ct: bool) -> Array
     if coverage.all():
         covered_values = image.reshape(len(image), -1)
     else:
-        # Nothing outside the image may be lower than the lowest value inside.
         covered_values = image[:, coverage]
+        # Padding and voxels without a value are raised to their channel's lowest covered value.
         lowest = covered_values.min(axis=1)[:, None, None, None]
         image = np.where(np.isfinite(image), np.maximum(image, lowest), lowest)
     if not is_ct:

@@ -48,7 +48,8 @@ def read_segments(masks: pd.DataFrame, root: Path, reader_pattern: str | None) -
         masks: The files' rows of the table `files`.
         root: The folder that their paths are relative to.
         reader_pattern: Finds the reader in a segment's name or, failing that, in its file's
-            description. Segments in which it finds nobody are left out.
+            description. Segments in which it finds nobody are left out, and so are those whose
+            name is only the reader's. If it is None, each file counts as a reader.
     """
     segments = []
     for file in masks.itertuples():
@@ -75,11 +76,14 @@ def read_segments(masks: pd.DataFrame, root: Path, reader_pattern: str | None) -
 def choose_structures(
     segments: Sequence[Segment], wanted: StructurePatterns, root: Path
 ) -> StructurePatterns:
-    """Return the wanted structures or, without any, those that half of the series have.
+    """Return the wanted structures or, without any, those that at least half the series have.
+
+    Only series with segments count. A structure that is chosen this way has no pattern (None).
 
     Raises:
         InputError: If there are segments, but none of them shows such a structure.
     """
+    # Each structure counts once per series. Unlike a set, the dict keeps the order.
     occurrences = dict.fromkeys((segment.series_uid, segment.structure) for segment in segments)
     series_counts = Counter(structure for _, structure in occurrences)
     num_series = len({segment.series_uid for segment in segments})
@@ -166,6 +170,7 @@ def _number_files(segments: Sequence[Segment]) -> dict[str, int]:
     Within a series, each file is by another reader. Across series, files with the same name, or
     else the same description, are by the same reader. Failing both, they are numbered in order.
     """
+    # One segment stands for each file.
     files = list({segment.path: segment for segment in segments}.values())
     reader_by_path = _number_files_by(files, lambda file: Path(file.path).name)
     reader_by_path = reader_by_path or _number_files_by(files, lambda file: file.description)
@@ -184,7 +189,8 @@ def _number_files_by(
     """Return a reader's number for each file's path, with one reader per value of `signature`.
 
     The result is empty unless the signature, such as the file's name, seems to identify readers:
-    it must differ between the files of a series, and recur in other series.
+    some series must have several files, the signature must differ between the files of a series
+    and recur in other series, and it may have at most `MAX_READERS` values.
     """
     signatures = sorted({signature(file) for file in files})
     is_unique_in_series = len({(file.series_uid, signature(file)) for file in files}) == len(files)

@@ -84,7 +84,7 @@ def _latent_mask(path: str, sample_id: str, raster: Raster, cube: Geometry) -> A
     start = latent.start_zyx - border
     slice_range, row_range, column_range = zip(start, start + mask.shape, strict=True)
 
-    # The border may lie beyond the series' slices.
+    # The border may lie beyond the series' slices; `index_to_mm` extrapolates their positions.
     series_axis = Axis.uneven(raster.z_to_position(slice_z_mm), spacing_mm[0])
     positions_mm = [series_axis.index_to_mm(index) for index in range(*slice_range)]
     geometry = raster.part(Axis.uneven(positions_mm, spacing_mm[0]), row_range, column_range)

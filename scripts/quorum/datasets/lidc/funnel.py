@@ -135,7 +135,10 @@ def count_marks(
 
 
 def count_pylidc_groups(tables: AnnotationTables, nodules: pd.DataFrame) -> list[Count]:
-    """Return the counts of pylidc's annotations, and of their groups in the table `nodules`."""
+    """Return the counts of pylidc's annotations, and of their groups in the table `nodules`.
+
+    For comparison, the last count groups them again, with distances in mm instead of voxel indices.
+    """
     annotations = tables.annotations
     labels_in_mm = group_like_pylidc(tables, is_in_mm=True).labels
     ids_in_mm = annotations["annotation_id"].groupby([annotations["series_uid"], labels_in_mm])
@@ -192,9 +195,9 @@ def reproduce_publications(
     """
     pylidc_sizes = _sizes(pylidc_nodules)
     pylidc_count = Count.of_sizes("pylidc's groups", pylidc_sizes)
-    candidates = [pylidc_count]
+    our_counts = [pylidc_count]
     if xml:
-        candidates += _count_by_readers(xml, pylidc_sizes)
+        our_counts += _count_by_readers(xml, pylidc_sizes)
 
     kept_series = luna16_series(tables.series, tables.slices)
     luna16_branch = [
@@ -203,18 +206,19 @@ def reproduce_publications(
     ]
     return [
         ("pylidc", compare_counts([pylidc_count], published["pylidc"])),
-        ("Armato", compare_counts(candidates, published["Armato"])),
-        ("Reeves", compare_counts(candidates, published["Reeves"])),
+        ("Armato", compare_counts(our_counts, published["Armato"])),
+        ("Reeves", compare_counts(our_counts, published["Reeves"])),
         ("LUNA16", luna16_branch),
     ]
 
 
 def compare_counts(candidates: Sequence[Count], published: Publication) -> list[Count]:
-    """Return a row for the published count, then one for each candidate with its difference.
+    """Return a row for the published count, then one for each of ours with its difference.
 
-    The candidate that is nearest to the published count gets `is_nearest`.
+    `candidates` are our counts, each by another definition of a nodule. The one with the smallest
+    distance gets `is_nearest`. The distance is the absolute difference in the number of nodules,
+    plus that in the number of nodules with four readers, if both sides state it.
     """
-    # A distance adds the absolute differences in all nodules and in those of four readers.
     distances = []
     compared = []
     for count in candidates:

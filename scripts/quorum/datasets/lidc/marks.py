@@ -161,8 +161,9 @@ def find_links(marks: Sequence[Mark], reach_mm: float, slice_z_mm: FloatArray) -
     gaps_mm = nearest_distances(points, reach_mm)
     links = {(i, j): float(gaps_mm[i, j]) for i, j in np.argwhere(np.isfinite(gaps_mm)).tolist()}
 
+    # Add the pairs that are out of reach but share a voxel. That needs boxes that meet, which they
+    # do if, on every axis, each begins before the other ends: (marks, marks).
     low, high = _bounding_boxes(points)
-    # Only marks whose boxes meet can share a voxel: (marks, marks).
     do_boxes_meet = (low[:, None] <= high).all(-1) & (low <= high[:, None]).all(-1)
     for i, j in np.argwhere(np.triu(do_boxes_meet, k=1)).tolist():
         if (i, j) in links:
@@ -196,14 +197,14 @@ def nearest_distances(clouds: Sequence[FloatArray], reach: float) -> FloatArray:
         # Those points of the small cloud that are in reach are looked up in the large one's tree.
         small, large = sorted((i, j), key=lambda k: len(clouds[k]))
         is_in_reach = (clouds[small] >= low[large] - reach) & (clouds[small] <= high[large] + reach)
-        candidates = clouds[small][is_in_reach.all(axis=1)]
-        if not len(candidates):
+        points_in_reach = clouds[small][is_in_reach.all(axis=1)]
+        if not len(points_in_reach):
             continue
         if large not in trees:
             trees[large] = scipy.spatial.cKDTree(
                 clouds[large], balanced_tree=False, compact_nodes=False
             )
-        to_nearest, _ = trees[large].query(candidates, distance_upper_bound=limit)
+        to_nearest, _ = trees[large].query(points_in_reach, distance_upper_bound=limit)
         distances[i, j] = to_nearest.min()
     return distances
 

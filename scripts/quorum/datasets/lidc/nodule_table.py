@@ -38,17 +38,18 @@ def describe_nodules(grouping: Grouping) -> pd.DataFrame:
         label=grouping.labels, is_unresolved=grouping.is_unresolved
     )
     ids_by_nodule = annotations.groupby(["series_uid", "label"])["annotation_id"].agg(sort_ids)
-    sizes = ids_by_nodule.map(len).to_numpy()
+    num_annotations = ids_by_nodule.map(len).to_numpy()
 
-    # In the order of the ids, each nodule's ratings line up with its readers.
+    # Group the rows again, nodule by nodule in the order of its sorted ids, so that its lists of
+    # ratings line up with its `annotation_ids`.
     row_of = {name: row for row, name in enumerate(annotations["annotation_id"])}
     rows = [row_of[name] for ids in ids_by_nodule for name in ids]
-    nodule_of_row = np.repeat(np.arange(len(sizes)), sizes)
+    nodule_of_row = np.repeat(np.arange(len(num_annotations)), num_annotations)
     groups = annotations.iloc[rows].groupby(nodule_of_row)
 
     nodules = groups[["series_uid", "patient_id", "is_unresolved"]].first()
     nodules["annotation_ids"] = list(ids_by_nodule)
-    nodules["num_annotations"] = sizes
+    nodules["num_annotations"] = num_annotations
     nodules["sample_id"] = list(map(sample_id, nodules["series_uid"], ids_by_nodule))
     nodules["diameter_mm"] = groups["diameter_mm"].mean().round(6)
     nodules["volume_mm3"] = groups["volume_mm3"].mean().round(6)
@@ -91,6 +92,7 @@ def _describe_ratings(groups: DataFrameGroupBy) -> pd.DataFrame:
     columns = {}
     for rating in RATINGS:
         by_nodule = groups[rating]
+        # `obj` is the ungrouped column, and `groups.indices` has each nodule's rows in it.
         values = by_nodule.obj.to_numpy(dtype=float, na_value=np.nan)
         columns[f"{rating}_values"] = [values[rows].tolist() for rows in groups.indices.values()]
         columns[f"{rating}_median"] = by_nodule.median()

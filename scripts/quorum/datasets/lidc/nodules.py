@@ -139,7 +139,9 @@ def nodule_strata(nodules: pd.DataFrame) -> list[str]:
     if nodules.empty:
         return []
     diameters_mm = nodules["diameter_mm"].to_numpy(float)
-    thirds = np.searchsorted(np.quantile(diameters_mm, [1 / 3, 2 / 3]), diameters_mm, side="left")
+    limits_mm = np.quantile(diameters_mm, [1 / 3, 2 / 3])
+    # 0, 1 or 2. A diameter that equals a limit belongs to the lower third.
+    thirds = np.searchsorted(limits_mm, diameters_mm, side="left")
     sides_of_middle = np.sign(nodules["malignancy_median"].to_numpy(float) - MIDDLE)
     strata = []
     for third, side in zip(thirds, sides_of_middle, strict=True):

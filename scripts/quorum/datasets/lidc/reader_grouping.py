@@ -114,6 +114,7 @@ def group_readers(
     for indices in _find_clusters(marks, links, overrides):
         members = [marks[k] for k in indices]
         ids = {mark.annotation_id for mark in members}
+        # An override concerns this cluster if it names at least two of its marks.
         relevant = [rule for rule in overrides if len(ids & set(rule.annotation_ids)) > 1]
         has_reader_twice = len({mark.session for mark in members}) < len(members)
         if has_reader_twice or relevant:
@@ -250,7 +251,8 @@ class _Cluster:
         """Merge the units of different readers along their links, the best first.
 
         This is step 4 of the module's description. A link is refused if it would give a nodule two
-        units of one reader. It is then "open" if it is nearly as good as the one that won.
+        units of one reader, or units that an override keeps apart. Unless an override forbids it,
+        a refused link is "open" if it is nearly as good as the one that won.
 
         Returns:
             The units of each nodule, and the units that have an open link.
@@ -280,7 +282,7 @@ class _Cluster:
             if link.is_forced:
                 self._record("override", indices, link.iou, link.gap_mm)
             group_of |= dict.fromkeys(merged, merged)
-            # Links come best first.
+            # Links come best first, so a unit's first accepted link is its best.
             best_iou.setdefault(link.first, link.iou)
             best_iou.setdefault(link.second, link.iou)
         # All units of a nodule share one list.

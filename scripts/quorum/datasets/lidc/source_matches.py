@@ -87,6 +87,7 @@ def _compare_partners(pairs: pd.DataFrame) -> pd.DataFrame:
 
     The three `has_same_` columns are missing for a mark without a partner in the other source.
     """
+    # Missing ratings become 0, so that two of them are equal.
     pylidc_ratings = pairs[list(RATINGS)].fillna(0).to_numpy()
     xml_ratings = pairs[_XML_RATINGS].fillna(0).to_numpy()
 
@@ -125,6 +126,7 @@ def _explain(matches: pd.DataFrame, remarks: pd.DataFrame) -> pd.DataFrame:
     }
     no_difference = np.array(None)
     matches["difference"] = np.select(list(differences.values()), list(differences), no_difference)
+    # pylidc is known to lack the unrated marks. That doesn't explain why it lacks a rated one.
     is_rated_in_xml = matches[_XML_RATINGS].notna().any(axis=1)
     is_unexplained = (matches["difference"] == "only_in_xml") & is_rated_in_xml
     matches["explanation"] = matches["difference"].map(_EXPLANATIONS).mask(is_unexplained)

@@ -94,11 +94,14 @@ def crosses_itself(rows: Sequence[int], columns: Sequence[int]) -> bool:
     """Return whether two edges of a closed contour intersect, other than at their end points."""
     points = np.array([rows, columns], np.int64).T
     edges = np.roll(points, -1, axis=0) - points
-    # On which side of each edge each point lies, by the cross product: (edges, points).
+    # Edge i runs from point i to the next. offsets[i, j] runs from point i to point j.
     offsets = points - points[:, None]
-    side = np.sign(edges[:, :1] * offsets[..., 1] - edges[:, 1:] * offsets[..., 0])
+    cross_products = edges[:, :1] * offsets[..., 1] - edges[:, 1:] * offsets[..., 0]
+    # [i, j]: on which side of edge i the start and the end of edge j lie; -1, 1, or 0 on its line.
+    side_of_start = np.sign(cross_products)
+    side_of_end = np.roll(side_of_start, -1, axis=1)
     # Two edges cross if the line of each separates the ends of the other.
-    separates = side * np.roll(side, -1, axis=1) < 0
+    separates = side_of_start * side_of_end < 0
     return bool((separates & separates.T).any())
 
 

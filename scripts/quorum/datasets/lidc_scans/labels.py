@@ -126,4 +126,6 @@ def _reader_ball(
     z_mm, rows, columns = enclosed_pixels(contours)
     center_mm = raster.center_lps_mm(float(rows.mean()), float(columns.mean()), float(z_mm.mean()))
     diameter_mm = (6 * len(rows) * voxel_mm3 / np.pi) ** (1 / 3)
-    return np.append(grid.lps_to_index(center_mm) + 0.5, diameter_mm / grid.spacing_mm[0])
+    # Indices count from the first voxel's centre, boxes from its edge.
+    center_vox = grid.lps_to_index(center_mm) + 0.5
+    return np.append(center_vox, diameter_mm / grid.spacing_mm[0])

@@ -84,7 +84,11 @@ def list_scans(
 ) -> list[ListedSample]:
     """Return a sample for each folder, archive or volume that matches a pattern, sorted by path.
 
-    A patient with series in several of LUNA16's subsets stays in the first.
+    A series belongs to the patient that `listed_patients` or else pylidc gives for its name.
+    Otherwise, its name is its patient's too.
+
+    If the scans fill all ten of LUNA16's subset folders, these become their published folds. A
+    patient with series in several subsets stays in the first.
 
     Args:
         root: The folder.

@@ -57,6 +57,7 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
         Dropped: If its series or a read is unusable.
     """
     recipe = listed.recipe_as(NoduleRecipe)
+    # A series that check_images hasn't seen is looked up in the folder itself.
     images = context.images if recipe.series_uid in context.images else _scans_below(root)
     scan = images.scan(recipe.series_uid)
     segments = [

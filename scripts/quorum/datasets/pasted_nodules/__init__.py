@@ -113,14 +113,19 @@ class PastedNodulesConfig(LidcScansConfig):
         )
 
     def _recipes(self, path: Path, index: int) -> dict[str, CopyRecipe]:
-        """Return the recipes of one scan's samples, by the suffix of their ids."""
-        pools: dict[str, NodulePool] = {"": "all"}
+        """Return the recipes of one scan's samples, by the suffix of their ids.
+
+        The scan itself has no suffix. Its plain copies are `_000` and so on; with generated
+        nodules, there are also `_few000` and `_generated000`. Varied copies are `_varied000`.
+        `index` is the scan's position among all scans.
+        """
+        pool_of_prefix: dict[str, NodulePool] = {"": "all"}
         if self.generated:
-            pools |= {"few": "few", "generated": "generated"}
+            pool_of_prefix |= {"few": "few", "generated": "generated"}
         recipes = {"": CopyRecipe(path, index, is_copy=False)}
-        for name, pool in pools.items():
+        for prefix, pool in pool_of_prefix.items():
             for number in range(self.copies):
-                recipes[f"_{name}{number:03d}"] = CopyRecipe(path, index, nodules_from=pool)
+                recipes[f"_{prefix}{number:03d}"] = CopyRecipe(path, index, nodules_from=pool)
         for number in range(self.varied):
             recipes[f"_varied{number:03d}"] = CopyRecipe(path, index, is_varied=True)
         return recipes

@@ -27,7 +27,10 @@ class Donor(NamedTuple):
 def choose_donors(
     config: PastedNodulesConfig, recipe: CopyRecipe, rng: np.random.Generator
 ) -> list[Donor]:
-    """Draw the nodules for one copy at random.
+    """Draw the nodules for one copy at random, none of them twice.
+
+    A copy with `generated` nodules gets half of its nodules from the real ones that the generator
+    learned from (the pool `few`). A pool that is too small gives all that it has.
 
     Raises:
         InputError: If the table of cut-outs or of generated nodules is missing.
@@ -41,13 +44,13 @@ def choose_donors(
 
     donors = []
     for pool in pools:
-        candidates = _candidates(config, pool, recipe.scan_index)
-        drawn = rng.permutation(len(candidates))[: num_nodules // len(pools)]
-        donors += [candidates[index] for index in drawn]
+        eligible = _eligible_donors(config, pool, recipe.scan_index)
+        drawn = rng.permutation(len(eligible))[: num_nodules // len(pools)]
+        donors += [eligible[index] for index in drawn]
     return donors
 
 
-def _candidates(config: PastedNodulesConfig, pool: NodulePool, scan_index: int) -> list[Donor]:
+def _eligible_donors(config: PastedNodulesConfig, pool: NodulePool, scan_index: int) -> list[Donor]:
     """Return the nodules of a pool that may be pasted into the copies of one scan.
 
     The pool `generated` has the generator's nodules, `few` the cut-outs of the patients that the

@@ -76,20 +76,24 @@ def make_patch(donor: Donor, rng: np.random.Generator, *, is_varied: bool) -> Pa
     scale = 1.0
     if variant != "unchanged":
         range_mm = _MASS_RANGE_MM if variant == "mass" else _GROUND_GLASS_RANGE_MM
-        scale = np.exp(rng.uniform(*np.log(range_mm))) / _diameter_mm(cut_out)
+        new_diameter_mm = np.exp(rng.uniform(*np.log(range_mm)))
+        scale = new_diameter_mm / _diameter_mm(cut_out)
         cut_out = _solidify(cut_out, scale)
 
+    # The nodule is scaled and stretched by giving its voxels another size before resampling.
     spacing_mm = cut_out.spacing_mm * scale
     stretch = 1 + rng.uniform(-MAX_STRETCH, MAX_STRETCH, 3)
     if is_varied:
         spacing_mm *= stretch
     native = Geometry.regular(cut_out.tissue.shape, spacing_mm)
     shape_vox = np.array(native.shape) * spacing_mm // SPACING_MM
-    grid = Geometry.regular(shape_vox, VOXEL_MM, rng.uniform(0, SPACING_MM, 3))
+    sub_voxel_shift_mm = rng.uniform(0, SPACING_MM, 3)
+    grid = Geometry.regular(shape_vox, VOXEL_MM, sub_voxel_shift_mm)
     fade = np.interp(cut_out.distance_mm * scale, _FADE_RANGE_MM, (1, 0))
     tissue = resample_all(cut_out.tissue * fade, native, grid)
     soft_mask = resample_all(cut_out.distance_mm == 0, native, grid)
 
+    # LIDC-IDRI's textures run from 1, ground glass, to 5, solid.
     if variant == "mass":
         patch = Patch(_sharpen(tissue, scale, rng), soft_mask, texture=5.0)
     elif variant == "ground_glass":

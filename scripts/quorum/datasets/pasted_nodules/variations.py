@@ -58,6 +58,7 @@ class Warp:
         boxes = nodules.nodules
         # Boxes count from the first voxel's edge, the map counts from its centre.
         centers = (boxes[:, :3] + boxes[:, 3:] - 1) / 2
+        # The map leads from new places to old ones, so it is inverted here.
         new_centers = (centers - self.offset) @ np.linalg.inv(self.matrix).T
         return nodules._replace(nodules=boxes + np.tile(new_centers - centers, 2))
 
@@ -69,8 +70,10 @@ def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
     """
     # Each voxel's share of air: 0 in soft tissue, 1 in typical lung.
     air = ((TISSUE_HU - image_hu) / (TISSUE_HU - _LUNG_HU)).clip(min=0)
+    # Haze is the share of the air that is lost: random at 3 x 3 x 3 points, and smooth between.
     coarse_haze = (rng.uniform(*_HAZE_RANGE) * rng.uniform(0, 2, (3, 3, 3))).astype(np.float32)
     haze = ndimage.zoom(coarse_haze, np.array(image_hu.shape) / 3, order=1, mode="nearest")
+    # The power leaves 0 and 1 alone and shifts what lies between, such as the edges of vessels.
     remaining_air = air ** rng.uniform(*_AIR_POWER_RANGE) * (1 - haze)
     varied: FloatArray = image_hu + (TISSUE_HU - _LUNG_HU) * (air - remaining_air)
     return varied

@@ -126,6 +126,9 @@ def fit_chest(
 ) -> tuple[Chest, tuple[float, float]]:
     """Resize and move a chest a little, so that all nodules lie well inside its lungs.
 
+    All pairs of a scale and a shift are tried, and the cheapest wins. The cost is how far the
+    nodules stick out of the lungs, plus penalties for the shift and the scale.
+
     Args:
         chest: The chest.
         centers_mm: The nodules, (nodules, 3): x and y from the image's centre, and z.
@@ -187,6 +190,7 @@ def lung_with_sites(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres
     for site in chest.sites:
         if not site.shift_mm:
             continue
+        # The wall moves by `shift_mm` at the nodule, and less around it, in a Gaussian bump.
         sigma_mm = np.float32(max(_MIN_BEND_SIGMA_MM, site.radius_mm + 6, abs(site.shift_mm)))
         wall_x, wall_y, wall_z = site.wall_mm.astype(np.float32)
         squared_distance = (x - wall_x) ** 2 + (y - wall_y) ** 2 + (z - wall_z) ** 2
@@ -220,12 +224,15 @@ def surfaces_at_nodes(chest: Chest, slab: Slab) -> Surfaces:
     skin = _oval_distance(x, y, chest.half_width_mm, chest.half_depth_mm)
     skin = np.broadcast_to(skin, lung_below.shape)
     edge_mm = np.float32(slab.pixel_mm)
+    lung_mm = (lung_below + lung_above) / 2
+    # The two planes are half a slice apart, so the surface moves twice as far within the slice.
+    lung_edge_mm = edge_mm + 2 * np.abs(lung_above - lung_below)
     return Surfaces(
         skin=skin / edge_mm,
         lean_tissue=_lean_tissue_distance(chest, x, y, z, skin) / edge_mm,
         bone=_bone_distance(chest, x, y, z) / edge_mm,
         airway=_airway_distance(chest, x, y, z) / edge_mm,
-        lung=(lung_below + lung_above) / 2 / (edge_mm + 2 * np.abs(lung_above - lung_below)),
+        lung=lung_mm / lung_edge_mm,
     )
 
 
@@ -297,11 +304,18 @@ def _lean_tissue_distance(
     lumps = sum(
         np.cos(2 * (kx * x + ky * y + kz * z) + phase) for kx, ky, kz, phase, _ in waves[:4]
     )
-    return np.maximum(skin + fat_layer, (lumps - 1.6) * 6)
+    below_fat_layer = skin + fat_layer
+    # Where the four waves add up to more than 1.6, there is a lump of fat.
+    outside_lumps = (lumps - 1.6) * 6
+    # The maximum of two signed distances describes where both shapes are.
+    return np.maximum(below_fat_layer, outside_lumps)
 
 
 def _bone_distance(chest: Chest, x: Millimetres, y: Millimetres, z: Millimetres) -> Millimetres:
-    """Return the signed distance to ribs, spine and sternum."""
+    """Return the signed distance to ribs, spine and sternum.
+
+    The maximum of signed distances intersects their shapes, and the minimum unites them.
+    """
     depth = chest.half_depth_mm
     # Ribs are where sloping bands cut a shell around the lungs, except near the midline.
     shell = np.abs(_rib_cage_distance(chest, x, y, z) - 7.0) - _RIB_DEPTH_MM / 2

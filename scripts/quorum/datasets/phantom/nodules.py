@@ -99,6 +99,8 @@ class SubPlanes(NamedTuple):
 def sample_latent(readers: Sequence[list[Contour]], slab: Slab, rng: np.random.Generator) -> Latent:
     """Return a random true surface of a nodule: one reader's mask, or a level of their vote.
 
+    If that has too few voxels, the readers' union is taken. Only the largest component is kept.
+
     `readers` has each reader's contours. The result's box has a margin of 4 pixels in plane, and
     one slice at each end if the slab has it.
     """
@@ -136,14 +138,16 @@ def place_site(latent: Latent, slab: Slab, chest: Chest, rng: np.random.Generato
     radius_mm = float(np.linalg.norm(offsets_mm, axis=1).max()) + half_voxel_mm
 
     towards_wall = wall_normal(chest, center_mm)
-    wall_mm = points_mm[(offsets_mm @ towards_wall).argmax()] + towards_wall * half_voxel_mm
-    gap_mm = -float(lung_with_sites(chest, *wall_mm))
+    voxel_nearest_wall_mm = points_mm[(offsets_mm @ towards_wall).argmax()]
+    # A point on the nodule's surface, not on the wall. The gap is positive if it lies in the lung.
+    tip_mm = voxel_nearest_wall_mm + towards_wall * half_voxel_mm
+    gap_mm = -float(lung_with_sites(chest, *tip_mm))
     wall_draw, vessel_draw = rng.random(2)
     if gap_mm < _WALL_REACH_MM and wall_draw < _WALL_SHARE:
-        return Site(center_mm, radius_mm, "wall", wall_mm, shift_mm=gap_mm + WALL_CONTACT_MM)
+        return Site(center_mm, radius_mm, "wall", tip_mm, shift_mm=gap_mm + WALL_CONTACT_MM)
     attachment: Attachment = "vessel" if vessel_draw < _VESSEL_SHARE else "none"
     shift_mm = min(gap_mm - _WALL_CLEARANCE_MM, 0.0)
-    return Site(center_mm, radius_mm, attachment, wall_mm, shift_mm)
+    return Site(center_mm, radius_mm, attachment, tip_mm, shift_mm)
 
 
 def make_body(latent: Latent, slab: Slab, tissue: Tissue, rng: np.random.Generator) -> Body:
@@ -176,6 +180,7 @@ def attenuation(
     depth_mm = ndimage.distance_transform_edt(mask, sampling=spacing_mm)
     # From 0 at the surface to 1 at the deepest point.
     depth = (depth_mm / max(float(depth_mm.max()), 0.5)).astype(np.float32)
+    # The shell turns into the core between the depths 0.3 and 0.5.
     hu: FloatArray = shell_hu + (core_hu - shell_hu) * np.clip((depth - 0.3) / 0.2, 0, 1)
 
     sigma_vox = [_GRAIN_SIGMA_MM / step for step in spacing_mm]
@@ -185,6 +190,7 @@ def attenuation(
     hu += grain * (_SOLID_GRAIN_HU if texture >= 4 else _SUBSOLID_GRAIN_HU)
 
     pattern = round(tissue.calcification)
+    # ABSENT is the highest rating; all lower ones are patterns of calcium.
     if pattern < Calcification.ABSENT:
         calcified = _calcified_share(pattern, depth, grain, rng)
         hu += (rng.uniform(*_CALCIFIED_HU) - hu) * calcified
@@ -223,7 +229,10 @@ def slice_cells(z_mm: FloatArray) -> tuple[FloatArray, FloatArray]:
         return z_mm - 0.5, z_mm + 0.5
     steps_mm = np.diff(z_mm)
     halves_mm = np.minimum(steps_mm, 1.5 * np.median(steps_mm)) / 2
-    return z_mm - np.append(halves_mm[0], halves_mm), z_mm + np.append(halves_mm, halves_mm[-1])
+    # The first and the last slice reach as far outwards as inwards.
+    below_mm = np.append(halves_mm[0], halves_mm)
+    above_mm = np.append(halves_mm, halves_mm[-1])
+    return z_mm - below_mm, z_mm + above_mm
 
 
 def _smooth_vote(masks: BoolArray, pixel_mm: float) -> FloatArray:
@@ -255,6 +264,7 @@ def _sharpen_to_volume(smoothed: FloatArray, volume_vox: float) -> FloatArray:
     high = float(smoothed.max())
     for _ in range(_NUM_BISECTIONS):
         level = (low + high) / 2
+        # A ramp from 0 to 1 that passes 0.5 where `smoothed` equals the level.
         share: FloatArray = np.clip((smoothed / level - 1) * (0.5 / _EDGE_SLOPE) + 0.5, 0, 1)
         if share.sum() < volume_vox:
             high = level
@@ -302,9 +312,9 @@ def _calcified_share(
 
 def _distance_from_off_center_point(depth: FloatArray, rng: np.random.Generator) -> FloatArray:
     """Return each voxel's distance [voxels] from a random one half-way into the nodule."""
-    candidates = np.argwhere((depth > 0.3) & (depth < 0.7))
-    if len(candidates):
-        point = candidates[rng.integers(len(candidates))]
+    half_deep_voxels = np.argwhere((depth > 0.3) & (depth < 0.7))
+    if len(half_deep_voxels):
+        point = half_deep_voxels[rng.integers(len(half_deep_voxels))]
     else:
         point = np.array(depth.shape) // 2
     offsets = np.indices(depth.shape).astype(np.float32) - point[:, None, None, None]

@@ -55,8 +55,10 @@ def needed_slices(nodules: Sequence[Nodule], z_mm: FloatArray) -> FloatArray:
     high_mm = max(
         max(nodule.center_z_mm + _CUBE_HALF_HEIGHT_MM, nodule.max_z_mm) for nodule in nodules
     )
-    start = int(np.searchsorted(z_mm, low_mm, "left")) - 1
-    stop = int(np.searchsorted(z_mm, high_mm, "right")) + 1
+    first_inside = int(np.searchsorted(z_mm, low_mm, "left"))
+    start = first_inside - 1
+    first_above = int(np.searchsorted(z_mm, high_mm, "right"))
+    stop = first_above + 1
     return z_mm[max(start, 0) : stop]
 
 

@@ -57,14 +57,15 @@ def render_slices(
     surfaces = surfaces_at_nodes(chest, slab)
     y_mm = slab.y_of(slab.rows).astype(np.float32)
     plain_lung_hu = _LUNG_HU + (_LUNG_GRADIENT_HU * y_mm / chest.half_depth_mm)[:, None]
-    texture = texture[:, slab.node_rows // step][:, :, slab.node_columns // step]
+    # `texture` has the nodes of whole slices; only those of the window are needed.
+    window_texture = texture[:, slab.node_rows // step][:, :, slab.node_columns // step]
     corner = (slab.rows[0], slab.columns[0])
     sigma_px = _BLUR_SIGMA_MM / slab.pixel_mm
 
     image = np.empty_like(vessel_share)
     for index in range(len(image)):
         slice_surfaces = Surfaces(*(interpolate_nodes(nodes[index], step) for nodes in surfaces))
-        lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(texture[index], step)
+        lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(window_texture[index], step)
         plane = _paint_tissues(slice_surfaces, lung_hu, vessel_share[index])
         _paint_nodules(plane, first_slice + index, bodies, corner)
         image[index] = ndimage.gaussian_filter(plane, sigma_px, mode="nearest", truncate=3)
@@ -77,6 +78,7 @@ def interpolate_nodes(nodes: FloatArray, step_px: int = NODE_STEP_PX) -> FloatAr
     `nodes` is (rows, columns), `step_px` apart. The pixels end before the last node of each axis.
     """
     num_rows, num_columns = ((num_nodes - 1) * step_px for num_nodes in nodes.shape)
+    # First fill in the columns of those rows that have nodes, then the rows between them.
     node_rows = np.empty((len(nodes), num_columns), np.float32)
     increments = np.diff(nodes, axis=1)
     for offset in range(step_px):

@@ -90,6 +90,7 @@ def _lung_vessels(chest: Chest, slab: Slab, side: int, rng: np.random.Generator)
     depth = chest.half_depth_mm
     bottom = slab.z_mm[0] - _SLAB_MARGIN_MM
     top = slab.z_mm[-1] + _SLAB_MARGIN_MM
+    # Random points fill a box around this half of the chest. Those well inside the lung are kept.
     num_points = int(width * 2 * depth * (top - bottom) / _LUNG_PER_TWIG_MM3)
     low_corner = (min(0, side * width), -depth, bottom)
     high_corner = (max(0, side * width), depth, top)
@@ -110,6 +111,7 @@ def _grow_tree(root: FloatArray, points: FloatArray, rng: np.random.Generator) -
     nodes = np.concatenate([root[None], points[nearest_first]])
     parents = _choose_parents(nodes)
     radii_mm = _murray_radii(parents)
+    # A vessel leads to each node from its parent, except to the root, node 0.
     return _bent_tubes(nodes[parents[1:]], nodes[1:], radii_mm[1:], rng)
 
 
@@ -134,8 +136,11 @@ def _murray_radii(parents: IntArray) -> FloatArray:
 
     Murray's law: a vessel's cubed radius is the sum of those of its branches.
     """
-    is_twig = np.bincount(parents[1:], minlength=len(parents)) == 0
+    # The root, node 0, is its own parent, but not its own branch.
+    num_branches = np.bincount(parents[1:], minlength=len(parents))
+    is_twig = num_branches == 0
     cubed_radii = np.where(is_twig, _TWIG_RADIUS_MM**3, 0.0)
+    # Branches come after their parent. So, going backwards, a node is complete when it is added.
     for node in reversed(range(1, len(parents))):
         cubed_radii[parents[node]] += cubed_radii[node]
     radii_mm: FloatArray = np.minimum(np.cbrt(cubed_radii), _TRUNK_RADIUS_MM)
@@ -182,6 +187,7 @@ def _distance_to_axes(tubes: Tubes, point: FloatArray) -> FloatArray:
     axes = tubes[:, _END] - tubes[:, _START]
     offsets = point - tubes[:, _START]
     squared_lengths = np.maximum((axes**2).sum(axis=1), 1e-9)
+    # The nearest point of each axis, from 0 at its start to 1 at its end.
     along = np.clip((offsets * axes).sum(axis=1) / squared_lengths, 0, 1)
     distances: FloatArray = np.linalg.norm(offsets - along[:, None] * axes, axis=1)
     return distances

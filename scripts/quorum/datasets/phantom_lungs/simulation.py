@@ -137,6 +137,7 @@ def _simulate_readers(
     `crop_start` is the crop's first slice, row and column in the slab.
     """
     bodies = [nodule.body for nodule in nodules]
+    # A box is z0 y0 x0 z1 y1 x1 [voxels], a cube around a ball. Without nodules, this is (0, 6).
     boxes = np.reshape(
         [equivalent_ball_box(body.share, body.start_zyx) for body in bodies], (-1, 6)
     )
@@ -175,12 +176,14 @@ def _lumpy_ball(
     """
     x_mm, y_mm, z_mm = center_mm
     center_vox = np.array([z_mm / SPACING_MM, slab.row_of(y_mm), slab.column_of(x_mm)])
+    # The box holds the ball even where all lumps add up, and ends at the slab's last slice.
     reach_vox = radius_mm * (1 + _NUM_LUMPS * _LUMP_AMPLITUDE) / SPACING_MM + 1
     start = np.maximum(np.floor(center_vox - reach_vox), 0).astype(int)
     shape = np.ceil(center_vox + reach_vox).astype(int) + 1 - start
     shape[0] = min(shape[0], len(slab.z_mm) - start[0])
 
-    # Several points in each voxel are tested for being inside.
+    # Along each axis, a voxel (its index ± 0.5) is divided into `_OVERSAMPLING` equal parts. Their
+    # centres are tested for being inside.
     fine_axes = [
         first + ((np.arange(length * _OVERSAMPLING) + 0.5) / _OVERSAMPLING - 0.5)
         for first, length in zip(start, shape, strict=True)

@@ -41,11 +41,12 @@ def hide_marks(image: Array) -> Array:
     """
     plane = image[0, 0].astype(int)
     contrast = ndimage.maximum_filter(plane, 3) - ndimage.minimum_filter(plane, 3)
-    # Padded, so that marks at the image's border survive the closing.
-    is_mark = np.pad(contrast > _MARK_CONTRAST, _CLOSING_PX)
-    is_mark = ndimage.binary_closing(is_mark, iterations=_CLOSING_PX)
-    is_mark = ndimage.binary_dilation(is_mark, iterations=_MARGIN_PX)
-    is_mark = is_mark[_CLOSING_PX:-_CLOSING_PX, _CLOSING_PX:-_CLOSING_PX]
+    # Closing turns a mark's sharp edges into an area. Padding keeps it from eroding those at the
+    # image's border.
+    padded_edges = np.pad(contrast > _MARK_CONTRAST, _CLOSING_PX)
+    padded_areas = ndimage.binary_closing(padded_edges, iterations=_CLOSING_PX)
+    padded_marks = ndimage.binary_dilation(padded_areas, iterations=_MARGIN_PX)
+    is_mark = padded_marks[_CLOSING_PX:-_CLOSING_PX, _CLOSING_PX:-_CLOSING_PX]
 
     _, nearest_tissue = ndimage.distance_transform_edt(is_mark, return_indices=True)
     # Each pixel is mirrored at the nearest pixel of tissue. Tissue is its own nearest, and stays.

@@ -37,12 +37,14 @@ def position_encoding(size: Sequence[int], width: int, device: torch.device) -> 
     """
     # Each frequency takes a sine and a cosine for each axis.
     num_frequencies = width // (2 * len(size))
+    # The frequencies fall by a constant factor, from 1 towards 1 / _MAX_WAVELENGTH.
     log_step = torch.log(torch.tensor(_MAX_WAVELENGTH)) / max(num_frequencies, 1)
     frequencies = torch.exp(-torch.arange(num_frequencies, device=device) * log_step)
     per_axis = []
     for axis, length in enumerate(size):
         angles = torch.arange(length, device=device)[:, None] * frequencies
         waves = torch.cat([angles.sin(), angles.cos()], dim=1)  # (length, wave)
+        # The waves vary along this axis, and are repeated along the others.
         along_axis = [1] * len(size)
         along_axis[axis] = length
         num_waves = waves.shape[1]

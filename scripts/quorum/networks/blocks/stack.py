@@ -22,8 +22,10 @@ class Stack(nn.Sequential, Backbone):
         for (num_in, num_out), stride in zip(widths, config.strides, strict=True):
             self.append(_make_block(config, num_in, num_out, stride))
 
-        # The index of the last block at each resolution: before each stride, and at the end.
-        self._level_ends = [index for index, stride in enumerate(config.strides[1:]) if stride > 1]
+        # The index of the last block at each resolution: one whose next block is strided, and the
+        # very last.
+        next_strides = config.strides[1:]
+        self._level_ends = [index for index, stride in enumerate(next_strides) if stride > 1]
         self._level_ends.append(len(self) - 1)
         self.widths = [config.channels[index] for index in self._level_ends]
 

@@ -31,7 +31,7 @@ def highest_near(maps: Tensor, width: int) -> Tensor:
 
     `maps` and the result are (batch, channel, z, y, x).
 
-    On a CPU, this is faster than `max_pool3d`.
+    The maximum is taken along one axis after the other. On a CPU, this is faster than `max_pool3d`.
     """
     radius = width // 2
     for axis in (2, 3, 4):

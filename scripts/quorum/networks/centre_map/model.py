@@ -66,7 +66,8 @@ class CentreMap(CompactUNet):
         is_peak = heat_map == highest_near(heat_map, _PEAK_VOX)
         peaks = heat_map.where(is_peak, -torch.inf).flatten(1)  # (batch, voxel)
         factor = _MORE_PEAKS_IN_TRAINING if self.training else 1
-        num_peaks = peaks.shape[1] * factor // _VOXELS_PER_PEAK + _MIN_PEAKS
+        num_voxels = peaks.shape[1]
+        num_peaks = num_voxels * factor // _VOXELS_PER_PEAK + _MIN_PEAKS
         chosen = peaks.topk(num_peaks).indices  # (batch, peak)
 
         # Doubled, the probabilities span as much as the image, which is from -1 to 1.
@@ -106,15 +107,18 @@ def _cubes_at(image: Tensor, flat_indices: Tensor, radius_vox: int) -> Tensor:
     offsets = torch.arange(-radius_vox, radius_vox + 1, device=image.device)
     cubes = []
     for scale in _SCALES:
+        # Each scale is twice the last, so the last one's image is halved once more.
         if scale > 1:
             image = functional.avg_pool3d(image[None], 2)[0]
         coordinates = centres[..., None] // scale + offsets  # (3, n, side)
         axes = zip(coordinates, image.shape[1:], strict=True)
-        z, y, x = (indices.clamp(0, side - 1) for indices, side in axes)
+        z, y, x = (indices.clamp(0, length - 1) for indices, length in axes)
         # The three indices broadcast to (n, side, side, side).
         cubes.append(image[:, z[:, :, None, None], y[:, None, :, None], x[:, None, None]])
-    # In memory, the channels vary fastest: convolutions are quicker so.
-    return torch.cat(cubes).permute(1, 2, 3, 4, 0).contiguous().permute(0, 4, 1, 2, 3)
+    by_channel = torch.cat(cubes)  # (scale * channel, n, side, side, side)
+    # Convolutions are quicker if the channels come last in memory.
+    channels_last = by_channel.permute(1, 2, 3, 4, 0).contiguous()
+    return channels_last.permute(0, 4, 1, 2, 3)
 
 
 def _unravel(flat_indices: Tensor, size: Sequence[int]) -> Tensor:

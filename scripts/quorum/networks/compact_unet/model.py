@@ -22,6 +22,8 @@ class CompactUNet(nn.Module):
         self.features = _Encoder(channels, num_inputs)
         self.narrow = nn.ModuleList(_Pointwise(coarse, fine) for coarse, fine in steps)
         self.up = nn.ModuleList(_conv_block(fine, fine) for _, fine in steps)
+        # The head gets the sum of the input (`detail`) and the decoder's result (`wide`). It is at
+        # half the resolution, so it gives a logit for each voxel of a 2 x 2 x 2 block.
         self.detail = _Pointwise(_VOXELS_PER_BLOCK * num_inputs, head_width)
         self.wide = _Pointwise(channels[0], head_width)
         self.head = _Pointwise(head_width, _VOXELS_PER_BLOCK * num_outputs)

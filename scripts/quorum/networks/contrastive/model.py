@@ -59,9 +59,11 @@ def random_view(image: Tensor) -> Tensor:
         """Return numbers from -limit to limit: (batch, *shape)."""
         return limit * (2 * torch.rand(batch, *shape, device=device) - 1)
 
+    # Sorting random numbers gives each image a random permutation.
     axis_order = torch.rand(batch, dimensions, device=device).argsort(1)
     signs = torch.randint(0, 2, (batch, dimensions, 1), device=device) * 2.0 - 1
     scale = 1 + uniform(_MAX_SCALING, 1, 1)
+    # The identity matrix with its rows in that order permutes the axes; a sign of -1 flips one.
     linear = torch.eye(dimensions, device=device)[axis_order] * signs * scale
     shift = uniform(_MAX_SHIFT, dimensions, 1)
     affine = torch.cat([linear, shift], dim=2)  # (batch, dimensions, dimensions + 1)

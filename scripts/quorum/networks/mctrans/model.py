@@ -35,6 +35,8 @@ class MCTrans(nn.Module):
         for level, (num_in, num_out) in enumerate(pairwise([num_inputs, *config.channels])):
             first = layers.conv_block(num_in, num_out, stride=1 if level == 0 else 2)
             self.down.append(nn.Sequential(first, layers.conv_block(num_out, num_out)))
+        # For `_attend_across`: `enter` gives each deep level the tokens' width, `scales` marks a
+        # token's level, and `leave` restores the level's channels.
         self.enter = nn.ModuleList(layers.Conv(channels, width, 1) for channels in deepest_channels)
         self.scales = nn.Parameter(torch.zeros(_NUM_SCALES, 1, width))
         self.attend = transformer_encoder(width, depth=config.depth, num_heads=config.num_heads)
@@ -63,6 +65,7 @@ class MCTrans(nn.Module):
             positions = position_encoding(level.shape[2:], scale_embedding.shape[-1], level.device)
             tokens_per_level.append(to_tokens(enter(level)) + positions + scale_embedding)
 
+        # The tokens attend to each other, the class tokens to them, and they to the class tokens.
         tokens = self.attend(torch.cat(tokens_per_level, dim=1))  # (batch, token, width)
         classes = self.read(self.classes.expand(tokens.shape[0], -1, -1), tokens)
         from_classes, _ = self.cross(tokens, classes, classes, need_weights=False)

@@ -50,8 +50,8 @@ class MeasuredClassifier(nn.Module):
 
         Args:
             image: From -1 to 1: (batch, z, y, x).
-            mask: From 0 to 1, in the same shape. Its core, rim, bays and spikes are found slice
-                by slice, from the 3 x 3 pixels around each pixel.
+            mask: From 0 to 1, in the same shape. Its core, rim (a band just outside), bays and
+                spikes are found slice by slice, from the pixels around each pixel.
         """
         share_inside = _blur(mask)
         # The power leaves only pixels whose neighbours are nearly all inside.
@@ -59,15 +59,16 @@ class MeasuredClassifier(nn.Module):
         rim = (1 - mask) * _blur(share_inside)
         bays = (1 - mask) * (share_inside - _BAY_SHARE).relu()
         spikes = mask * (_SPIKE_SHARE - share_inside).relu()
-        projection = mask.amax(1)
-        mass = mask * (image + 1)
+        projection = mask.amax(1)  # along z
+        mass = mask * (image + 1)  # with densities from 0 to 2
 
         volume = _total(mask)
+        # Of any slice. As in `_total`, the 1 keeps the logarithm finite.
         largest_area = mask.sum((2, 3)).amax(1) + 1
         ratios = [_total(part) / volume for part in (core, rim, bays, projection, mass, spikes)]
-        shape = torch.stack([volume, largest_area, *ratios], dim=1)
+        shape_measures = torch.stack([volume, largest_area, *ratios], dim=1)
         densities = self._shares_above_levels(image, torch.stack([mask, core, rim], dim=1))
-        return torch.cat([shape.log(), (densities.flatten(1) + _EPSILON).sqrt()], dim=1)
+        return torch.cat([shape_measures.log(), (densities.flatten(1) + _EPSILON).sqrt()], dim=1)
 
     def _shares_above_levels(self, image: Tensor, zones: Tensor) -> Tensor:
         """Return the share of each zone that is denser than each level: (batch, zone, level).

@@ -79,6 +79,7 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
             box_centres = anchor_centres + offsets[:, :3] * anchor_sides
             indices = _flat_indices(box_centres, size)
             empty = torch.full(size, -torch.inf, device=logits.device).flatten()
+            # Where several boxes have the same centre, the highest logit is kept.
             maps.append(empty.scatter_reduce(0, indices, logits, "amax"))
         return torch.stack(maps).reshape(-1, 1, *size)
 
@@ -120,6 +121,7 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
             # For each anchor, the index of its box; negative if it has none.
             matches = matches.to(offsets.device)
             is_matched = matches >= 0
+            # 1 with a box; without one, 0 if the anchor's centre has a weight, else ignored.
             labels.append(torch.where(is_matched | is_known, is_matched.long(), _IGNORED))
             if is_matched.any():
                 wanted = _BOX_CODER.encode_single(targets[matches[is_matched]], anchors[is_matched])

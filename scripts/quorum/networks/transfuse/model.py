@@ -30,6 +30,7 @@ class TransFuse(nn.Module):
         self.layers = transformer_encoder(
             config.width, depth=config.depth, num_heads=config.num_heads
         )
+        # Layers that give the tokens each level's number of channels.
         self.widths = nn.ModuleList(layers.Conv(config.width, width, 1) for width in channels)
         self.fusions = nn.ModuleList(_BiFusion(layers, width) for width in channels)
         self.up = Decoder(layers.conv_block, channels)

@@ -36,12 +36,13 @@ class NoduleCounts(PaperProtocol):
 
         if self.grouping == "radii":
             groups = merge_by_radii(tables.annotations, tables.series)
-            sizes = groups.set_index("series_uid")["num_marks"]
+            num_annotations = groups.set_index("series_uid")["num_marks"]
         else:
-            sizes = inputs.read_nodules().set_index("series_uid")["num_annotations"]
-        sizes = sizes[sizes.index.isin(series_uids)]
+            num_annotations = inputs.read_nodules().set_index("series_uid")["num_annotations"]
+        num_annotations = num_annotations[num_annotations.index.isin(series_uids)]
 
         measurements = {"scans": Measurement(len(series_uids))}
         for least in range(1, NUM_READERS + 1):
-            measurements[f"at_least_{least}"] = Measurement(int((sizes >= least).sum()))
+            num_nodules = int((num_annotations >= least).sum())
+            measurements[f"at_least_{least}"] = Measurement(num_nodules)
         return measurements

@@ -99,7 +99,11 @@ class NoduleComparer:
         return self._segment_at(view, first_mask.measurements.center_lps_mm) or first_mask
 
     def compare(self, earlier: View, later: View, days: int | None) -> Change:
-        """Return how the nodule changed between two views that are this many days apart."""
+        """Return how the nodule changed between two views that are this many days apart.
+
+        Unlike reconstructions are first brought to one resolution. Unless the nodule is segmented
+        in both views, it is new, gone or unclear.
+        """
         reconstructions = (earlier.volume.reconstruction, later.volume.reconstruction)
         slices_mm = None
         if not reconstructions[0].is_like(reconstructions[1]):
@@ -119,6 +123,7 @@ class NoduleComparer:
         sizes_after = mask_after.measurements
         growth = volume_mm3 / previous_mm3 - 1
         smaller_diameter_mm = min(sizes_before.diameter_mm, sizes_after.diameter_mm)
+        # The limit goes by the scans' own reconstructions, not by the matched ones.
         limit = error_limit(smaller_diameter_mm, self.texture, *reconstructions)
         diameter_change_mm = sizes_after.diameter_mm - sizes_before.diameter_mm
 
@@ -159,7 +164,10 @@ class NoduleComparer:
     def _segment_at(
         self, view: View, click_lps_mm: Point, enlargement: float = 1.0
     ) -> NoduleMask | None:
-        """Return the nodule segmented at a click; None unless it is whole and at the place."""
+        """Return the nodule segmented at a click.
+
+        It is None unless it is whole, lies at the view's centre, and is denser than the lung.
+        """
         scan = view.volume.as_scan()
         region = point_region(
             scan, click_lps_mm, self.segmenter.run, name="follow-up", enlargement=enlargement

@@ -85,10 +85,11 @@ class ScanRecord:
             detail for detail in self.details if detail.shows(center_lps_mm, long_axis_mm / 2)
         ]
         # The cubes of neighbouring findings overlap, and may hold only an edge of this nodule.
-        cubes = [detail.cube(center_lps_mm, side_mm) for detail in details]
-        cube = self.overview.cube(center_lps_mm, side_mm)
-        largest = max(cubes, key=lambda detail: detail.size_mm3, default=cube)
-        if largest.size_mm3 >= _MIN_DETAIL_SHARE * cube.size_mm3:
+        fine_cubes = [detail.cube(center_lps_mm, side_mm) for detail in details]
+        coarse_cube = self.overview.cube(center_lps_mm, side_mm)
+        largest = max(fine_cubes, key=lambda fine_cube: fine_cube.size_mm3, default=coarse_cube)
+        cube = coarse_cube
+        if largest.size_mm3 >= _MIN_DETAIL_SHARE * coarse_cube.size_mm3:
             cube = largest
         return cube.no_finer_than(side_mm / _MAX_CUBE_VOX)
 

@@ -88,7 +88,8 @@ class Registration:
     def locate(self, center_lps_mm: Point, radius_mm: float) -> Point | None:
         """Return where a nodule's place is in the target; None if its surroundings aren't found.
 
-        The nodule itself isn't compared, because it may have changed.
+        The nodule itself isn't compared, because it may have changed. If its surroundings have no
+        pattern to look for, the deformation's estimate is returned.
         """
         # If the scans may be of two people, the vessels around this place must match too. The
         # search below could succeed on the chest wall alone, which is alike in all people.
@@ -158,7 +159,11 @@ class Registration:
         return is_inside and not np.isnan(self._target[voxel])
 
     def _search(self, template: FloatArray, grid: Geometry) -> tuple[FloatArray, float]:
-        """Return the shift (x, y, z) [mm] at which a template fits the target, and how well."""
+        """Return the shift (x, y, z) [mm] at which a template fits the target, and how well.
+
+        The target is first deformed onto the source. The template, which lies on `grid`, is then
+        moved by up to `_SEARCH_VOX` each way, so an offset of `_SEARCH_VOX` is a shift of 0.
+        """
         wider_shape = np.add(grid.shape, 2 * _SEARCH_VOX)
         wider_grid = grid.continued([-_SEARCH_VOX] * 3, wider_shape.tolist())
         surroundings = _sample(self._target, wider_grid, self._transform)
@@ -184,11 +189,16 @@ def best_match(template: FloatArray, image: FloatArray, offsets: list[range]) ->
 
 
 def _correlations(template: FloatArray, image: FloatArray, offsets: list[range]) -> FloatArray:
-    """Return Pearson's correlation at each offset (z, y, x); 0 where too little overlaps."""
-    # Long enough that no offset wraps around.
+    """Return Pearson's correlation at each offset (z, y, x); 0 where too little overlaps.
+
+    It needs only sums over the voxels that are known in both images. Each sum is computed for all
+    offsets at once, as a cross-correlation by FFT. The arguments are those of `best_match`.
+    """
+    # An FFT wraps around. Pad so that the template meets only zeros where it sticks out of the
+    # image: before its start at the lowest offset tried, and past its end at the highest.
     padded_shape = [
-        fft.next_fast_len(max(image_length - axis.start, template_length + axis[-1]), real=True)
-        for template_length, image_length, axis in zip(
+        fft.next_fast_len(max(image_length - tried.start, template_length + tried[-1]), real=True)
+        for template_length, image_length, tried in zip(
             template.shape, image.shape, offsets, strict=True
         )
     ]

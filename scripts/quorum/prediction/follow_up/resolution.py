@@ -78,11 +78,12 @@ def _with_slices_of(thin: View, thick: View) -> View:
     thin_slices = thin_grid.axes[0]
     thickness_mm = thick.volume.reconstruction.slice_thickness_mm
 
-    from_nodule_mm = (
-        thick_grid.axes[0].centers_mm - thick_grid.along_axes_mm(thick.center_lps_mm)[0]
-    )
-    centers_mm = thin_grid.along_axes_mm(thin.center_lps_mm)[0] + from_nodule_mm
-    # Row: a new slice; column: a thin one.
+    thick_nodule_z_mm = thick_grid.along_axes_mm(thick.center_lps_mm)[0]
+    from_nodule_mm = thick_grid.axes[0].centers_mm - thick_nodule_z_mm
+    thin_nodule_z_mm = thin_grid.along_axes_mm(thin.center_lps_mm)[0]
+    centers_mm = thin_nodule_z_mm + from_nodule_mm
+    # A new slice (row) is the mean of the thin ones (columns), weighted by their overlap with it.
+    # New slices that overlap none are left out.
     lower_mm = np.maximum(centers_mm[:, None] - thickness_mm / 2, thin_slices.lower_mm)
     upper_mm = np.minimum(centers_mm[:, None] + thickness_mm / 2, thin_slices.upper_mm)
     overlaps_mm = (upper_mm - lower_mm).clip(min=0)

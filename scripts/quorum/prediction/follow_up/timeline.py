@@ -129,6 +129,7 @@ class PatientScans:
         registration = self.registration(source, target)
         radius_mm = nodule.long_axis_mm / 2
         place = registration.locate(nodule.center_lps_mm, radius_mm)
+        # If the place wasn't found, its estimate still tells whether the scan reaches that far.
         if not target.shows(place or registration.estimate(nodule.center_lps_mm), radius_mm):
             return "outside the scan"
         return place or "not registered"

@@ -46,7 +46,8 @@ class Reconstruction(Settings):
         """Return the reconstruction of an image that was resampled from `source` to `grid`."""
         thickness_mm = self.slice_thickness_mm
         if grid.spacing_mm[0] != source.spacing_mm[0]:
-            # A triangular kernel blurs as much as a slice that is √2 times its half width.
+            # Resampling averages slices with a triangular kernel, which blurs like a slice that is
+            # √2 times as thick as its half width. Successive blurs add up in squares.
             half_width_mm = max(source.spacing_mm[0], grid.spacing_mm[0])
             thickness_mm = math.hypot(thickness_mm, math.sqrt(2) * half_width_mm)
         pixel_mm = max(self.pixel_mm, *grid.spacing_mm[1:])

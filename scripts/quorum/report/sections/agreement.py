@@ -78,7 +78,10 @@ def _count_bar(row: Record) -> charts.Bar:
 
 
 def _draw_nodules(contours: pd.DataFrame, kind: str) -> Figure:
-    """Return each nodule's contours in its largest slice, with one colour per reader."""
+    """Return a figure with a tile per nodule: its contours in one slice, a colour per reader.
+
+    `contours` are the rows of the table `extremes` of one `kind`: `most` or `least` agreement.
+    """
     nodules = [nodule for _, nodule in contours.groupby("rank")]
     column_width = _TILE_PX + _TILE_GAP_PX
     row_height = column_width + _CAPTION_PX
@@ -114,8 +117,9 @@ def _draw_tile(axes: Axes, nodule: pd.DataFrame, left: float, top: float) -> str
     px_per_vox = _TILE_PX / side_vox
     axes.add_artist(Rectangle((left, top), _TILE_PX, _TILE_PX, fill=False, edgecolor=SOFT_INK))
     for reader, contour in zip(nodule["reader"], contours, strict=True):
-        corners = (contour - corner_vox + 0.5) * px_per_vox + (left, top)
-        axes.add_artist(Polygon(corners, fill=False, edgecolor=series_color(reader - 1), lw=2))
+        # A voxel's centre is half a voxel from its corner.
+        points_px = (contour - corner_vox + 0.5) * px_per_vox + (left, top)
+        axes.add_artist(Polygon(points_px, fill=False, edgecolor=series_color(reader - 1), lw=2))
 
     first = nodule.iloc[0]
     bottom = top + _TILE_PX

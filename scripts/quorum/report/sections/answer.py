@@ -72,7 +72,10 @@ class MainResults(Section):
         return results
 
     def _answer(self, name: str, result: MainResult) -> Answer:
-        """Return a result with its table and its chart, whose files are called `name`."""
+        """Return a result with its table and its chart, whose files are called `name`.
+
+        Only the first `_MAX_ROWS` rows are shown, and shares are given in percent.
+        """
         rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows[:_MAX_ROWS]]
         title = capitalize(result.measure)
         digits = 1 if result.is_share else None
@@ -91,7 +94,8 @@ class MainResults(Section):
                 self.inputs.data_kind, result.num_samples, result.num_patients
             )
         figure = result.figure or _draw_intervals(name, title, rows)
-        return Answer(result, table, figure, counts, len(result.rows) - len(rows))
+        num_omitted = len(result.rows) - len(rows)
+        return Answer(result, table, figure, counts, num_omitted)
 
 
 def _scaled(row: ResultRow, factor: int) -> ResultRow:

@@ -30,6 +30,8 @@ class Calibration(Section):
         distributions = self.inputs.ordered("distributions")
         if distributions.empty:
             return None
+        # The column `num_samples` counts the masks that a model draws per nodule. The value of that
+        # name below counts the nodules.
         counts = distributions.groupby("experiment", sort=False).agg(
             num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max")
         )

@@ -110,6 +110,8 @@ class CohortFlow(Section):
         unscored = samples[~samples["sample_id"].isin(self.tables["scores"]["sample_id"])]
         splits = self.tables["splits"]
         test_patients = splits.loc[splits["part"] == TEST_PART, "patient_id"]
+        # A sample lacks a score if its patient is in the locked test set, or else because no run
+        # held out its fold.
         num_test = int(unscored["patient_id"].isin(test_patients).sum())
         note = "their fold was only trained or validated on"
         losses.append(("outside the locked test set", num_test, "not predicted"))

@@ -20,12 +20,16 @@ class Sources(Section):
     optional_tables = ("series", "findings", "samples")
 
     def build(self) -> Content:
-        """Return the dropped and repaired samples; for LIDC-IDRI also licences and findings."""
+        """Return the dropped and repaired samples.
+
+        For LIDC-IDRI, also return the licences, and the series that weren't used as they are.
+        """
         tables = []
         if self._has_series:
-            findings = self.tables["findings"]
+            checked_series = self.tables["findings"]
+            not_accepted = checked_series[checked_series["decision"] != "accepted"]
             tables.append(self.table("licences", self._licences()))
-            tables.append(self.table("findings", findings[findings["decision"] != "accepted"]))
+            tables.append(self.table("findings", not_accepted))
         dropped = self.tables["dropped_samples"]
         tables.append(self.table("dropped", dropped))
         if "samples" in self.tables and self.tables["samples"]["repairs"].notna().any():

@@ -34,8 +34,9 @@ class Examples(Section):
         if not samples:
             return None
         captions_by_dice = self._by_dice()
-        indices = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
-        captions = captions_by_dice or dict.fromkeys(map(str, samples.sample_id[indices]), "")
+        # Without a Dice, as many evenly spaced samples are shown, with empty captions.
+        evenly_spaced = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
+        captions = captions_by_dice or dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
         examples = [
             Example(sample_id, draw_sample(self.inputs, samples.index_of[sample_id]).inline(), text)
             for sample_id, text in captions.items()

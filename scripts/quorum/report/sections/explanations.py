@@ -67,13 +67,14 @@ class HeatMaps(Section):
             for explanations in self.inputs.explanations
             for sample_id in explanations.sample_id
         ]
-        all_random = similarity[similarity["randomised_share"] == 1]
+        # A heat map that depends on what was learned should change once all weights are random.
+        fully_randomised = similarity[similarity["randomised_share"] == 1]
         return Content(
             tables=tables,
             figures=[_draw_similarity(similarity)],
             values={
                 "samples": samples,
-                "largest_correlation": python_value(all_random["spearman"].max()),
+                "largest_correlation": python_value(fully_randomised["spearman"].max()),
                 "is_tested": is_tested,
             },
             files=[
@@ -146,6 +147,7 @@ def _draw_similarity(similarity: pd.DataFrame) -> Figure:
 
 def _overlay(levels: Array, shares: FloatArray) -> Array:
     """Return a heat map in [0, 1], (z, y, x), drawn over `display_levels`: uint8 (z, y, x, 3)."""
+    # Each voxel's red, green, blue and opacity are interpolated between the rows of the ramp.
     stops, *channels = _COLOR_RAMP.T
     colors = np.stack([np.interp(shares, stops, channel) for channel in channels], axis=-1)
     opacity = colors[..., 3:]

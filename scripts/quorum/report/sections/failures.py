@@ -70,6 +70,7 @@ class Failures(Section):
         results = all_results[all_results["experiment"] == experiment]
         worst = results.sort_values(["is_failure", "consensus_dice"], ascending=[False, True])
         tables = [self._pictured_table("worst", worst, experiment)]
+        # `pair_dice` is the Dice between readers, so it is missing where there is only one.
         if results["pair_dice"].notna().any():
             disputed = results.sort_values("pair_dice")
             tables.append(self._pictured_table("disagreed", disputed, experiment))
@@ -82,16 +83,19 @@ class Failures(Section):
         experiment, scores = self._main_run("classifier_scores")
         # There is a row per sample and class; `is_called` says whether that class was predicted.
         wrong = scores[scores["is_called"] != scores["is_true"]]
+        # A wrongly predicted class X is the answer "X", as confident as its probability. A missed
+        # one is the answer "not X", with 1 minus that probability.
         wrong = wrong.assign(
             true=wrong["sample_id"].map(sample_classes(scores, "is_true")),
             answer=wrong["class"].where(wrong["is_called"], "not " + wrong["class"]),
             confidence=wrong["probability"].where(wrong["is_called"], 1 - wrong["probability"]),
         )
         # Keep one mistake per sample: a wrongly predicted class if any, or else a missed one.
-        wrong = wrong.sort_values(["is_called", "confidence"], ascending=False)
-        wrong = wrong.drop_duplicates("sample_id").sort_values("confidence", ascending=False)
-        gist = f"{len(wrong)} of {scores['sample_id'].nunique()} wrong by {experiment}"
-        return _TaskFailures(gist, [self._pictured_table("wrong", wrong, experiment)])
+        called_first = wrong.sort_values(["is_called", "confidence"], ascending=False)
+        mistakes = called_first.drop_duplicates("sample_id")
+        mistakes = mistakes.sort_values("confidence", ascending=False)
+        gist = f"{len(mistakes)} of {scores['sample_id'].nunique()} wrong by {experiment}"
+        return _TaskFailures(gist, [self._pictured_table("wrong", mistakes, experiment)])
 
     def _detection(self) -> _TaskFailures:
         """Return the largest missed nodules, and the most confident false positives."""

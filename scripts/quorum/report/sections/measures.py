@@ -109,6 +109,7 @@ def _beside_readers(summary: pd.DataFrame) -> list[Record]:
     is_shown = (summary["reference"] == "others") & (summary["subset"] == "whole")
     for estimate in python_rows(summary[is_shown]):
         side, measure = split_measure(estimate["measure"])
+        # The first of the three rows supplies the other columns, such as the experiment.
         row = rows.setdefault((estimate["experiment"], measure), estimate | {"measure": measure})
         row[side] = estimate["value"]
         row[f"{side}_low"] = estimate["low"]

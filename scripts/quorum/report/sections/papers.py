@@ -24,6 +24,7 @@ class Papers(Section):
         In the table, the results for which we have a value of our own come first.
         """
         rows = python_rows(self.tables["papers"])
+        # The order of topics: those that have a chart, then the others alphabetically.
         topics = list(dict.fromkeys([*_AXIS_LABELS, *sorted(row["topic"] for row in rows)]))
         rows.sort(key=lambda row: (row["our_value"] is None, topics.index(row["topic"])))
         compared = [row for row in rows if None not in (row["value"], row["our_value"])]

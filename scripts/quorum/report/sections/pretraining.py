@@ -108,7 +108,10 @@ class Pretraining(Section):
 def compare(
     tables: Mapping[str, pd.DataFrame], from_scratch: str, pretrained: str
 ) -> Comparison | None:
-    """Compare two experiments by the measure of their task; None if they weren't scored."""
+    """Compare two experiments by the measure of their task; None if they weren't scored.
+
+    That is the first of `TASK_MEASURES` for which both have scores on the same samples.
+    """
     for measure in TASK_MEASURES:
         if measure.table not in tables:
             continue
@@ -134,9 +137,11 @@ def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:
     """
     diffs = runs.groupby("experiment", sort=False)["diff"].first()
     changes = {name: json.loads(diff) for name, diff in diffs.items()}
+    # `changes` has each experiment's changes to the block `train_model`, and `weights` gets the
+    # weights that it starts from: "" if from scratch.
     weights = {}
     for name, block in changes.items():
-        # Taken out, so that the remaining changes can be compared.
+        # This removes the setting from `changes`, so that twins are equal in what remains.
         start_from = block.pop("start_from", None) or {}
         weights[name] = start_from.get("weights") or ""
     pairs = []

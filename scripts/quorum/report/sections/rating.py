@@ -42,15 +42,15 @@ class Ratings(Section):
         """Return a forest plot of each predictor's AUROC over pairs of similar volume."""
         # A subject such as `model - diameter` is the difference between two predictors.
         is_difference = summary["subject"].str.contains(" - ")
-        areas = summary[(summary["measure"] == "auroc_like_volume") & ~is_difference]
-        subjects = list(areas["subject"].unique())
+        aurocs = summary[(summary["measure"] == "auroc_like_volume") & ~is_difference]
+        subjects = list(aurocs["subject"].unique())
         intervals = []
-        for row in python_rows(areas):
+        for row in python_rows(aurocs):
             subject = self.terms.code_label("subject", row["subject"])
             label = f"{subject}, {self._run_label(row['experiment'], row['mask_source'])}"
-            intervals.append(
-                charts.Interval(label, estimate_in(row), subjects.index(row["subject"]))
-            )
+            estimate = estimate_in(row)
+            color = subjects.index(row["subject"])
+            intervals.append(charts.Interval(label, estimate, color))
         return charts.intervals(
             "rating-like-volume",
             "Suspicion at similar volume",

@@ -93,7 +93,10 @@ class Gallery(Section):
         return f"dice_{self.inputs.shown_experiment}"
 
     def _sample_table(self) -> Table:
-        """Return one row per sample with all that is known of it, the worst results first."""
+        """Return one row per sample with all that is known of it, the worst results first.
+
+        The table ends after `_MAX_SAMPLES` rows.
+        """
         frame, headings = self._stored_columns()
         if "splits" in self.tables:
             parts = self.tables["splits"].set_index("patient_id")["part"]
@@ -107,6 +110,7 @@ class Gallery(Section):
         caption = f"All {self.terms.samples}"
         if len(rows) > _MAX_SAMPLES:
             caption = f"The worst {_MAX_SAMPLES} of {len(rows)} {self.terms.samples}"
+        # A column that was added twice keeps its first place and its last heading.
         unique_headings = list({heading.key: heading for heading in headings}.values())
         table = make_table(
             "samples", caption, rows[:_MAX_SAMPLES], unique_headings, terms=self.terms

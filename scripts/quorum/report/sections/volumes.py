@@ -43,7 +43,7 @@ class Volumes(Section):
         scores = scores[scores["experiment"] == row["experiment"]]
         volumes = scores.groupby("sample_id")[["volume_mm3", "volume_error_mm3"]].mean()
         errors = volumes["volume_error_mm3"]
-        # Halfway between the model's volume and that of the consensus.
+        # An error is the model's volume minus that of the consensus, so this is the mean of both.
         means = volumes["volume_mm3"] - errors / 2
         unit = self.terms.volume
         if row["scale"] == "percent":

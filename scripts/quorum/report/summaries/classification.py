@@ -29,7 +29,10 @@ class ClassificationSummary(Summary):
     table = "classifier_summary"
 
     def summarize(self, results: pd.DataFrame) -> MainResult:
-        """Return the main classifier's result over all folds."""
+        """Return the main classifier's result over all folds.
+
+        It is the accuracy if each sample has exactly one class, and otherwise the AUROC.
+        """
         # The rows without a fold are those that pool all runs.
         pooled = results[results["fold"].isna()].dropna(subset="value")
         experiment = self.inputs.main_experiment(pooled["experiment"])
@@ -72,6 +75,7 @@ class ClassificationSummary(Summary):
         all experiments' rows over all folds, and `rows` this experiment's.
         """
         classes = rows["class"].unique().tolist()
+        # A group has one row per class.
         groups = pooled[pooled["measure"] == "auroc"].groupby(["subject", "experiment"], sort=False)
         aurocs = groups[["value", "low", "high"]].mean().astype(float).reset_index()
         if len(classes) > 1:

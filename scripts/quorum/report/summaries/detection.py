@@ -33,12 +33,14 @@ class DetectionSummary(Summary):
         """Return the main detector's result, with its FROC curve."""
         # LUNA16's competition performance metric (CPM): the mean sensitivity over the FROC curve.
         cpm = results.groupby(["experiment", "subject"])["sensitivity"].mean().rename("cpm")
+        # Each curve's point at one false positive per scan, with the curve's CPM beside it.
         points = results[results["false_positives_per_scan"] == OPERATING_RATE]
         points = points.rename(columns={"sensitivity": "value"}).merge(cpm.reset_index())
         experiment = self.inputs.main_experiment(points["experiment"])
         by_subject = points[points["experiment"] == experiment].set_index("subject")
         network = by_subject.loc["network"]
         blobs = by_subject.loc["blobs"]
+        # The figure shows the whole network and the blob detector, not the first stage alone.
         curves = results[
             (results["experiment"] == experiment) & (results["subject"] != "first_stage")
         ]

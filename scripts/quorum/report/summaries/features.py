@@ -31,7 +31,7 @@ class FeaturesSummary(Summary):
         if learned["measure"] == "accuracy":
             achievement = f"is right in {score} of cases"
             measure = "right answers, %"
-        else:
+        else:  # the only other measure, `auroc_like_volume`
             achievement = f"ranks {score} of pairs of similar volume as radiologists do"
             measure = "pairs in the radiologists’ order, %"
         return MainResult(

@@ -43,12 +43,14 @@ class Labels(NamedTuple):
 def read_labels(samples: SampleSet, label: str | Sequence[str]) -> Labels:
     """Return the targets of all samples for `ClassificationConfig.label`.
 
+    The label names a column of classes, a rule in `RULES` that turns the readers' ratings of
+    malignancy into two classes, or several columns of 0 or 1.
+
     Raises:
         InputError: If the label is neither a column of single values nor a rule for the ratings.
     """
     columns = sorted(name for name, values in samples.columns.items() if values.ndim == 1)
     if not isinstance(label, str):
-        # Several labels, each a column of 0 or 1.
         for name in label:
             check_name(name, columns, "label", _FIX)
         target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)

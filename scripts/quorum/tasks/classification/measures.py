@@ -152,14 +152,18 @@ def average_precision(is_true: BoolArray, probability: FloatArray, weights: IntA
     It is nan for a row without a positive sample.
     """
     order = np.argsort(-probability, kind="stable")
-    # One threshold for each distinct probability. The counts are (1 + resamples, thresholds).
-    last_of_ties = np.append(np.flatnonzero(np.diff(probability[order])), len(order) - 1)
+    # Each distinct probability is a threshold. It calls the samples in `order` up to the last one
+    # with that probability: the one before the next drop, or the very last.
+    before_drops = np.flatnonzero(np.diff(probability[order]))
+    last_of_ties = np.append(before_drops, len(order) - 1)
+    # The counts are (1 + resamples, thresholds).
     num_called = weights[:, order].cumsum(1)[:, last_of_ties]
     num_hits = (weights * is_true)[:, order].cumsum(1)[:, last_of_ties]
     new_hits = np.diff(num_hits, axis=1, prepend=0)
+    num_positives = num_hits[:, -1]
     with np.errstate(invalid="ignore"):
         precisions = np.nan_to_num(num_hits / num_called)
-        averages: FloatArray = (new_hits * precisions).sum(1) / num_hits[:, -1]
+        averages: FloatArray = (new_hits * precisions).sum(1) / num_positives
     return averages
 
 

@@ -184,6 +184,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         logits = self.predict_logits(predict, store)
         probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
         if self.is_exclusive:
+            # Each sample is called its most probable class, whatever the thresholds.
             is_called = np.arange(self.num_outputs()) == probabilities.argmax(1)[:, None]
         else:
             is_called = probabilities >= calibration.thresholds

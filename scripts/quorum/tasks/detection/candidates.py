@@ -68,6 +68,7 @@ def stage_maps(
             such a voxel can shift by one in the mirror image.
     """
     depth, height, width = inputs.shape[2:]
+    # Each side grows at its end to the next multiple of `divisor`; `pad` takes x first.
     padding = [0, -width % divisor, 0, -height % divisor, 0, -depth % divisor]
     inputs = torch.nn.functional.pad(inputs, padding, mode="replicate")
 
@@ -79,7 +80,8 @@ def stage_maps(
             maps = for_averaging(predict(inputs.flip(dimensions)).flip(dimensions))
             total = total + maps
             num_flips += 1
-            # Such a network gives most voxels a probability of exactly 0.
+            # A network that scores only single voxels gives most a probability of exactly 0. For
+            # it, the loop ends after the first pass, which is the unflipped one.
             scores_single_voxels = (maps[:, 0] == 0).float().mean() > 0.5
             if scores_single_voxels:
                 break
@@ -135,8 +137,9 @@ def relative_to_clutter(probabilities: FloatArray) -> FloatArray:
     by as much as it falls short. A faint spot means more in a clear lung than among scars or noise,
     as in radar (Rohling 1983, doi 10.1109/TAES.1983.309350).
     """
-    logits = np.sort(_clipped_logits(probabilities[probabilities < 0.5]))[::-1]
-    padded_logits = np.append(logits, [TYPICAL_CLUTTER_LOGIT] * NUM_CLUTTER_CANDIDATES)
+    highest_first = np.sort(_clipped_logits(probabilities[probabilities < 0.5]))[::-1]
+    # If the scan has too few such candidates, typical ones fill the gap.
+    padded_logits = np.append(highest_first, [TYPICAL_CLUTTER_LOGIT] * NUM_CLUTTER_CANDIDATES)
     clutter = min(padded_logits[:NUM_CLUTTER_CANDIDATES].mean(), MAX_CLUTTER_LOGIT)
     adjusted: FloatArray = expit(logit(probabilities) + TYPICAL_CLUTTER_LOGIT - clutter)
     return adjusted
@@ -208,21 +211,24 @@ def _local_maxima(heat: FloatArray, region: BoolArray) -> IntArray:
     highest = highest_near(torch.from_numpy(heat)[None, None], PEAK_WINDOW_VOX)[0, 0].numpy()
     is_peak = (heat == highest) & region & (heat > 0)
     order = np.argsort(-heat[is_peak], kind="stable")
+    # Twice as many as needed, because repeated ones are removed below.
     peaks = np.argwhere(is_peak)[order[: 2 * MAX_CANDIDATES]]
     # Neighbours can be equally high, above all in bf16: the first one counts.
     are_neighbours = np.abs(peaks[:, None] - peaks).max(2) <= PEAK_WINDOW_VOX // 2
-    is_repeated = np.triu(are_neighbours, 1).any(0)
-    distinct_peaks: IntArray = peaks[~is_repeated][:MAX_CANDIDATES]
+    has_earlier_neighbour = np.triu(are_neighbours, 1).any(0)
+    distinct_peaks: IntArray = peaks[~has_earlier_neighbour][:MAX_CANDIDATES]
     return distinct_peaks
 
 
 def _centers_of_mass(heat: FloatArray, peaks: IntArray) -> FloatArray:
     """Return the centre of mass of the 3 x 3 x 3 voxels around each peak: (n, 3)."""
+    # From a voxel to itself and each of its neighbours: (27, 3), from -1 to 1.
     offsets = np.indices((3, 3, 3)).reshape(3, -1).T - 1
     padded_voxels = peaks[:, None] + offsets + 1  # indices into the map after padding it by 1
-    masses = np.pad(heat, 1)[tuple(padded_voxels.transpose(2, 0, 1))]
-    total_masses = np.maximum(masses.sum(1, keepdims=True), 1e-12)
-    centers: FloatArray = peaks + (masses @ offsets) / total_masses
+    z, y, x = padded_voxels.transpose(2, 0, 1)
+    nearby_heat = np.pad(heat, 1)[z, y, x]  # (n, 27)
+    total_heat = np.maximum(nearby_heat.sum(1, keepdims=True), 1e-12)
+    centers: FloatArray = peaks + (nearby_heat @ offsets) / total_heat
     return centers
 
 

@@ -142,7 +142,9 @@ def froc(
 
     generator = np.random.default_rng(seed)
     draws = generator.multinomial(num_patients, np.full(num_patients, 1 / num_patients), resamples)
+    # `draws` (resamples, patients) says how often each patient counts, and with them their scans.
     resampled = np.sort(sensitivities(matches, draws[:, patient_of_scan]), axis=0)
+    # Each rate's sensitivities are sorted, so a percentile is a row; none is interpolated.
     low, high = (resampled[int(percentile / 100 * resamples)] for percentile in INTERVAL)
     return table.assign(low=low, high=high)
 
@@ -161,7 +163,8 @@ def sensitivities(matches: Matches, scan_weights: IntArray) -> FloatArray:
     probabilities = detections["probability"].to_numpy(float)
     is_hit = detections["is_hit"].to_numpy(bool)
     scans = detections["scan"].to_numpy(int)
-    # Equally probable detections make a single point of the curve.
+    # Equally probable detections make a single point of the curve, at the last of them. The very
+    # last detection, if there is any, always makes a point.
     is_last_of_tie = np.append(probabilities[1:] != probabilities[:-1], len(detections) > 0)
     points = np.flatnonzero(is_last_of_tie)
 

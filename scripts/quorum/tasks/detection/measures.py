@@ -75,8 +75,8 @@ def summarize(scores: pd.DataFrame, *, resamples: int, seed: int) -> dict[str, p
             scores.loc[tables.excluded.index, "outcome"] = "not_counted"
 
         if scores["num_readers"].gt(0).any():
-            curve = _froc_against_other_readers(tables, patient_of_scan, resamples, seed)
-            reader_rows.append(curve.assign(subject=subject))
+            against_others = _froc_against_other_readers(tables, patient_of_scan, resamples, seed)
+            reader_rows.append(against_others.assign(subject=subject))
 
     summary = {
         "detections": scores,
@@ -123,6 +123,7 @@ def threshold_at(matches: Matches, rate: float) -> float:
     num_allowed = int(rate * len(matches.num_nodules))
     if len(false_positives) <= num_allowed:
         return 0.0
+    # The most probable come first, so the threshold lies just above the first that is too many.
     return float(np.nextafter(false_positives[num_allowed], np.inf))
 
 

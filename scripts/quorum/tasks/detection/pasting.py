@@ -61,11 +61,16 @@ def cut_patch(image_hu: FloatArray, boxes: FloatArray) -> Patch | None:
     voxel_centers = np.moveaxis(np.indices(cube_hu.shape), 0, -1) + start + 0.5
     beyond_ball_vox = np.linalg.norm(voxel_centers - centers_vox[nearest], axis=-1) - radius_vox
     shell_hu = cube_hu[(beyond_ball_vox > 0) & (beyond_ball_vox < _FADE_VOX)]
+    # Too little air around the nodule means that it lies at the wall.
     if (shell_hu < AIR_HU).mean() < _MIN_AIR_SHARE:
         return None
     lung_hu = np.median(shell_hu)
+    # 1 up to the middle of the shell, then falling to 0 at its outer edge.
     fade = np.interp(beyond_ball_vox, (_FADE_VOX / 2, _FADE_VOX), (1, 0))
-    return Patch(fade * (cube_hu - lung_hu) / (TISSUE_HU - lung_hu), box - np.tile(start, 2))
+    # On a scale from 0 for the surrounding lung to 1 for tissue.
+    tissue_share = fade * (cube_hu - lung_hu) / (TISSUE_HU - lung_hu)
+    box_in_cube = box - np.tile(start, 2)
+    return Patch(tissue_share, box_in_cube)
 
 
 def paste_into_crop(
@@ -100,6 +105,7 @@ def paste_into_crop(
         is_ground_glass = rng.random() < _GROUND_GLASS_SHARE
         density = rng.uniform(*_GROUND_GLASS_DENSITY_RANGE) if is_ground_glass else 1.0
         cube = _cube(start, side)
+        # Each voxel rises by a share of what it lacks to be tissue; denser voxels stay as they are.
         image_hu[cube] += density * patch.tissue * np.maximum(TISSUE_HU - image_hu[cube], 0)
         is_free[cube] = False
         pasted_boxes[index] = patch.box + np.tile(start, 2)

@@ -44,17 +44,20 @@ def heat_maps(boxes: Tensor, crop_vox: Sequence[int]) -> Tensor:
     """
     low = boxes[..., :3].float()
     high = boxes[..., 3:].float()
+    # Midway between the first voxel, `low`, and the last, `high - 1`.
     centers = (low + high - 1) / 2
     diameters = (high - low).mean(-1, keepdim=True)
     sigmas = (_SIGMA_PER_RADIUS / 2 * diameters).clamp(_MIN_SIGMA_VOX, _MAX_SIGMA_VOX)
+    # Only nodules within 3 sigmas of the crop are drawn. Rows of nan fail both comparisons.
     is_near = (centers > -3 * sigmas) & (centers < torch.tensor(crop_vox) + 3 * sigmas)
 
     heat = torch.zeros(len(boxes), 2, *crop_vox)
     for row, nodule in is_near.all(-1).nonzero().tolist():
         twice_variance = 2 * sigmas[row, nodule] ** 2
         gaussian = _gaussian(centers[row, nodule], twice_variance, crop_vox)
-        heat[row, 0].clamp_(min=gaussian)
-        heat[row, 1] += gaussian / (torch.pi * twice_variance) ** 1.5
+        heat[row, 0].clamp_(min=gaussian)  # the maximum of the two, in place
+        integral = (torch.pi * twice_variance) ** 1.5
+        heat[row, 1] += gaussian / integral
     return heat
 
 

@@ -134,14 +134,15 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
 
         The first `batch_size` are near nodules, or anywhere in the lungs. The next `screened_crops`
         are anywhere in the lungs, to be searched for false positives. The rest are centred on the
-        nodules that `make_batch` cuts out and pastes.
+        nodules that `make_batch` cuts out and pastes: the donors.
         """
         generator = key.rng(Stream.NODULES)
         num_crops = self.settings.batch_size + self.config.screened_crops
         draw = random_draw(store, self._choose_samples(store, key), self.settings, key)
         crop = np.array(self.settings.train_crop_vox)
         for row, sample in enumerate(draw.sample.tolist()):
-            if row >= num_crops:
+            is_donor = row >= num_crops
+            if is_donor:
                 box = _choose_box(store, sample, generator, nodule_share=1)
                 offset = np.zeros(3)
             else:
@@ -179,6 +180,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         heat, normalised_heat = batch.heat.chunk(2, 1)
         cross_entropy = binary_cross_entropy_with_logits(logits, heat, reduction="none")
         focal_loss = cross_entropy * (heat - logits.sigmoid()) ** 2
+        # Background weighs 1 per voxel, and each nodule `_NODULE_WEIGHT` in all, whatever its size.
         voxel_weights = 1 - heat + _NODULE_WEIGHT * normalised_heat
         loss = (focal_loss * voxel_weights * batch.is_valid).sum() / len(heat)
 
@@ -226,6 +228,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         rows = self.detect(predict, _first_scans(stores.validation), is_final=True)
         tables = measures.as_luna16(rows, "network")
         is_hit = measures.find_outcomes(tables.candidates, tables.nodules).is_hit
+        # Candidates on nodules that too few readers saw are neither right nor wrong.
         is_counted = ~measures.find_outcomes(tables.candidates, tables.excluded).is_hit
         probabilities = tables.candidates[_stage_columns(rows)].to_numpy(float)
         weights = weigh_stages(probabilities[is_counted], is_hit[is_counted])
@@ -308,13 +311,14 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         # For scans, the mask `readers` holds the lungs.
         lungs = ((crops.masks["readers"][:, 0] > 0) & crops.is_valid).cpu().numpy()
         own_boxes = boxes.numpy()
+        # The rows of each receiving crop's donors: (batch_size, pasted_per_crop).
         donors = np.arange(num_crops, len(images_hu)).reshape(batch_size, -1)
 
         new_boxes = np.full((num_crops, self.config.pasted_per_crop, 6), np.nan)
         for row in range(num_crops):
             own_donors = donors[row] if row < batch_size else []
-            cut_outs = [cut_patch(images_hu[donor], own_boxes[donor]) for donor in own_donors]
-            patches = [patch for patch in cut_outs if patch]
+            attempts = [cut_patch(images_hu[donor], own_boxes[donor]) for donor in own_donors]
+            patches = [patch for patch in attempts if patch]
             images_hu[row], new_boxes[row, : len(patches)] = paste_into_crop(
                 images_hu[row], patches, rng, lungs=lungs[row], boxes=own_boxes[row]
             )
@@ -328,7 +332,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         is_nodule = np.isfinite(boxes[:, 0])  # rows of nan are padding
         low = boxes[is_nodule, :3]
         high = boxes[is_nodule, 3:]
-        return self._rows_at(scan, (low + high - 1) / 2, "nodule").assign(
+        centers_vox = (low + high - 1) / 2  # `high` is exclusive
+        return self._rows_at(scan, centers_vox, "nodule").assign(
             diameter_mm=((high - low) * self.run.spacing_zyx_mm).mean(1),
             num_readers=scan.columns["marked_by"][0].numpy()[is_nodule],
             texture=scan.columns["texture"][0].numpy()[is_nodule],

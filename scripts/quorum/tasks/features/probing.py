@@ -366,6 +366,7 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         values = np.array(by_run)  # (run, 1 + resamples)
         # Another stream of random numbers than that of the patients.
         generator = np.random.default_rng([bootstrap.seed, 1])
+        # Each column is a resample, and lists the runs that it averages.
         drawn_runs = generator.integers(len(values), size=values.shape)
         drawn_runs[:, 0] = range(len(values))  # the data have each run once
         means: FloatArray = np.take_along_axis(values, drawn_runs, axis=0).mean(0)

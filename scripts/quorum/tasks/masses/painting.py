@@ -86,6 +86,7 @@ def make_canvas(image_hu: Array, lungs: BoolArray, is_known: BoolArray) -> Canva
         lungs: The lungs' convex hulls.
         is_known: The voxels that hold no real lesion.
     """
+    # Closing the air takes in the vessels. The margin keeps it from eroding the scan's borders.
     margin = _VESSEL_VOX + 1
     padded_air = np.pad(lungs & (image_hu < AIR_HU), margin)
     closed = ndimage.binary_closing(padded_air, iterations=_VESSEL_VOX)
@@ -128,8 +129,10 @@ def _random_crop(scan: Canvas, crop_vox: Sequence[int], rng: np.random.Generator
     lung_voxels = np.argwhere(scan.lung_share.numpy() > 0.5)
     center_vox = lung_voxels[rng.integers(len(lung_voxels))] + rng.normal(0, _CENTER_SIGMA_VOX, 3)
     angles = _normal((3, 3), rng) * _ROTATION_SIGMA_RAD
+    # The exponential of an antisymmetric matrix is a rotation.
     rotation = torch.linalg.matrix_exp(angles - angles.T)
-    matrix = rotation * torch.from_numpy(rng.uniform(*_STRETCH_RANGE, 3)).float()
+    stretch_by_axis = torch.from_numpy(rng.uniform(*_STRETCH_RANGE, 3)).float()
+    matrix = rotation * stretch_by_axis
 
     offsets_vox = _voxel_indices(crop_vox) - torch.tensor(crop_vox) / 2
     sources_vox = offsets_vox @ matrix.T + torch.from_numpy(center_vox).float()
@@ -153,6 +156,7 @@ def _random_blob(
 ) -> Tensor:
     """Return the share of each voxel that a lobulated ellipsoid with a soft edge fills."""
     mean_radius_mm = float(np.exp(rng.uniform(*np.log(_RADIUS_RANGE_MM))))
+    # The radius varies from place to place: coarse noise (5 knots) makes lobes, fine noise bumps.
     lobes = _LOBULATION * _smooth_noise(crop_vox, 5, rng)
     bumps = rng.uniform(*_ROUGHNESS_RANGE) * _smooth_noise(crop_vox, 14, rng)
     radius_mm = mean_radius_mm * (1 + lobes + bumps)
@@ -160,7 +164,9 @@ def _random_blob(
     distortion = torch.eye(3) + _ELONGATION * _normal((3, 3), rng)
     distance_mm = spacing_mm * ((_voxel_indices(crop_vox) - center_vox) @ distortion).norm(dim=-1)
     depth_mm: Tensor = radius_mm - distance_mm
-    return (depth_mm / rng.uniform(*_EDGE_WIDTH_RANGE_MM) + 0.5).clamp(0, 1)
+    edge_width_mm = rng.uniform(*_EDGE_WIDTH_RANGE_MM)
+    # The share rises from 0 to 1 across the edge, and is one half on the surface.
+    return (depth_mm / edge_width_mm + 0.5).clamp(0, 1)
 
 
 def _random_tissue(crop_vox: Sequence[int], rng: np.random.Generator) -> Tensor:
@@ -176,6 +182,7 @@ def _vary_scanner(image_hu: Tensor, rng: np.random.Generator) -> Tensor:
     is_soft_tissue = image_hu > _SOFT_TISSUE_ABOVE_HU
     image_hu = image_hu + is_soft_tissue * rng.uniform(0, _MAX_TISSUE_VARIATION_HU) * variation
 
+    # A positive weight blurs, and a negative one sharpens.
     image_hu = image_hu.lerp(_local_mean(image_hu, (3, 3, 3)), rng.uniform(*_BLUR_RANGE))
     if rng.random() < _THICK_SLICES_SHARE:
         image_hu = image_hu.lerp(_local_mean(image_hu, (3, 1, 1)), rng.random())

@@ -81,6 +81,7 @@ def mass_map(
     """Return the result of `predict_masses` for an image (z, y, x) of any size, in its shape."""
     depth, height, width = image_hu.shape
     divisor = side_divisor(settings)
+    # Each side grows at its end to the next multiple of `divisor`; `pad` takes x first.
     padding = [0, -width % divisor, 0, -height % divisor, 0, -depth % divisor]
     padded = functional.pad(image_hu[None, None].float(), padding, mode="replicate")
     with torch.inference_mode():

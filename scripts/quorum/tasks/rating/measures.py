@@ -72,6 +72,7 @@ def summarize(
     rows = []
     for (mask_source, rating), group in scores.groupby(["mask_source", "rating"], sort=False):
         runs = [_measure_run(run, rating == SUSPICION, bootstrap) for run in split_repeats(group)]
+        # Every run lists the same measures in the same order, so this is one measure of all runs.
         for results in zip(*runs, strict=True):
             rows.append({"mask_source": mask_source, "rating": rating, **_average_runs(results)})
     return {
@@ -139,9 +140,11 @@ def correlation(first: ArrayLike, second: ArrayLike, weights: IntArray) -> Float
     mean_x, mean_y = np.stack([x, y]) @ weights.T / total
     mean_xx, mean_xy, mean_yy = np.stack([x * x, x * y, y * y]) @ weights.T / total
     covariance = mean_xy - mean_x * mean_y
-    variances = (mean_xx - mean_x * mean_x) * (mean_yy - mean_y * mean_y)
+    variance_x = mean_xx - mean_x * mean_x
+    variance_y = mean_yy - mean_y * mean_y
+    variance_product = variance_x * variance_y
     with np.errstate(invalid="ignore", divide="ignore"):
-        correlations: FloatArray = covariance / np.sqrt(variances)
+        correlations: FloatArray = covariance / np.sqrt(variance_product)
     return correlations
 
 
@@ -247,11 +250,12 @@ def _aurocs_for_other_readers(scores: pd.DataFrame, weights: IntArray) -> list[_
     num_readers = scores["reader_values"].map(len).min()
     if num_readers < 2:
         return []
+    # Each prediction is (nodules, readers); a nodule with more readers keeps only its first ones.
+    # The model's is the same for every reader, and `predictions["reader"]` holds their ratings.
     predictions = {"model": np.column_stack([scores["predicted"]] * num_readers)}
     for subject, column in _READER_PREDICTORS.items():
         predictions[subject] = np.array([values[:num_readers] for values in scores[column]], float)
 
-    # Each prediction is (nodules, readers).
     areas: dict[str, list[FloatArray]] = {subject: [] for subject in predictions}
     for reader in range(num_readers):
         others_median = np.median(np.delete(predictions["reader"], reader, axis=1), axis=1)

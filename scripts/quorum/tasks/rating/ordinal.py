@@ -67,14 +67,15 @@ def moments(shares: FloatArray | Tensor) -> Moments:
     spreads = []
     for row in range(len(RATINGS)):
         shares_of_rating = np.asarray(shares, float)[:, row == _ROW_OF_STEP]
-        # A network's shares needn't fall from step to step, as real ones do.
+        # A network's shares needn't fall from step to step, as real ones do, so each is capped
+        # at the one before.
         survival = np.minimum.accumulate(shares_of_rating, axis=1)
-        # The first two moments of the rating minus 1: passing step k (from 0) adds 1 to that, and
-        # 2 k + 1 to its square.
-        mean = survival.sum(1)
+        # A rating is 1 plus the number of steps that it passes. Passing step k (from 0) takes that
+        # number from k to k + 1, so it adds 1 to the number, and 2 k + 1 to its square.
+        mean_passed = survival.sum(1)
         mean_square = survival @ (2 * np.arange(survival.shape[1]) + 1)
-        means.append(1 + mean)
-        spreads.append(np.sqrt(np.maximum(mean_square - mean**2, 0)))
+        means.append(1 + mean_passed)
+        spreads.append(np.sqrt(np.maximum(mean_square - mean_passed**2, 0)))
     return Moments(np.stack(means, 1), np.stack(spreads, 1))
 
 

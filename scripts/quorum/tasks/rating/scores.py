@@ -134,7 +134,8 @@ def _diameters_px(readers: ReaderBits) -> FloatArray:
     for reader in range(MAX_READERS):
         is_inside = (bits >> reader & 1) > 0
         if is_inside.any():
-            # The voxels are sorted by slice, so each slice's extremes are those of a run of them.
+            # The voxels are sorted by slice, so a slice starts wherever z changes. `reduceat` takes
+            # the extreme from each start to the next: (slice, angle).
             slice_starts = np.flatnonzero(np.diff(z[is_inside], prepend=-1))
             highest = np.maximum.reduceat(projections[is_inside], slice_starts)
             lowest = np.minimum.reduceat(projections[is_inside], slice_starts)

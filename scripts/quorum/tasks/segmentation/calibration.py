@@ -187,7 +187,7 @@ def _best_operating_point(
     means = {choice: float(dice[choice].nanmean()) for choice in choices}
     best_dice = dice[max(choices, key=means.__getitem__)]
     equals = [choice for choice in choices if is_as_good(dice[choice], best_dice)]
-    # The choices with the fewest steps come first.
+    # The first with `component`, or else the first of all: those with the fewest steps come first.
     chosen = next((choice for choice in equals if "component" in steps_of(choice)), equals[0])
     return OperatingPoint(
         threshold=best_thresholds[chosen],

@@ -57,9 +57,11 @@ class _BilateralGrid:
         intensities = (image.ravel() - image.min()) / _APPEARANCE_SIGMA_INTENSITY
         # Each voxel's place in the grid, whose cells are one sigma wide: (4, voxel).
         self._coordinates = np.stack([*positions, intensities]) + _GRID_MARGIN
+        # The highest coordinate lies between the cells int(max) and int(max) + 1, hence the 2.
         self._shape = tuple(int(axis.max()) + 2 + _GRID_MARGIN for axis in self._coordinates)
         nearest_cells = np.floor(self._coordinates + 0.5).astype(int)
         self._cell_indices = np.ravel_multi_index(tuple(nearest_cells), self._shape)
+        # How many voxels each cell holds after the blur, to turn its sum into a mean.
         self._weights = np.maximum(self._splat_and_blur(np.ones(image.shape)), 1e-9)
 
     def average(self, values: FloatArray) -> FloatArray:

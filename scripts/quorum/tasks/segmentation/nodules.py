@@ -127,11 +127,11 @@ def crop_probability(
             images.append(inputs[:, 0])
             probabilities.append(to_probability(predict(inputs), temperature))
 
-    unflipped = [
+    flipped_back = [
         probability.flip(_flipped_axes(flip, first_axis=0))
         for probability, flip in zip(torch.cat(probabilities), all_flips.tolist(), strict=True)
     ]
-    by_crop = torch.stack(unflipped).reshape(len(crop_starts), len(flips), *settings.crop_vox)
+    by_crop = torch.stack(flipped_back).reshape(len(crop_starts), len(flips), *settings.crop_vox)
     unflipped_images = torch.cat(images)[:: len(flips)]
     return by_crop.mean(1), unflipped_images
 

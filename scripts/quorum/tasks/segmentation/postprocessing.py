@@ -30,7 +30,8 @@ def postprocess_probability(
 ) -> FloatArray:
     """Return a probability that gives the post-processed mask when it is thresholded.
 
-    Voxels that post-processing removes get 0, and those that it adds get the threshold.
+    Voxels that post-processing removes get 0, and those that it adds get the threshold. If no
+    voxel reaches the threshold, `threshold_mask` may lower it; its voxels then count as added.
 
     Args:
         probability: The network's output: (z, y, x).

@@ -58,10 +58,12 @@ def make_targets(
     elif target == "majority":
         values = majority_mask(readers, present)
     else:
-        # The share of the readers who drew each voxel.
+        # The target `soft`: the share of the readers who drew each voxel.
         num_readers = count_bits(present)[:, None, None, None]
         values = count_bits(readers).div_(num_readers)[:, None]
-    return Targets(values, torch.ones((len(readers), 1, 1, 1, 1), device=readers.device))
+    # These targets have one channel, which counts in every sample.
+    has_reader = torch.ones((len(readers), 1, 1, 1, 1), device=readers.device)
+    return Targets(values, has_reader)
 
 
 def majority_mask(readers: Tensor, present: Tensor) -> Tensor:

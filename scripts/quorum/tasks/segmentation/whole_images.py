@@ -41,11 +41,13 @@ def oversample_foreground(
     """Move some of a draw's crops near the foreground, in place. The others stay random."""
     crop = np.array(crop_vox)
     max_offset = crop // _NEAR_DIVISOR
-    for row in range(math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)):
+    num_moved = math.ceil(len(draw.sample) / _CROPS_PER_FOREGROUND_CROP)
+    for row in range(num_moved):
         voxels = foreground_voxels(store, int(draw.sample[row]))
         if len(voxels):
             offset = generator.integers(-max_offset, max_offset + 1)
-            start = voxels[generator.integers(len(voxels))] + offset - crop // 2
+            center = voxels[generator.integers(len(voxels))] + offset
+            start = center - crop // 2
             draw.start[row] = torch.from_numpy(np.clip(start, 0, store.shape_vox - crop))
 
 

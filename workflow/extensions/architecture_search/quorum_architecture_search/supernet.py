@@ -109,7 +109,11 @@ class SupernetTask(NoduleTask):
 
 
 def search(task: SupernetTask, stores: Stores, config: SearchSkipsConfig) -> list[Trial]:
-    """Train the supernet in both phases; return the architectures that evolution then tried."""
+    """Train the supernet in both phases; return the architectures that evolution then tried.
+
+    Each phase has `config.num_steps`. The first learns which skips each node prefers. The second
+    trains random subsets of the preferred skips, among which evolution then searches.
+    """
     trainer = Trainer(task, stores, launch())
     steps = Steps(task, stores.train, task.run.seed)
     for number in progress(range(2 * config.num_steps), "steps"):

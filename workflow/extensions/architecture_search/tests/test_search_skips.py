@@ -91,6 +91,7 @@ def test_evolution_finds_what_is_rewarded_and_keeps_to_the_candidates():
 
     def score(skips):
         assert skips <= set(candidates)
+        # The share of the skips that are rightly in or rightly out.
         return 1 - len(skips ^ rewarded) / len(candidates)
 
     trials = evolve(score, candidates, population=12, generations=12, rng=np.random.default_rng(0))
@@ -105,6 +106,7 @@ def test_the_search_writes_an_experiment_that_can_be_planned(tmp_path):
     experiment = cohort.write_experiment("bixnas", network=NETWORK)
     architecture, tried = run_search(cohort, experiment, tmp_path)
 
+    # The numbers in the header are the settings in `run_search`.
     header = [line for line in architecture.read_text().splitlines() if line.startswith("# ")]
     assert "on phantom nodules" in header[0]
     assert "2 for validation (fold 0 of" in header[1]

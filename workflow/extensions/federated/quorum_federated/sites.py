@@ -175,6 +175,7 @@ def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:
     settings = task.settings
     strategy = FederatedConfig.of(settings)
     total = sum(counts.values())
+    # Each site's share of the steps is its share of the samples, but at least one step per round.
     steps = {
         name: max(strategy.rounds, round(settings.max_steps * count / total))
         for name, count in counts.items()
@@ -260,7 +261,10 @@ def _history_row(
     counts: Mapping[str, int],
     round_number: int,
 ) -> HistoryRow:
-    """Return a round's loss and learning rate: the sites' means, weighted by their samples."""
+    """Return a round's loss and learning rate: the sites' means, weighted by their samples.
+
+    Its `step` and `epoch` count all sites together, at the end of the round (numbered from 0).
+    """
     total = sum(counts.values())
     step = settings.max_steps * (round_number + 1) // FederatedConfig.of(settings).rounds
     row: HistoryRow = {"step": step, "epoch": step * settings.batch_size // total}

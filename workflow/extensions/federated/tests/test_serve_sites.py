@@ -103,6 +103,7 @@ def train(keys, behaviours: dict[str, str], *, invited=None, minutes=5.0) -> Tra
     ):
         sites = json.loads(outcome(sites_process).stdout)
         server = outcome(server_process)
+    # `Explosive` in scripted_sites.py prints this if the server unpickles what a site sent.
     assert "unpickled" not in server.stdout
     if server.returncode == 0:
         return Training(json.loads(out_record.read_text()), None, sites)
@@ -306,7 +307,8 @@ def test_two_machines_end_with_the_weights_of_one_machine(keys, cohort, tmp_path
             stack.enter_context(serving(keys, address, samples_by_site, tmp_path / "record.json"))
         ]
         for name in samples_by_site:
-            # A machine is one site, whatever its scanners are called. It holds out all others here.
+            # A machine is one site, whatever its scanners are called. The other machine's patients
+            # are moved to the held-out fold 0, so that this one doesn't train on them.
             site_splits = splits.assign(site=SITE)
             site_splits.loc[splits["site"] != name, "part"] = "fold0"
             site_splits.to_csv(tmp_path / f"{name}.csv", index=False)

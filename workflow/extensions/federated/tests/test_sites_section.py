@@ -34,7 +34,7 @@ def test_the_report_shows_dice_by_site_in_cross_validation_only():
     tables = {name: pd.DataFrame(table) for name, table in tables.items()}
     _, dice = Sites(ReportInputs(tables=tables)).build().tables
     row = next(row for row in dice.rows if row["experiment"] == "net")
-    # 30 nodules with a Dice of 0.8, and 10 with 0.6.
+    # 30 nodules with a Dice of 0.8, and 10 with 0.6. The test set's rows would lower the mean.
     assert row["overall"] == pytest.approx(0.75)
     assert type(row["overall"]) is float, "otherwise, the table shows all its digits"
     assert row["trained_on"] == "all"
@@ -42,10 +42,11 @@ def test_the_report_shows_dice_by_site_in_cross_validation_only():
 
 def test_the_report_shows_each_networks_measure_at_each_site():
     patients = [f"p{k}" for k in range(40)]
+    # The class changes every two patients and the site with each, so both sites have both classes.
     is_true = np.arange(40) % 4 < 2
     sites = np.where(np.arange(40) % 2, "a", "b")
     # A network that learned at site a tells the classes apart there, and not at site b.
-    known = np.where(sites == "a", is_true, 0.5)
+    probabilities = np.where(sites == "a", is_true, 0.5)
     scores = pd.DataFrame(
         {
             "experiment": "net",
@@ -54,7 +55,7 @@ def test_the_report_shows_each_networks_measure_at_each_site():
             "class": "x",
             "sample_id": patients,
             "patient_id": patients,
-            "probability": known,
+            "probability": probabilities,
             "is_true": is_true,
         }
     )

@@ -94,10 +94,12 @@ def test_a_judge_of_the_same_fold_reads_the_ratings_back(gan, cohort, tmp_path):
 def test_volumes_come_from_training_patients_and_say_that_they_are_generated(gan):
     volumes = gan.tables["painted_volumes"]
     assert len(volumes) == 30, "of the eight patients' 16 nodules, all but two are painted twice"
+    # The table `generated_nodules` has the held-out patients.
     assert not set(volumes["patient_id"]) & set(gan.tables["generated_nodules"]["patient_id"])
     for row in volumes.dropna(subset="file").itertuples():
         assert "GENERATED" in sitk.ReadImage(gan.volumes / row.file).GetMetaData("descrip")
         mask, _ = read_image(gan.volumes / row.file.replace("images", "masks"))
+        # The volume of a ball of that diameter, in voxels of 1 mm.
         assert mask.sum() == pytest.approx(np.pi / 6 * row.diameter_mm**3)
 
 
@@ -117,6 +119,7 @@ def test_the_report_counts_the_volumes_and_names_what_is_not_read_back(gan):
     summary = summary.assign(subject="generated", experiment="gan")
     section = report_section(gan.tables | {"generated_summary": summary})
     assert list(section.values["unread_words"].values()) == ["margin, lobulation"]
+    # The last table counts the 30 nodules that the fixture paints, and those that got a file.
     row = section.tables[-1].rows[0]
     num_files = gan.tables["painted_volumes"]["file"].notna().sum()
     assert (row["generated"], row["kept"]) == (30, num_files)

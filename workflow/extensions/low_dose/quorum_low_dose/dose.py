@@ -73,8 +73,11 @@ def simulate_dose(
         return np.asarray(image_hu, np.int16)
     slice_spacing_mm, _, pixel_mm = spacing_mm
     # Variances add up, and that of photon noise is proportional to 1 / dose. The missing noise is
-    # thus that of a scan at dose / (1 - dose). The electronic noise is scaled up to match.
-    tube_output = _estimate_tube_output(image_hu, pixel_mm, kernel, rng) * dose / (1 - dose)
+    # thus that of a scan at dose / (1 - dose).
+    full_tube_output = _estimate_tube_output(image_hu, pixel_mm, kernel, rng)
+    tube_output = full_tube_output * dose / (1 - dose)
+    # The variance from electronic noise goes with 1 / dose², so 1 / dose² - 1 is missing. The scan
+    # above would give ((1 - dose) / dose)²; their ratio is (1 + dose) / (1 - dose).
     electronic_noise *= np.sqrt((1 + dose) / (1 - dose))
     slices_per_projection = max(1, int(_REPROJECT_EVERY_MM // slice_spacing_mm))
 
@@ -83,6 +86,7 @@ def simulate_dose(
         # To save time, the slices in between reuse the last sinogram.
         if index % slices_per_projection == 0:
             sinogram = project(plane_hu, pixel_mm)
+        # Scanners raise the tube's current for slices that attenuate more.
         photons = tube_output * np.exp(sinogram).mean()
         sinogram_noise = count_photons(sinogram, photons, rng, electronic_noise) - sinogram
         noisy_hu[index] = plane_hu + reconstruct(sinogram_noise, plane_hu.shape, pixel_mm, kernel)
@@ -114,6 +118,7 @@ def reconstruct(
     else:
         filter_name = _FILTERS[kernel]
         square = iradon(sinogram, angles, output_size=side, filter_name=filter_name, circle=False)
+    # From attenuation per pixel to HU: water is 1000 HU above air.
     return _crop_center(square, shape) / (_WATER_PER_MM * pixel_mm) * 1000
 
 
@@ -176,8 +181,8 @@ def _estimate_tube_output(
 def _measure_noise(image_hu: Array) -> tuple[FloatArray, BoolArray]:
     """Return the noise [HU] in each square of a scan (z, y, x), and which squares are plain.
 
-    A plain square lies in the body and shows only noise, no structure. Both results are
-    (slices, rows, columns), as in `square_statistics`.
+    A plain square lies in the body and shows only noise, no structure: it varies hardly more than
+    the calmest ones. Both results are (slices, rows, columns), as in `square_statistics`.
     """
     std_hu, mean_hu = square_statistics(image_hu)
     is_body = mean_hu > _MAX_AIR_HU
@@ -185,6 +190,7 @@ def _measure_noise(image_hu: Array) -> tuple[FloatArray, BoolArray]:
     if is_plain.any():
         is_plain &= std_hu <= _PLAIN_TOLERANCE * np.quantile(std_hu[is_plain], _PLAIN_QUANTILE)
     else:
+        # Nothing in the body varies, so the scan gets a default noise.
         is_plain = is_body
         std_hu = np.full(std_hu.shape, _DEFAULT_NOISE_HU)
     # Squares that were chosen for their low variation would understate the noise. So it is measured

@@ -76,6 +76,7 @@ def test_a_tenth_of_the_dose_multiplies_the_noise_by_the_root_of_ten(kernel):
     rng = np.random.default_rng(0)
     disc = water_disc(rod_hu=0.0)
     rays = project(disc, PIXEL_MM)
+    # Twelve slices of the same disc, each with its own noise.
     noise = [
         reconstruct(
             count_photons(rays, photons=1.5e6, rng=rng, electronic_noise=0.0) - rays,
@@ -130,4 +131,5 @@ def test_a_real_scan_gets_a_low_dose_too(real_data):
     sample = source.read_sample(listed, ReadContext())
     assert sample.labels["low_dose"].shape == sample.image[0].shape
     noise = sample.labels["low_dose"] - sample.image[0]
+    # Within the readers' masks, the added noise [HU] is neither negligible nor absurd.
     assert 10 < np.std(noise[sample.readers[0] > 0].astype(float)) < 300

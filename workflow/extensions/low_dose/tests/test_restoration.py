@@ -54,6 +54,7 @@ def test_the_share_given_back_counts_nodules():
     row = summary.loc[(RESTORED, "nodules found")]
     assert (row["num_scans"], row["num_nodules"]) == (1, 4)
     assert (row["num_erased"], row["num_invented"]) == (1, 1)
+    # `read_version` gives a suspicion of 3 at full dose, and of 2.5 otherwise.
     assert (row["suspicion"], row["suspicion_error"]) == (2.5, 0.5)
 
 
@@ -85,9 +86,10 @@ def test_a_detector_of_the_same_fold_reads_each_version_of_a_scan(tmp_path):
 
 def test_a_nodule_is_segmented_in_its_ball_at_1_mm():
     """A ball with a diameter of 12 mm on a grid of 2 mm, beside a vessel."""
+    # From the nodule's centre, the voxel (15, 15, 15).
     distance_mm = np.linalg.norm(np.indices((30, 30, 30)) * 2.0 - 30, axis=0)
     image_hu = np.where(distance_mm <= 6, 0, -900)
-    image_hu[:, 22:24] = 0
+    image_hu[:, 22:24] = 0  # the vessel: as dense, but 14 mm from that centre
     # The nodule's box in voxels, and a row of padding.
     boxes = np.array([[12, 12, 12, 19, 19, 19], [np.nan] * 6])
     cubes = cut_nodules(image_hu, boxes, (2.0, 2.0, 2.0))

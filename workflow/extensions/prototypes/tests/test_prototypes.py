@@ -74,9 +74,11 @@ def test_the_logit_is_the_weighted_sum_of_the_similarities(runs):
     images = torch.randn(3, 1, *CROP)
     with torch.no_grad():
         evidence = network.evidence(images)
-        rest = network(images)[:, 0] - (evidence.similarities * network.last.weight[0]).sum(1)
+        logits = network(images)[:, 0]
+        weighted_sums = (evidence.similarities * network.last.weight[0]).sum(1)
+        difference = logits - weighted_sums
     assert evidence.maps.shape == (3, 4, 4, 6, 6)  # images, prototypes, z, y, x
-    assert rest.abs().max() < 1e-5
+    assert difference.abs().max() < 1e-5
 
 
 @pytest.fixture(scope="module")

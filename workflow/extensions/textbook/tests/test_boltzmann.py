@@ -51,6 +51,7 @@ def test_energies_and_conditionals_are_those_of_the_enumerated_machine(dense):
     is_as_given = [(state == row).all(1) for state, row in zip(states, given, strict=True)]
 
     for layer, state in enumerate(states):
+        # By definition: the layer's mean over the combinations whose other layers are as given.
         others_match = torch.stack(is_as_given[:layer] + is_as_given[layer + 1 :]).all(0)
         weights = probabilities[others_match]
         expected = weights @ state[others_match] / weights.sum()
@@ -68,6 +69,7 @@ def test_each_pair_of_layers_of_a_deep_belief_network_is_a_restricted_machine():
     coupling = (lower @ machine.weights[1] * upper).sum(1)
     energy = -(lower @ machine.lower[1]) - upper @ machine.upper[1] - coupling
     for state in lower.unique(dim=0):
+        # By definition: -log of the sum of exp(-energy) over all states of the upper layer.
         expected = -(-energy[(lower == state).all(1)]).logsumexp(0)
         torch.testing.assert_close(machine.free_energy(state[None], 1)[0], expected)
 
@@ -91,6 +93,7 @@ def test_a_trained_machine_makes_the_patterns_likely_and_reconstructs_and_genera
         machine.self_supervised_loss(images, step / 400).backward()
         optimizer.step()
         optimizer.zero_grad()
+    # On their geometric mean, the patterns now have a probability above 0.2, up from 1 / 16.
     assert log_likelihood(machine, dense) > -1.6
 
     with torch.no_grad():

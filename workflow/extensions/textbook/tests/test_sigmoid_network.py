@@ -20,6 +20,8 @@ def test_a_step_follows_the_numerical_gradient_of_the_quadratic_cost():
 
     learning_rate = 3.0
     epsilon = 1e-7
+    # Each parameter after one step downhill. Its slope is how much the cost changes when that
+    # parameter alone is raised by epsilon, in place.
     expected = []
     for values in network.weights + network.biases:
         after_step = values.copy()

@@ -92,6 +92,7 @@ def require_real_classes(cases: Sequence[Case]) -> None:
         Path(case.images[0]): case.category for case in cases if case.category and not case.dropped
     }
     # Only volumes count: photographs of different patients often have the same names.
+    # Nor does a name that starts with a digit count as repeated: each class may number its files.
     volume_names = Counter(path.name for path in class_of if path.name.endswith(VOLUME_SUFFIXES))
     repeated = [name for name, count in volume_names.items() if count > 1 and not name[0].isdigit()]
     are_most_repeated = 2 * len(repeated) > len(volume_names)
@@ -138,8 +139,8 @@ def _scan_folder(path: Path) -> _Folder:
 def _common_channels(folders: Sequence[_Folder]) -> frozenset[str]:
     """Return the channels, such as `t1` and `t2`, if each folder is a patient's; otherwise none.
 
-    The folders count as patients if at least two of them, and at least half, have a mask and the
-    same set of channel names.
+    The folders count as patients if at least two of them, and at least half, have the same set
+    of channel names, and either one mask, or a single image with several masks.
     """
     channel_sets = Counter(
         frozenset(folder.images_by_channel())
@@ -183,18 +184,20 @@ def _image_cases(folder: _Folder, query: FolderQuery, *, are_stems_unique: bool)
     cases' names, unless the images' stems are unique across all folders.
     """
     category = None if folder.path == query.root else folder.path.name
-    # Such as x_mask_1.png beside x_mask.png, each with the key of its image.
-    extra_masks = {
+    # An extra mask is a numbered one, such as x_mask_1.png for x.png. It gets no case of its own,
+    # and its image is dropped.
+    image_key_by_extra_mask = {
         key: image_key
         for key in folder.masks
         if key not in folder.images
         and (image_key := _TRAILING_NUMBER.sub("", key)) in folder.images
     }
-    with_extra_masks = set(extra_masks.values())
+    with_extra_masks = set(image_key_by_extra_mask.values())
 
     cases = []
+    # `path` is the image, or the mask if there is no image with its key.
     for key, path in (folder.masks | folder.images).items():
-        if key in extra_masks:
+        if key in image_key_by_extra_mask:
             continue
         dropped = None
         if key in with_extra_masks:

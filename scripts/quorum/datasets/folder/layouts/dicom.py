@@ -88,6 +88,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
         segments_by_series.setdefault(segment.series_uid, []).append(segment)
 
     is_by_class = has_classes(query.root)
+    # Real patients, as opposed to phantoms.
     has_patients = bool((index.images["data_kind"] != "phantom").any())
     is_slice = index.images["modality"].isin(STACK_MODALITIES)
     cases = []
@@ -137,8 +138,9 @@ def has_classes(root: Path) -> bool:
 
     patients = [{exam.patient_id for exam in exams} for exams in examinations_by_folder]
     studies = [{exam.study_uid for exam in exams} for exams in examinations_by_folder]
-    are_ids_distinct = len(set().union(*patients)) > 1
-    return all(len(owners) > 1 for owners in (patients if are_ids_distinct else studies))
+    has_several_patient_ids = len(set().union(*patients)) > 1
+    ids_by_folder = patients if has_several_patient_ids else studies
+    return all(len(ids) > 1 for ids in ids_by_folder)
 
 
 def _identify(path: Path) -> Dataset | None:

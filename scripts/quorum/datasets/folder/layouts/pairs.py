@@ -106,6 +106,7 @@ def _find_pairs(root: Path) -> list[_FolderPair]:
         folders = visible_folders(parent)
         for folder in folders:
             if name := _IMAGE_FOLDER.fullmatch(folder.name):
+                # The published part: `train` for imagesTr or train/images, None if unstated.
                 part = _PARTS.get((name["part"] or parent.name).lower())
                 pairs.append(_FolderPair(folder, _mask_folders(folders, name["part"]), part))
     return pairs if any(pair.masks_by_reader for pair in pairs) else []
@@ -135,7 +136,8 @@ def _pair_cases(
 
     channels: dict[str, list[Path]] = {}
     for key, path in _files_by_key(pair.images, declaration.file_ending).items():
-        # The Decathlon's names have no channel number, but may end in four digits all the same.
+        # x_0000 is a channel of x, unless a mask is called x_0000 too: the Decathlon's names have
+        # no channel number, but may end in four digits all the same.
         image_key = key if key in masks else strip_channel_number(key)
         channels.setdefault(image_key, []).append(path)
         names.setdefault(image_key, strip_channel_number(image_stem(path)))

@@ -130,9 +130,11 @@ def _read_table(root: Path) -> pd.DataFrame:
     _require_one_row_per_image(table, file.path)
 
     for name in _other_columns(table.columns):
+        # In a table with semicolons, the comma is the decimal point.
         texts = table[name].str.replace(",", ".") if file.delimiter == ";" else table[name]
         numbers = pd.to_numeric(texts.replace("", np.nan), errors="coerce")
-        if numbers.notna().any() and (numbers.notna() | (texts == "")).all():
+        is_number = numbers.notna()
+        if is_number.any() and (is_number | (texts == "")).all():
             table[name] = numbers
     return table
 

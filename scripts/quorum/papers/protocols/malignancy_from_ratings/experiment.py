@@ -113,14 +113,17 @@ def upper_bound(
 
     Args:
         vectors: A number for each sample, the same for equal features: (samples,).
-        labels: (samples,).
+        labels: Whether each sample is malignant: (samples,).
         train: The indices of the training samples.
         test: Those of the test samples.
         is_wrong: Whether the classifier erred: (test samples,).
     """
-    is_conflicting = np.isin(vectors[test], np.intersect1d(vectors[labels], vectors[~labels]))
-    is_seen = np.isin(vectors[test], vectors[train])
+    test_vectors = vectors[test]
+    with_both_labels = np.intersect1d(vectors[labels], vectors[~labels])
+    is_conflicting = np.isin(test_vectors, with_both_labels)
+    is_seen = np.isin(test_vectors, vectors[train])
     unseen = test[is_conflicting & ~is_seen]
+    # For each vector, how many of these test samples have either label.
     num_positive = np.bincount(vectors[unseen], weights=labels[unseen])
     num_negative = np.bincount(vectors[unseen], weights=~labels[unseen])
     num_errors = (is_wrong & is_conflicting & is_seen).sum()

@@ -44,7 +44,11 @@ def train_and_score(protocol: MedMnistResNet, files: Path, checkpoints: Path) ->
 
 
 def score_baselines(train: LabelledImages, test: LabelledImages) -> Measurements:
-    """Return `larger_class.accuracy` and `middle_brightness.auc`, which need no network."""
+    """Return `larger_class.accuracy` and `middle_brightness.auc`, which need no network.
+
+    The first always answers with the class that is more frequent in training. The second ranks the
+    test images by their mean brightness in the middle half of each axis.
+    """
     is_positive = test.labels[:, 0] == 1
     larger_class = np.bincount(train.labels[:, 0]).argmax()
     constant_answers = np.full(len(is_positive), float(larger_class))

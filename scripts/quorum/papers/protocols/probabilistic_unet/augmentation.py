@@ -56,5 +56,6 @@ def _draw_affine(crop_px: int, limits: Augmentation, generator: np.random.Genera
     shearing = np.array([[1, shear], [0, 1]])
 
     crop_share = crop_px / RELEASED_PX
+    # Anywhere that keeps the crop, before it is deformed, inside the image.
     centre = (1 - crop_share) * generator.uniform(-1, 1, 2)
     return np.column_stack([crop_share * scale * rotation @ shearing, centre])

@@ -74,7 +74,11 @@ def matched_iou(samples: BoolArray, readers: BoolArray) -> float:
 def _score_images(
     training: UNetTraining, test: Crops, generator: np.random.Generator
 ) -> Iterator[dict[str, float]]:
-    """Yield each test image's scores by their measurements' names, such as `empty.matched_iou`."""
+    """Yield each test image's scores by their measurements' names, such as `empty.matched_iou`.
+
+    Three answers are scored against the readers' masks: the network's `sampled` masks, and as
+    baselines a `single` one of them repeated, and `empty` masks.
+    """
     for number in progress(range(len(test.images)), "test images"):
         sampled = training.sample_masks(test.images[number], generator)
         samples = sampled.reshape(len(sampled), -1)

@@ -22,6 +22,7 @@ class DiceLoss(Loss):
 
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
+        # `total_loss` has already set the voxels that don't count to background in both tensors.
         probability = logits.sigmoid().flatten(2)
         target = target.flatten(2)
         overlap = (probability * target).sum(2)

@@ -33,7 +33,8 @@ class ResidualMomentLoss(Loss):
         # ASSUME: moments of orders 100, 010, 001 and 111 (our interpretation).
         axes = [torch.linspace(0, 1, side, device=logits.device) for side in logits.shape[2:]]
         z, y, x = torch.meshgrid(*axes, indexing="ij")
-        # The mean over the four maps, taken before the residual that they share.
+        # A map with the weight w has the squared residual w^2 (probability - target)^2. So the mean
+        # over the four maps needs only the mean of their w^2.
         weights = (z.square() + y.square() + x.square() + (z * y * x).square()) / 4
-        residual = (logits.sigmoid() - target).square()
-        return mean_over_voxels(residual * weights, counted)
+        squared_error = (logits.sigmoid() - target).square()
+        return mean_over_voxels(squared_error * weights, counted)

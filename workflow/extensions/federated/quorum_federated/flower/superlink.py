@@ -86,6 +86,7 @@ class _FleetGrid(InMemoryGrid):
     def pull_messages(self, message_ids: Iterable[str]) -> list[Message]:
         """Return the complete replies to these messages, without waiting for others."""
         awaited = set(message_ids)
+        # A reply's header can come before its content. It waits in `_arriving` until both are here.
         for header in self.state.get_message_res(awaited - set(self._arriving), self._run_id):
             self._arriving[header.metadata.reply_to_message_id] = header
 

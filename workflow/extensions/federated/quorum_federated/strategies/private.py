@@ -46,7 +46,8 @@ class PrivacyConfig(StrategyConfig):
                 "published weights",
                 "change start_from.weights",
             )
-        # Other tasks keep some training samples, and a threshold would be chosen on them.
+        # Other tasks store some training samples in the model. Without a validation fold, the
+        # model's threshold would be chosen on training samples.
         if not isinstance(settings.task, SegmentationConfig) or not settings.has_validation_fold:
             raise InputError(
                 "private training would put more than the weights into the model",

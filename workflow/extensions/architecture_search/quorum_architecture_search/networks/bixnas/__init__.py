@@ -71,11 +71,13 @@ class BiXNetConfig(NetworkConfig):
     def with_all_skips(self, num_iterations: int) -> Self:
         """Return the supernet: each decoder level gets all encoder levels, and vice versa."""
         encoder_levels = tuple(range(len(self.channels)))
-        decoder_levels = encoder_levels[:-1]
+        decoder_levels = encoder_levels[:-1]  # the deepest level has no decoder
+        # One iteration's row of each table: for each target level, all its sources.
         to_decoder = (encoder_levels,) * len(decoder_levels)
         to_encoder = (decoder_levels,) * len(encoder_levels)
         return self.replace(
             decoder_skips=(to_decoder,) * num_iterations,
+            # The first iteration has no earlier decoder to feed its encoder.
             encoder_skips=(to_encoder,) * (num_iterations - 1),
         )
 

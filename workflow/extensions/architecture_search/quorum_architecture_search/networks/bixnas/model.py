@@ -56,6 +56,7 @@ class BiXNet(nn.Module):
         encoded: list[Tensor] = []
         for level, stage in enumerate(self.encode):
             features = stem if level == 0 else self.down[level - 1](encoded[-1])
+            # The first iteration has no skips to the encoder, so their table starts at the second.
             if iteration > 0:
                 features = self._join(features, decoded, "encoder_skips", iteration - 1, level)
             encoded.append(stage(features))

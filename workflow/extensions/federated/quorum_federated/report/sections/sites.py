@@ -33,6 +33,7 @@ class Sites(Section):
     def _training_of(self, experiment: str) -> Record:
         """Return the columns that say where and how an experiment was trained."""
         settings = self.inputs.settings_of(experiment)
+        # The setting is one site, a tuple of several, or missing.
         sites = settings.training_samples.get("site") or "all"
         phrases = [str(site) for site in sites] if isinstance(sites, tuple) else [str(sites)]
         if settings.strategy is not None:

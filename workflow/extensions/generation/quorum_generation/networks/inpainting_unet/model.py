@@ -49,7 +49,8 @@ class ConditionalUNet(nn.Module):
         The first channels are the image, and the mask of where to paint. The others, each constant,
         are the condition.
         """
-        condition = inputs[:, NUM_IMAGE_CHANNELS:].flatten(2)[:, :, 0]
+        condition_maps = inputs[:, NUM_IMAGE_CHANNELS:]
+        condition = condition_maps.flatten(2)[:, :, 0]  # the first voxel of each: (batch, channel)
         embedding = self.words(condition)
         features = inputs[:, :NUM_IMAGE_CHANNELS]
         levels = []
@@ -79,6 +80,7 @@ class _FiLMBlock(nn.Module):
         modulation = self.say(embedding)
         one_voxel = [1] * (features.ndim - 2)
         as_maps = modulation.reshape(*modulation.shape, *one_voxel)
+        # The channels are four equal parts: both convolutions' gains, then both their shifts.
         gains, shifts = as_maps.chunk(2, dim=1)
         for conv, gain, shift in zip(
             self.convs, gains.chunk(2, dim=1), shifts.chunk(2, dim=1), strict=True

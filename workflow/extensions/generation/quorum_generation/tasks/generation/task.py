@@ -121,7 +121,11 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         )
 
     def loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
-        """Return the mean squared error of the predicted velocity, inside the balls."""
+        """Return the mean squared error of the predicted velocity, inside the balls.
+
+        Each image is reached on a straight line from noise (time 0) to itself (time 1). The network
+        sees a random point of that line, and predicts the velocity along it.
+        """
         images = batch.images
         # ASSUME: times near the middle matter most (Esser 2024, arXiv 2403.03206).
         time = torch.randn(len(images), device=images.device).sigmoid()
@@ -258,7 +262,8 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
 
         nearest = nearest_neighbours(thumbnails(images), calibration.thumbnails.float())
         middle_z = images.shape[2] // 2
-        slices = images[:, :, middle_z].mean(1)  # (n, y, x)
+        # The picture is the middle slice (n, y, x). It is stored flat, with values from 0 to 1.
+        slices = images[:, :, middle_z].mean(1)
         return pd.DataFrame(
             {
                 "likeness": nearest.correlation.numpy(),

@@ -52,6 +52,7 @@ def summarize_doses(scores: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
     num_scans = scores["sample_id"].nunique()
     # Seeds, and on the test set folds, read the same scans: counts are means over these runs.
     num_runs = len(full.tables.series_uids) / num_scans
+    # (1 + resamples, nodules). All versions list the same nodules in the same order.
     weights = bootstrap.weights(full.tables.nodules["patient_id"])
 
     rows: list[Row] = []
@@ -117,7 +118,8 @@ def _compare_with_full_dose(detections: _Detections, full: _Detections, num_runs
 def _share_given_back(versions: dict[str, _Detections], weights: IntArray, num_runs: float) -> Row:
     """Return how much of the sensitivity that low dose loses is regained by restoration.
 
-    `weights` is (1 + resamples, nodules), from `Bootstrap.weights`.
+    `weights` is (1 + resamples, nodules), from `Bootstrap.weights`. The share is nan where nothing
+    is lost. The row's `num_nodules` is the net number of lost nodules, as a mean over the runs.
     """
     found_at_low_dose = versions[LOW].is_found.astype(float)
     lost = weights @ (versions[FULL].is_found - found_at_low_dose) / weights.sum(1)

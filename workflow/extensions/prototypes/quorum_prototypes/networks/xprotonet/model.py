@@ -38,11 +38,13 @@ class XProtoNet(nn.Module):
     def __init__(self, config: XProtoNetConfig, num_inputs: int, num_outputs: int) -> None:
         super().__init__()
         layers = Layers(config.dimensions)
-        num_prototypes = 2 * config.num_prototypes
+        num_prototypes = 2 * config.num_prototypes  # the setting counts those of one class
         num_features = config.channels[-1]
         width = config.width
         self.dimensions = config.dimensions
         self.features = stack_classifier(config, num_inputs, num_outputs).features
+        # At each place, `describe` gives what is compared with the prototypes, and `locate` how
+        # much that place counts for each prototype.
         self.describe = nn.Sequential(
             layers.Conv(num_features, width, 1),
             nn.ReLU(),
@@ -56,6 +58,7 @@ class XProtoNet(nn.Module):
         )
         self.prototypes = nn.Parameter(torch.randn(num_prototypes, width))
         self.last = nn.Linear(num_prototypes, num_outputs, bias=False)
+        # The weights start at -1 for the first half of the prototypes, and at 1 for the second.
         signs = torch.tensor([-1.0, 1.0]).repeat_interleave(config.num_prototypes)
         self.last.weight = nn.Parameter(signs.repeat(num_outputs, 1))
 

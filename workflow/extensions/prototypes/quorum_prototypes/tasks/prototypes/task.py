@@ -215,11 +215,14 @@ def fit_last_layer(similarities: Tensor, target: Tensor) -> FloatArray:
     signs = np.repeat([-1.0, 1.0], similarities.shape[1] // 2)
     # With the signs moved into the terms, the optimizer only has to keep all weights at least 0.
     terms = similarities.numpy() * signs
-    labels = target[:, 0].numpy() * 2.0 - 1
-    class_sizes = np.where(labels > 0, (labels > 0).sum(), (labels < 0).sum())
-    sample_weights = len(labels) / 2 / class_sizes
+    labels = target[:, 0].numpy() * 2.0 - 1  # -1 or 1
+    # Each class gets half of the total weight, shared equally by its samples.
+    own_class_sizes = np.where(labels > 0, (labels > 0).sum(), (labels < 0).sum())
+    sample_weights = len(labels) / 2 / own_class_sizes
 
     def cost_and_gradient(weights: FloatArray) -> tuple[float, FloatArray]:
+        """Return the weighted sum of log(1 + exp(-margin)) plus the penalty, and its gradient."""
+        # A margin is a sample's logit, with the sign that is positive if the answer is right.
         margins = labels * (terms @ weights)
         cost = sample_weights @ np.logaddexp(0, -margins) + weights @ weights / 2
         gradient = weights - terms.T @ (sample_weights * labels * special.expit(-margins))

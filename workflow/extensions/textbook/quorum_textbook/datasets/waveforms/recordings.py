@@ -140,6 +140,7 @@ def scalogram(lead: Lead, window_index: int, window_s: float) -> NDArray[np.floa
     scales = pywt.frequency2scale(_WAVELET, FREQUENCIES_HZ / lead.rate_hz)
     coefficients, _ = pywt.cwt(signal - signal.mean(), scales, _WAVELET, method="fft")
 
+    # Cut at the edges, drop the added seconds, and average over the time within each column.
     _before, *columns, _after = np.split(np.abs(coefficients), column_edges.astype(int) - start, 1)
     return np.stack([column.mean(axis=1) for column in columns], axis=1).astype(np.float32)
 

@@ -52,6 +52,7 @@ class Autoencoder(Encoder):
         codes = self._encode(inputs, trained_layers)[1:]
         error = functional.mse_loss(self._decode(codes[-1], trained_layers), inputs)
         penalty = sum(self._divergence(code.mean(0)) for code in codes)
+        # The error is a mean over the inputs' units, so the penalty is divided by their number too.
         return error + self.sparsity * penalty / inputs.shape[1]
 
     def _encode(self, values: Tensor, layers: range) -> list[Tensor]:

@@ -68,6 +68,7 @@ class BoltzmannMachine(Encoder):
         else:
             code = self.propagate_up(pixels, self.depth)[-1]
             biases = list(self.lower)
+        # Decode in one pass down. `biases[rbm]` are those of the lower layer of that RBM.
         values = code
         for rbm in reversed(range(self.depth)):
             values = (values @ self.weights[rbm].T + biases[rbm]).sigmoid()
@@ -97,6 +98,7 @@ class BoltzmannMachine(Encoder):
                 states = self.sample_joint(states)
             return self.conditional(states, 0)
 
+        # A deep belief network: sample only in the top RBM, then pass down once to the pixels.
         top_rbm = self.depth - 1
         values = torch.rand(count, self.sizes[top_rbm])
         for _ in range(_GENERATION_SWEEPS):

@@ -57,12 +57,13 @@ class SigmoidLayers:
         """
         activations = self.activations(inputs)
         # The gradient with respect to the current layer's outputs, times the learning rate.
-        step = (activations[-1] - targets) * (learning_rate / len(inputs))
+        output_gradient = (activations[-1] - targets) * (learning_rate / len(inputs))
         for layer in reversed(range(len(self.weights))):
             outputs = activations[layer + 1]
-            delta = step * outputs * (1 - outputs)
+            # The same gradient before the sigmoid, whose derivative is outputs * (1 - outputs).
+            delta = output_gradient * outputs * (1 - outputs)
             if layer > 0:
-                step = delta @ self.weights[layer].T
+                output_gradient = delta @ self.weights[layer].T
             self.weights[layer] -= activations[layer].T @ delta
             self.biases[layer] -= delta.sum(axis=0)
 
