@@ -32,7 +32,8 @@ hypothesis.settings.load_profile("patient")
 
 def pytest_configure(config: pytest.Config) -> None:
     """Make the folder of `made_once`, before the parallel workers start."""
-    if not hasattr(config, "workerinput"):
+    is_worker = hasattr(config, "workerinput")
+    if not is_worker:
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
         # Copies of the project then don't compile its code again.
         compileall.compile_dir(ROOT / "scripts", quiet=2)

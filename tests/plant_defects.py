@@ -51,6 +51,7 @@ def copy_with_tests(folder: Path) -> None:
 def run_tests(folder: Path, tests: list[str]) -> Outcome:
     """Run tests in a copy of the project; return whether one failed, and which."""
     result = call(folder, sys.executable, *PYTEST, *tests)
+    # Finds the test in a line such as "FAILED tests/test_a.py::test_b - assert 1 == 2".
     failure = re.search(r"^(?:FAILED|ERROR) (.+?)(?: - |$)", result.stdout, re.MULTILINE)
     if failure is None:
         return Outcome(False, result.stdout.strip().splitlines()[-1])

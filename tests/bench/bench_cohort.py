@@ -73,12 +73,16 @@ def ct_folders(parent: Path) -> list[Path]:
 
 
 def add_scans(sources: list[Path], numbers: range, folder: Path) -> None:
-    """Write the scans of these numbers. The patients have the sources in turn."""
+    """Write the scans of these numbers. The patients have the sources in turn.
+
+    Every `FOLLOW_UP_EVERY`th scan is of the same patient as the scan before it, a year later.
+    """
     for number in numbers:
         num_follow_ups, remainder = divmod(number + 1, FOLLOW_UP_EVERY)
+        is_follow_up = remainder == 0
         patient_number = number - num_follow_ups
         patient_id = f"patient{patient_number:04d}"
-        date = "20230101" if remainder else "20240101"
+        date = "20240101" if is_follow_up else "20230101"
         source = sources[patient_number % len(sources)]
         copy_under_new_uids(source, folder / patient_id / date, patient_id=patient_id, date=date)
 

@@ -69,7 +69,7 @@ def main(fill, workspace: Path):
         subprocess.run(
             [sys.executable, "-m", "quorum", command, *flags], cwd=ROOT, env=environment, check=True
         )
-    seconds = time.perf_counter() - start
+    seconds = time.perf_counter() - start  # of the last command, train, alone
     print(read_jobs(workspace / "results").nlargest(8, "s").to_string(index=False))
     print(f"{fill.__name__}: {seconds:.0f} s, {seconds / LIMIT_S:.2f} of {LIMIT_S} s")
 

@@ -137,6 +137,7 @@ def prepare(arguments: argparse.Namespace) -> Contest:
 def describe_difference(ours: pd.Series, theirs: pd.Series) -> str:
     """Return the mean difference of Dice over nodules, with a 95 % interval over patients."""
     by_patient = (ours - theirs).groupby("patient_id").agg(["sum", "count"]).to_numpy()
+    # Whole rows are drawn, with replacement: (resamples, patients, sum and count).
     resamples = np.random.default_rng(0).choice(by_patient, (NUM_RESAMPLES, len(by_patient)))
     sums, counts = resamples.sum(axis=1).T
     lower, upper = np.percentile(sums / counts, [2.5, 97.5])

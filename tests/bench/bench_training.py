@@ -215,6 +215,7 @@ def bench_steps(store, folder: Path, args) -> None:
     if args.compile:
         variants["compiled"] = {"is_compiled": True}
     works = []
+    # The first has no changes to `speed`: it is "auto", with which the variants are compared.
     for speed in ({}, *variants.values()):
         task = with_constant_batch(default_task(speed=speed), store)
         works.append(doing_steps(trainer_on(args.device, task, store)))

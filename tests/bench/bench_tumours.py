@@ -177,7 +177,9 @@ def _match_reconstructions(scans: list[_Scan]) -> list[list[pd.DataFrame]]:
     lesions: list[list[pd.DataFrame]] = []
     for index, scan in enumerate(scans):
         for finding in scan.findings.fillna({"diameter_mm": 0}).itertuples():
-            if any(finding.Index in lesion[index].index for lesion in lesions):
+            # `Index` is the finding's row label; `lesion[index]` has a lesion's rows in this scan.
+            is_in_known_lesion = any(finding.Index in lesion[index].index for lesion in lesions)
+            if is_in_known_lesion:
                 continue
             radius_mm = max(_SAME_PLACE_MM, finding.diameter_mm / 2)
             lesions.append([each.findings_near(finding.center_lps_mm, radius_mm) for each in scans])
@@ -218,6 +220,7 @@ def main() -> None:
     print(section)
     _SECTION.write_text(section, "utf-8")
     card = PRETRAINED / "card.md"
+    # From the first heading "## ..." up to the next one.
     first_section = re.compile(r"^## .*?(?=^## )", re.MULTILINE | re.DOTALL)
     card.write_text(first_section.sub(section, card.read_text("utf-8"), count=1), "utf-8")
 

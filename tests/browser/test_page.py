@@ -291,6 +291,8 @@ def test_a_photograph_is_refused(page, tmp_path):
 @pytest.mark.parametrize("lowest_hu", [0, -1000], ids=["belly", "head with some air"])
 def test_a_ct_without_lungs_is_shown_with_a_warning(page, tmp_path, lowest_hu):
     path = tmp_path / "no_chest.nii"
+    # Clipped at 0 HU, the chest has no air. With voxels of only 1 mm, its air is too little for
+    # lungs.
     write(path, make_chest().clip(min=lowest_hu), (1.0, 1.0, 1.0))
     assert read_in_chromium(page, path) == []
     assert "No lungs found" in page.text_content("#limits")

@@ -174,6 +174,7 @@ def test_windows_change_the_brightness_and_sliders_the_plane(page):
     before = screenshot(page).mean()
     viewer.get_by_label("window").select_option(label="mediastinum (−160 to 240 HU)")
     assert screenshot(page).mean() < before - 5
+    # Back in the first window, a step of a slider changes the caption and the picture.
     viewer.get_by_label("window").select_option(index=0)
     first = screenshot(page)
     slider = viewer.locator("input[type=range]").first

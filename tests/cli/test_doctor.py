@@ -143,6 +143,7 @@ def test_the_exit_status_says_whether_this_run_would_stop(tmp_path, monkeypatch,
     flags = ["--config", f"source={{endpoint: '{UNREACHABLE_URL}'}}"]
     on_slurm = [*flags, "--workflow-profile", str(SLURM_PROFILE)]
     # The default study downloads nothing. The study lidc needs the bucket, and SLURM needs sinfo.
+    # `doctor` returns if the run could go on, and exits with 1 otherwise.
     doctor(snakemake_flags=flags)
     for arguments in ({"study": "lidc", "snakemake_flags": flags}, {"snakemake_flags": on_slurm}):
         with pytest.raises(SystemExit, match="1"):

@@ -123,6 +123,7 @@ def test_a_duration_is_rounded_to_seconds_minutes_or_hours(seconds, text):
 def test_a_killed_run_and_an_ended_one_are_announced(folder, capsys):
     status(folder=folder)
     assert "the run" not in capsys.readouterr().out
+    # A run whose process is gone, and that has no event for its end, counts as killed.
     append(folder, run_started(NO_SUCH_PID))
     status(folder=folder)
     start = "the run was killed; run again to continue\n1 of 6 steps done\nwaiting"

@@ -50,7 +50,10 @@ def _unguarded_nodes(node: ast.AST) -> Iterator[ast.AST]:
 
 
 def _unguarded_uses(source: str, pattern: re.Pattern[str]) -> list[str]:
-    """Return the imports, attributes and absolute paths that match a pattern."""
+    """Return the imports, attributes and absolute paths that match a pattern.
+
+    Those in a function that looks at `sys.platform` count as guarded, and are left out.
+    """
     names = []
     for node in _unguarded_nodes(ast.parse(source)):
         match node:
@@ -89,6 +92,7 @@ def test_the_code_that_reads_a_ct_gives_an_encoding_for_all_text_input_and_outpu
                 continue
             call = ast.unparse(node)
             is_file_access = re.search(r"\.(read|write)_text$|^open$", ast.unparse(node.func))
+            # Such as 'rb' or 'w+b'; `ast.unparse` writes single quotes.
             has_binary_mode = re.search(r"'[rwax]\+?b\+?'", call)
             is_text_subprocess = "text=True" in call
             if (is_file_access and not has_binary_mode) or is_text_subprocess:

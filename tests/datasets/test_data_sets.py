@@ -74,7 +74,7 @@ def test_both_observers_of_the_fundus_photographs_lie_on_the_vessels(real_data):
 
 
 def write_x_rays(folder, parts: dict[str, str]):
-    """Write a republished part of the X-rays; `parts` has the part of each image."""
+    """Write small X-rays and their labels.csv; `parts` has "train" or "test" by image name."""
     rows = []
     for name, part in parts.items():
         (folder / part).mkdir(parents=True, exist_ok=True)
@@ -116,6 +116,7 @@ def test_a_published_test_set_stays_the_test_set(tmp_path):
 
 
 def test_a_published_split_that_leaks_a_patient_is_refused_unless_it_is_turned_off(tmp_path):
+    # Of the nine patients in `X_RAY_PARTS`, 3 is for training, and now also gets a test image.
     write_x_rays(tmp_path / "leaking", {**X_RAY_PARTS, "00000003_001": "test"})
     make_data_set(tmp_path, kind="chest_xray", root=str(tmp_path / "leaking"))
     with pytest.raises(InputError, match=r"1 of 9 patients .*: 00000003;"):

@@ -184,6 +184,7 @@ def test_each_mask_column_of_a_csv_is_one_reader(from_csv):
     ann, bob = 0b01, 0b10
     assert readers == {"0": ann | bob, "1": ann | bob, "2": ann | bob, "3": bob}
     pairs_dice = from_csv.agreement.set_index("sample_id").loc["0", "pairs_dice"]
+    # Ann's mask is 10 pixels wide, and Bob's is its left 5.
     assert pairs_dice == pytest.approx(2 * 5 / (10 + 5))
 
 

@@ -131,6 +131,10 @@ def test_ratings_and_ids_travel_with_the_cube(tmp_path):
     ],
 )
 def test_no_nodule_vanishes_without_a_reason(tmp_path, findings, changes, reason):
+    """`changes` give the cut-out another UID, or move it off the contours of its one nodule, n1.
+
+    `findings` changes what the check of the images has decided.
+    """
     inputs = make_inputs(tmp_path, findings=findings, **changes)
     assert len(make_cubes(inputs)) == 0
     dropped = read_table(inputs["out_dropped"], "dropped_samples")

@@ -46,7 +46,7 @@ def read(root, **settings) -> dict[str, Sample | Dropped]:
     outcomes = {}
     for listed in listing:
         try:
-            measure_listed(source, listed)
+            measure_listed(source, listed)  # only called because it may raise Dropped
             outcomes[listed.sample_id] = source.read_sample(listed, ReadContext())
         except Dropped as dropped:
             outcomes[listed.sample_id] = dropped
@@ -375,6 +375,7 @@ def test_an_infinite_slice_is_uncovered(not_finite):
 
 
 def test_labels_are_whole_numbers_despite_a_scale_factor(tmp_path):
+    # The liver's label 2, with the rounding error that a file's scale factor can leave.
     write_pairs(tmp_path, mask=MASK * np.float32(1.9999999))
     (tmp_path / "images").rename(tmp_path / "imagesTr")
     (tmp_path / "masks").rename(tmp_path / "labelsTr")

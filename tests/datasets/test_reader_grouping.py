@@ -109,6 +109,7 @@ def test_one_readers_two_marks_are_joined_when_the_others_see_one_nodule():
 
 
 def test_pieces_are_not_joined_when_most_others_see_two():
+    """Reader a's one large mark overlaps two nodules of b, c and d, whose first is the larger."""
     marks = [block("a", 1, 60, half=14)]
     for k, name in enumerate("bcd", 2):
         marks += [block(f"{name}1", k, 52, half=6), block(f"{name}2", k, 68)]

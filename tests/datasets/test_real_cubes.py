@@ -113,11 +113,12 @@ def scans_by_path(images) -> dict[str, Scan]:
 def placed(native, geometry) -> np.ndarray:
     """Return the union of `NativeMasks` on the whole grid of their scan: bool (z, y, x)."""
     whole = np.zeros(geometry.shape, bool)
-    first = [
+    # The masks cover only a box. This is the index (z, y, x) of its first voxel on the whole grid.
+    box_start = [
         round((mask_axis.centers_mm[0] - axis.centers_mm[0]) / axis.spacing_mm)
         for mask_axis, axis in zip(native.geometry.axes, geometry.axes, strict=True)
     ]
-    for index in np.argwhere(native.readers) + first:
+    for index in np.argwhere(native.readers) + box_start:
         whole[tuple(index)] = True  # raises if the readers' voxels extend beyond the volume
     return whole
 

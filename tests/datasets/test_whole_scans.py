@@ -193,7 +193,8 @@ def test_an_unsure_spot_moves_with_the_lungs_in_a_varied_copy(real_data):
     masked = read(source.replace(unsure=unsure), varied)
     # The spot is put on the scan's only nodule, so it must still be there in the varied copy.
     center = masked.labels["nodules"].reshape(2, 3).mean(0)
-    assert np.argwhere(plain.coverage & ~masked.coverage).mean(0) == pytest.approx(center, abs=2)
+    spot_voxels = np.argwhere(plain.coverage & ~masked.coverage)  # an unsure spot is uncovered
+    assert spot_voxels.mean(0) == pytest.approx(center, abs=2)
 
 
 @pytest.mark.parametrize("key", ["known", "unsure"])

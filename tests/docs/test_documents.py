@@ -88,6 +88,7 @@ def test_the_architecture_lists_the_layers_in_their_order():
     layers_contract = project["tool"]["importlinter"]["contracts"][0]
     lowest_first = layers_contract["layers"][::-1]
     page = (DOCS / "explanations/architecture.md").read_text(encoding="utf-8")
+    # The page's table has a row per layer, which begins like this: | `core` |
     assert re.findall(r"^\| `(\w+)` \|", page, re.M) == lowest_first
 
 

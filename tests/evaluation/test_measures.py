@@ -80,8 +80,10 @@ def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
         is_symmetric=False,
     )
     monkeypatch.setitem(MEASURES, "recall", measure)
+    # The test of every declared measure raises if the new one fails it.
     test_a_measure_has_the_values_that_it_declares(measure)
     cube = block((12, 12, 12), ((3, 9), (3, 9), (3, 9)))
+    # The cube's side is 6, so a shift by 3 leaves half of it in common.
     references = {"consensus": np.roll(cube, 3, axis=2)}
     rows = score_structure({0: cube}, references, coverage=np.ones_like(cube), spacing_mm=(1, 1, 1))
     assert rows[0]["recall"] == 0.5
@@ -188,7 +190,11 @@ def test_symmetry_bounds_and_padding(seed_a, seed_b):
 
 
 def test_the_border_is_surface_unless_the_region_ends_there():
-    """Of an array of 3 x 4 x 5 voxels, all but the inner 1 x 2 x 3 lie at the border."""
+    """Of an array of 3 x 4 x 5 voxels, all but the inner 1 x 2 x 3 lie at the border.
+
+    The border counts as surface only without a coverage. With one, a mask has no surface where the
+    array or the covered region ends.
+    """
 
     def surface(mask, coverage=None):
         return GridMask(mask, SPACING_MM, coverage=coverage).surface
@@ -198,6 +204,7 @@ def test_the_border_is_surface_unless_the_region_ends_there():
     assert surface(mask, np.ones_like(mask)).sum() == 0
     region = block((3, 4, 5), ((0, 3), (0, 4), (0, 3)))
     assert surface(mask, region).sum() == 0
+    # This mask ends at x = 1, inside the region, so that face is its whole surface.
     thin = block((3, 4, 5), ((0, 3), (0, 4), (0, 2)))
     expected = block((3, 4, 5), ((0, 3), (0, 4), (1, 2)))
     np.testing.assert_array_equal(surface(thin, region), expected)

@@ -146,6 +146,7 @@ def test_the_highest_dice_ranks_first_and_ties_share_their_rank():
 
 
 def test_the_lowest_brier_score_ranks_first():
+    """The experiment `equal` has the same Dice as `better`; only their Brier scores differ."""
     values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
     for name, brier in (("worse", 0.05), ("better", 0.01), ("equal", 0.02)):
         values[name]["brier_band", "readers"]["value"] = brier

@@ -46,12 +46,12 @@ RATED = st.lists(
 @given(RATED, st.sampled_from(["nominal", "ordinal"]))
 def test_alpha_matches_the_krippendorff_package(values, level):
     counts = value_counts(values, SCALE)
-    used = counts[counts.sum(axis=1) > 1]
-    # Alpha is undefined unless at least two different values occur.
-    if (used.sum(axis=0) > 0).sum() < 2:
+    rated_repeatedly = counts[counts.sum(axis=1) > 1]  # (nodule, value of the scale)
+    num_different_values = (rated_repeatedly.sum(axis=0) > 0).sum()
+    if num_different_values < 2:  # alpha is undefined
         return
     expected = krippendorff.alpha(
-        value_counts=used, value_domain=list(SCALE), level_of_measurement=level
+        value_counts=rated_repeatedly, value_domain=list(SCALE), level_of_measurement=level
     )
     assert krippendorff_alpha(coincidences(counts).sum(axis=0), level) == pytest.approx(expected)
 

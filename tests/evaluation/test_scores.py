@@ -28,7 +28,10 @@ def rows_by_pair(rows):
 
 @pytest.fixture
 def scored():
-    """Three readers agree; the fourth and the model are shifted by two voxels in x."""
+    """Three readers agree; the fourth and the model are shifted by two voxels in x.
+
+    That is the model's mask for a click at the centre. For a click 4 mm away, its mask is empty.
+    """
     readers = as_bits([block(5, 10, 10)] * 3 + [block(5, 10, 12)])
     references = reference_masks(readers, num_readers=4, latent=block(5, 10, 11))
     predicted = {0.0: block(5, 10, 12), 4.0: np.zeros(SHAPE, bool)}
@@ -142,6 +145,7 @@ def test_a_single_reader_has_no_comparison():
 
 
 def test_readers_keep_their_number_if_another_left_a_sample_out():
+    # Bit 0 is cleared: reader 1 left this sample out.
     readers = as_bits([block(5, 10, 11), block(5, 10, 12), block(5, 10, 13)]) & 0b110
     references = reference_masks(readers, num_readers=2, reader_indices=[1, 2])
     assert list(references) == ["consensus", "reader2", "reader3", "others2", "others3"]

@@ -29,7 +29,7 @@ def nodule_in(scan: Scan, name: str = "finding-1") -> NoduleMasks:
     for index in np.ndindex(mask.shape):
         point_lps_mm = scan.geometry.index_to_lps(start + index)
         mask[index] = np.linalg.norm(point_lps_mm - NODULE_LPS_MM) < NODULE_RADIUS_MM
-    size = MaskSize(volume_mm3=11500.0, long_axis_mm=28.0)
+    size = MaskSize(volume_mm3=11500.0, long_axis_mm=28.0)  # of the ball, not measured
     return NoduleMasks(name, scan, mask[None], tuple(start), [size])
 
 
@@ -63,6 +63,7 @@ def segmented_points(seg: pydicom.Dataset) -> FloatArray:
         corner = frame_value(seg, frame, "PlanePositionSequence", "ImagePositionPatient")
         orientation = frame_value(seg, frame, "PlaneOrientationSequence", "ImageOrientationPatient")
         spacing_mm = frame_value(seg, frame, "PixelMeasuresSequence", "PixelSpacing")
+        # DICOM lists the direction to the right first; indices and spacing have the row first.
         down_and_right = np.reshape(orientation, (2, 3))[::-1]
         points.append(np.array(corner) + (np.argwhere(mask) * spacing_mm) @ down_and_right)
     return np.concatenate(points)

@@ -29,8 +29,8 @@ class Proxy(socketserver.ThreadingTCPServer):
 
     Attributes:
         upstream: The host and port of the real server.
-        num_hits: How many responses the fault has spoiled.
-        log: The paths that were requested since then.
+        num_hits: How many responses were spoiled since the last call of `spoil`.
+        log: The paths that were requested since that call.
     """
 
     allow_reuse_address = True
@@ -99,6 +99,7 @@ def read_head(connection) -> bytes:
 def forward(upstream: tuple[str, int], head: bytes) -> bytes:
     """Return the server's complete response to a request without a body."""
     lines = [line for line in head.split(b"\r\n") if not line.lower().startswith(b"connection:")]
+    # After the request line. The server then marks the response's end by closing the connection.
     lines.insert(1, b"Connection: close")
     with socket.create_connection(upstream, timeout=30) as stream:
         stream.sendall(b"\r\n".join(lines))
@@ -146,6 +147,7 @@ def reset(share: float):
 
     def fault(connection, request, response):
         connection.sendall(response[: int(len(response) * share)])
+        # With lingering on (1) for 0 seconds, `close` sends a TCP reset.
         connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         connection.close()
 
@@ -168,7 +170,7 @@ def stall(share: float, seconds: float = 60.0):
         connection.sendall(response[: int(len(response) * share)])
         connection.settimeout(seconds)
         with contextlib.suppress(OSError):
-            connection.recv(1)
+            connection.recv(1)  # waits until the client hangs up, or the time is over
 
     return fault
 

@@ -63,7 +63,7 @@ class Handler(BaseHTTPRequestHandler):
         return self.respond(body, "application/zip")
 
     def respond(self, body: bytes, content_type: str):
-        """Send a complete response, or half of it and then nothing for a while."""
+        """Send a response. If `stall_s` is set, one zip stalls halfway, and is never finished."""
         content_type = "text/html" if body.startswith(b"<html") else content_type
         self.send_response(200)
         self.send_header("Content-Type", content_type)
@@ -84,7 +84,10 @@ class Handler(BaseHTTPRequestHandler):
 def make_zip(
     files: dict[str, bytes], *, hashes: dict[str, str] | None = None, compression=zipfile.ZIP_STORED
 ) -> bytes:
-    """Return a zip like the archive's: images, a licence, and md5hashes.csv."""
+    """Return a zip like the archive's: images, a licence, and md5hashes.csv.
+
+    `hashes` are listed in place of the true MD5s, by file name.
+    """
     stream = io.BytesIO()
     rows = ["fileName,MD5Hash"]
     with zipfile.ZipFile(stream, "w", compression) as content:

@@ -169,7 +169,7 @@ def test_a_rating_that_is_no_integer_is_counted_and_left_empty(tmp_path, value):
     counts, annotations, _ = remarks_of(tmp_path, reading(nodule("a", BLOCK, ratings)))
     assert counts == {("rating", "rating_is_no_number", False): 1}
     assert annotations["margin"].isna().all()
-    assert annotations["texture"].tolist() == [3]
+    assert annotations["texture"].tolist() == [3]  # the other ratings are kept
 
 
 def test_a_rating_out_of_range_is_kept_and_flagged(tmp_path):

@@ -155,7 +155,11 @@ def test_after_a_temporary_fault_the_files_equal_those_of_a_run_without_faults(
 
 
 def logged_reasons(result) -> str:
-    """Return the reasons that a run logged, for the table of faults (pytest -rP)."""
+    """Return the distinct reasons for a run's retries, and its error, each cut short.
+
+    They are only printed, in the tests' lines "fault table: ...", which `pytest -rP` shows.
+    """
+    # Matches "(<reason>); trying again in" or a line "error: <message>"; the other group is empty.
     matches = re.findall(r"\((.*)\); trying again in|^(error: .*)", result.stderr, flags=re.M)
     reasons = dict.fromkeys("".join(pair)[:160] for pair in matches)
     return "; ".join(reasons) or "nothing"

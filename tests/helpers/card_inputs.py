@@ -246,7 +246,7 @@ def write_record(folder: Path, experiment: Experiment, data_kind: str) -> Path:
 
 def write_predictions(folder: Path, cubes: SampleSet, name: str = "unet3d") -> Path:
     """Write a run that predicts the n-th nodule's majority n voxels off in x; return the path."""
-    offsets_mm = (0.0, 4.0)
+    offsets_mm = (0.0, 4.0)  # of the two clicks, which get the same prediction
     probabilities = []
     for index in range(len(cubes)):
         (majority,) = cubes.consensus(index, "majority")

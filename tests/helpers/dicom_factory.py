@@ -249,7 +249,10 @@ def _apply_changes(data: Dataset, changes: dict[str, object]) -> None:
 
 
 def _jpeg_scan(pixels: np.ndarray) -> bytes:
-    """Return the coded difference of each pixel (y, x) from its prediction, row by row."""
+    """Return the coded difference of each pixel (y, x) from its prediction, row by row.
+
+    "Scan" is JPEG's word for this part of a file.
+    """
     bits = "".join(
         _jpeg_code(int(pixels[y, x]) - _jpeg_prediction(pixels, y, x))
         for y, x in np.ndindex(pixels.shape)

@@ -103,7 +103,7 @@ def check_valid(folder: Path, num_files: int) -> None:
         result = subprocess.run(["dciodvfy", path], capture_output=True, text=True)
         lines = (result.stdout + result.stderr).splitlines()
         kind = "Segmentation" if path.name.endswith("seg.dcm") else "Comprehensive3DSR"
-        assert kind in lines
+        assert kind in lines  # dciodvfy prints the kind of object that it has recognised
         assert [line for line in lines if line.startswith("Error")] == []
 
 

@@ -475,7 +475,7 @@ def sagittal_nifti(folder):
 def sheared_nifti(folder):
     """Each slice lies 1 mm further to the front than the one below, as the affine says."""
     affine = true_affine()
-    affine[1, 2] = 1.0
+    affine[1, 2] = 1.0  # mm along RAS's y, which points to the front, per slice
     indices_xyz = np.moveaxis(np.indices(chest_volume().shape)[::-1], 0, -1)
     points_lps_mm = nibabel.affines.apply_affine(_LPS_TO_RAS @ affine, indices_xyz)
     return save(nifti(chest_hu(points_lps_mm), affine), folder)
@@ -632,7 +632,7 @@ def hu_without_a_rescale(folder):
 
 @read()
 def rescale_of_each_slice(folder):
-    """Each slice has its own intercept, and stored values that give the usual HU with it."""
+    """The slope is 0.5 and each slice has its own intercept; the stored values undo both."""
     for index, path in enumerate(write_slices(folder)):
         doubled = 2 * (pydicom.dcmread(path).pixel_array + index)
         rescale = {"RescaleSlope": 0.5, "RescaleIntercept": _INTERCEPT_HU - index}

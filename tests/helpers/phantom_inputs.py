@@ -98,7 +98,7 @@ def _reader_contours(scan: ScanSpec, nodule: NoduleSpec, seed: int) -> list[Cont
     contours = []
     for z_mm in scan["z_mm"]:
         height = (z_mm - nodule["z_mm"]) / nodule["radius_mm"]
-        if abs(height) < 1:
+        if abs(height) < 1:  # -1 is the nodule's bottom, and 1 its top
             rows, columns = _lumpy_section(nodule, height, scan["pixel_mm"], rng)
             contours.append(Contour(float(z_mm), True, rows, columns))
     return contours

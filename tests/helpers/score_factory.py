@@ -129,7 +129,10 @@ def freeze(folder: Path, plan: Path = ANALYSIS_PLAN) -> Path:
 
 
 def _dice_table(base: float, lift: float) -> pd.DataFrame:
-    """Return a nodule's Dice rows, all near `base`; the model beats each reader by `lift`."""
+    """Return a nodule's Dice rows, all near `base`; the model beats each reader by `lift`.
+
+    The reference `others2` stands for the readers other than `reader2`.
+    """
     columns = ["subject", "reference", "offset_mm", "dice"]
     rows = [("model", "consensus", 0.0, base + 0.15), ("model", "consensus", 8.0, base - 0.1)]
     for reader in range(1, 5):

@@ -183,7 +183,8 @@ def _labels(
     """
     has_marked = np.arange(MAX_READERS) < spec.num_readers
     volumes_mm3 = [float((readers >> reader & 1).sum()) for reader in range(MAX_READERS)]
-    images_uid = f"2.25.{10**9 + number // 2}"
+    scan_number = number // 2  # each patient has one scan with two nodules
+    images_uid = f"2.25.{10**9 + scan_number}"
     return {
         "staple": (np.bitwise_count(readers) / spec.num_readers).astype(np.float16),
         "center_lps_mm": np.zeros(3),
@@ -194,6 +195,6 @@ def _labels(
         "reader_status": has_marked.astype(np.uint8),
         "ratings": np.where(has_marked, ratings, np.nan),
         "images_uid": images_uid,
-        "series_uid": f"1.3.6.1.{number // 2}" if spec.data_kind == "phantom" else images_uid,
+        "series_uid": f"1.3.6.1.{scan_number}" if spec.data_kind == "phantom" else images_uid,
         "annotation_ids": " ".join(str(10 * number + reader) for reader in range(spec.num_readers)),
     }

@@ -231,6 +231,7 @@ def simulated_gpu(memory_mb: int = MEMORY_MB) -> Iterator[torch.device]:
         stack.enter_context(mock.patch.object(_Dispatcher, "owner_pid", os.getpid()))
         stack.enter_context(warnings.catch_warnings())
         warnings.filterwarnings("ignore", message=".*copying from a non-meta parameter")
+        # The choice of device is cached, so it is forgotten now and again at the end.
         devices.choose_device.cache_clear()
         stack.callback(devices.choose_device.cache_clear)
         stack.enter_context(_Dispatcher())

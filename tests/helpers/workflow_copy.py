@@ -105,6 +105,7 @@ def planned_jobs(result: subprocess.CompletedProcess) -> set[str]:
             rule = line.split()[1].rstrip(":")
             jobs.add(rule)
         elif line.startswith("    wildcards: "):
+            # Such as `wildcards: experiment=unet3d, fold=0`. It belongs to the last rule above.
             jobs.discard(rule)
             first_wildcard = line.partition("=")[2].partition(",")[0]
             jobs.add(f"{rule}:{first_wildcard}")

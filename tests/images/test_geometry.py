@@ -70,6 +70,7 @@ def test_flipping_keeps_every_voxel_where_it_is():
     )
     canonical = geometry.canonical()
     assert np.array_equal(canonical.direction, np.eye(3))
+    # `FLIPPED` reverses x and y; the flips are listed as z, y, x.
     assert geometry.canonical_flips() == (False, True, True)
     array = generator.integers(0, 1000, geometry.shape)
     turned = flip_array(array, geometry.canonical_flips())

@@ -78,7 +78,7 @@ def test_resampling_onto_the_same_voxels_changes_nothing():
     generator = np.random.default_rng(0)
     hu = generator.integers(-1000, 3000, (8, 9, 10)).astype(np.float32)
     geometry = box_geometry(hu.shape, (1.0, 1.0, 1.0))
-    middle_lps_mm = (4.5, 4.0, 3.5)
+    middle_lps_mm = (4.5, 4.0, 3.5)  # of 10, 9 and 8 voxels along x, y and z
     grid = cube_geometry(geometry, middle_lps_mm, shape=hu.shape, spacing_mm=1.0)
     image, coverage = resample_image(hu, no_padding(hu), geometry, grid)
     assert np.array_equal(image, hu)
@@ -110,7 +110,7 @@ def test_padding_never_blends_into_its_neighbours():
     grid = box_geometry((8, 8, 8), (1.0, 1.0, 1.0))
     image, coverage = resample_image(hu, is_padding, geometry, grid)
     assert (image == 40).all()
-    # Pixels end at 5.5 * 0.8 = 4.4 mm: columns 0 to 4 are covered.
+    # The padding starts at 5.5 * 0.8 = 4.4 mm, so the grid's columns 0 to 4 are covered.
     assert coverage.any(axis=(0, 1)).tolist() == [True] * 5 + [False] * 3
 
 
@@ -130,7 +130,8 @@ def test_a_slice_covers_half_its_spacing_to_both_sides():
     geometry = box_geometry(hu.shape, (5.0, 1.0, 1.0))
     grid = box_geometry((12, 4, 4), (1.0, 1.0, 1.0), first=(-3.5, 0, 0))
     _, coverage = resample_image(hu, no_padding(hu), geometry, grid)
-    # From -2.5 to 7.5 mm: voxels at -2.5 (its lower end) to 6.5.
+    # The slices at 0 and 5 mm cover -2.5 to 7.5 mm, without the upper end. The grid's voxels lie
+    # at -3.5 to 7.5 mm, so its first and its last are outside.
     assert coverage[:, 0, 0].tolist() == [0] + [1] * 10 + [0]
 
 
@@ -196,7 +197,8 @@ def test_an_empty_mask_stays_empty():
 def test_ties_are_broken_by_distance_then_by_index():
     share = np.zeros((1, 3, 3))
     share[0] = [[0.5, 0.5, 0.5], [0.5, 1.0, 0.5], [0.5, 0.5, 0.5]]
-    # The four at distance 1 come before the corners, ordered by index.
+    # The centre is highest. Of the eight that tie, its four direct neighbours come before the
+    # corners, and of these the two with the lowest index are taken.
     assert highest_voxels(share, count=3)[0].astype(int).tolist() == [
         [0, 1, 0],
         [1, 1, 0],

@@ -177,9 +177,9 @@ def test_an_unlisted_download_is_estimated_from_the_catalogue():
     ("shape", "suffix", "cubes"), [((60, 160, 160), ".nii.gz", 1.2), ((64, 64), ".png", 0.1)]
 )
 def test_a_users_images_count_by_their_size(tmp_path, shape, suffix, cubes):
-    """An image's work is counted in cubes. A volume of six cubes' voxels counts as 6 / 5 of them.
+    """An image's work is counted in cubes, and a whole image takes a fifth of the time per voxel.
 
-    A small photograph counts as 0.1.
+    So the volume, with six cubes' voxels, counts as 1.2. The photograph counts as the minimum, 0.1.
     """
     for name in ("ill", "well"):
         for number in range(3):
@@ -187,6 +187,7 @@ def test_a_users_images_count_by_their_size(tmp_path, shape, suffix, cubes):
             write(path, np.full(shape, number, np.uint8), (1.0, 1.0, 1.0))
     study = load(data=tmp_path / "images")
     items = measure_workload(study, Counter()).items_per_job
+    # There are six images: three of each class.
     assert items["make_samples"] * study.config.plan_shards.num_shards == pytest.approx(6 * cubes)
 
 
@@ -236,6 +237,7 @@ def test_the_plan_for_whole_scans_adds_the_download_time_to_the_scoring_time(cap
 
 
 def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
+    # The run gets a job of train_nnunet, for which the costs below have no row.
     dry_run(JOB_TABLE.replace("list_series ", "train_nnunet"))
     rows = [
         {"rule": "train_model", "item": "step", "data_kind": "phantom"},

@@ -74,5 +74,6 @@ def test_a_lock_of_another_machine_is_refused(folder):
     record_start_on("not-this-one")
     with pytest.raises(InputError, match="not-this-one"):
         locks.refuse_live_run(folder)
+    # Without the lock, the other machine's start raises nothing.
     lock.unlink()
     locks.refuse_live_run(folder)

@@ -221,6 +221,7 @@ def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
 def test_the_position_changes_the_output_of_the_network_that_takes_it():
     network, num_inputs = network_for_crop("position_unet", VOLUME)
     here = torch.randn(1, num_inputs, 16, 32, 32)
+    # The first channel is the image, and the others hold the position.
     here[:, 1:] = -0.5
     there = here.clone()
     there[:, 1:] = 0.5

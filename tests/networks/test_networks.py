@@ -130,7 +130,7 @@ def test_segnet_unpools_as_torch_does_and_deterministically():
         expected = torch.nn.MaxUnpool3d(2)(maxima, indices)
         torch.use_deterministic_algorithms(True)
         assert torch.equal(unpool(maxima, indices), expected)
-        # In this mode, torch raises an error at any operation that isn't deterministic.
+        # The check is that this doesn't raise: torch now refuses non-deterministic operations.
         build("segnet", channels=[2, 4])(maps[:, :1, :, :4]).sum().backward()
     finally:
         torch.use_deterministic_algorithms(was_deterministic)

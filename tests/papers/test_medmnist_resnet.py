@@ -113,6 +113,7 @@ def test_the_baselines_predict_by_majority_class_and_by_brightness(tmp_path):
     images = read_part(tmp_path / "nodulemnist3d.npz", SETS["nodulemnist3d"], "test")
     scores = score_baselines(images, images)
     assert scores["larger_class.accuracy"].value == pytest.approx(3 / 5)
+    # `write_medmnist` makes each class brighter than the one before.
     assert scores["middle_brightness.auc"].value == 1
 
 

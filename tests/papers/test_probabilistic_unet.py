@@ -112,6 +112,7 @@ def test_a_match_needs_each_readers_mask_equally_often():
 def test_the_network_learns_to_sample_a_lesion(files):
     quick = TINY.replace(crop_px=64, batch_size=4, num_steps=200, learning_rates=[0.003])
     crops = read_crops(files / "train.tar")
+    # All four readers get the first one's mask.
     all_agree = crops._replace(masks=crops.masks[:, [0, 0, 0, 0]])
     training = UNetTraining(quick, 0, all_agree)
     training.train_round(0)
@@ -125,7 +126,7 @@ def test_all_measurements_are_made_on_a_gpu(files, tmp_path):
         measured = train_and_score(TINY, files, tmp_path)
     # `files` has three patients to train on, with two crops each, and two to test on.
     assert (measured["train.images"].value, measured["test.patients"].value) == (6, 2)
-    # One of four readers saw no lesion.
+    # Empty masks match only the one of four readers who saw no lesion.
     assert measured["empty.matched_iou"].value == 1 / 4
     assert np.isfinite([measurement.value for measurement in measured.values()]).all()
 

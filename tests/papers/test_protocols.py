@@ -30,6 +30,7 @@ def square(start: int, side: int, *, is_inclusion: bool = True) -> Contour:
     """Return a contour with every pixel of a square's edge."""
     rising = np.arange(side)
     falling = side - rising
+    # Going round the four edges, the columns take the same values as the rows, one edge ahead.
     rows = np.concatenate([np.zeros(side, int), rising, np.full(side, side), falling])
     return Contour(0.0, is_inclusion, start + rows, start + np.roll(rows, -side))
 
@@ -42,6 +43,7 @@ def test_an_exclusion_is_subtracted_from_the_polygons():
 
 def test_the_auc_is_exact_for_probabilities_between_the_thresholds():
     generator = np.random.default_rng(0)
+    # The thresholds are 0, 0.01, ..., 1; each probability lies halfway between two.
     probabilities = (generator.integers(100, size=300) + 0.5) / 100
     is_positive = generator.random(300) < probabilities
     expected = roc_auc_score(is_positive, probabilities)
@@ -51,7 +53,8 @@ def test_the_auc_is_exact_for_probabilities_between_the_thresholds():
 
 
 def test_the_upper_bound_counts_only_errors_that_conflicting_labels_force():
-    # Vector 0 conflicts and was seen; 1 doesn't conflict; 2 conflicts, in the test only.
+    # `vectors` numbers the samples' features, which conflict if they occur with both labels.
+    # Vector 0 conflicts and is in training too; 1 doesn't conflict; 2 conflicts, in the test only.
     # The first two samples are for training, and the other six for the test.
     vectors = np.array([0, 1, 0, 0, 1, 2, 2, 2])
     labels = np.array([1, 1, 0, 1, 1, 1, 1, 0], bool)
@@ -151,5 +154,6 @@ def test_deeplungs_candidates_score_as_in_the_challenges_script(real_data, tmp_p
     (tmp_path / "dpn26bs32.csv").write_bytes(gzip.decompress(packed))
     protocol = find_paper("zhu2018").protocol.replace(separator=",", series_numbers=None)
     cpm = protocol.measure(PaperInputs(files=tmp_path))["cpm"]
+    # What LUNA16's evaluation script gives for these candidates.
     assert cpm.value == pytest.approx(0.841966, abs=1e-6)
     assert cpm.low < cpm.value < cpm.high

@@ -110,6 +110,10 @@ def test_a_misspelled_measurement_is_an_error_and_not_a_figure_that_wasnt_run(tm
 
 
 def test_the_page_has_verdicts_guesses_caveats_and_context(tmp_path):
+    """Of the 2 x 3 figures, only "near" and "far" of "ran" are measured; "near" is reproduced.
+
+    The context, such as CF-CNN, comes from the files in `PUBLISHED`.
+    """
     reproduce(tmp_path, PAPER)
     page = (tmp_path / "index.html").read_text(encoding="utf-8")
     for phrase in (

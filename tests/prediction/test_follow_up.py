@@ -46,7 +46,10 @@ def test_a_volume_that_doubles_twice_has_half_the_time_to_double():
 
 
 def test_the_limit_of_error_is_wider_for_small_nodules_and_for_ground_glass():
-    """Limits are relative changes of volume, for diameters of 6 and 12 mm."""
+    """Limits are relative changes of volume, for diameters of 6 and 12 mm.
+
+    Thin slices add almost nothing to the published limits in `_repeat_limit`.
+    """
     assert error_limit(12, "solid", THIN, THIN) == pytest.approx(0.171, abs=0.001)
     assert error_limit(6, "solid", THIN, THIN) == pytest.approx(0.256, abs=0.002)
     assert error_limit(12, "ground glass", THIN, THIN) == pytest.approx(0.354, abs=0.001)
@@ -263,7 +266,7 @@ def test_a_damaged_record_is_explained(tmp_path):
 
 
 def random_warp(image: sitk.Image, max_mm: float) -> sitk.Transform:
-    """Return a smooth deformation over an image of 2 mm, which moves no point further than this."""
+    """Return a smooth deformation of up to `max_mm`, for an image with voxels of 2 mm."""
     noise = np.random.default_rng(0).standard_normal((*image.GetSize()[::-1], 3), np.float32)
     displacements = ndimage.gaussian_filter(noise, (24, 24, 24, 0)).astype(float)
     displacements *= max_mm / np.linalg.norm(displacements, axis=-1).max()

@@ -12,6 +12,7 @@ from quorum.training.model_files import TrainedModel
 
 
 def test_an_ensemble_takes_the_mean_threshold_and_the_postprocessing_of_the_majority():
+    """Each step is voted on alone: two of the three have "component", but only one "holes"."""
     points = [
         OperatingPoint(threshold=0.4, postprocess="component+holes"),
         OperatingPoint(threshold=0.5, postprocess="component"),

@@ -34,6 +34,7 @@ def test_a_smooth_solid_nodule_without_risk_factors():
 
 
 def test_what_is_unknown_gives_the_range_from_the_best_to_the_worst_case():
+    """An unknown age counts as 50 to 75 years. The worst lobe is the helper's default, "upper"."""
     risk = risk_of_smooth_nodule(RiskFactors(), lobe=None)
     best = RiskFactors(age_years=50, sex="male", family_history=False, emphysema=False)
     worst = RiskFactors(age_years=75, sex="female", family_history=True, emphysema=True)

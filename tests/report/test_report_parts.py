@@ -95,7 +95,9 @@ def test_a_chart_has_only_colours_of_the_theme_and_is_the_same_each_time():
         return charts.lines("chart", "title", lines, x_label="x", y_label="y").inline()
 
     assert draw() == draw()
+    # The tooltip of line b at x = 1.
     assert "<title>b, 1: 1.000</title>" in draw()
+    # No colour is fixed, as in "fill: #123456"; each reads like "var(--ink, #123456)".
     assert not re.search(r"(fill|stroke): #", draw())
     themed_colours = set(re.findall(r"var\((--\w+), (#\w+)\)", draw()))
     assert ("--ink", figures.INK) in themed_colours

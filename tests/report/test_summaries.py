@@ -44,7 +44,10 @@ def ratings() -> dict[str, pd.DataFrame]:
 
 
 def probes() -> dict[str, pd.DataFrame]:
-    """Return a table `probe_summary` in which learned features help with ten labels."""
+    """Return a table `probe_summary` in which learned features help.
+
+    Each score is 0.01 higher with 10 labels, and 0.1 with 100, so that the two can be told apart.
+    """
     scores = {"learned": 0.8, "untrained": 0.6, "pixels": 0.5, "learned - untrained": 0.2}
     rows = [
         (features, num_labels, score + num_labels / 1000)
@@ -122,4 +125,5 @@ def test_the_summary_is_about_the_last_network_that_is_neither_a_control_nor_in_
     inputs = ReportInputs(StudyConfig(experiments=names), {"runs": runs, "rating_summary": summary})
     (answer,) = MainResults(inputs).answers()
     assert answer.result.experiment == "main"
+    # The table shows four of six rows: "main", two baselines, and three other experiments.
     assert answer.num_omitted == 2

@@ -73,6 +73,7 @@ def test_staple_is_thresholded_at_one_half():
 
 
 def test_the_majority_of_the_others_leaves_the_reader_out():
+    # Without reader 1's bit, 0b0010, two of the other three are a majority.
     others = [(bits & 0b1101).bit_count() >= 2 for bits in range(16)]
     assert leave_one_out_mask(ALL_PATTERNS, num_readers=4, left_out=1).tolist() == others
 

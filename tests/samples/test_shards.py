@@ -228,6 +228,7 @@ def test_a_sample_takes_only_the_chunks_that_cover_it(uneven):
         chunks = map(storage.get_chunk_info, range(storage.get_num_chunks()))
         chunks_per_row = Counter(chunk.chunk_offset[0] for chunk in chunks)
         assert shard["image"].chunks == (1, 1, 24, 24, 24)
+        # Each factor is one side of the sample over 24, rounded up.
         assert chunks_per_row == {0: 3 * 4 * 5, 1: 2 * 2 * 3}
 
 

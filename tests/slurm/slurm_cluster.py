@@ -312,7 +312,7 @@ class Cluster:
         wait_for(self.is_ready, 60, f"the cluster did not get ready; see {self.folder}")
 
     def is_ready(self) -> bool:
-        """Return whether all nodes are idle or allocated."""
+        """Return whether every node is idle, or has only some of its CPUs in use ("mix")."""
         listing = self.run("sinfo", "-h", "-N", "-o", "%N %t", check=False).stdout
         rows = [line.split() for line in listing.splitlines() if line]
         ready_nodes = {node for node, state in rows if state in ("idle", "mix")}

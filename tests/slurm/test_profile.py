@@ -114,6 +114,7 @@ def test_training_sees_the_gpus_that_its_job_asks_for(
 def resources() -> dict[str, dict[str, int]]:
     """Resources requested by each rule of the default run, from a dry run on a cluster."""
     result = snakemake(ROOT, "-n", "--forceall", "--executor", "slurm", "--jobs", "1")
+    # Each job has a line `rule <name>:`, and later one like `    resources: mem_mb=100, ...`.
     blocks = re.findall(r"^rule (\w+):.*?^    resources: (.*?)$", result.stdout, re.M | re.S)
     pairs = {rule: re.findall(r"(\w+)=(\d+)", text) for rule, text in blocks}
     return {rule: {name: int(value) for name, value in asked} for rule, asked in pairs.items()}

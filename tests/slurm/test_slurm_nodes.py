@@ -53,6 +53,7 @@ def test_a_job_on_a_crashed_node_is_run_again_on_the_other_node(two_nodes, tiny_
         two_nodes.crash_node(first)
         wait_for_success(process, tiny_copy)
     (other,) = set(two_nodes.nodes) - {first}
+    # SLURM itself requeues the job under the same id; Snakemake submits no second one.
     assert submissions(tiny_copy) == [job]
     assert f"Launching batch job {job} " in two_nodes.log_of(first)
     assert f"Launching batch job {job} " in two_nodes.log_of(other)

@@ -105,6 +105,7 @@ def test_a_download_beyond_the_budget_is_refused_and_passes_without_one(tmp_path
     )
     with pytest.raises(InputError, match="disk_budget_gb"):
         check_disk(shard_table([0.001, 0.003]), paths, concurrent_shards=1, budget_gb=0.001)
+    # Without a budget, this must not raise.
     check_disk(shard_table([0.001, 0.003]), paths, concurrent_shards=1, budget_gb=None)
 
 
@@ -117,6 +118,7 @@ def test_the_images_of_failed_shards_stop_further_downloads_at_the_budget(tmp_pa
         manifest=tmp_path / "m.csv",
     )
     for name in ("shard00", "shard01"):
+        # This must not raise: with at most one shard left behind, another 0.4 GB still fit.
         check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
         (tmp_path / name).mkdir()
         with open(tmp_path / name / "sparse.dcm", "wb") as stream:
@@ -154,7 +156,7 @@ def cohort_shards_gb():
     return (series.groupby(shard)["num_bytes"].sum().astype(float) / GB).tolist()
 
 
-def test_the_whole_cohort_needs_what_the_readme_says(cohort_shards_gb):
+def test_the_cohort_of_71_gb_streams_through_20_gb_of_disk(cohort_shards_gb):
     """The 897 nodules with four readers lie in 32 shards, so each has about 28."""
     assert sum(cohort_shards_gb) == pytest.approx(71.1, abs=0.1)
     estimate = estimate_disk(shard_table(cohort_shards_gb, num_nodules=28), concurrent=2)

@@ -195,6 +195,7 @@ def test_a_38_mm_gap_away_from_nodules_is_accepted_and_left_uncovered(tmp_path):
 
 
 def test_a_38_mm_gap_near_a_nodule_is_repaired_by_leaving_it_uncovered(tmp_path):
+    """The gap is from 58 to 96 mm, and begins 4 mm above the nodule."""
     z_values = [2.0 * i for i in range(30)] + [96.0 + 2.0 * i for i in range(20)]
     finding, slices = check(tmp_path, z_values, [listed_nodule("near", 50.0, 54.0)])
     assert (finding.decision, finding.uncovered_nodules) == ("repaired", [])
@@ -338,6 +339,7 @@ def test_a_gantry_tilt_is_measured_and_repaired_unless_it_is_slight(tmp_path, an
 
 
 def test_a_tilted_series_is_repaired_even_with_a_gap_away_from_nodules(tmp_path):
+    """The gap is from 38 to 80 mm. For the tilt, y grows by 0.05 mm with each mm of z."""
     z_values = [*EVEN_Z_MM, 80.0, 82.0]
     for z_mm, path in zip(z_values, write_series(tmp_path / "images", z_values), strict=True):
         edit(path, ImagePositionPatient=[-20.0, round(-30 + 0.05 * z_mm, 6), z_mm])
@@ -657,6 +659,7 @@ def test_orientations_other_than_axial_are_faults():
 def test_a_volume_that_does_not_hold_the_nodule_is_excluded(tmp_path):
     finding, _, _ = volume_case(tmp_path)
     assert finding.uncovered_nodules == []
+    # The volume's slices lie at 8 to 18 mm.
     finding = check_cut_out_again(tmp_path, listed_nodule("far", 30.0, 36.0))
     assert finding.uncovered_nodules == ["far"]
     assert finding.decision == "excluded"

@@ -70,7 +70,7 @@ def test_against_single_readers_only_dice_is_paired(summary):
 
 
 def test_the_means_against_the_consensus_are_those_of_the_scores(summary):
-    """In `make_scores`, every volume is off by 10 mm³, and the model adds 0.15 to the base."""
+    """In `make_scores`, volumes are off by 10 mm³; the model adds 0.15 to a mean Dice of 0.73."""
     assert summary.loc[("absolute_volume_error_mm3", "consensus"), "value"] == 10
     assert summary.loc[("dice", "consensus"), "value"] == pytest.approx(0.73 + 0.15)
 

@@ -79,6 +79,7 @@ def test_the_interval_of_the_inverted_share_is_near_zero_if_no_case_is_inverted(
     summary = inverted_summary(annotations, inverted_cases(nodules), BOOTSTRAP)
     shares = summary[summary["statistic"] == "inverted_share_of_early"]
     assert (shares["high"] < 0.08).all()
+    # The estimate isn't clipped at 0, so an interval that covers 0 starts below it.
     assert (shares["low"] < 0.0).all()
 
 

@@ -38,9 +38,10 @@ def test_masks_share_one_box():
 
 
 def test_majority_of_others_is_half_or_more():
+    # A row for each reader, and a column for each voxel.
     votes = np.array([[1, 1, 1, 0], [1, 1, 0, 0], [1, 0, 0, 0], [0, 1, 1, 1]], bool)
     masks = votes.reshape(4, 1, 1, 4)
-    # left out reader 1: two of three
+    # four readers, the first left out: two of three are needed
     assert majority_of_others(masks, 0).ravel().tolist() == [True, True, False, False]
     # three readers, one left out: one of two is enough
     assert majority_of_others(masks[:3], 0).ravel().tolist() == [True, True, False, False]
@@ -64,6 +65,7 @@ def test_three_readers_are_compared_in_pairs_and_each_against_the_others():
 def test_dice_is_zero_with_one_empty_mask_and_undefined_with_two():
     # This contour encloses no pixel.
     flat = [Contour(-60.0, True, np.array([100, 100, 101]), np.array([100, 101, 100]))]
+    # The first rows compare the readers 1 and 2, 1 and 3, and 2 and 3.
     one_empty, _, both_empty, *_ = overlap_rows(nodule(reader(row=100, half=4), flat, flat))
     assert (one_empty["dice"], one_empty["is_empty_mask"]) == (0, True)
     assert np.isnan(one_empty["hd95_mm"])

@@ -94,11 +94,11 @@ def study(tmp_path):
 
 
 def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(study):
-    fifth, groups, nodules, accesses = study(
+    fifth_reader, groups, nodules, accesses = study(
         make_runs("scan", lift=0.0), [make_ensemble("scan", lift=0.0)]
     )
-    assert_not_inferior_on_the_test_set(fifth)
-    assert_no_verdict_on_cross_validation(fifth)
+    assert_not_inferior_on_the_test_set(fifth_reader)
+    assert_no_verdict_on_cross_validation(fifth_reader)
     assert_grouped_by_the_known_covariates(groups)
     assert len(accesses) == 1
     assert len(nodules) == 2 * NUM_NODULES  # in cross-validation and in the test set
@@ -320,10 +320,12 @@ def test_a_value_falls_into_one_group_whose_label_holds_it(edges, value):
 
 def test_scores_of_the_wrong_part_or_cohort_are_refused(study):
     runs = make_runs("scan", lift=0.1)
+    # `study` takes the scores of cross-validation first, and those of the test set second.
     with pytest.raises(InputError, match="test were given for cross_validation"):
         study([make_ensemble("scan", lift=0.1)])
     with pytest.raises(InputError, match="fold0 were given for test"):
         study(runs, [make_runs("scan", lift=0.1, seeds=(4,))[0]])
+    # The experiment `ball` has scores on the test set, but no runs.
     with pytest.raises(InputError, match="none for folds"):
         study(runs, [make_ensemble("scan", lift=0.1, experiment="ball")])
     foreign = make_ensemble("scan", lift=0.1).replace({"sample_id": {"nodule00": "stranger"}})

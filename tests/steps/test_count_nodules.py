@@ -56,7 +56,8 @@ def test_marks_closer_than_the_sum_of_their_radii_are_merged():
         ]
     )
     groups = merge_by_radii(marks, make_series())
-    assert sorted(groups["num_marks"]) == [2, 2]  # 5.5 mm apart is merged, 6.5 mm is not
+    # The radii add up to 6 mm. Rows 0 and 11 are 5.5 mm apart, but rows 11 and 24 are 6.5 mm.
+    assert sorted(groups["num_marks"]) == [2, 2]
     assert sorted(groups["num_sessions"]) == [1, 2]
 
 
@@ -117,6 +118,7 @@ def test_the_count_nearest_to_the_papers_is_marked_and_the_differences_are_shown
     """
 
     def count(definition, num, num_by_four):
+        """Return a count of `num` nodules: `num_by_four` of four readers, the rest of one."""
         return Count.of_sizes(definition, pd.Series([4] * num_by_four + [1] * (num - num_by_four)))
 
     alternatives = [count("one", 90, 39), count("two", 101, 50), count("three", 95, 40)]

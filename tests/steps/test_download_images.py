@@ -44,6 +44,7 @@ def shard(endpoint, tmp_path, monkeypatch):
     monkeypatch.setattr("quorum.sources.download._FIRST_PAUSE_S", 0.01)
     shard = RemoteShard(tmp_path / "work", endpoint)
     for number in range(2):
+        # The time makes the UID unique on the server, which all tests share.
         uid = f"{UID}.{time.monotonic_ns()}.{number + 1}"
         write_series(tmp_path / "source" / uid, Z_MM, SeriesInstanceUID=uid)
         shard.add(uid, tmp_path / "source" / uid)
@@ -331,7 +332,7 @@ def test_a_listing_must_match_the_index_in_files_and_bytes_and_repeat_no_name():
         StoredFile("s3://b/k/1.dcm", num_bytes=5, md5=""),
         StoredFile("s3://b/k/2.dcm", num_bytes=6, md5=""),
     ]
-    check_listing(stored, num_instances=2, num_bytes=11)
+    check_listing(stored, num_instances=2, num_bytes=11)  # matches, so it doesn't raise
     for num_instances, num_bytes in ((1, 11), (2, 12), (3, 11)):
         with pytest.raises(TransferError):
             check_listing(stored, num_instances=num_instances, num_bytes=num_bytes)

@@ -123,7 +123,7 @@ def dice_in_patient(image: sitk.Image, run: RunMasks, sample_id: str, mask) -> f
 
 
 def check_segments(exported: Export, num_nodules: int):
-    """Check that each segment matches its cube's mask, and no neighbouring position."""
+    """Check that each segment matches its cube's mask, and that a shifted mask wouldn't."""
     run = open_run(exported.results)
     paths = sorted(exported.dicom.glob("*/*.seg.dcm"))
     assert len(paths) == num_nodules
@@ -134,7 +134,8 @@ def check_segments(exported: Export, num_nodules: int):
         exported_prediction = segment_image(path, PREDICTION_SEGMENT)
         assert dice_in_patient(exported_consensus, run, sample_id, consensus) > MIN_DICE
         assert dice_in_patient(exported_prediction, run, sample_id, prediction) > MIN_DICE
-        # The prediction was shifted by two voxels, so an error of that size would be detected.
+        # The made-up prediction is the consensus shifted by two voxels. Their Dice is well below
+        # `MIN_DICE`, so the two checks above would detect an error of that size.
         assert dice_in_patient(exported_consensus, run, sample_id, prediction) < 0.93
 
 

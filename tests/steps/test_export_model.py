@@ -203,5 +203,6 @@ def test_a_model_of_other_code_or_another_network_is_refused(results, model, tmp
     fewer_weights = dict(model.weights)
     fewer_weights.popitem()
     dataclasses.replace(model, weights=fewer_weights).save(changed / TINY_RUN / "model.pt")
+    # `other_code` accepts the record that was changed above, so that the weights are checked.
     with pytest.raises(InputError, match="weights don't fit the network unet3d"):
         export_model(**arguments, other_code=True)

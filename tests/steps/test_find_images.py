@@ -214,10 +214,10 @@ def test_a_listed_volume_of_another_series_or_without_hu_is_unused(tmp_path):
     root = write_list(
         tmp_path,
         [
-            CUT_OUT,
-            CUT_OUT,
-            {"file": "b.nrrd", "series_uid": "1.2.3"},
-            {"file": "mask.nii.gz", "series_uid": SERIES_UID},
+            CUT_OUT,  # the only one that is used
+            CUT_OUT,  # named twice
+            {"file": "b.nrrd", "series_uid": "1.2.3"},  # other series
+            {"file": "mask.nii.gz", "series_uid": SERIES_UID},  # no HU: uint8
         ],
     )
     write_volume(root / "vois" / "mask.nii.gz", HU.astype(np.uint8))

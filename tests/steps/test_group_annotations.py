@@ -78,8 +78,9 @@ def test_order_of_annotations_changes_nothing(clouds, random):
     points = [np.array(cloud) for cloud in clouds]
     order = list(range(len(points)))
     random.shuffle(order)
-    shuffled, _ = group_series([points[i] for i in order], tolerance=2.5)
-    unshuffled = {frozenset(order[i] for i in group) for group in as_sets(shuffled)}
+    shuffled_labels, _ = group_series([points[i] for i in order], tolerance=2.5)
+    # The same groups, with each annotation's index from before the shuffle.
+    unshuffled = {frozenset(order[i] for i in group) for group in as_sets(shuffled_labels)}
     labels, _ = group_series(points, tolerance=2.5)
     assert unshuffled == as_sets(labels)
 

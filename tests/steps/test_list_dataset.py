@@ -61,7 +61,7 @@ def test_a_new_entry_in_the_catalogue_is_enough_to_list_a_collection(tmp_path):
         text[start : text.index("nsclc_interobserver:")]
         .replace("upenn_gbm", "rider_pet")
         .replace("modality: [MR, SEG]", "modality: CT")
-        .replace("  described: CaPTk|AIMI", "#")
+        .replace("  described: CaPTk|AIMI", "#")  # removes the filter on the series' descriptions
     )
     new = new.replace("collection: rider_pet", "collection: rider_lung_ct")
     (tmp_path / "datasets.yaml").write_text(text + new)

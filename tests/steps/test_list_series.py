@@ -83,6 +83,7 @@ def test_slice_spacing_is_not_slice_thickness(series):
 
 def test_two_slices_at_one_z_show_as_more_files_than_slices(series):
     more = series[series["num_instances"] != series["num_slices"]]
+    # The numbers of five patients, as in LIDC-IDRI-0085, who have two slices at one z.
     assert {"0085", "0146", "0418", "0572", "0979"} <= {name[-4:] for name in more["patient_id"]}
 
 

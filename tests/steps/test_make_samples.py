@@ -50,6 +50,7 @@ def toy(tmp_path_factory):
     (plugins / "toy.py").write_text(TOY, encoding="utf-8")
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv(EXTENSIONS_VARIABLE, str(extension))
+        # A copy, so that the extension's folder doesn't stay on the path.
         patch.setattr(sys, "path", list(sys.path))
         yield
     DATASETS._plugins.pop("toy", None)
@@ -82,6 +83,7 @@ def test_a_plugins_data_set_is_split_by_class_and_passes_the_checks(tmp_path):
     _, folder = make_data_set(tmp_path, kind="toy", count=40)
     parts = split(folder, num_folds=2, test_fraction=0.2).rename("part")
     table = read_table(folder / "samples.csv", "samples").join(parts, on="patient_id")
+    # Even the test set, a fifth of the 40 samples, has about four of each of the two classes.
     assert (table.groupby(["part", "class"]).size() >= 3).all()
     assert read_table(folder / "checks.csv", "checks")["is_passed"].all()
 

@@ -57,7 +57,7 @@ def test_every_experiment_of_the_repository_is_valid():
     study = StudyConfig()
     cubes = SampleStatistics((40, 80, 80), (40, 80, 80), spacing_mm=(1, 1, 1), window=(-1000, 400))
     for name in names:
-        complete_experiment(study.experiment(name), cubes)
+        complete_experiment(study.experiment(name), cubes)  # raises if it is invalid
 
 
 @pytest.mark.parametrize(

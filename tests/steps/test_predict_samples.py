@@ -20,7 +20,10 @@ PATIENTS_OF_FOLD_0 = ["TEST-0000", "TEST-0005"]
 
 @pytest.fixture(scope="module")
 def cohort(tmp_path_factory):
-    """A cohort with a frozen plan, and two runs each of a tiny network and of a ball."""
+    """A cohort with a frozen plan, one run of `tiny`, and two each of `plain` and `ball`.
+
+    The first two are tiny networks, and `ball` is a baseline. Each run's folder is <name><fold>.
+    """
     cohort = make_cohort(tmp_path_factory.mktemp("cohort"))
     tiny = cohort.write_experiment("tiny")
     cohort.train(tiny, cohort.folder / "tiny0")
@@ -204,13 +207,14 @@ def sampled(cohort):
 
 def test_sampled_masks_lie_in_the_crop_of_the_first_click(sampled):
     predictions, _ = sampled
-    assert len(predictions.sample_id) == 4
+    assert len(predictions.sample_id) == 4  # fold 0 has two patients of two nodules each
     for sample_id in predictions.sample_id:
         masks = predictions.read("samples", sample_id)
         assert masks.shape == (3, *SHAPE)  # the network's `num_samples`
         assert masks.dtype == np.uint8
         assert set(np.unique(masks)) <= {0, 1}
-        start, stop = predictions.read("inside_crop", sample_id, 0).reshape(2, 3)
+        first_click = 0
+        start, stop = predictions.read("inside_crop", sample_id, first_click).reshape(2, 3)
         # With the crop erased, nothing is left.
         masks[:, *map(slice, start, stop)] = 0
         assert not masks.any()

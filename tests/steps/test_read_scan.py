@@ -172,7 +172,10 @@ def replace_detector(monkeypatch, candidates) -> Path:
 
 
 def draw_cube(image_hu, region):
-    """Return a mask (z, y, x): a cube of 9 voxels at the click, or all of "candidate4"."""
+    """Return a mask (z, y, x): a cube of 9 voxels a side at the click.
+
+    A region named "candidate4" is filled completely, to stand for a failed segmentation.
+    """
     mask = np.full(image_hu.shape, region.name == "candidate4")
     mask[*map(slice, region.point_zyx_vox - 4, region.point_zyx_vox + 5)] = True
     return mask
@@ -391,6 +394,7 @@ def test_models_in_the_results_are_used_only_if_that_folder_is_named(
     monkeypatch.chdir(tmp_path)
     results = tmp_path / "results"
     arguments = {"segmentation_model": None, "point_lps_mm": [nodule.click_lps_mm]}
+    # The folder is named, but has no model yet.
     with pytest.raises(InputError, match=r"no network in .* has learned from patients"):
         read(cube, models=results, **arguments)
 
@@ -401,6 +405,7 @@ def test_models_in_the_results_are_used_only_if_that_folder_is_named(
     with pytest.raises(InputError, match="the pretrained models"):
         read(cube, **arguments)
 
+    # With the folder named, the suitable model in it is found.
     read_scan(image=cube, models=results, config=CONFIG, threads=1, **arguments)
     provenance = provenance_in(results / "read_scan" / "scan")
     assert "segmentation_model:model.pt" in provenance["input_sha256"]
@@ -507,6 +512,7 @@ def test_a_rating_model_describes_the_findings(read, cohort, nodule, cube, out, 
     assert_categories_are_given_as_words(row, report)
     assert f"Suspicion of malignancy {row['rating_malignancy']:.1f} ±" in report
     assert_similar_nodules_are_from_training(row, cohort, nodule.samples)
+    # The ids of training nodules are in the table, but not in the report.
     assert row["similar_nodules"][0] not in report
 
 

@@ -173,6 +173,7 @@ def side(p, q, r) -> int:
 def any_edges_cross(points) -> bool:
     """Return whether two edges of a closed polygon properly intersect, by trying all pairs."""
     edges = itertools.pairwise([*points, points[0]])
+    # The edges ab and cd cross if the ends of each lie on opposite sides of the other.
     return any(
         side(a, b, c) * side(a, b, d) < 0 and side(c, d, a) * side(c, d, b) < 0
         for (a, b), (c, d) in itertools.combinations(edges, 2)

@@ -52,6 +52,7 @@ def segment(images, run, num_models=1):
     if not run.structures:
         calibration = NoduleCalibration(temperature=1, plain=OperatingPoint(threshold=0.5))
     paths = [images.parent / f"fold{fold}.pt" for fold in range(num_models)]
+    # The weights are stand-ins: `answer_with_brightness` replaces the network.
     for fold, path in enumerate(paths):
         TrainedModel(run.replace(fold=fold), {"unused": torch.zeros(1)}, calibration).save(path)
     out = images.parent / "out"
@@ -75,8 +76,10 @@ def write_axial(path, hu, spacing_xyz_mm=(1.0, 1.0, 1.0)):
 def write_sagittal(path, hu, spacing_xyz_mm):
     """Write a volume as an acquisition whose slices run from left to right."""
     x_mm, y_mm, z_mm = spacing_xyz_mm
+    # From (z, y, x) to (x, z, y), with x reversed. SimpleITK lists these axes as y, z, -x.
     image = sitk.GetImageFromArray(hu.transpose(2, 0, 1)[::-1].copy())
     image.SetSpacing((y_mm, z_mm, x_mm))
+    # A 3 x 3 matrix, row by row, whose columns are the directions of those three axes.
     image.SetDirection((0, 0, -1, 1, 0, 0, 0, 1, 0))
     image.SetOrigin((60.0, -5.0, 7.0))
     sitk.WriteImage(image, path)

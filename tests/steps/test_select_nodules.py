@@ -217,6 +217,7 @@ def test_an_unknown_criterion_is_refused(tmp_path):
 
 @given(st.lists(st.integers(1, 8)), st.integers(1, 8), st.integers(1, 8))
 def test_the_attrition_adds_up_for_any_criteria(sizes, low, high):
+    """`sizes` are the nodules' numbers of annotations; `low` and `high` are limits on these."""
     cohort = Cohort(pd.DataFrame({"num_annotations": sizes}, dtype="Int64"))
     cohort.keep("a", cohort.nodules["num_annotations"] >= low)
     cohort.keep("b", cohort.nodules["num_annotations"] <= high)

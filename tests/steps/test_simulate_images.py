@@ -47,8 +47,11 @@ MAX_DECIMAL_STRING_LENGTH = 16
 
 
 def made_up_scans() -> list[dict[str, object]]:
-    """Return three scans: rotated rows and columns, thick slices, and slices with a gap."""
-    gap = np.concatenate([np.arange(-300, -210, 2.0), np.arange(-190, -150, 2.0)])
+    """Return three scans: rotated rows and columns, thick slices, and slices with a gap.
+
+    The first is rotated because of its id, which is in `_ROTATED_PATIENTS` of phantom/series.py.
+    """
+    z_with_gap_mm = np.concatenate([np.arange(-300, -210, 2.0), np.arange(-190, -150, 2.0)])
     shared = {"pixel_mm": 0.7, "thickness_mm": 2.5}
     return [
         {
@@ -67,7 +70,7 @@ def made_up_scans() -> list[dict[str, object]]:
         {
             **shared,
             "patient_id": UNEVEN,
-            "z_mm": gap,
+            "z_mm": z_with_gap_mm,
             "nodules": [{"row": 220, "column": 150, "z_mm": -222.0, "radius_mm": 6.0}],
         },
     ]

@@ -82,9 +82,9 @@ def test_the_parts_of_lidc_idri_are_balanced_in_size_diameter_and_malignancy(tmp
 
 def test_patients_with_two_scans_are_in_one_part(tmp_path):
     # Twelve series with one nodule each, of six patients.
-    sizes = ((4,),) * 12
+    num_annotations = ((4,),) * 12
     patients = [f"PATIENT-{k // 2:04d}" for k in range(12)]
-    tables = make_tables(tmp_path, sizes, patients)
+    tables = make_tables(tmp_path, num_annotations, patients)
     splits = run_split_patients(
         tables["nodules"], tmp_path / "splits.csv", test_fraction=0.25, num_folds=3
     )
@@ -143,6 +143,7 @@ def test_published_folds_are_kept_and_must_be_as_many_as_the_studys():
 
 def test_as_many_patients_as_folds_leave_no_test_set(tmp_path, caplog):
     caplog.set_level("INFO")
+    # Five series, each with one nodule of four annotations.
     tables = make_tables(tmp_path, sizes=((4,),) * 5, patients=list("abcde"))
     splits = run_split_patients(tables["nodules"], tmp_path / "splits.csv")
     assert sorted(splits["part"]) == [f"fold{k}" for k in range(5)]
@@ -168,6 +169,7 @@ def test_an_impossible_test_fraction_or_number_of_folds_is_refused(key, value):
     ("values", "expected"),
     [
         ([1.0, 2.0, 3.0, None], ["up_to_2", "up_to_2", "above_2", ""]),
+        # Nothing is above the median here, so the median itself goes to the upper site.
         ([1.0, 2.0, 2.0, 2.0], ["below_2", "from_2", "from_2", "from_2"]),
         (["GE", "GE", None, "Philips"], ["GE", "GE", "", "Philips"]),
     ],

@@ -131,6 +131,7 @@ def test_the_ball_baseline_fits_one_diameter_without_training_steps(cohort, tmp_
     assert board.is_dir()
     assert len(read_table(tmp_path / "history.csv", "history")) == 0
     numbers = load_model(path).numbers
+    # The cohort's nodules are balls with radii of 3 to 8 mm.
     assert 6 < numbers["diameter_mm"] < 16
     assert numbers["training_dice"] > 0.3
     assert load_record(tmp_path / "record.json").training.num_parameters == 1
@@ -146,6 +147,7 @@ def test_an_unknown_fold_empty_folds_and_a_patient_without_a_fold_are_refused(co
     splits.assign(part="fold0").to_csv(other_splits, index=False)
     with pytest.raises(InputError, match="have no samples"):
         cohort.train(experiment, tmp_path, splits=other_splits)
+    # The first patient, TEST-0000, is left out.
     splits.iloc[1:].to_csv(other_splits, index=False)
     with pytest.raises(InputError, match="TEST-0000"):
         cohort.train(experiment, tmp_path, splits=other_splits)

@@ -485,6 +485,7 @@ def test_a_checkpoint_of_nnunet_that_holds_code_is_not_read(tmp_path):
     ended = in_its_python(EVIL, tmp_path / "checkpoint_latest.pth", tmp_path / "made")
     assert ended.returncode == 1
     assert "Weights only load failed" in ended.stderr
+    # The checkpoint's code would have made this folder.
     assert not (tmp_path / "made").exists()
 
 

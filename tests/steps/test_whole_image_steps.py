@@ -145,7 +145,7 @@ def test_a_network_segments_whole_images(make, crop_vox, tmp_path):
 
 @pytest.mark.parametrize("spacing_mm", [2.0, 4.0])
 def test_a_cropped_image_keeps_its_position_when_it_is_resampled(spacing_mm):
-    """Lungs are cut out of their scan."""
+    """The image is a part of a larger grid, as lungs are when they are cut out of their scan."""
     part = Geometry.regular((20, 20, 20), (2, 2, 2), (5, 6, 7)).part([(2, 10), (4, 12), (6, 14)])
     sample = to_grid(Sample("a", "a", np.ones((1, 8, 8, 8)), geometry=part), (spacing_mm,) * 3)
     center_mm = sample.geometry.index_to_lps((np.array(sample.shape_vox) - 1) / 2)

@@ -116,8 +116,10 @@ def assert_models_list_their_patients(out):
 
 
 def assert_card_describes_models_and_results(out):
+    """The card's numbers come from `study_tables`."""
     card = (out / "card.md").read_text("utf-8")
     assert all(sha256_file(out / f"{task}.pt") in card for task in PRETRAINED_TASKS)
+    # The tables in pretrained_tumours.md name the digests of other files than these.
     assert "**Those tables are of earlier weights.**" in card
     assert "0.50 false masses per scan" in card
     assert "| scan0 | 10 mm | 0 | 1 |" in card

@@ -17,6 +17,7 @@ from quorum.steps.write_summary import write_summary
 def summary_inputs(folder) -> dict[str, object]:
     """Return the step's arguments for a run on phantoms."""
     inputs = make_card_inputs(folder)
+    # `make_card_inputs` has written this shard.
     shard = folder / "shard00.h5"
     predictions = write_predictions(folder, open_shards(shard))
     return inputs | {

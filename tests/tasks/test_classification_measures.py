@@ -73,7 +73,10 @@ def test_a_weight_of_two_counts_like_a_repeated_nodule():
 
 @pytest.mark.parametrize("shift", [0.0, 0.2])
 def test_the_calibration_error_is_not_inflated_by_a_small_sample(shift):
-    """The error is the true shift, though a naive mean gap over bins would be 0.1 without one."""
+    """Labels are true more often than predicted, by `shift`, which is thus the true error.
+
+    With only 60 samples, a naive mean gap over the bins would be 0.1 even for a shift of 0.
+    """
     generator = np.random.default_rng(0)
     errors = []
     for _ in range(200):
@@ -86,6 +89,7 @@ def test_the_average_precision_is_that_of_scikit_learn():
     generator = np.random.default_rng(0)
     is_true = generator.random(50) < 0.4
     probability = generator.integers(0, 9, 50) / 9
+    # Three rows of sample weights, as from a bootstrap. The calls (third argument) play no part.
     weights = generator.integers(0, 3, (3, 50))
     precisions = measure_class(is_true, probability, is_true, weights)["average_precision"]
     expected = [average_precision_score(is_true, probability, sample_weight=row) for row in weights]

@@ -53,6 +53,8 @@ def probability_among(others):
     `others` are the second stage's probabilities of the scan's other candidates.
     """
     probabilities = [0.7, *others]
+    # The maps are (stage, z, y, x). Candidates lie along x, far enough apart to be separate peaks.
+    # The first stage gives all of them 0.5, so they stay in this order.
     positions = 6 * np.arange(len(probabilities))
     maps = np.zeros((2, 1, 1, 600), np.float32)
     maps[0, 0, 0, positions] = 0.5
@@ -79,7 +81,8 @@ def test_one_mirror_image_without_the_peak_does_not_outvote_a_sure_one():
     scan[..., 3, 3, 3] = 1
     sees_peak = iter([False, True])
 
-    # The second stage sees the peak only in the second of the two passes.
+    # The second stage sees the peak only in the second of the two passes, and two voxels off along
+    # x, as can happen in a mirror image. A logit of 7 is a probability of nearly 1.
     def predict(image):
         is_peak = (image.roll(2, -1) > 0) & next(sees_peak)
         return torch.cat([image, torch.where(is_peak, 7.0, -torch.inf)], 1)

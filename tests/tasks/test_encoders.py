@@ -174,6 +174,7 @@ def test_an_encoder_is_probed_for_suspicion_and_a_rating_network_starts_from_it(
         **shared,
     )
     path = cohort.train(experiment, tmp_path / "started", start=runs.models[0])
+    # `load_models` would refuse a model of another experiment.
     assert load_models([path], Experiment.read(experiment), "phantom", "rating")
 
 

@@ -55,6 +55,7 @@ def test_the_most_similar_nodules_are_found_with_what_their_readers_said():
     volume_mm3 = torch.tensor([100.0, 100, 900, 105])
     known = KnownNodules(sample_id=list("abcd"), ratings=ratings, volume_mm3=volume_mm3)
     means = np.full(len(RATINGS), 3.0)
+    # a, c and d have just these ratings, but c is nine times as large. Only b is suspicious.
     assert known.most_similar(means, volume_mm3=100.0).sample_ids[:2] == ["a", "d"]
     means[SUSPICION_ROW] = 4.5
     similar = known.most_similar(means, volume_mm3=100.0)

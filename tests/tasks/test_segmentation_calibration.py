@@ -121,6 +121,7 @@ def test_the_random_field_is_chosen_where_it_helps():
 def test_post_processing_is_not_chosen_by_one_nodule(num_worse, wanted):
     """The component step costs Dice in some of four nodules; if only in one, that is chance."""
     truth = centred_nodules(4)
+    # These nodules get a separate second part, which the component step wrongly removes.
     for number in range(num_worse):
         truth[number, 14:17, 18:22, 18 : 21 + number] = True
     point = calibrate(see_brightness, made_store(truth, truth)).plain

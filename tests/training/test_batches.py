@@ -173,7 +173,8 @@ def test_at_least_half_of_the_slices_stay_visible(store):
     draw = plain_draw(sample=[0], start=[[2, 4, 4]])
     draw.hidden = torch.tensor([[99, 99]])
     is_valid = crop_batch(store, draw, CROP, tiny_settings()).is_valid
-    assert is_valid[0].any(dim=(1, 2)).sum() == 8  # 14 covered, 3 hidden at each end
+    # Of the 14 covered slices, each end hides at most a quarter, rounded down: 3.
+    assert is_valid[0].any(dim=(1, 2)).sum() == 8
 
 
 def test_intensity_changes_the_image_alone_and_by_its_seed(store):

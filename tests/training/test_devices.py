@@ -66,16 +66,16 @@ def test_a_usable_gpu_is_chosen_and_logged_once(choose_on, caplog, requested):
 
 
 def test_of_several_gpus_a_job_takes_a_free_one(choose_on, monkeypatch, tmp_path):
-    current = []
+    indices_given_to_torch = []
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.delenv("CUDA_VISIBLE_DEVICES", raising=False)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
-    monkeypatch.setattr(torch.cuda, "set_device", current.append)
+    monkeypatch.setattr(torch.cuda, "set_device", indices_given_to_torch.append)
     # Each job keeps its lock, so the third one has to share a GPU.
     for index in (0, 1, 0):
         choose_on(replace(A100, gpus=A100.gpus * 2), "auto")
         assert choose_device() == torch.device("cuda", index)
-    assert current == [0, 1, 0]
+    assert indices_given_to_torch == [0, 1, 0]
 
 
 def test_nnunet_sees_only_the_gpu_that_its_job_took(monkeypatch, tmp_path):
@@ -100,6 +100,7 @@ def test_a_gpu_job_is_refused_with_cause_build_driver_and_remedy(choose_on, caus
 
 @pytest.mark.parametrize("cause", UNUSABLE)
 def test_other_jobs_use_the_cpu_and_say_why(choose_on, caplog, cause):
+    """These are jobs that don't demand a GPU: their device is "auto"."""
     assert choose_on(UNUSABLE[cause], "auto") == "cpu"
     assert caplog.messages[0].startswith("device: cpu")
     assert cause in caplog.messages[1]

@@ -65,7 +65,7 @@ def load_for_reading(path) -> None:
 
 
 def test_a_model_is_read_as_it_was_saved(model, path):
-    load_for_reading(path)
+    load_for_reading(path)  # it must not raise
     loaded = load_model(path, task="segmentation")
     assert loaded.run.to_dict() == model.run.to_dict()
     assert loaded.calibration_as(NoduleCalibration) == model.calibration

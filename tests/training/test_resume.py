@@ -152,6 +152,7 @@ def wait_for_step(out: Path, step: int, job: subprocess.Popen) -> None:
 def run_interrupted(flags: list[str], out: Path, signals_by_step: dict[int, int]) -> list[int]:
     """Start a job again after each signal, and at last let it finish; return the exit codes."""
     codes = []
+    # A job gets its signal once it has saved that step. None stands for the last job: no signal.
     for number, step in enumerate([*signals_by_step, None]):
         log = out / f"job{number}.log"
         job = start_job(flags, log)

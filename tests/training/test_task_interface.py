@@ -73,6 +73,8 @@ class Adversaries(Task):
         generator_optimizer, critic_optimizer = trainer.optimizers
         fake = trainer.network["generator"](torch.randn(real.shape))
         critic = trainer.network["critic"]
+        # The critic's logit means "real". Its cross-entropy is softplus(-logit) where the target is
+        # real, and softplus(logit) where it is fake. The generator wants its numbers to seem real.
         critic_loss = (softplus(-critic(real)) + softplus(critic(fake.detach()))).mean()
         losses = {"loss_critic": trainer.backward(critic_loss)}
         trainer.update(critic_optimizer)

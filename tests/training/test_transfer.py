@@ -105,6 +105,7 @@ def test_an_unreadable_a_missing_and_a_too_large_file_are_refused(tmp_path, monk
     path.write_bytes(b"no weights")
     with pytest.raises(InputError, match="can't be read"):
         load_pretrained(network, starting_from(path))
+    # A missing file counts as one of 0 bytes.
     with pytest.raises(InputError, match=r"wrong size \(0 bytes\)"):
         load_pretrained(network, starting_from("package:not_installed/weights.pt"))
     monkeypatch.setattr(transfer, "MAX_FILE_BYTES", 5)
@@ -119,6 +120,7 @@ def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(coho
     pretrained = load_model(transfer.find_start(model.settings), task="segmentation")
     assert model.run.encoder == pretrained.settings.network
     for name in transfer.backbone_names(model.weights):
+        # Here the backbone is an added encoder, whose prefix the pretrained model's names lack.
         _, name_in_pretrained = name.split(".", maxsplit=1)
         torch.testing.assert_close(model.weights[name], pretrained.weights[name_in_pretrained])
     model.load_network()  # raises if the saved weights don't fit the network

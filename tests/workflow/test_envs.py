@@ -52,8 +52,9 @@ def read_pins(lines) -> dict[str, str]:
         if line and not line.startswith("#"):
             match = PIN.match(line)
             assert match, f"not a plain pin: {line}"
-            assert normalized(match[1]) not in pins, f"pinned twice: {line}"
-            pins[normalized(match[1])] = match[2]
+            name, version = normalized(match[1]), match[2]
+            assert name not in pins, f"pinned twice: {line}"
+            pins[name] = version
     return pins
 
 
@@ -102,6 +103,7 @@ def with_dependencies(names) -> set[str]:
 def test_every_required_package_is_pinned():
     assert with_dependencies(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
     assert with_dependencies(required("requirements-export")) <= set(CONSTRAINTS)
+    # The packages for tests are checked without their dependencies.
     lines = (ROOT / "envs" / "requirements-test.txt").read_text().splitlines()
     for line in lines:
         if line and not line.startswith("#"):
@@ -111,7 +113,7 @@ def test_every_required_package_is_pinned():
 
 def test_what_is_installed_is_what_is_pinned():
     for name in with_dependencies(required(*WORKFLOW_LISTS)):
-        installed = importlib.metadata.version(name).split("+")[0]
+        installed = importlib.metadata.version(name).split("+")[0]  # without a suffix like +cpu
         assert installed == CONSTRAINTS[name], name
 
 
@@ -174,7 +176,7 @@ def test_every_package_that_the_code_imports_is_required():
 
 
 def test_what_is_required_is_used():
-    # Experiments name packages of weights.
+    # A package of pretrained weights isn't imported, but named in an experiment's file.
     paths = (*SOURCE_FILES, *(ROOT / "config" / "experiments").iterdir())
     source = "".join(path.read_text() for path in paths)
     modules = {normalized(name): module for module, name in DISTRIBUTIONS.items()}

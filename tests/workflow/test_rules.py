@@ -66,6 +66,7 @@ def step_of(rule: str):
 
 def dry_run_of_a_cohort(project: Path) -> subprocess.CompletedProcess:
     """Return a dry run with one public scan, and the timeline of its patient."""
+    # `assign_shards` writes the listings of list_scans, here for a stand-in scan and its patient.
     listed = project / "results" / "list_scans"
     shard_by_scan_id = assign_shards(
         {"scan": ListedScan()}, ListedScan, listed / "scans", max_items=1

@@ -375,7 +375,7 @@ def test_in_a_terminal_progress_is_redrawn_and_ctrl_c_ends_a_run_that_can_be_con
 
 @pytest.mark.slow
 def test_a_full_disk_is_a_one_line_error(folder):
-    """The disk with Snakemake's own files, which it writes after each step."""
+    """Snakemake writes notes after each step. Their folder is put on a disk of only 4 kB."""
     notes = folder / ".snakemake" / "metadata"
     notes.mkdir(parents=True)
     argv = ["mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", notes]

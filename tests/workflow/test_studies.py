@@ -92,6 +92,7 @@ def test_a_study_that_needs_the_users_files_names_their_folder_in_its_header_and
     for path in paths_to_provide(name):
         folder = "/".join(Path(path).parts[:2])  # data/<collection>
         assert folder in header
+        # A row of the guide's table: | `<study>` ... `data/<collection>`
         assert re.search(rf"^\| `{name}` .*`{folder}`", guide_section, re.M)
 
 
@@ -101,6 +102,7 @@ def test_a_study_without_its_files_says_where_to_get_them(project, name):
     assert re.search("^error: .*data/.* at https://", result.stdout, re.M), result.stdout
 
 
+# Every 15th command is among the quick tests; the others are marked as slow.
 @pytest.mark.parametrize(("name", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
 def test_the_commands_in_a_studys_comments_plan_jobs_beside_the_default_runs_results(
     project, name, command

@@ -113,6 +113,7 @@ def test_the_report_says_that_its_data_are_phantoms(tiny_run):
 def test_the_report_opens_without_network(tiny_run):
     folder = tiny_run / "results" / "write_report"
     page = (folder / "index.html").read_text()
+    # What the page loads by itself, such as the a.svg of <img src="a.svg">.
     loaded = re.findall(r'<(?:script|img|link|iframe)[^>]*?(?:src|href)="([^"]+)"', page)
     for target in loaded:
         assert not re.match(r"(https?:)?//", target), target

@@ -4,7 +4,10 @@
 import { takeAssets } from "./embedded_files.js";
 import { startWorker } from "./messages.js";
 
-/** Return whether there is a GPU for WebGPU. `#gpu` or `#cpu` in the address overrule this. */
+/**
+ * Return whether there is a GPU for WebGPU. With `#cpu` in the address there is none, and with
+ * `#gpu` any adapter counts as one.
+ */
 async function hasGpu() {
   if (location.hash === "#cpu") return false;
   const adapter = await navigator.gpu?.requestAdapter().catch(() => null);

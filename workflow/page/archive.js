@@ -85,6 +85,7 @@ function toCsv(rows) {
  */
 function toCsvCell(value) {
   let text = Array.isArray(value) ? value.join(" ") : String(value ?? "");
+  // Such as `=A1` or `-A1`, but not the number `-3`.
   const looksLikeFormula = /^([=+@]|-\D)/.test(text);
   if (looksLikeFormula) text = `'${text}`;
   return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;

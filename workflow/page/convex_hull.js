@@ -54,6 +54,9 @@ function halfHull(sortedPixels) {
 
 /**
  * Return whether the path from a over b to c has a convex corner at b.
+ *
+ * The sign of the cross product of b - a and c - a tells which way the path turns. A straight path
+ * has no corner.
  * @param {Pixel} a
  * @param {Pixel} b
  * @param {Pixel} c

@@ -129,7 +129,9 @@ function refinePeak({ index }, heatMap, paddedShape, imageShape) {
  * Turn the logits of a scan's candidates into probabilities, corrected for the scan's clutter.
  *
  * The clutter level is the mean of the highest negative logits, those of the strongest rejected
- * candidates. All logits are shifted by the typical level minus this one.
+ * candidates. If there are too few, the typical level stands in for the rest. The level is capped,
+ * because so many strong spots may all be nodules. All logits are shifted by the typical level
+ * minus the scan's.
  *
  * A faint spot means more in a clear lung than among scars or noise, as in radar (Rohling 1983,
  * doi 10.1109/TAES.1983.309350).

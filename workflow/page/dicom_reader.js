@@ -137,7 +137,8 @@ function isBareDataSet(start) {
   if (start.length < 3 * TAG_BYTES) return false;
   const parser = new Parser(start, 0);
   const { tag, length } = parser.readElementHeader(parser.hasVr());
-  const isEarlyGroup = [FILE_META_GROUP, IDENTITY_GROUP].includes(tag >>> 16);
+  const group = tag >>> 16;
+  const isEarlyGroup = [FILE_META_GROUP, IDENTITY_GROUP].includes(group);
   return isEarlyGroup && length > 0 && length <= MAX_FIRST_ELEMENT_BYTES;
 }
 

@@ -33,6 +33,7 @@ export function toRows(findings) {
   const isSingle = findings.length === 1;
   return findings.map(({ columns }, i) => {
     const row = { ...columns, rank: i + 1 };
+    // Guidelines need a nodule's mask. A `structure` is what a user's network segments instead.
     if (!columns.is_segmented || columns.structure) return row;
     for (const [name, guideline] of Object.entries(GUIDELINES)) {
       // If the nodule was compared with an earlier scan, keep the report's Lung-RADS category:
@@ -79,6 +80,7 @@ function summarize(row) {
   if (row.lung_rads) phrases.push(`Lung-RADS ${row.lung_rads}`);
   if (row.probability !== null) phrases.push(`probability ${formatNumber(row.probability, 2)}`);
   else if (!row.structure) phrases.push("added by hand");
+  // Only a finding that was rated has a texture.
   if (row.texture) phrases.push(`suspicion ${describeRating(row, "malignancy")}`);
   if (row.is_corrected) phrases.push("corrected");
   return phrases.join(", ");

@@ -104,7 +104,10 @@ async function readTextHeader(file, lastLine, separator) {
   return { fields, rest: file.slice(numBytes) };
 }
 
-/** @param {string | undefined} text */
+/**
+ * Return the numbers in a header's value, such as "512 512 133" or "(0.7,0,0) (0,0.7,0)".
+ * @param {string | undefined} text
+ */
 function numbersIn(text) {
   if (text === undefined) throw new Error(NO_HEADER);
   return (text.match(/[^\s(),]+/g) ?? []).map(Number);

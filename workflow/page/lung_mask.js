@@ -113,6 +113,7 @@ export function bridgeGaps(lungs, [depth, height, width]) {
 function pixelsOfLargeComponents(slice, shape) {
   const width = shape[2];
   const { labels, sizes } = labelComponents(slice, shape);
+  // At least 1, to skip the background too: its entry in `sizes` is 0.
   const minSize = Math.max(1, MIN_LUNG_AREA_FRACTION * maximum(sizes));
   const pixels = [];
   for (let offset = 0; offset < labels.length; offset++) {

@@ -42,6 +42,7 @@ const NO_LUNGS =
 
 /**
  * Find a scan's lungs, and return the region to search, the detector's input, and any warnings.
+ * Without lungs, that region is the whole scan, but the detector gets no input (`crop`).
  * @param {Volume} scan
  * @param {{spacingMm: number} | undefined} model The lungs are found on its grid.
  * @returns {Lungs}

@@ -193,6 +193,7 @@ function isSheared(affine) {
 }
 
 /**
+ * Return the four columns of the 3 x 4 matrix whose rows are stored as srow_x, srow_y and srow_z.
  * @param {Header} header
  * @returns {Affine}
  */

@@ -106,7 +106,8 @@ export function median(values) {
  */
 export function mode(values) {
   const groups = groupBy(values, (value) => value);
-  return sortedByKeys(groups, (group) => [-group.length])[0][0];
+  const largestGroup = sortedByKeys(groups, (group) => [-group.length])[0];
+  return largestGroup[0];
 }
 
 /**

@@ -72,6 +72,7 @@ export async function openScan(chosenFiles, assets) {
 
 /** @param {File} file */
 function isImageVolume({ name }) {
+  // A saved archive has its masks in a folder per reader, as in "masks_anna/scan.nii.gz".
   const isMask = /(^|\/)masks_[^/]*\//.test(name);
   return VOLUME_SUFFIX.test(name) && !isMask;
 }
@@ -236,6 +237,7 @@ function describeRepairs(phrases) {
  * @returns {Scan}
  */
 function toScan(volume, name, sentences) {
+  // Replace a leading dot, and all but letters, digits and "._-": ".a b/c" becomes "_a_b_c".
   const safeName = name.replace(/^\.|[^\p{L}\p{N}._-]+/gu, "_");
   const isSideKnown = !Object.values(GEOMETRY_DOUBTS).some((doubt) => sentences.includes(doubt));
   return { ...volume, name: safeName, isHu: EXPECTS_HU, isSideKnown };

@@ -94,11 +94,13 @@ function ordinalMoments(fractionsAbove) {
  */
 function mostFrequentLevel(fractionsAbove) {
   const fractionsAtLevel = [];
-  let remaining = 1;
+  let atOrAbove = 1;
+  // Nobody answers above the highest level, hence the 0.
   for (const predicted of [...fractionsAbove, 0]) {
-    const above = Math.min(remaining, predicted);
-    fractionsAtLevel.push(remaining - above);
-    remaining = above;
+    // A prediction may rise from one level to the next, which true fractions can't.
+    const above = Math.min(atOrAbove, predicted);
+    fractionsAtLevel.push(atOrAbove - above);
+    atOrAbove = above;
   }
   return 1 + fractionsAtLevel.indexOf(Math.max(...fractionsAtLevel));
 }

@@ -202,6 +202,7 @@ function zeroPadding(slice, isMeasured) {
  */
 function relevantPart(scan, target) {
   if (product(target.shape) >= SMALL_GRID_VOXELS) return scan;
+  // A kernel reaches at most one target voxel or one source voxel far; the rest is to spare.
   const marginVox = AXES.map((axis) => 2 + target.spacingMm[axis] / scan.spacingMm[axis]);
   return cropVolume(scan, overlappingBox(scan, target, marginVox));
 }

@@ -96,6 +96,7 @@ function drawbacksOf({ info, selection, lungMl }, mostLungMl) {
     { amount: !selection.isAxial, reason: "it isn't axial" },
     { amount: resolutionMm > MAX_THIN_MM, reason: "its slices are thicker" },
     { amount: selection.isDerived, reason: "it is derived from other images" },
+    // Above, thin slices only beat thick ones. Here the thinner win, down to `FINEST_USEFUL_MM`.
     { amount: Math.max(resolutionMm, FINEST_USEFUL_MM), reason: "its slices are thicker" },
     {
       amount: !hasWords(kernelNames, SERIES_WORDS.lungKernel),

@@ -59,6 +59,7 @@ function archiveReader(path) {
   if (/\.zip$/i.test(path)) return readZip;
   if (/\.(tar|tar\.gz|tgz)$/i.test(path)) return readTar;
   if (/\.tar\.(xz|bz2)$/i.test(path)) return refuseCompression;
+  // A volume (.nii.gz) or a saved reading (.json.gz) is unpacked only when it is opened.
   if (/\.gz$/i.test(path) && !/\.(nii|json)\.gz$/i.test(path)) return readGzip;
   return undefined;
 }

@@ -167,7 +167,10 @@ const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** @param {Bytes} bytes */
+/**
+ * Return zip's checksum, the standard CRC-32, as an unsigned number.
+ * @param {Bytes} bytes
+ */
 function crc32(bytes) {
   let crc = ~0;
   for (let i = 0; i < bytes.length; i++) crc = CRC_TABLE[(crc ^ bytes[i]) & 0xff] ^ (crc >>> 8);

@@ -154,6 +154,7 @@ function rowFilter(table, term) {
   return (row) => {
     const cell = row.cells[heading.cellIndex];
     const value = rawValue(cell);
+    // In a column of texts, every operator means =, and a code matches as well as its label.
     if (!isNumeric(heading)) return [value, cell.textContent].map(slugOf).includes(slugOf(wanted));
     return value !== "" && OPERATORS[operator](Number(value), Number(wanted));
   };

@@ -87,6 +87,7 @@ def _with_item_counts(jobs: pd.DataFrame, results: Path) -> pd.DataFrame:
 
 
 def _data_kind(results: Path) -> str:
+    """Return the kind of a run's images, from its first checked series; "none" without one."""
     for path in sorted(results.glob("check_images/shard??.csv")):
         kinds = read_columns(path, "data_kind")["data_kind"]
         if len(kinds):

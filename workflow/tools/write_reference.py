@@ -89,6 +89,7 @@ def config_schema() -> JsonSchema:
     definitions = schema["$defs"]
 
     def definition(reference: JsonSchema) -> JsonSchema:
+        # A reference looks like {"$ref": "#/$defs/StudyConfig"}.
         target: JsonSchema = definitions[reference["$ref"].rpartition("/")[2]]
         return target
 

@@ -95,7 +95,10 @@ class SampleInputs:
         return set(np.unique(combination_map(self._masks(index))).tolist())
 
     def box(self, index: int) -> list[Range]:
-        """Return a sample's (start, stop) along z, y and x in its arrays, which are padded."""
+        """Return a sample's (start, stop) along z, y and x in its arrays, which are padded.
+
+        The sample lies in their middle.
+        """
         size = self.samples.size_vox[index]
         start = (np.array(self.samples.shape_vox) - size) // 2
         return list(zip(start.tolist(), (start + size).tolist(), strict=True))

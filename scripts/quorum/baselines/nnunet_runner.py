@@ -199,6 +199,7 @@ def _run_script(python: Path, folder: Path) -> None:
         "nnUNet_raw": str(raw_folder(folder)),
         "nnUNet_preprocessed": str(folder / "preprocessed"),
         "nnUNet_results": str(folder / "results"),
+        # The planner's number of threads.
         "nnUNet_n_proc_DA": "1",
         "nnUNet_compile": "false",
         # So that a killed job's log is complete.

@@ -149,12 +149,13 @@ class Threshold(Baseline):
     def fit(cls, cases: Sequence[TrainingCase]) -> Self:
         """Try every threshold and radius. Of equally good ones, the largest win."""
         radii_mm = np.percentile([case.diameter_mm / 2 for case in cases], RADIUS_PERCENTILES)
-        candidates = [
+        # In descending order, because `max` returns the first of equals.
+        rules = [
             cls(threshold_hu=threshold_hu, radius_mm=radius_mm)
             for threshold_hu in reversed(THRESHOLDS_HU)
             for radius_mm in np.unique(radii_mm)[::-1]
         ]
-        return max(candidates, key=lambda candidate: candidate.mean_dice(cases))
+        return max(rules, key=lambda rule: rule.mean_dice(cases))
 
     def segment(self, case: Case) -> BoolArray:
         """Return the component at the click of the bright voxels within the radius: (z, y, x).
@@ -224,11 +225,11 @@ class CoverageEllipsoid(Baseline):
         thresholds_hu = np.array(cls.candidate_thresholds_hu)
         scores = [ellipsoid_dice(case, coefficients, thresholds_hu) for case in cases]
         mean_scores = np.nanmean(scores, axis=0)
-        best_factor, best_threshold = np.unravel_index(np.argmax(mean_scores), mean_scores.shape)
+        factor_index, threshold_index = np.unravel_index(np.argmax(mean_scores), mean_scores.shape)
         return cls(
             axes=coefficients.tolist(),
-            factor=float(FACTORS[best_factor]),
-            threshold_hu=float(thresholds_hu[best_threshold]),
+            factor=float(FACTORS[factor_index]),
+            threshold_hu=float(thresholds_hu[threshold_index]),
         )
 
     def segment(self, case: Case) -> BoolArray:

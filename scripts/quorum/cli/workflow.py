@@ -112,7 +112,7 @@ def clean(*, results: Path = Path("results")) -> None:
         InputError: If a run or one of its jobs is active in the working directory.
     """
     refuse_live_run()
-    wait_for_jobs(0)
+    wait_for_jobs(0)  # raises at once if a killed run's job is still there
     leftovers = find_leftovers(results)
     for path in leftovers:
         LOG.info("removing %s", path)

@@ -43,9 +43,9 @@ class Cohort:
         """Apply a criterion, given whether each remaining nodule meets it."""
         num_in = len(self.nodules)
         self.nodules = self.nodules[np.asarray(is_met, bool)]
-        num_out = len(self.nodules)
+        num_kept = len(self.nodules)
         step = len(self.attrition) + 1
-        self.attrition.append(Attrition(step, criterion, num_in, num_in - num_out, num_out, note))
+        self.attrition.append(Attrition(step, criterion, num_in, num_in - num_kept, num_kept, note))
 
     def keep_patients(self, criterion: str, patient_ids: Iterable[str], note: str = "") -> None:
         """Keep only the nodules of these patients."""

@@ -136,7 +136,10 @@ class SourceConfig(Settings):
         return self.series_rule == "download_images" and not self.keep_dicom
 
     def watched_folders(self) -> list[Path]:
-        """Return the folders to watch: if a file in them changes, the samples are listed again."""
+        """Return the folders to watch: if a file in them changes, the samples are listed again.
+
+        There are none if the data set has no folder, or if a rule supplies its series.
+        """
         root = self.root_folder
         if root is None or self.series_rule is not None:
             return []

@@ -180,7 +180,8 @@ class StudyConfig(Settings):
         """Return the experiments to run, with each sweep expanded to its points."""
         names: list[str] = []
         for name in self.experiments:
-            if SWEEP_SEPARATOR in name:
+            is_point_of_sweep = SWEEP_SEPARATOR in name
+            if is_point_of_sweep:
                 names.append(name)
             else:
                 names += ExperimentFile.find(name).experiment_names()

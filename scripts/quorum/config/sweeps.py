@@ -52,14 +52,19 @@ def nest_dotted_keys(values: Block) -> Block:
     """Turn `{"a.b": 1}` into `{"a": {"b": 1}}`."""
     nested: Block = {}
     for dotted_key, value in values.items():
+        wrapped = value
         for key in reversed(dotted_key.split(".")):
-            value = {key: value}
-        nested = merge(nested, value)
+            wrapped = {key: wrapped}
+        nested = merge(nested, wrapped)
     return nested
 
 
 def _list_points(name: str, sweep: object) -> list[Block]:
-    """Return each point as a mapping from dotted keys to values."""
+    """Return each point as a mapping from dotted keys to values.
+
+    A sweep is either a list of values for each key, of which every combination is a point, or a
+    list of the points themselves.
+    """
     if isinstance(sweep, dict) and _are_all_filled(list(sweep.values()), list):
         combinations = itertools.product(*sweep.values())
         return [dict(zip(sweep, values, strict=True)) for values in combinations]

@@ -75,8 +75,8 @@ def _source_file(module: str) -> Path | None:
     if package_folder is None:
         return None
     stem = package_folder.joinpath(*inner_names)
-    candidates = (stem.with_suffix(".py"), stem / "__init__.py")
-    return next((path for path in candidates if path.is_file()), None)
+    possible_files = (stem.with_suffix(".py"), stem / "__init__.py")
+    return next((path for path in possible_files if path.is_file()), None)
 
 
 @functools.cache

@@ -103,6 +103,7 @@ def is_file_name(text: str) -> bool:
         return False
     if len(text.encode()) > _MAX_NAME_BYTES:
         return False
+    # Not empty, no dot at the start (as in `..`), and no slash or null character anywhere.
     return re.fullmatch(r"[^./\0][^/\0]*", text) is not None
 
 

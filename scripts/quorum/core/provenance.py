@@ -166,7 +166,10 @@ def _existing_files(argument: object) -> list[Path]:
 
 
 def _hash_files(argument_name: str, files: list[Path]) -> dict[str, str]:
-    """Return the files' digests, under names that don't depend on where the results are."""
+    """Return the files' digests, under names that don't depend on where the results are.
+
+    Files larger than `_MAX_HASHED_BYTES` are left out.
+    """
     common_folder = os.path.commonpath([path.parent for path in files])
     return {
         f"{argument_name}:{path.relative_to(common_folder).as_posix()}": sha256_file(path)

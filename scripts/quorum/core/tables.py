@@ -68,7 +68,8 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     path = Path(path)
     schema = load_schema(table)
     expected = f"a table of workflow/schemas/tables/{table}.yaml"
-    text_columns = [
+    # A CSV file holds lists as text too, whatever their items are.
+    stored_as_text = [
         column.name
         for column in schema.columns
         if column.dtype == "string" or column.dtype in _ITEM_TYPES
@@ -76,8 +77,9 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     with reading(f"the table {path}", expected, f"make it with the rule {schema.made_by}"):
         if path.suffix == ".parquet":
             return check_table(pd.read_parquet(path), table, path.name)
-        frame = _read_csv(path, dtype=dict.fromkeys(text_columns, "string"))
+        frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, "string"))
 
+    # The rest is for CSV only: it undoes how `_write_csv` stored strings and lists.
     for column in schema.columns_for(frame.columns):
         if column.name not in frame:
             continue
@@ -93,6 +95,7 @@ def read_tables(paths: Iterable[str | Path], table: str) -> pd.DataFrame:
     """Read several files of one schema, such as one per shard, as one table."""
     parts = [read_table(path, table) for path in paths]
     filled_parts = [part for part in parts if len(part)]
+    # If all parts are empty, the first one supplies the columns.
     return pd.concat(filled_parts or parts[:1], ignore_index=True)
 
 
@@ -261,7 +264,10 @@ def _replace_at_start(texts: pd.Series, pattern: re.Pattern[str], replacement: s
 
 
 def _join_list(value: object) -> str:
-    """Return a list as text: missing items as `nan`, and a missing list as empty."""
+    """Return a list as text: missing items as `nan`, and a missing list as empty.
+
+    A value that is text already stays as it is.
+    """
     if isinstance(value, str):
         return value
     if not isinstance(value, Iterable):

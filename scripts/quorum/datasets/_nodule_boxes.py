@@ -62,6 +62,7 @@ def equivalent_ball_box(share: Array, start_zyx: ArrayLike) -> FloatArray:
         share: The part of each voxel that the body fills, (z, y, x).
         start_zyx: Where that array begins in the scan.
     """
+    # In a box's coordinates, the centre of voxel i is at i + 0.5.
     center_vox = np.asarray(start_zyx) + np.array(ndimage.center_of_mass(share)) + 0.5
     radius_vox = (3 * share.sum() / (4 * np.pi)) ** (1 / 3)
     return ball_box(center_vox, radius_vox)

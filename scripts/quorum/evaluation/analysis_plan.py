@@ -137,7 +137,9 @@ class FrozenPlan(Settings):
         write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
 
     def check_predictions(self, analysis_plan_sha256: str | None) -> None:
-        """Check that predictions of the test set were made under this plan, given their digest.
+        """Check that predictions of the test set were made under this plan.
+
+        `analysis_plan_sha256` is the plan's digest that was stored with the predictions, if any.
 
         Raises:
             InputError: If they were made under another plan, or under none.

@@ -151,6 +151,8 @@ def against_single_readers(scores: pd.DataFrame) -> pd.DataFrame:
 def run_means(rows: pd.DataFrame, measure: str) -> pd.DataFrame:
     """Return the mean of a column per run and sample.
 
+    Each structure is averaged first, so all count equally, however many rows they have.
+
     Returns:
         The columns fold, seed, sample_id, patient_id, is_truncated and value.
     """

@@ -144,7 +144,9 @@ def measure_calibration(probability: ArrayLike, share: ArrayLike) -> BandCalibra
 
 
 def count_bins(probability: FloatArray, share: FloatArray) -> FloatArray:
-    """Sort voxels into bins of probability. A bin includes its lower limit, and the last one 1.
+    """Sort voxels into bins of probability.
+
+    A bin includes its lower limit but not its upper one. A probability of 1 goes into the last bin.
 
     Args:
         probability: The model's, (voxels,).

@@ -85,6 +85,7 @@ class GridMask:
         if self.coverage is None:
             interior = binary_erosion(self.mask)
         else:
+            # What has no data or lies beyond the array counts as inside, so it makes no surface.
             interior = binary_erosion(self.mask | ~self.coverage, border_value=1)
         return self.mask & ~interior
 

@@ -191,10 +191,12 @@ def _number_levels(values: pd.Series, edges: Sequence[float]) -> pd.DataFrame:
 def _thirds(values: pd.Series) -> list[float]:
     """Return the edges that divide values into thirds, rounded to three significant digits.
 
-    If many values are equal, there may be only one edge.
+    If many values are equal, there may be only one edge. If neither tertile is above the smallest
+    value, that edge is the largest value.
     """
     tertiles = np.quantile(values.astype(float), [1 / 3, 2 / 3])
     rounded = {float(f"{edge:.3g}") for edge in tertiles}
+    # A value on an edge belongs to the group above, so an edge at the minimum divides nothing.
     edges = sorted(edge for edge in rounded if edge > values.min())
     return edges or [float(values.max())]
 

@@ -167,11 +167,14 @@ def _value_per_unit(nodules: pd.DataFrame, characteristic: Characteristic) -> pd
 
 
 def _describe_number(nodules: pd.DataFrame, characteristic: Characteristic) -> list[Row]:
-    """Return Table 1's one row for a numeric characteristic: its quantiles where it is known."""
+    """Return Table 1's one row for a numeric characteristic: its quantiles where it is known.
+
+    The row's `share` is the fraction of the nodules, patients or series for which it is known.
+    """
     values = _value_per_unit(nodules, characteristic)
     known = values.dropna().astype(float)
     row = _count(nodules[nodules[characteristic.name].notna()])
-    row |= {name: known.quantile(share) for name, share in _QUANTILES.items()}
+    row |= {name: known.quantile(quantile) for name, quantile in _QUANTILES.items()}
     return [row | {"level": "known", "share": len(known) / max(len(values), 1)}]
 
 

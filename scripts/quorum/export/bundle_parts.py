@@ -100,6 +100,7 @@ class CropAtPointd(Cropd):  # type: ignore[misc]
         result = dict(data)
         point = np.asarray(data[self.point_key], float).reshape(-1)[:3]
         shape = np.array(data[self.first_key(result)].shape[1:])
+        # A point may lie less than one voxel beyond the centres of the outermost voxels.
         if not ((point > -1) & (point < shape)).all():
             raise InputError(
                 f"the point is at voxel {np.round(point, 1).tolist()} (z, y, x), outside the "

@@ -204,6 +204,7 @@ def _walk(
 
 
 def _delete(dataset: Dataset, location: _Location) -> None:
+    """Descend through the sequences' items that lead to an element, and delete it there."""
     for sequence_tag, index in location.items:
         dataset = dataset[sequence_tag].value[index]
     del dataset[location.tag]
@@ -235,7 +236,7 @@ def _whole_word_pattern(term: str) -> str:
     """Return a regular expression for a term as a whole word; a long name may end differently."""
     can_be_inflected = len(term) >= _MIN_INFLECTED_LENGTH and term.isalpha()
     pattern = term[:-1] + _INFLECTED_ENDING if can_be_inflected else re.escape(term)
-    # Unlike with \b, an underscore ends a word.
+    # No letter or digit, [^\W_], may come before or after. Unlike with \b, an underscore may.
     return rf"(?<![^\W_]){pattern}(?![^\W_])"
 
 

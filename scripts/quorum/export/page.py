@@ -183,7 +183,8 @@ def _format_risk(row: _Row) -> str:
     percents = [
         format_number(100 * risk, 1 if risk < _MIN_WHOLE_PERCENT_RISK else 0) for risk in risks
     ]
-    return " to ".join(dict.fromkeys(percents)) + " %"
+    distinct_percents = dict.fromkeys(percents)
+    return " to ".join(distinct_percents) + " %"
 
 
 def _jpeg_url(jpeg: bytes) -> str:

@@ -25,7 +25,7 @@ def bundle_script(entry_module: str, constants: Mapping[str, object]) -> str:
         entry_module: The name of a file in workflow/page, without ".js".
         constants: What the modules can import from "./constants.js".
     """
-    # Unlike in JSON, Infinity is valid here.
+    # A constant may be infinite: `Infinity` is invalid in JSON, but this is read as JavaScript.
     definitions = {_CONSTANTS_MODULE: str(htmlsafe_json_dumps(dict(constants)))}
     _define_module(entry_module, definitions)
     statements = [f"modules.{name} = {definition};" for name, definition in definitions.items()]

@@ -108,6 +108,7 @@ def _to_onnx(role: str, model: TrainedModel) -> bytes:
     num_channels = 2 if role == "rating" else 1
     shape_vox = model.settings.crop_vox
     if role == "masses":
+        # The file takes any size, so the smallest valid image is enough for tracing.
         side = side_divisor(model.settings)
         shape_vox = (side, side, side)
     example = torch.zeros(1, num_channels, *shape_vox)

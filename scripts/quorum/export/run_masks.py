@@ -74,6 +74,7 @@ class RunMasks:
         """Return each subject's mask (z, y, x) on the cube's grid, where the series covers it."""
         index = self.index_of[sample_id]
         is_covered = self.cubes.coverage(index) > 0
+        # Both [0] choose the cube's only structure, the nodule.
         consensus = self.cubes.consensus(index, self._consensus)[0]
         prediction = self.predictions.masks(sample_id, self.predictions.central[0])
         return [consensus & is_covered, prediction & is_covered]

@@ -125,6 +125,7 @@ def _itk_header(path: Path) -> VolumeHeader:
     num_volumes, geometry = read_any_header(path)
     if has_one_byte_per_voxel(path):
         raise _no_hu()
+    # One column per axis x, y and z: the step in LPS from a voxel to the next.
     steps_mm = geometry.direction * geometry.spacing_mm[::-1]
     affine = np.column_stack([steps_mm, geometry.origin_lps_mm])
     doubt = SIZE_UNKNOWN if _is_identity(affine) else None

@@ -393,6 +393,7 @@ def as_pixel(value: int, bits_allocated: int, bits_stored: int, is_signed: bool)
     if not is_signed:
         return value
     signed = _twos_complement(value, bits_allocated)
+    # If it is then outside the pixels' range, the scanner has put the sign in the top stored bit.
     limit = 1 << (bits_stored - 1)
     if -limit <= signed < limit:
         return signed

@@ -68,6 +68,7 @@ def header_json(path: str | Path) -> str:
     with open(path, "rb") as stream:
         dataset = read_elements(stream, defer_bytes=_MAX_VALUE_BYTES, with_pixels=False)
     _remove_bulk_data(dataset)
+    # Most elements are converted through a cache, for speed; pydicom converts the rest.
     content = _pop_independent_elements(dataset)
     content |= dataset.to_json_dict(suppress_invalid_tags=True)
     transfer_syntax = str(dataset.file_meta.TransferSyntaxUID)

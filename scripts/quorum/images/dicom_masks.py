@@ -125,6 +125,7 @@ def _open_masks(path: Path) -> Iterator[Dataset]:
     A fault in the file is raised as `Dropped`, also if it only shows in the caller's `with` block.
     """
     try:
+        # A SEG's claimed size is checked from its header, before the whole file is read.
         with open_header(path, _SIZE_KEYWORDS) as (_, header):
             if header.get("Modality") == "SEG":
                 check_bounds(header)

@@ -262,9 +262,10 @@ class Geometry:
 
     def axial_order(self) -> tuple[int, ...]:
         """Return which array axes run closest to z, y and x of LPS: 0, 1, 2 for an axial scan."""
-        # Row: the patient's axis; column: the array's.
+        # Row: the patient's axis; column: the array's. Both are reversed, from x, y, z to z, y, x.
         closeness = np.abs(self.direction[::-1, ::-1])
-        # Rounded, so that a tie at 45 degrees leaves the axes as they are.
+        # The trace sums how close each of the patient's axes is to the one that `order` gives it.
+        # It is rounded, so that a tie at 45 degrees leaves the axes as they are.
         return max(permutations(range(3)), key=lambda order: closeness[:, order].trace().round(4))
 
     def canonical_flips(self) -> tuple[bool, bool, bool]:

@@ -226,6 +226,7 @@ def _within_body(soft_tissue: Mask) -> Mask:
     body = tissue & (labels == np.bincount(labels[tissue], minlength=1).argmax())
     num_sides = np.zeros(body.shape, np.uint8)
     for axis in (1, 2):
+        # One side if the body lies before the voxel on this axis, and one if it lies after it.
         num_sides += _from_first_on(body, axis)
         num_sides += np.flip(_from_first_on(np.flip(body, axis), axis), axis)
     return num_sides >= MIN_BODY_SIDES
@@ -383,6 +384,8 @@ def _ends_of_rows(plane: Mask) -> NDArray[np.intp]:
 
 def _spans_an_area(points: NDArray[np.intp]) -> bool:
     """Return whether pixels (n, 2) have a hull to fill: Qhull refuses points on one line."""
-    if np.ptp(points, axis=0).min() < 2:
+    is_at_most_two_pixels_wide = np.ptp(points, axis=0).min() < 2
+    if is_at_most_two_pixels_wide:
         return False
+    # Points on a slanted line have offsets of rank 1.
     return bool(np.linalg.matrix_rank(points - points[0]) == 2)

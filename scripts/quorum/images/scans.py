@@ -60,6 +60,7 @@ class Raster:
 
     def shifts_px(self, positions_mm: ArrayLike) -> FloatArray:
         """Return by how many rows and columns slices at these positions are shifted: (.., 2)."""
+        # (3, 2): the unit vectors of the axes y and x, which `direction` has in columns 1 and 0.
         down_and_right = self.geometry.direction[:, 1::-1]
         shift_px_per_mm = np.array(self.lean) @ down_and_right / self.geometry.spacing_mm[1:]
         shifts_px: FloatArray = np.multiply.outer(np.asarray(positions_mm, float), shift_px_per_mm)

@@ -82,4 +82,5 @@ def axial_geometry(geometry: Geometry) -> Geometry:
 
 def axial_array(array: NDArray[_Scalar], geometry: Geometry) -> NDArray[_Scalar]:
     """Return a view of an array (.., z, y, x) of this geometry that fits `axial_geometry`."""
+    # Axes are counted from the end, because others, such as channels, may come first.
     return np.moveaxis(array, [axis - 3 for axis in geometry.axial_order()], [-3, -2, -1])

@@ -135,6 +135,7 @@ class _EventWriter(logging.Handler):
         super().close()
 
     def _write_job_counts(self) -> None:
+        """Write each rule's number of jobs, and keep the total, so that `emit` notices a change."""
         self._num_jobs = len(self._workflow.dag)
         jobs = self._workflow.dag.needrun_jobs(exclude_finished=False)
         self._write(JobsCounted(num_jobs=Counter(job.rule.name for job in jobs)))

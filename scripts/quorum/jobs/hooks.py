@@ -35,6 +35,8 @@ JOB_VARIABLES = {
 
 def load_study(workflow: "Workflow", config: Block) -> Study:
     """Validate Snakemake's `config`, and set the environment variables that jobs inherit."""
+    # The overrides are what the user gave for this run. If another workflow includes this one as a
+    # Snakemake `module`, that is all of `config`.
     is_module = not workflow.modifier.is_main_snakefile()
     overrides = config if is_module else workflow.config_settings.overwrite_config
     with one_line_errors():

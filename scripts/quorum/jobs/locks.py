@@ -92,6 +92,7 @@ def refuse_live_run(folder: Path = Path()) -> None:
             "one run at a time per folder",
             f"wait until it has ended, or stop it with: kill {_pids(runs)}",
         )
+    # No run is alive on this machine. A lock is thus stale, or held by a run on another machine.
     if not is_locked(folder):
         return
     status = RunStatus(folder)

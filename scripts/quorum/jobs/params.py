@@ -81,7 +81,7 @@ def as_flags(settings: Settings | None = None, /, **values: object) -> Callable[
 
 
 def format_flags(settings: Settings | None = None, /, **values: object) -> str:
-    """Return the text of `as_flags`."""
+    """Return a flag per setting and value, quoted for the shell, such as `--num-folds 5`."""
     fields = settings.to_dict() if settings else {}
     argv = []
     for name, value in (fields | values).items():

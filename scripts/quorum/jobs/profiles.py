@@ -32,8 +32,8 @@ class Profile:
         Raises:
             InputError: If it isn't a mapping in YAML.
         """
-        candidates = [location, *(location / name for name in _FILE_NAMES)]
-        path = next((candidate for candidate in candidates if candidate.is_file()), None)
+        possible_files = [location, *(location / name for name in _FILE_NAMES)]
+        path = next((file for file in possible_files if file.is_file()), None)
         if path is None:
             return None
         errors = (OSError, TypeError, ValueError, yaml.YAMLError)

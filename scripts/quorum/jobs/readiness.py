@@ -199,9 +199,10 @@ def _gpus_per_node(resources: ResourceValues) -> int:
     Expressions aren't evaluated: they count as no GPU, and as one node.
     """
     numbers = {name: value for name, value in resources.items() if isinstance(value, int)}
-    with_gpus = requested_gpus({"gpu": numbers.get("gpu", 0) // (numbers.get("nodes") or 1)})
-    with_gres = requested_gpus({"gres": resources.get("gres", "")})
-    return max(with_gpus, with_gres)
+    # `gpu` counts the GPUs of all nodes together, and `gres` those of one node.
+    by_gpu = requested_gpus({"gpu": numbers.get("gpu", 0) // (numbers.get("nodes") or 1)})
+    by_gres = requested_gpus({"gres": resources.get("gres", "")})
+    return max(by_gpu, by_gres)
 
 
 def _find_partition_problem(

@@ -65,7 +65,8 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
 def claim_results(results: Path, source: SourceConfig) -> None:
     """Record in a results folder which source it belongs to.
 
-    An empty file in `.snakemake` also marks that Snakemake's history there is this folder's.
+    The folder gets a random number, which later runs keep. An empty file in `.snakemake` is named
+    after that number, to show that Snakemake's history there belongs to this folder.
     """
     marker = results / _MARKER
     earlier_number = _read_owner(marker).number if marker.is_file() else None

@@ -91,6 +91,7 @@ def read_queue(*squeue_flags: str) -> dict[str, QueuedJob]:
     """Return the user's SLURM jobs by their ID; none if SLURM doesn't respond."""
     if shutil.which("squeue") is None:
         return {}
+    # A line per job, without a header: ID|state|working folder.
     listing = _run(["squeue", "-h", "-r", "--me", "-o", "%i|%T|%Z", *squeue_flags])
     rows = (line.split("|", 2) for line in listing.stdout.splitlines())
     return {slurm_id: QueuedJob(state, Path(folder)) for slurm_id, state, folder in rows}

@@ -164,7 +164,7 @@ class RunStatus:
 
     def _work_s(self, rule: str) -> float:
         """Return a job's measured time; for a rule that wasn't measured, the mean of the others."""
-        if rule == "all":
+        if rule == "all":  # it only names the targets, and runs nothing
             return 0.0
         mean_of_all_s = sum(self.mean_job_s.values()) / max(1, len(self.mean_job_s))
         return self.mean_job_s.get(rule, mean_of_all_s)

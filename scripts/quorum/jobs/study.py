@@ -271,7 +271,11 @@ def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
 
 
 def _load_other_study(path: str, changes: Block, config: StudyConfig, depth: int) -> Study:
-    """Load a study whose outputs the study `config` needs, from its file and with `changes`."""
+    """Load a study whose outputs the study `config` needs, from its file and with `changes`.
+
+    `depth` counts how many studies deep the chain of needs is. A chain that is too long is taken
+    for a cycle.
+    """
     if depth >= _MAX_CHAIN_OF_STUDIES:
         raise InputError(
             f"{path} needs itself, directly or through other studies",

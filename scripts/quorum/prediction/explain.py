@@ -259,9 +259,10 @@ def coarsest_layer(network: nn.Module, inputs: Tensor) -> str | None:
     the network on: (1, channel, z, y, x).
     """
     _, calls = _trace_convolutions(network, inputs)
-    sizes = {name: call.output[0, 0].numel() for name, call in calls.items()}
-    last_first = [name for name in reversed(sizes) if sizes[name] > 1]
-    return min(last_first, key=sizes.__getitem__, default=None)
+    num_voxels = {name: call.output[0, 0].numel() for name, call in calls.items()}
+    # Reversed, because `min` returns the first of equals.
+    latest_first = [name for name in reversed(num_voxels) if num_voxels[name] > 1]
+    return min(latest_first, key=num_voxels.__getitem__, default=None)
 
 
 def randomised(network: nn.Module, untrained: nn.Module, share: float) -> nn.Module:

@@ -174,12 +174,16 @@ def _has_new_solid_part(nodule: _Nodule, latest: Interval) -> bool:
 
 
 def _since_last_growth(history: Sequence[Interval], texture: str) -> Sequence[Interval]:
-    """Return the intervals after the last earlier scan at which a nodule was found growing."""
-    start = 0
-    for stop in range(1, len(history)):
-        if _is_growing(history[start:stop], texture):
-            start = stop
-    return history[start:]
+    """Return the intervals after the last earlier scan at which a nodule was found growing.
+
+    Interval i leads from scan i to scan i + 1. Each earlier scan is judged by the intervals since
+    the growth before it. If none showed growth, all intervals are returned.
+    """
+    last_growth_scan = 0
+    for scan in range(1, len(history)):
+        if _is_growing(history[last_growth_scan:scan], texture):
+            last_growth_scan = scan
+    return history[last_growth_scan:]
 
 
 def _is_growing(history: Sequence[Interval], texture: str) -> bool:

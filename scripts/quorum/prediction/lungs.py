@@ -112,6 +112,7 @@ def lungs_of(scan: Scan, *, is_required: bool = True) -> Lungs:
 def limitations_of(scan: Scan, lungs: Lungs) -> list[str]:
     """Return what limits the reading of a scan, a sentence each."""
     limitations = [*scan.remarks, *_doubts(lungs.mask, lungs.middle)]
+    # The coarsest axis is taken as that of the slices, whichever way they were cut.
     slice_spacing_mm = max(scan.geometry.spacing_mm)
     if round(slice_spacing_mm, 2) > MAX_SPACING_MM:
         limitations.append(

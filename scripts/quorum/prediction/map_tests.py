@@ -129,7 +129,8 @@ def _deletion_and_insertion(
         priority: (z, y, x); the voxels with the highest value change first.
     """
     ranks = np.empty(priority.size, int)
-    ranks[np.argsort(-priority, axis=None, kind="stable")] = np.arange(priority.size)
+    highest_first = np.argsort(-priority, axis=None, kind="stable")
+    ranks[highest_first] = np.arange(priority.size)  # each voxel's place in that order
     voxel_ranks = torch.from_numpy(ranks.reshape(priority.shape))
     blurred = torch.from_numpy(ndimage.gaussian_filter(inputs.numpy(), BLUR_VOX, axes=(2, 3, 4)))
     deletion = _mean_probability(predict, inputs, blurred, voxel_ranks)
@@ -143,8 +144,9 @@ def _mean_probability(predict: _Classifier, start: Tensor, end: Tensor, ranks: T
     The crops are (1, channel, z, y, x). `ranks` (z, y, x) is the order in which voxels change.
     """
     probabilities = []
-    for counts in torch.linspace(0, ranks.numel(), NUM_STEPS + 1).split(_BATCH_SIZE):
-        is_changed = ranks < counts[:, None, None, None]  # (step, z, y, x)
+    num_changed_by_step = torch.linspace(0, ranks.numel(), NUM_STEPS + 1)
+    for num_changed in num_changed_by_step.split(_BATCH_SIZE):
+        is_changed = ranks < num_changed[:, None, None, None]  # (step, z, y, x)
         with torch.no_grad():
             probabilities.append(predict(torch.where(is_changed[:, None], end, start)).sigmoid())
     return float(torch.trapezoid(torch.cat(probabilities)[:, 0]) / NUM_STEPS)

@@ -163,7 +163,8 @@ class PredictionsWriter:
     def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
         """Store a nodule's sampled masks, (draws, z, y, x), which lie inside a box as for `put`."""
         dataset = self._file["samples"]
-        dataset[row] = paste(masks, (0, *np.asarray(box)[:3]), dataset.shape[1:])
+        box_start_zyx = np.asarray(box)[:3]
+        dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])
 
     def _create_datasets(self, num_rows: int, num_masks: int, num_sampled_masks: int) -> None:
         """Create the empty arrays; large images get one bit per voxel, not probabilities."""

@@ -446,7 +446,10 @@ def _origin(scan: Scan, run: RunSpec) -> Origin:
 
 
 def _shorten(findings: Sequence[Finding], max_findings: int) -> list[Finding]:
-    """Return the findings without the smallest in a user's regions, if there are too many."""
+    """Return the first `max_findings` by `_importance`, and every later one with a candidate.
+
+    So only findings in a user's regions are ever dropped, the smallest first.
+    """
     listed = [
         finding
         for index, finding in enumerate(sorted(findings, key=_importance))
@@ -460,7 +463,8 @@ def _shorten(findings: Sequence[Finding], max_findings: int) -> list[Finding]:
 def _importance(finding: Finding) -> tuple[bool, float, float]:
     """Return the key that sorts the user's own first, and then by probability and volume."""
     volume_mm3 = finding.segmentation.measurements.volume_mm3 if finding.segmentation else 0
-    return finding.probability is not None, -(finding.probability or 0), -volume_mm3
+    is_from_detector = finding.probability is not None
+    return is_from_detector, -(finding.probability or 0), -volume_mm3
 
 
 def _describe(

@@ -203,6 +203,6 @@ def _next_center(prediction: RegionPrediction, nodules: list[NoduleMask]) -> Poi
     """Return where a larger crop should be centred; None if it would show nothing new."""
     if nodules:
         return nodules[0].measurements.center_lps_mm
-    # Deep in a mass, there is no edge to segment.
+    # Nothing was segmented. That also happens deep in a mass, where the crop shows no edge.
     is_in_mass = prediction.image.mean() > SOLID_HU
     return prediction.region.click_lps_mm if is_in_mass else None

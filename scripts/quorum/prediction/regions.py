@@ -38,7 +38,7 @@ class Region:
     @property
     def click_lps_mm(self) -> Point | None:
         """The click; None for boxes and whole scans."""
-        if self.point_zyx_vox is None or self.inside is not None:
+        if self.point_zyx_vox is None or self.inside is not None:  # a whole scan, or a box
             return None
         return rounded_point(self.geometry.index_to_lps(self.point_zyx_vox))
 

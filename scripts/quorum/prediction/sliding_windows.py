@@ -44,7 +44,10 @@ def blend_windows(
 
 
 def _windows_along(side: int, size: int, overlap: float) -> list[slice]:
-    """Return the windows along one axis. The last one moves back to end with the volume."""
+    """Return the windows of `size` voxels along an axis of `side` voxels.
+
+    The last one moves back to end with the volume.
+    """
     stride = max(int(size * (1 - overlap)), 1)
     last_start = side - size
     return [slice(start, start + size) for start in [*range(0, last_start, stride), last_start]]

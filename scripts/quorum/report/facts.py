@@ -229,6 +229,7 @@ class StudyFacts:
 
     def num_series(self, decision: str) -> int:
         """Return the number of series that were `excluded`, `repaired` or `partial`."""
+        # The table `findings` holds what the check of each series found, not nodules.
         return int((self.tables["findings"]["decision"] == decision).sum())
 
     @property

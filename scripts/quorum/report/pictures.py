@@ -102,6 +102,7 @@ class Picture:
         """Return the pixels as a URL that holds them: PNG for grey images, JPEG for colour."""
         image = Image.fromarray(self.pixels.squeeze())
         if self.view and self.view.is_2d:
+            # This shrinks a larger image in place.
             image.thumbnail((_MAX_SIDE_PX, _MAX_SIDE_PX))
         image_format = "png" if self.pixels.shape[-1] == 1 else "jpeg"
         stream = io.BytesIO()

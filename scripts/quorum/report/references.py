@@ -24,6 +24,7 @@ def training_keywords(facts: StudyFacts) -> set[str]:
             f"{name} loss" for name, weight in network.settings.losses.items() if weight
         )
         for record in network.records:
+            # Steps of post-processing are joined by plus signs, such as `component+holes`.
             keywords.update((record.calibration.postprocess or "none").split("+"))
     return keywords
 

@@ -33,7 +33,7 @@ class Axis(NamedTuple):
     @classmethod
     def around(cls, figure: Figure) -> Self:
         """Return an axis centred on a paper's published number, and scaled by its tolerance."""
-        # A published count of 0 has no tolerance.
+        # A published count of 0 has a tolerance of 0; a reach of 1 then stands in.
         reach = _TOLERANCES_PER_SIDE * figure.tolerance or 1.0
         return cls(figure.published - reach, figure.published + reach)
 

@@ -108,8 +108,7 @@ class Table:
     def shown_columns(self) -> list[Column]:
         """The columns on the page. Those about patients are omitted if they are redundant.
 
-        That is so if the data set has the same noun for both, because each sample is its own
-        patient.
+        They are if each sample is its own patient; the data set then has one noun for both.
         """
         if self.terms.patient != self.terms.sample:
             return list(self.columns)
@@ -132,7 +131,7 @@ class Table:
         return [row["sample_id"] for row in self.rows[: self.num_pictures]]
 
     def text(self, row: Record, column: Column) -> str:
-        """Return a value formatted for display."""
+        """Return a cell for display: a code as its label, a number with its interval, if any."""
         value = row.get(column.key)
         if value is None:
             return MISSING

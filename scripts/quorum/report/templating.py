@@ -63,6 +63,7 @@ _fragment_templates = functools.cache(report_templates)
 def _bold(text: str) -> Markup:
     """Return text as HTML, with **these words** in bold."""
     html = Markup()
+    # "a **b** c" splits into "a ", "b" and " c": the parts at odd positions are bold.
     for position, part in enumerate(escape(text).split("**")):
         html += Markup("<b>{}</b>").format(part) if position % 2 else part
     return html

@@ -46,6 +46,7 @@ def reader_agreement(readers: ReaderBits, reader_bits: int, voxel_mm3: float) ->
     masks = [(_PATTERNS >> reader & 1) > 0 for reader in reader_indices(reader_bits)]
 
     def volume_mm3(min_votes: float) -> float:
+        """Return the volume that at least so many readers segmented, and at least one."""
         has_enough_votes = max(min_votes, 1) <= _VOTES
         return float(histogram[has_enough_votes].sum() * voxel_mm3)
 

@@ -79,6 +79,7 @@ def dropped_row(listed: ListedSample, dropped: Dropped, source: SourceConfig) ->
     if listed.is_private:
         for path in source.private_files(listed):
             detail = detail.replace(path.removeprefix(root_prefix), "its file")
+        # Also any other phrase with a path, such as "CT/1.dcm", and any UID.
         detail = _IDENTIFYING_TEXT.sub("its file", detail)
     return {
         "sample_id": listed.sample_id,

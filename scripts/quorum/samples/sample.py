@@ -106,6 +106,7 @@ class ListedSample:
         """Return the recipe as the class that the data set listed it with."""
         if type(self.recipe) is recipe_type:
             return self.recipe
+        # After travelling as JSON, it is plain values, from which the class is rebuilt.
         return cast(_Recipe, _type_adapter(cast(type, recipe_type)).validate_python(self.recipe))
 
 

@@ -370,7 +370,10 @@ class SampleSet:
                 self.columns[name] = column + offsets.astype(column.dtype)
 
     def _move_origins_by_offsets(self) -> None:
-        """Move each origin to the first voxel of the common size, where its sample is centred."""
+        """Move each origin from its sample's first voxel to that of the padded array.
+
+        A smaller sample is read centred in `shape_vox`, after `_offsets_vox` voxels of padding.
+        """
         offsets_xyz_mm = self._offsets_vox[:, ::-1] * self.spacing_zyx_mm[::-1]
         offsets_lps_mm = np.einsum("nij,nj->ni", self.direction.reshape(-1, 3, 3), offsets_xyz_mm)
         self.columns["origin_lps_mm"] = self.origin_lps_mm - offsets_lps_mm

@@ -92,6 +92,7 @@ def _unpack_version(path: Path, _modified_ns: int) -> UnpackedArchive:
     with reading(path, "a complete zip or tar archive without a password", fix, ARCHIVE_ERRORS):
         if _is_gzipped_file(path.name.lower()):
             _unpack_gzip(path, archive.folder)
+        # A tar that ends with a zip file can pass for a zip itself.
         elif zipfile.is_zipfile(path) and not tarfile.is_tarfile(path):
             _unpack_zip(path, archive.folder)
         else:

@@ -78,7 +78,8 @@ class Download:
                 successes_before = self._num_successes
                 new_records, failures = self._attempt(wanted, describe_progress)
                 records += new_records
-                # After progress the count starts again at 1, which gives the shortest pause.
+                # An attempt with progress resets the count, but then counts as the first futile
+                # one itself. That gives the shortest pause.
                 if self._num_successes > successes_before:
                     num_futile_attempts = 0
                 num_futile_attempts += 1

@@ -223,6 +223,7 @@ def _require_image_or_mask(header: Dataset) -> None:
         return
     if header.file_meta.get("MediaStorageSOPClassUID") == MediaStorageDirectoryStorage:
         raise BadFile("other modality", "DICOMDIR, the index of a disc")
+    # A file of these modalities should have had pixels.
     if modality in (*STACK_MODALITIES, "none"):
         raise BadFile("unreadable", "no image: it may have been cut off in its header")
     raise BadFile("other modality", modality)

@@ -20,6 +20,7 @@ def patient_of(path: Path) -> str | None:
     """
     if is_archive(path):
         with contextlib.suppress(InputError):
+            # The unpacked folder exists only as long as this variable refers to it.
             archive = unpack(path)
             return next(_patients_of_images(archive.folder), None)
         return None

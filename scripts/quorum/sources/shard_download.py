@@ -232,6 +232,7 @@ def _parent_snakemake() -> psutil.Process | None:
     """Return the Snakemake process that started this one, or None if it was started by hand."""
     for process in psutil.Process().parents():
         with contextlib.suppress(psutil.Error):
+            # Its name is among the first three words, as in `python -m snakemake`.
             if any("snakemake" in os.path.basename(word) for word in process.cmdline()[:3]):
                 return process
     return None

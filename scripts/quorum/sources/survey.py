@@ -242,6 +242,7 @@ def _choose_for_patient(source: Path, series: Sequence[_DicomSeries]) -> list[Su
 
 def _lung_ml(source: Path, selection: SliceSelection) -> float:
     """Return `estimate_lung_ml` of slices with relative paths; 0 if they can't be decoded."""
+    # Keeping `files` keeps their archives unpacked until the slices have been read.
     files = [locate(source, header.path) for header in selection.slices]
     slices = [
         replace(header, path=str(file.path))

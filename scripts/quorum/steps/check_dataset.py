@@ -91,7 +91,7 @@ def _damaged_files(paths: list[Path], threads: int) -> list[str]:
 
 
 def _damage_of(path: Path) -> str | None:
-    """Return why a file can't be read, or None if it can."""
+    """Return why a file is damaged, or None. Only images are read; others must not be empty."""
     name = path.name.lower()
     try:
         if path.stat().st_size == 0:

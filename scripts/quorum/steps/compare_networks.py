@@ -83,7 +83,11 @@ def measure_network(network: nn.Module, num_inputs: int, crop_vox: Shape) -> Net
 
 
 def _experiments_of(path: Path, base: TrainingConfig) -> list[Experiment]:
-    """Return the experiment of a file, or all points of its sweep, without `auto` settings."""
+    """Return the experiment of a file, or all points of its sweep.
+
+    `auto` is switched off, because there are no samples to choose settings from. The consensus is a
+    stand-in: it doesn't affect the network.
+    """
     file = ExperimentFile.find(path.stem)
     experiments = []
     for name in file.experiment_names():

@@ -46,7 +46,11 @@ def download_scans(*, scans: Path, partial: Path, out_folder: Path, config: Down
 
 
 def _download_or_explain(series: RemoteSeries, folder: Path, config: DownloadConfig) -> bool:
-    """Download a series, or write why that isn't possible; return whether it is complete."""
+    """Download a series, or write why that isn't possible; return whether it is complete.
+
+    Raises:
+        InputError: If the fault isn't in this series' transfer, as when the server is down.
+    """
     try:
         download_series(series, folder, config)
     except InputError as error:

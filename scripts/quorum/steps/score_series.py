@@ -179,6 +179,7 @@ def _score_region(
             "penalty_mm": diagonal_mm(coverage.shape, spacing_mm),
         }
         references = reference_masks(lesion.readers, lesion.num_readers, consensus=consensus)
+        # There is only one predicted mask. Its key, a click's offset of 0 mm, is a stand-in.
         scores = score_structure(
             {0.0: predicted}, references, coverage=coverage, spacing_mm=spacing_mm
         )

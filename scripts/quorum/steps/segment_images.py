@@ -71,12 +71,19 @@ def segment_images(
 
 
 def _load_models(paths: Sequence[Path]) -> list[TrainedModel]:
-    """Return the models of one experiment. Raises InputError if they need more than an image."""
+    """Load segmentation models that need nothing but an image.
+
+    Raises:
+        InputError: If they are of different experiments, were trained on phantoms, or need clicks
+            or clinical data.
+    """
     models = [load_model(path, "segmentation") for path in paths]
     for path, model in zip(paths, models, strict=True):
         model.check_experiment(models[0].run.experiment)
         model.check_data_kind("scan")
-        if not model.run.structures or model.run.clinical:
+        # Only models of whole images name their structures.
+        needs_click = not model.run.structures
+        if needs_click or model.run.clinical:
             needs = "clinical data" if model.run.clinical else "a click on each nodule"
             raise InputError(
                 f"the model {path} needs {needs} besides the image",

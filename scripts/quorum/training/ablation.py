@@ -19,8 +19,8 @@ def leave_inputs_out(task: AnyTask, predict: Predict, store: Store) -> pd.DataFr
     """
     rows = []
     first_channel = task.num_image_channels()
-    # Each input is left out by setting its channels to 0. `nothing` has no channels, and that of
-    # `image` is the has-image flag, which comes before the channels of the clinical columns.
+    # Each input is left out by setting its channels to 0; `nothing` has none. For `image`, this is
+    # only the has-image flag, which lies between the image's channels and the clinical columns'.
     widths = {"nothing": 0} | clinical_widths(task.run.clinical)
     for name, width in widths.items():
         channels = slice(first_channel, first_channel + width)

@@ -148,7 +148,10 @@ def _nearest_supported_crop(
     All sizes are (z, y, x) [voxels]; `shape_vox` is the samples'.
     """
     divisors = np.array(network.for_crop(shape_vox.tolist()).crop_divisors())
-    multiples = np.minimum(np.rint(wanted_vox / divisors), shape_vox // divisors)
+    # Each side must be a multiple of its divisor.
+    nearest_multiples = np.rint(wanted_vox / divisors)
+    largest_fitting_multiples = shape_vox // divisors
+    multiples = np.minimum(nearest_multiples, largest_fitting_multiples)
     crop_vox: IntArray = (np.maximum(multiples, 1) * divisors).astype(int)
     return crop_vox
 

@@ -130,6 +130,7 @@ def _check_same_run(folder: Path, key: RunKey) -> None:
     """Raise an `InputError` that lists the differences if a folder was made for another key."""
     with reading(f"the checkpoints in {folder}", "a folder with key.json", "correct --resume"):
         saved_key = json.loads((folder / "key.json").read_text(encoding="utf-8"))
+    # This turns tuples into lists, as in the saved key.
     key_as_json = json.loads(json.dumps(key))
     if differences := describe_differences(saved_key, key_as_json):
         raise InputError(

@@ -307,7 +307,7 @@ class Trainer:
             self.save()
 
     def _epochs_before(self, step: int) -> int:
-        """Return how often all samples were visited before a step (from 0)."""
+        """Return the number of complete epochs before a step; steps are counted from 0."""
         samples_per_step = self.settings.accumulate_batches * self.settings.batch_size
         return step * samples_per_step * self.group.world_size // len(self.stores.train)
 

@@ -126,7 +126,8 @@ def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
     if result.history:
         history = pd.DataFrame(result.history)
     else:
-        # A baseline has no steps, and none of the columns that depend on the task.
+        # A baseline has no steps, and none of the columns that depend on the task. The schema
+        # names those with a star, as in `loss_*`.
         history = pd.DataFrame(
             columns=[name for name in column_names("history") if "*" not in name]
         )

@@ -56,9 +56,9 @@ def time_experiment(experiment: Experiment, device: torch.device) -> float:
 
 def _blank_nodule(shape_vox: tuple[int, int, int]) -> MemoryStore:
     """Return a store of one cube (z, y, x) of noise, with empty masks."""
-    noise = torch.Generator().manual_seed(0)
+    rng = torch.Generator().manual_seed(0)
     arrays = {
-        "image": torch.randint(-1000, 400, (1, 1, *shape_vox), generator=noise, dtype=torch.int16),
+        "image": torch.randint(-1000, 400, (1, 1, *shape_vox), generator=rng, dtype=torch.int16),
         "readers": torch.zeros((1, 1, *shape_vox), dtype=torch.uint8),
         "coverage": torch.ones((1, *shape_vox), dtype=torch.uint8),
         "staple": torch.zeros((1, *shape_vox), dtype=torch.float16),

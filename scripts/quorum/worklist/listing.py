@@ -130,7 +130,7 @@ def list_public_series(index_rows: pd.DataFrame, wanted_uids: Sequence[str]) -> 
 def surveyed_row(series: SurveyedSeries) -> Row:
     """Return the columns of the table `listed_series` that tell of a series and of its choice."""
     info = series.info
-    status = "not chosen" if series.is_usable else "unusable"
+    status_unless_chosen = "not chosen" if series.is_usable else "unusable"
     return {
         "date": info.study_date.isoformat() if info.study_date else None,
         "study_uid": info.study_uid or None,
@@ -139,7 +139,7 @@ def surveyed_row(series: SurveyedSeries) -> Row:
         "num_slices": info.num_slices,
         "slice_thickness_mm": info.slice_thickness_mm,
         "kernel": info.kernel or None,
-        "status": "chosen" if series.is_chosen else status,
+        "status": "chosen" if series.is_chosen else status_unless_chosen,
         "reason": series.reason,
     }
 
@@ -185,7 +185,7 @@ def _rows_of_damaged_files(folder: Path, surveyed: FolderSurvey) -> list[Row]:
 
 
 def _add_public_scan(listing: Listing, index_rows: pd.DataFrame) -> None:
-    """Add one scan to the listing, with all series in these rows of the index as candidates.
+    """Add one scan to the listing, with all series in these rows of the index as alternatives.
 
     The best of them is chosen later, once they are downloaded.
     """

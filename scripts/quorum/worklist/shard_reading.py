@@ -59,6 +59,7 @@ class ShardReading:
         Raises:
             InputError: If the models can't be loaded, or the disk is full. No scan is to blame.
         """
+        # Outside the `try`, so that a failure to load the models isn't blamed on this scan.
         worker.call(_load_models, self.config, self.threads)
         try:
             return worker.call(self._read_public if scan.public_series else self._read_local, scan)
@@ -143,7 +144,7 @@ def _load_models(config: CohortReadingConfig, threads: int) -> None:
     import torch
 
     torch.set_num_threads(threads)
-    _reader(config)
+    _reader(config)  # only fills its cache
 
 
 @functools.cache

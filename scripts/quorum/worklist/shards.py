@@ -147,7 +147,10 @@ def _shard_format(item_type: type[_Item]) -> TypeAdapter[dict[str, _Item]]:
 
 
 def _divide(ids: list[str], max_items: int) -> list[list[str]]:
-    """Return the ids in consecutive groups of at most `max_items`."""
+    """Return the ids in consecutive groups of at most `max_items`.
+
+    If there are few ids, the groups are smaller, so that there are about `_MIN_SHARDS` of them.
+    """
     if not ids:
         return []
     size = min(max_items, math.ceil(len(ids) / _MIN_SHARDS))

@@ -125,6 +125,7 @@ class SegmentSelector:
     ) -> None:
         self._patterns = patterns
         # `_bits` has each reader's bit: by structure, and then by `Segment.reader`.
+        # Without a pattern, that reader is a file's path, and each structure numbers its own files.
         if reader_pattern is None:
             self._bits = {name: _number_files(self._showing(name, segments)) for name in patterns}
         else:
@@ -144,7 +145,10 @@ class SegmentSelector:
 
 
 def _shows(segment: Segment, structure: str, patterns: StructurePatterns) -> bool:
-    """Return whether a segment's name matches a structure's pattern or, without one, its name."""
+    """Return whether a segment's name matches a structure's pattern.
+
+    A structure without a pattern needs a segment of exactly the same name.
+    """
     pattern = patterns[structure]
     if pattern is None:
         return segment.structure == structure

@@ -68,9 +68,10 @@ def _reader_status(nodule: Nodule) -> Array:
     The codes are 0 for no reader, 1 for marked, 2 for not marked, and 3 for marked as under 3 mm or
     as a non-nodule. Annotations without reading sessions, such as pylidc's, give only 0 and 1.
     """
-    status = (np.arange(MAX_READERS) < len(nodule.annotation_ids)).astype(np.uint8)
-    known = nodule.reader_status[:MAX_READERS]
-    status[: len(known)] = known
+    has_marked = np.arange(MAX_READERS) < len(nodule.annotation_ids)
+    status = has_marked.astype(np.uint8)
+    from_sessions = nodule.reader_status[:MAX_READERS]  # empty without reading sessions
+    status[: len(from_sessions)] = from_sessions
     return status
 
 

@@ -230,7 +230,8 @@ class _Cluster:
             action = self._override_of((i,), (j,))
             if action == "together" or (action is None and self._are_pieces(i, j, indices)):
                 joined_pairs.append((i, j))
-                self._record("joined_pieces", (i, j), 0.0, self._links.get((i, j), np.nan))
+                gap_mm = self._links.get((i, j), np.nan)  # nan if they aren't linked
+                self._record("joined_pieces", (i, j), 0.0, gap_mm)
         return sorted(_connected_components(indices, joined_pairs))
 
     def _are_pieces(self, i: int, j: int, indices: list[int]) -> bool:
@@ -368,7 +369,8 @@ class _Cluster:
 def _is_nearly_as_good(link: _UnitLink, best_iou: dict[_Unit, float]) -> bool:
     """Return whether a refused link's IoU is nearly that of an accepted link of either unit.
 
-    `best_iou` has the IoU of each unit's best accepted link.
+    `best_iou` has the IoU of each unit's best accepted link. If neither unit has one, any overlap
+    is enough.
     """
     accepted_ious = [best_iou[unit] for unit in (link.first, link.second) if unit in best_iou]
     return link.iou > 0 and link.iou >= _OPEN_IOU_RATIO * min(accepted_ious, default=0.0)

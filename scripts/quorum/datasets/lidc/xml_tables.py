@@ -275,6 +275,7 @@ class _SessionCollector:
         return usable
 
     def _is_on_slice(self, z_mm: float) -> bool:
+        # The nearest slice is either the one just below this z or the one just above.
         above = bisect.bisect_left(self.slice_z_mm, z_mm)
         neighbours = self.slice_z_mm[max(above - 1, 0) : above + 1]
         return any(abs(z - z_mm) <= _MAX_Z_DEVIATION_MM for z in neighbours)

@@ -94,7 +94,7 @@ class LidcScansConfig(SourceConfig):
         return scans
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
-        """Return a scan's lungs with their nodules."""
+        """Return a scan's lungs with their nodules; the coverage leaves out `unsure` spots."""
         from quorum.datasets.lidc_scans.scans import read_lung_scan
 
         scan = read_lung_scan(listed.recipe_as(ScanRecipe).path, context.images, self.spacing_mm)

@@ -114,6 +114,7 @@ def balls_on_grid(balls: Iterable[Sequence[float]], grid: Geometry) -> NoduleBox
     """Return the boxes on a grid of nodules given as x, y, z (LPS) and diameter, all in mm."""
     boxes = []
     for *center_lps_mm, diameter_mm in balls:
+        # The first voxel's centre has the index 0, but lies at 0.5 in the coordinates of boxes.
         center_vox = grid.lps_to_index(center_lps_mm) + 0.5
         boxes.append(ball_box(center_vox, diameter_mm / grid.spacing_mm[0] / 2))
     return NoduleBoxes.unread(boxes)

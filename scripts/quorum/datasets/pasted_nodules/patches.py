@@ -212,7 +212,9 @@ def _solidify(cut_out: _CutOut, scale: float) -> _CutOut:
 
     It is cropped so that its margin is 6 mm again once it is enlarged.
     """
-    typical_density = np.percentile(cut_out.tissue[cut_out.distance_mm == 0], 70)
+    is_in_mask = cut_out.distance_mm == 0
+    typical_density = np.percentile(cut_out.tissue[is_in_mask], 70)
+    # Scale the typical density up to 1, which is soft tissue, but by a factor of 20 at most.
     tissue = (cut_out.tissue / np.clip(typical_density, 0.05, 1)).clip(0, 1)
     box = tight_box(cut_out.distance_mm * scale <= _MARGIN_MM, margin=1)
     return _CutOut(tissue[box], cut_out.distance_mm[box], cut_out.spacing_mm)

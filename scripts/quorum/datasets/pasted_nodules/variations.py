@@ -35,7 +35,8 @@ class Warp:
     def random(shape_vox: tuple[int, ...], rng: np.random.Generator) -> "Warp":
         """Return a random rotation and stretch about the middle of an image."""
         rotation = Rotation.from_rotvec(rng.normal(0, _ROTATION_SIGMA_RAD, 3)).as_matrix()
-        matrix = rotation * rng.uniform(1 - MAX_STRETCH, 1 + MAX_STRETCH, 3)
+        stretch_by_axis = rng.uniform(1 - MAX_STRETCH, 1 + MAX_STRETCH, 3)
+        matrix = rotation * stretch_by_axis  # the same as rotation @ diag(stretch_by_axis)
         middle = np.array(shape_vox) / 2
         return Warp(matrix, offset=middle - matrix @ middle)
 

@@ -146,7 +146,7 @@ def _add_acquisition(header: Dataset, slab: Slab) -> None:
 
 
 def _add_pixel_format(header: Dataset, slab: Slab) -> None:
-    """Add the pixel format: signed 16 bit, HU = pixel - 1024, shown in a lung window."""
+    """Add the pixels' grid and format: signed 16 bit, HU = pixel - 1024, in a lung window."""
     header.ImageOrientationPatient = [slab.sign, 0, 0, 0, slab.sign, 0]
     header.PositionReferenceIndicator = ""
     header.PixelSpacing = [decimal_string(slab.pixel_mm), decimal_string(slab.pixel_mm)]

@@ -249,8 +249,9 @@ def _largest_component(mask: BoolArray) -> BoolArray:
     labels, num_components = ndimage.label(mask, np.ones((3, 3, 3)))
     if num_components <= 1:
         return mask
-    sizes = np.bincount(labels.ravel())[1:]
-    largest: BoolArray = labels == 1 + sizes.argmax()
+    sizes = np.bincount(labels.ravel())[1:]  # without label 0, the background
+    largest_label = 1 + sizes.argmax()
+    largest: BoolArray = labels == largest_label
     return largest
 
 

@@ -109,6 +109,7 @@ def _crop(chest: Chest, slab: Slab) -> tuple[slice, slice, slice]:
 
     def around_center(half_size_mm: float) -> slice:
         reach_px = (half_size_mm - _CROPPED_WALL_MM) / SPACING_MM
+        # Both ends are rounded outwards. The stop gets 1 for that, and 1 because it is exclusive.
         return slice(int(slab.center_px - reach_px), int(slab.center_px + reach_px) + 2)
 
     all_slices = slice(0, len(slab.z_mm))

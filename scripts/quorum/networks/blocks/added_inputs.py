@@ -75,6 +75,7 @@ def prepare_inputs(network: nn.Module, inputs: Tensor, dimensions: int) -> Tenso
     That is without clinical data, with an added encoder's features, and in 2D without the axis z.
     Hooks only run around `forward`, so a network's other public methods call this first.
     """
+    # In the order of the hooks: that of the child added last runs first.
     for child in reversed(list(network.children())):
         if isinstance(child, _ClinicalBranch):
             inputs, _ = child.split(inputs)

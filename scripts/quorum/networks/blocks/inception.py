@@ -25,6 +25,7 @@ class InceptionWidths(NamedTuple):
         """Return widths that divide `num_out` output channels among the block's four paths.
 
         Kernel 3 gets a quarter, kernel 5 and pooling an eighth each, and kernel 1 the rest.
+        The reductions before kernels 3 and 5 are an eighth wide, and no part of the output.
         """
         quarter = num_out // 4
         eighth = num_out // 8

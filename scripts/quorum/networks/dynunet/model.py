@@ -23,6 +23,7 @@ class DynUNet(nets.DynUNet):  # type: ignore[misc]
             upsample_kernel_size=strides[1:],
             filters=config.channels,
             deep_supervision=config.deep_supervision,
+            # MONAI wants fewer extra outputs than upsamplings, which number len(strides) - 1.
             deep_supr_num=min(_MAX_SUPERVISED_LEVELS, len(strides) - 2),
         )
 
@@ -33,5 +34,6 @@ class DynUNet(nets.DynUNet):  # type: ignore[misc]
         """
         logits = super().forward(image)
         if self.training and self.deep_supervision:
+            # MONAI has stacked the logits of the levels: (batch, level, output, z, y, x).
             return list(logits.unbind(1))
         return logits

@@ -26,6 +26,7 @@ def make_resnet(config: ResNetConfig, num_inputs: int, num_outputs: int) -> nn.M
             module.act = make_activation(config.activation)
     features = OrderedDict(resnet.named_children())
     del features["avgpool"]
+    # Once MONAI has built all stages, `in_planes` is the number of channels of the last one.
     return AveragingClassifier(
         nn.Sequential(features), resnet.in_planes, num_outputs, config.dimensions
     )

@@ -60,6 +60,7 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
             feature_extractor=_FeaturePyramid(config, num_inputs),
         )
         self.num_anchors = len(anchor_shapes)
+        # Anchors have the given sides on the pyramid's fine level, and twice those on the coarse.
         self.generator = AnchorGeneratorWithAnchorShape((1, 2), anchor_shapes)
         # A scan in one pass has other statistics than a crop, so group normalisation won't do.
         for head in (self.classification_head, self.regression_head):

@@ -17,6 +17,7 @@ class SegNet(nn.Module):
         layers = Layers(config.dimensions)
         channels = config.channels
         self.down = nn.ModuleList(chain_blocks(layers.double_conv, [num_inputs, *channels]))
+        # The encoder's widths backwards. The last stage keeps its width, channels[0].
         self.up = nn.ModuleList(chain_blocks(layers.double_conv, [*channels[::-1], channels[0]]))
         self.pool = layers.MaxPool(2, return_indices=True)
         self.score = layers.Conv(channels[0], num_outputs, 1)

@@ -47,7 +47,10 @@ class FollowUp:
         return replace(finding, change=present.change, recommendations=recommendations)
 
     def with_ranks(self, new_by_old_rank: Mapping[int, int]) -> "FollowUp":
-        """Return a copy for re-ranked findings: the nodules get the new ranks, and that order."""
+        """Return a copy for re-ranked findings.
+
+        Each nodule gets its finding's new rank, and all are numbered anew from 1, in that order.
+        """
         reranked = {new_by_old_rank[rank]: nodule for rank, nodule in self.nodules.items()}
         nodules = {
             rank: reranked[rank].with_rank(rank, number)

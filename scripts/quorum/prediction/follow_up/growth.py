@@ -154,6 +154,9 @@ class NoduleComparer:
 
         A large nodule is segmented in an enlarged crop, and its mask depends on how much. Between
         unequal crops, a growth of 40 % was measured as 6 %.
+
+        The nodule stays as it is if the other has over `_MAX_RATIO_FOR_EQUAL_CROPS` times its
+        volume, or if the new attempt gives no mask.
         """
         volume_ratio = other.measurements.volume_mm3 / nodule.measurements.volume_mm3
         if nodule.voxel_mm >= other.voxel_mm or volume_ratio > _MAX_RATIO_FOR_EQUAL_CROPS:

@@ -215,6 +215,7 @@ def _correlations(template: FloatArray, image: FloatArray, offsets: list[range])
     def sum_over_overlap(template_power: int, image_power: int) -> FloatArray:
         """Return at each offset the sum of the two images' product, each raised to its power."""
         product = template_spectra[template_power].conj() * image_spectra[image_power]
+        # A negative offset indexes from the end, which is where the FFT wraps its sum to.
         sums: FloatArray = fft.irfftn(product, padded_shape)[np.ix_(*offsets)]
         return sums
 
@@ -253,6 +254,7 @@ def _best_shift_mm(source: Volume, target: Volume) -> FloatArray:
     target_grid = _upright_grid(target, _SHIFT_SPACING_MM)
     template = _sample(_as_image(source, _SHIFT_SPACING_MM), source_grid)
     image = _sample(_as_image(target, _SHIFT_SPACING_MM), target_grid)
+    # Every offset at which the two overlap by at least one voxel.
     all_offsets = [
         range(1 - template_length, image_length)
         for template_length, image_length in zip(template.shape, image.shape, strict=True)
@@ -319,7 +321,9 @@ def _upright_grid(volume: Volume, spacing_mm: float) -> Geometry:
     """Return a grid along the patient's axes, with the size and the centre of a volume."""
     own_grid = whole_geometry(volume.geometry, spacing_mm)
     half_extent_vox = (np.array(own_grid.shape) - 1) / 2
-    origin_lps_mm = own_grid.index_to_lps(half_extent_vox) - half_extent_vox[::-1] * spacing_mm
+    center_lps_mm = own_grid.index_to_lps(half_extent_vox)
+    half_extent_xyz_mm = half_extent_vox[::-1] * spacing_mm
+    origin_lps_mm = center_lps_mm - half_extent_xyz_mm
     return Geometry.regular(own_grid.shape, own_grid.spacing_mm, origin_lps_mm)
 
 

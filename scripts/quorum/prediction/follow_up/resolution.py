@@ -40,7 +40,10 @@ class View:
 
     @property
     def lung_hu(self) -> float:
-        """The density of the lung around the place."""
+        """The density of the lung around the place: a low percentile of the image.
+
+        It is at most `_MAX_LUNG_HU`, in case the image shows hardly any lung.
+        """
         image_hu = self.volume.image_hu
         low_hu = np.percentile(image_hu[image_hu != OUTSIDE_HU], _LUNG_PERCENTILE)
         return min(float(low_hu), _MAX_LUNG_HU)

@@ -218,7 +218,11 @@ def _observe(
     candidates: Sequence[RecordedFinding],
     comparer: NoduleComparer,
 ) -> Observation:
-    """Return what a scan shows at a place: one of its findings, or what is segmented there now."""
+    """Return what a scan shows at a place: one of its findings, or what is segmented there now.
+
+    `place` is a point, or the reason why the scan doesn't show it. `candidates` are the scan's
+    findings that belong to no nodule yet.
+    """
     if isinstance(place, str):
         return Observation(examination=record.examination, not_shown=place)
     finding = _finding_at(place, candidates, comparer.long_axis_mm)
@@ -326,6 +330,7 @@ def _lung_rads(observations: Sequence[Observation], texture: str | None) -> Reco
         diameter_mm=present.measurements.diameter_mm,
         solid_diameter_mm=present.measurements.solid_diameter_mm,
         texture=present.finding.texture if present.finding else texture,
+        # Any value would do: no rule of Lung-RADS depends on it.
         is_single=True,
         history=_history(observations),
     )

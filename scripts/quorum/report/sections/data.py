@@ -49,8 +49,9 @@ class Sources(Section):
         return "series" in self.tables and "findings" in self.tables
 
     def _licences(self) -> pd.DataFrame:
-        """Return the number of series, patients and gigabytes that were used, by licence."""
+        """Return the number of series, patients and gigabytes that were checked, by licence."""
         series = self.tables["series"]
+        # The table `findings` lists the series that were checked, including the excluded ones.
         used = series[series["series_uid"].isin(self.tables["findings"]["series_uid"])]
         return used.groupby("license", as_index=False).agg(
             num_series=("series_uid", "size"),

@@ -93,6 +93,7 @@ class Measures(Section):
         )
 
     def _sample_points(self, x_column: str, y_column: str) -> list[charts.Point]:
+        """Return a point for each result of the shown experiment that has both values."""
         results = self.tables["sample_results"]
         results = results[results["experiment"] == self.inputs.shown_experiment]
         rows = results[[x_column, y_column, "sample_id"]].dropna().itertuples(index=False)

@@ -62,6 +62,7 @@ def find_assumptions(path: Path, root: Path) -> list[Record]:
         {
             "file": path.relative_to(root).as_posix(),
             "line": code.count("\n", 0, match.start(1)) + 1,
+            # A comment of several lines becomes one line, without the further `#` signs.
             "choice": " ".join(re.sub(r"\n[ \t]*#", " ", match[1]).split()),
         }
         for match in _ASSUMPTION.finditer(code)

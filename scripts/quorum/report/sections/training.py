@@ -49,7 +49,9 @@ def bin_means(values: ArrayLike) -> FloatArray:
     if len(values) <= _MAX_POINTS:
         return values
     edges = np.linspace(0, len(values), _MAX_POINTS + 1).astype(int)
-    means: FloatArray = np.add.reduceat(values, edges[:-1]) / np.diff(edges)
+    bin_sums = np.add.reduceat(values, edges[:-1])
+    bin_sizes = np.diff(edges)
+    means: FloatArray = bin_sums / bin_sizes
     return means
 
 

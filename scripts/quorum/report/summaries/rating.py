@@ -60,6 +60,7 @@ class RatingSummary(Summary):
 def _note(results: pd.DataFrame, experiment: str) -> str:
     """Return what suspicion means and, if measured, the result on pairs of similar volume."""
     note = "Suspicion is the median of radiologists’ ratings, not a diagnosis."
+    # An AUROC is the share of pairs that are put in the right order.
     shares = results[results["measure"] == "auroc_like_volume"].set_index("subject")["value"]
     if shares.empty:
         return note

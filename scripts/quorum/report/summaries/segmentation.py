@@ -69,6 +69,7 @@ class SegmentationSummary(Summary):
         )
 
     def _reference(self) -> str:
+        """Return a phrase for the mask that the model's is compared with."""
         samples = self.inputs.samples
         consensus = str(self.inputs.study.consensus)
         if samples is None or samples.num_readers.max() < 2 or consensus.startswith("reader"):

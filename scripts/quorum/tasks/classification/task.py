@@ -75,7 +75,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         any diameter to `self.columns`, for the baseline.
 
         Raises:
-            InputError: If the label is unknown, or they are all of one class.
+            InputError: If the label is unknown, or the samples are all of one class.
         """
         labels = read_labels(samples, self.label)
         samples.columns["target"] = labels.target
@@ -129,6 +129,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         logits = logits - class_weights.clamp(min=_MIN_CLASS_WEIGHT).log()
         if self.is_exclusive and self.cost != "squared":
             return logits.softmax(1).numpy().astype(float)
+        # As in `weighted_cost`, the cost `squared` takes sigmoids even of exclusive classes.
         probabilities = logits.sigmoid().numpy().astype(float)
         if self.is_exclusive:
             probabilities /= probabilities.sum(1, keepdims=True)

@@ -194,5 +194,6 @@ def _is_within_limit(probabilities: FloatArray) -> BoolArray:
     """
     if len(probabilities) <= MAX_CANDIDATES:
         return np.ones(len(probabilities), bool)
-    is_above: BoolArray = probabilities > np.sort(probabilities)[::-1][MAX_CANDIDATES]
+    first_beyond_limit = np.sort(probabilities)[::-1][MAX_CANDIDATES]
+    is_above: BoolArray = probabilities > first_beyond_limit
     return is_above

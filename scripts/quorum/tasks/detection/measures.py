@@ -158,7 +158,10 @@ def number_nodules(nodules: pd.DataFrame) -> pd.Series:
 
 
 def _scan_ids(scores: pd.DataFrame) -> pd.Series:
-    """Return each row's scan id: its sample, fold and seed, so each run's reading is a scan."""
+    """Return each row's scan id: its sample id, followed by its fold and seed if it has any.
+
+    So a sample that several runs scored counts as a separate scan in each of them.
+    """
     run_columns = [scores[name].astype(str) for name in ("fold", "seed") if name in scores]
     if not run_columns:
         return scores["sample_id"]

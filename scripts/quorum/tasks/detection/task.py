@@ -155,7 +155,10 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         return draw
 
     def make_batch(self, store: Store, draw: Draw) -> DetectionBatch:
-        """Return the crops of a draw, with their nodules' heat maps and boxes."""
+        """Return the crops of a draw, with their nodules' heat maps and boxes.
+
+        With `pasted_per_crop`, the draw's last crops only donate nodules, and aren't returned.
+        """
         crop_vox = self.settings.train_crop_vox
         crops = crop_batch(store, draw, crop_vox, self.settings)
         scan_boxes = _counted_boxes(store, draw.sample)

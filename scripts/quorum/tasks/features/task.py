@@ -29,12 +29,13 @@ class FeaturesTask(ProbingTask):
         self.label = config.label
 
     def select_labelled(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return the indices of the samples that have a label; none without the default column.
+        """Return the indices of the samples that have a label.
 
-        It also adds the column `target` to `samples`, and records the classes in `self.run`.
+        It also adds the column `target` to `samples`, and records the classes in `self.run`. If
+        the label is the default one and the data set lacks it, the result is just an empty list.
 
         Raises:
-            InputError: If the label is unknown, or they are all of one class.
+            InputError: If another label is unknown, or the samples are all of one class.
         """
         if self.label == DEFAULT_LABEL and DEFAULT_LABEL not in samples.columns:
             return []

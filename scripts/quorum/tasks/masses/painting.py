@@ -171,7 +171,8 @@ def _random_blob(
 
 def _random_tissue(crop_vox: Sequence[int], rng: np.random.Generator) -> Tensor:
     """Return a crop [HU] full of a tumour's tissue, with a coarse or a fine texture."""
-    texture = _smooth_noise(crop_vox, int(rng.integers(6, 30)), rng)
+    num_knots = int(rng.integers(6, 30))  # the more, the finer
+    texture = _smooth_noise(crop_vox, num_knots, rng)
     return rng.uniform(*_DENSITY_RANGE_HU) + rng.uniform(0, _MAX_TEXTURE_HU) * texture
 
 

@@ -84,6 +84,10 @@ def most_frequent_level(shares: FloatArray, name: str) -> int:
 
     The shares are those of the readers above each level in `STEPS`.
     """
-    share_over = np.minimum.accumulate(shares[RATINGS.index(name) == _ROW_OF_STEP])
+    is_step_of_rating = RATINGS.index(name) == _ROW_OF_STEP
+    # Predicted shares may rise from one level to the next, which real ones can't.
+    share_over = np.minimum.accumulate(shares[is_step_of_rating])
+    # A level's share is the drop from the level below. All readers reach the lowest level, and
+    # none is over the highest.
     share_at_level = -np.diff([1, *share_over, 0])
     return SCALES[name][share_at_level.argmax()]

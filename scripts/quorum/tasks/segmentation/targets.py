@@ -91,6 +91,7 @@ def reader_mask(readers: Tensor, reader: Tensor) -> Tensor:
 
 def count_bits(readers: Tensor) -> Tensor:
     """Return the number of set bits in each byte: float32, of the same shape."""
+    # A lookup table, with the count for each value that a byte can have.
     counts = torch.tensor([float(byte.bit_count()) for byte in range(256)], device=readers.device)
     return counts.index_select(0, readers.reshape(-1).int()).view(readers.shape)
 

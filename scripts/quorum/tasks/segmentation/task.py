@@ -95,10 +95,14 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         return SegmentationBatch(crops.inputs, target, counted)
 
     def loss(self, trainer: "Trainer", batch: SegmentationBatch) -> Tensor:
-        """Return the weighted sum of `settings.losses`, to which a network may add its own."""
+        """Return the weighted sum of `settings.losses`.
+
+        A network that `HasSegmentationLoss` computes the loss itself, and may add terms of its own.
+        """
         criterion = functools.partial(supervised_loss, self.settings.losses)
         if not isinstance(trainer.network, HasSegmentationLoss):
             return criterion(trainer.predict(batch.inputs), batch.target, batch.counted)
+        # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.
         with trainer.speed.autocast():
             inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
             return trainer.network.segmentation_loss(inputs, batch.target, batch.counted, criterion)

@@ -41,6 +41,8 @@ def run_search(cohort, experiment, folder):
 
 def test_every_candidate_of_three_levels_and_two_iterations():
     supernet = BiXNetConfig(**NETWORK).with_all_skips(num_iterations=2)
+    # The tables are [iteration][target level], and list source levels. The encoder has skips
+    # only in the second iteration.
     assert supernet.decoder_skips == (((0, 1, 2), (0, 1, 2)),) * 2
     assert supernet.encoder_skips == (((0, 1),) * 3,)
     # Four nodes of the decoder have three sources each, and three of the encoder have two.

@@ -27,6 +27,7 @@ def next_weights(
         counts: Each site's number of training samples, its weight in the mean.
         in_turn: Whether each site goes on from the one before, instead of all from `weights`.
     """
+    # The sites of one turn train from the same weights. A turn in which none trains is skipped.
     turns = [[site] for site in counts] if in_turn else [list(counts)]
     for sites in turns:
         if trained := train(sites, weights):

@@ -47,7 +47,7 @@ def test_one_site_equals_central_training_to_the_last_digit(cohort, tmp_path):
 
 
 def test_each_site_trains_on_its_own_samples_for_its_share_of_the_steps(train_two_sites):
-    # Many samples are read by processes of the sites' own.
+    # Also covers loading by worker processes, of which each site has its own.
     out = train_two_sites("run", hardware=Hardware(loading="workers"))
     sites = load_record(out / "record.json").training.strategy["sites"]
     # The small site has one of the four training folds: 1.5 of the 6 steps, rounded.
@@ -112,6 +112,7 @@ def test_in_turn_each_site_starts_from_the_previous_sites_weights():
 def test_the_learning_rate_makes_up_for_parallel_steps(in_turn, factor):
     task = tiny_task(max_steps=40, **federated(rounds=4, in_turn=in_turn))
     settings = site_task(task, "a", {"a": 30, "b": 10}).settings
-    # The mean goes 3/4 * 30 + 1/4 * 10 = 25 of 40 steps.
-    assert settings.max_steps == 30
+    assert settings.max_steps == 30  # site a has 3/4 of the samples, so 3/4 of the 40 steps
+    # In parallel, the sites' weighted mean advances by only 3/4 * 30 + 1/4 * 10 = 25 of 40 steps.
+    # 0.003 is the learning rate of `tiny_task`.
     assert settings.optimizer.learning_rate == pytest.approx(0.003 * factor)

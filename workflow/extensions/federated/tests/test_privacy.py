@@ -54,7 +54,7 @@ def test_a_private_run_trains_and_differs_each_time(cohort, tmp_path):
 
 
 def test_one_sample_changes_the_weights_by_a_bounded_amount():
-    """Without noise, a step of SGD is at most the learning rate times the norm over the batch."""
+    """Without noise, one sample moves the weights by at most lr * max_grad_norm / batch size."""
     network = torch.nn.Linear(3, 1)
     before = network.weight.detach().clone()
     optimizer = DPOptimizer(
@@ -129,6 +129,7 @@ def test_membership_inference_succeeds_on_an_overfitted_model(cohort, tmp_path):
         flip_axes=[],
     )
     (row,) = attack(cohort, experiment, cohort.train(experiment, tmp_path)).to_dict("records")
+    # The nodules of the three training folds, and of the held-out one: four in each.
     assert (row["num_known"], row["num_others"]) == (12, 4)
     assert row["value"] > 0.6
 

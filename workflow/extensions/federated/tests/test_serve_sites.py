@@ -246,7 +246,10 @@ def wait_until_listening(server, address):
 
 @contextlib.contextmanager
 def impostor(keys, certificate):
-    """Yield a function that accepts site `a` as a server with this certificate, and the site."""
+    """Pose as a server with this certificate, and start site `a`, which connects to it.
+
+    It yields a function that accepts the site's TLS connection, and the site's process.
+    """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(keys / f"{certificate}.pem", keys / f"{certificate}.key")
     with socket.create_server(("127.0.0.1", 0)) as listener:

@@ -96,7 +96,8 @@ def simulate_dose(
 
 def project(plane_hu: Array, pixel_mm: float) -> FloatArray:
     """Return the attenuation along each ray through a slice (y, x): float64 (position, angle)."""
-    attenuation = np.maximum(1 + np.asarray(plane_hu, float) / 1000, 0) * _WATER_PER_MM * pixel_mm
+    relative_to_water = np.maximum(1 + np.asarray(plane_hu, float) / 1000, 0)  # air is 0, water 1
+    attenuation = relative_to_water * _WATER_PER_MM * pixel_mm
     sinogram: FloatArray = radon(attenuation, _angles_deg(max(attenuation.shape)), circle=False)
     return sinogram
 

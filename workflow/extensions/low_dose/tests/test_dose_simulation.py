@@ -39,6 +39,7 @@ def phantom_hu():
 def noise_hu(full_dose, image):
     """Return the noise of an image (z, y, x), where the scan at full dose shows little else."""
     std_hu, mean_hu = square_statistics(full_dose)
+    # Squares that aren't air or constant, and vary by little more than the phantom's own noise.
     is_plain = (mean_hu > -950) & (std_hu > 0) & (std_hu < 1.25 * NOISE_HU)
     assert is_plain.sum() > 100
     return float(np.sqrt(np.square(square_statistics(image).std_hu[is_plain]).mean()))
@@ -47,7 +48,9 @@ def noise_hu(full_dose, image):
 @pytest.mark.parametrize("kernel", KERNELS)
 def test_known_discs_are_reconstructed(kernel):
     image = water_disc(rod_hu=300.0)
+    # `reconstruct` returns HU above air.
     reconstructed = reconstruct(project(image, PIXEL_MM), image.shape, PIXEL_MM, kernel) - 1000
+    # Patches at the slice's centre, and at the rod's: 40 mm, or 20 pixels, further along x.
     in_water = reconstructed[60:68, 60:68]
     in_rod = reconstructed[60:68, 80:88]
     assert in_water.mean() == pytest.approx(0, abs=20)

@@ -114,5 +114,6 @@ def test_the_sampled_gradient_is_aligned_with_the_exact_one(dense):
         return torch.cat([part.flatten() for part in torch.autograd.grad(loss, weights)])
 
     exact = gradient(-log_likelihood(machine, dense))
-    sampled = gradient(machine.self_supervised_loss(pattern_images(5000), 0.999))
+    progress = 0.999  # the end of the training
+    sampled = gradient(machine.self_supervised_loss(pattern_images(5000), progress))
     assert torch.cosine_similarity(exact, sampled, dim=0) > 0.95

@@ -41,7 +41,7 @@ class BoxesSource(SourceConfig):
         return (SampleField("is_bright", "float32", meaning="1 for a bright box, else 0"),)
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
-        """Return all boxes."""
+        """Return all boxes: a dark one and a bright one for each patient."""
         return [
             ListedSample(
                 sample_id=f"box{number}",

@@ -113,7 +113,10 @@ def _find_pairs(root: Path) -> list[_FolderPair]:
 
 
 def _mask_folders(folders: Sequence[Path], part_suffix: str | None) -> dict[str, Path]:
-    """Return the folders of masks by reader, such as `labelsTr_ann` for the `part_suffix` `Tr`."""
+    """Return the folders of masks by reader, among those whose name has the `part_suffix`.
+
+    For `Tr`, `labelsTr_ann` is of the reader "ann", and `labelsTr` of the unnamed reader "".
+    """
     masks_by_reader = {}
     for folder in folders:
         name = _MASK_FOLDER.fullmatch(folder.name)

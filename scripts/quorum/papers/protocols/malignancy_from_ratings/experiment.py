@@ -158,10 +158,11 @@ def _count_conflicts(samples: pd.DataFrame, outcome: str, name: str) -> Measurem
     The measurements are `<name>.groups`, and `<name>.annotations` for their members.
     """
     groups = samples.groupby(_OTHER_RATINGS)[outcome]
-    sizes = groups.size()[groups.nunique() > 1]
+    is_conflicting = groups.nunique() > 1
+    annotations_per_conflict = groups.size()[is_conflicting]
     return {
-        f"{name}.groups": Measurement(len(sizes)),
-        f"{name}.annotations": Measurement(int(sizes.sum())),
+        f"{name}.groups": Measurement(len(annotations_per_conflict)),
+        f"{name}.annotations": Measurement(int(annotations_per_conflict.sum())),
     }
 
 

@@ -110,7 +110,7 @@ def _resampled_scores(probabilities: FloatArray, is_positive: BoolArray) -> dict
 
     Both arguments are (images,).
     """
-    # The files don't say which images are of one patient.
+    # The files don't say which images are of one patient, so each counts as its own patient.
     weights = Bootstrap().weights(np.arange(len(is_positive)))
     is_correct = (probabilities > _THRESHOLD) == is_positive
     return {

@@ -107,7 +107,7 @@ class UNetTraining:
 
 
 def learning_rate(protocol: ProbabilisticUNetProtocol, step: int) -> float:
-    """Return the learning rate of a step (from 0)."""
+    """Return the learning rate of a step (from 0). Each rate gets an equal share of the steps."""
     stage = step * len(protocol.learning_rates) // protocol.num_steps
     return protocol.learning_rates[stage]
 

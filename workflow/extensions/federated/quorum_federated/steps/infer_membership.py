@@ -124,7 +124,7 @@ def _central_losses(
         store = load_store(
             samples, [index], arrays=task.arrays, columns=task.columns, device=device
         )
-        batch = task.make_batch(store, plain_draw([0], start))
+        batch = task.make_batch(store, plain_draw([0], start))  # row 0, the store's only sample
         loss = supervised_loss(settings.losses, predict(batch.inputs), batch.target, batch.counted)
         losses.append(float(loss))
     return np.array(losses)

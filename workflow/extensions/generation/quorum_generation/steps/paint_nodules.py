@@ -145,7 +145,7 @@ def _largest_component(mask: BoolArray) -> BoolArray:
     labels, num_components = ndimage.label(mask)
     if not num_components:
         return mask
-    sizes = np.bincount(labels.ravel())[1:]
+    sizes = np.bincount(labels.ravel())[1:]  # label 0 is the background
     component: BoolArray = labels == 1 + np.argmax(sizes)
     return component
 

@@ -42,7 +42,7 @@ class BiXNet(nn.Module):
     def forward(self, image: Tensor) -> Tensor:
         """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         stem = self.enter(image)
-        decoded: list[Tensor] = []
+        decoded: list[Tensor] = []  # the latest iteration's features per level, the finest first
         for iteration in range(self.config.num_iterations):
             encoded = self._run_encoder(stem, decoded, iteration)
             decoded = self._run_decoder(encoded, iteration)

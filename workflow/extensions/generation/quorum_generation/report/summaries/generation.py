@@ -57,6 +57,7 @@ def _draw_correlations(results: pd.DataFrame) -> Figure:
     intervals = []
     for row in python_rows(results.sort_values("word")):
         label = f"{row['word']}, {row['subject']}"
+        # Real nodules get colour 1, and generated ones colour 0.
         intervals.append(charts.Interval(label, estimate_in(row), int(row["subject"] == REAL)))
     title = "Each word of the descriptions, read back"
     return charts.intervals("descriptions", title, intervals, x_label="correlation")

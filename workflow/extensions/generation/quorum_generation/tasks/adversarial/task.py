@@ -78,6 +78,7 @@ class AdversarialTask(GenerationTask):
         """Return the generator's loss: the adversarial one, plus the L1 error inside the balls."""
         generated = self.paint(trainer.predict, batch.images, batch.descriptions)
         pixel_loss = ((generated - batch.images).abs() * batch.balls).sum() / batch.balls.sum()
+        # softplus(-logit) is the cross-entropy for the label "real": low if the critic is fooled.
         adversarial_loss = softplus(-_critic_logits(trainer, generated, batch)).mean()
         return adversarial_loss + self.pixel_weight * pixel_loss
 

@@ -79,7 +79,7 @@ class PrototypesTask(ClassificationTask):
             InputError: If the label doesn't have exactly two classes.
         """
         selected = super().select(samples, indices, part_name)
-        if self.num_outputs() > 1:
+        if self.num_outputs() > 1:  # two classes share a single output
             raise InputError(
                 f"the label has the classes {', '.join(self.run.classes)}",
                 "two classes for the task prototypes",

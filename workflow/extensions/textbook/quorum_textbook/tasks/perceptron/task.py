@@ -15,7 +15,11 @@ class PerceptronTask(ClassificationTask):
         return torch.ones(store.columns["target"].shape[1])
 
     def weighted_cost(self, logits: Tensor, target: Tensor, class_weights: Tensor) -> Tensor:
-        """Return by how much logits (n, outputs) are wrong on average, for targets of 0 or 1."""
+        """Return by how much logits (n, outputs) are wrong on average, for targets of 0 or 1.
+
+        Among exclusive classes, that is how far the true class's logit lies below the highest.
+        Otherwise, it is how far each logit lies on the wrong side of 0. `class_weights` is ignored.
+        """
         if self.is_exclusive:
             true_logits = (logits * target).sum(1)
             return (logits.amax(1) - true_logits).mean()
