@@ -146,10 +146,12 @@ def test_the_ellipsoid_looks_at_no_hu_and_the_threshold_does():
 
 
 @given(st.integers(0, 1000))
-def test_the_table_of_dice_by_factor_and_threshold_matches_the_drawn_masks(seed):
+def test_ellipsoid_dice_equals_the_dice_of_the_baselines_mask(seed):
+    """It has a cell for each factor that scales the ellipsoid, and each threshold."""
     generator = np.random.default_rng(seed)
     image = generator.integers(-1000, 400, SHAPE).astype(np.int16)
     case = make_case(radius=6, box=((3, 10, 10), (17, 30, 28)), image=image)
+    # Dice counts only what the scan covers.
     case = dataclasses.replace(case, reference=case.reference & case.coverage)
     table = ellipsoid_dice(case, WHOLE_BOX, np.array(THRESHOLDS_HU))
     row = generator.integers(len(FACTORS))

@@ -341,11 +341,32 @@ def test_nan_voxels_are_uncovered_and_filled_from_the_rest(tmp_path):
     for name in ("a.nii.gz", "b.nrrd"):
         write(tmp_path / "images" / name, image)
         write(tmp_path / "masks" / name, MASK)
-    for sample in read(tmp_path).values():
+    samples = read(tmp_path)
+    assert len(samples) == 2
+    for sample in samples.values():
         assert sample.coverage[:, 5:].all()
         assert not sample.coverage[:, :5].any()
         # They are filled with the lowest of the other values.
-        assert sample.image.min() == VOLUME[:, 5:].min()
+        assert (sample.image[0, :, :5] == VOLUME[:, 5:].min()).all()
+
+
+def test_a_missing_mask_is_never_replaced_by_its_image(tmp_path):
+    write(tmp_path / "a.nii.gz", VOLUME)
+    write(tmp_path / "b.nii.gz", VOLUME)
+    write(tmp_path / "masks/b.nii.gz", MASK)
+    rows = "image,mask\na.nii.gz,masks/a.nii.gz\nb.nii.gz,masks/b.nii.gz\n"
+    (tmp_path / "cases.csv").write_text(rows)
+    listing = FolderSource(kind="folder", root=str(tmp_path)).list_samples({})
+    reasons = [listed.dropped and listed.dropped.reason for listed in listing]
+    assert reasons == ["missing file", None]
+
+
+def test_patients_named_by_a_digit_keep_their_channels_t1_and_t2(tmp_path):
+    for patient in ("1", "2", "3"):
+        write(tmp_path / patient / "t1.nii.gz", VOLUME)
+        write(tmp_path / patient / "t2.nii.gz", VOLUME)
+        write(tmp_path / patient / "mask.nii.gz", MASK)
+    assert [len(sample.image) for sample in read(tmp_path).values()] == [2, 2, 2]
 
 
 @pytest.fixture

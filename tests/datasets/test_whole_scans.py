@@ -90,6 +90,7 @@ def test_a_downloaded_scan_that_check_images_excluded_stays_out(tmp_path):
 def test_luna16s_subsets_are_folds_only_if_all_ten_are_there(tmp_path):
     for number in range(10):
         (tmp_path / f"subset{number}" / f"scan{number}").mkdir(parents=True)
+    # The setting `lungs` is the pattern of the scans.
     all_ten = data_set("lidc_scans", tmp_path, lungs="*/*").list_samples({})
     assert [scan.published_part for scan in all_ten] == [f"fold{k}" for k in range(10)]
     two = data_set("lidc_scans", tmp_path, lungs="subset[01]/*").list_samples({})

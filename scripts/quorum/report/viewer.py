@@ -102,8 +102,10 @@ def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
     """Yield the viewer's volumes (z, y, x) of a sample, with the masks of all structures joined."""
     samples = inputs.require_samples()
     yield _layer("image", "image", samples.image(index)[0])
+    # Each reader is one bit of a voxel.
     yield _layer("readers", "readers", np.bitwise_or.reduce(samples.readers(index), axis=0))
     yield _layer("consensus", "consensus", np.logical_or.reduce(inputs.consensus_masks(index)))
+    # Only phantoms have `latent`: their true mask.
     if "latent" in samples.arrays:
         yield _layer("latent", TRUE_SURFACE, samples.array("latent", index))
 

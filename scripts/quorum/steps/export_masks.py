@@ -179,7 +179,8 @@ def _nifti_name(nodule: NoduleMasks, content: str) -> str:
 def _table_rows(run: RunMasks, nodule: NoduleMasks, format: Format) -> list[Row]:
     """Return a nodule's rows of the table `exported_masks`: the consensus' and the prediction's.
 
-    An empty mask has no `file` as DICOM, since it gets no segment.
+    In a DICOM export, an empty mask gets no segment, so its `file` is None. Sizes are measured on
+    the series' grid; `volume_cube_mm3` is that of the same mask on the cube's grid.
     """
     patient_id = run.patient_id(nodule.name)
     cube_masks = run.on_cube(nodule.name)

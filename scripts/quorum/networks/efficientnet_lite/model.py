@@ -27,8 +27,9 @@ _BATCH_NORM_MOMENTUM = 0.1
 def make_efficientnet_lite(
     config: EfficientNetLiteConfig, num_inputs: int, num_outputs: int
 ) -> nn.Module:
-    """Return MONAI's layers up to the pooling, with a head that has a class map.
+    """Return MONAI's layers up to the pooling, with a head that classifies each position.
 
+    The head then averages over the positions, so it also gives a heat map.
     The Lite variant has ReLU6 wherever MONAI's EfficientNet has the activation swish.
     """
     network = EfficientNet(list(_STAGES), spatial_dims=config.dimensions, in_channels=num_inputs)

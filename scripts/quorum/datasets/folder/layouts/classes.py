@@ -44,8 +44,11 @@ class _Folder:
 
         That name is the file's stem without the folder's name: `t1` for p07/p07_t1.nii.
         """
+        # At the start, or as a word of its own: 1/t1.nii keeps its channel t1.
+        escaped = re.escape(self.path.name)
+        folder_name = re.compile(rf"^{escaped}|(?<=[{SEPARATORS}]){escaped}(?![a-zA-Z0-9])")
         return {
-            image_stem(path).replace(self.path.name, "").strip(SEPARATORS): path
+            folder_name.sub("", image_stem(path)).strip(SEPARATORS): path
             for path in self.images.values()
         }
 
@@ -140,17 +143,18 @@ def _common_channels(folders: Sequence[_Folder]) -> frozenset[str]:
     """Return the channels, such as `t1` and `t2`, if each folder is a patient's; otherwise none.
 
     The folders count as patients if at least two of them, and at least half, have the same set
-    of channel names, and either one mask, or a single image with several masks.
+    of channel names and one mask. A single image with several masks counts too, so that
+    `_patient_case` can say what is wrong with it.
     """
     channel_sets = Counter(
         frozenset(folder.images_by_channel())
         for folder in folders
         if len(folder.masks) == 1 or (folder.masks and len(folder.images) == 1)
     )
-    for channels, count in channel_sets.most_common(1):
-        if count > 1 and 2 * count >= len(folders):
-            return channels
-    return frozenset()
+    if not channel_sets:
+        return frozenset()
+    ((channels, count),) = channel_sets.most_common(1)
+    return channels if count > 1 and 2 * count >= len(folders) else frozenset()
 
 
 def _patient_case(folder: _Folder, channels: frozenset[str], query: FolderQuery) -> Case:

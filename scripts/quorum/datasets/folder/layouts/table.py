@@ -64,7 +64,10 @@ def list_cases(query: FolderQuery) -> list[Case]:
     cases = []
     for index, row in enumerate(table.to_dict("records")):
         image = images[index]
-        masks = [_find_file(query.root, row[name]) if row[name] else None for name in mask_columns]
+        masks = [
+            _find_file(query.root, row[name], other_than=image) if row[name] else None
+            for name in mask_columns
+        ]
         labels: dict[str, CaseLabel] = {name: row[name] for name in label_columns}
         if "boxes" in row:
             labels["boxes"] = _parse_boxes(row["boxes"], image)
@@ -161,15 +164,17 @@ def _other_columns(columns: Iterable[str]) -> list[str]:
     return [name for name in columns if name not in known]
 
 
-def _find_file(root: Path, cell: str) -> Path:
+def _find_file(root: Path, cell: str, other_than: Path | None = None) -> Path:
     """Return the path of the file that a cell names; `root / cell` if it is found nowhere.
 
     The table may come from Windows, or from a computer where its folder was elsewhere. So leading
-    folders are removed from the path one by one, until the rest exists below the root.
+    folders are removed from the path one by one, until the rest exists below the root. That never
+    leads to `other_than`: a missing masks/1.png must not become its own image, 1.png.
     """
     parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
     ends = [root.joinpath(*parts[start:]) for start in range(len(parts))]
-    return next((path for path in (root / cell, *ends) if path.exists()), root / cell)
+    existing = (path for path in (root / cell, *ends) if path.exists() and path != other_than)
+    return next(existing, root / cell)
 
 
 def _relative_if_inside(path: Path, root: Path) -> str:
