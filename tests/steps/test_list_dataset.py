@@ -34,7 +34,9 @@ def test_an_entrys_size_licence_and_doi_match_the_pinned_index(tmp_path, name):
     series = run_list_dataset(tmp_path, name)
     assert len(series) == entry.num_series
     assert series["num_bytes"].sum() / 1e9 == pytest.approx(entry.size_gb, abs=0.06)
-    assert set(series["license"]) == set(entry.licence.split(", "))
+    # The entry separates its licences by commas, and a licence's own name can contain one.
+    licences = ", ".join(series["license"].unique())
+    assert set(licences.split(", ")) == set(entry.licence.split(", "))
     assert series["doi"].str.lower().mode().tolist() == [entry.doi]
     assert series["series_uid"].is_unique
 
