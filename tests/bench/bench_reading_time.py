@@ -4,11 +4,13 @@
 
 A scan's time is all that a cohort spends on it: listing its files, reading it, its key images, its
 record for a timeline, and its tables. What a job spends once, on imports and models, is printed
-apart. The target is a ratio of at most 15.
+apart. Both times are medians, since pydicom's varies by half from one pass to the next. The target
+is a ratio of at most 15, for LIDC-IDRI-0010 with 277 slices. Fewer slices give a higher ratio.
 """
 
 import argparse
 import os
+import statistics
 import sys
 import tempfile
 import time
@@ -27,6 +29,8 @@ from quorum.worklist.results import ShardResults
 from quorum.worklist.shard_reading import ShardReading
 from quorum.worklist.worker import Worker
 
+NUM_REPEATS = 7
+
 
 def main() -> None:
     """Print the times of each series. The first is read once before, as a job's first scan."""
@@ -37,8 +41,8 @@ def main() -> None:
     with Worker() as worker:
         print(f"a job's first scan, with imports and models: {read_s(folders[0], worker):.1f} s")
         for folder in folders:
-            reading_s = read_s(folder, worker)
-            decoding_s = decode_s(folder)
+            pairs_s = [(read_s(folder, worker), decode_s(folder)) for _ in range(NUM_REPEATS)]
+            reading_s, decoding_s = map(statistics.median, zip(*pairs_s, strict=True))
             num_files = len(list(folder.iterdir()))
             print(
                 f"{folder.name}, {num_files} files: {reading_s:.2f} s; pydicom {decoding_s:.2f} s; "

@@ -166,7 +166,8 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
     change(config, {"source": volumes, "plan_shards": {"num_shards": 8}})
     run_on_simulated_gpu(project, "sites")
     page = (project / "results/studies/sites/write_report/models.html").read_text()
-    for phrase in ("Who trained on whom", "GE, Siemens, Philips, federated", "per patient, delta"):
+    federated = "GE, Siemens, Philips, at each site apart (federated)"
+    for phrase in ("Who trained on whom", federated, "per patient, delta"):
         assert phrase in page
 
 

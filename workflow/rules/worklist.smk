@@ -92,7 +92,7 @@ rule read_scans:
         "../../envs/quorum.yaml"
     resources:
         images=SCAN_SLOTS,
-        # One scan at a time. Measured: 1,140 MB for 133 slices; 4 s of CPU for 277.
+        # One scan at a time. Measured on 200 scans of up to 484 slices: 2,000 MB, 5 s of CPU each.
         mem_mb=per_attempt(4000),
         runtime=per_attempt(10 + 3 * CONFIG.list_scans.scans_per_shard),
     params:
