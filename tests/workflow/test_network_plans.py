@@ -15,7 +15,8 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     result = snakemake(project, *flags, small, f"source={{root: {tmp_path}}}")
     jobs = planned_jobs(result)
     names = load_yaml(ROOT / "config" / "networks.yaml")["experiments"]
-    assert len([job for job in jobs if job.startswith("train_model:")]) == len(names)
+    fitted = [job for job in jobs if job.startswith(("train_model:", "fit_baseline:"))]
+    assert len(fitted) == len(names)
     # The two runs of nnU-Net are scored too.
     assert len([job for job in jobs if job.startswith("score_predictions:")]) == len(names) + 2
     nnunet_jobs = [job for job in jobs if job.startswith("train_nnunet:")]
