@@ -252,6 +252,13 @@ def test_a_nodule_opens_from_the_models_page_and_by_its_address(browser, report)
         assert page.locator("#dialog-card .card code").text_content() == nodule
 
 
+def test_an_address_with_a_stray_percent_sign_is_searched_as_it_is(browser, report):
+    with open_page(browser, report, "index") as page:
+        page.goto((report / "samples.html").as_uri() + "#find=50%")
+        searches = page.locator("input[type=search]").all()
+        assert "50%" in [search.input_value() for search in searches]
+
+
 def test_the_legends_of_the_dialog_and_the_page_agree(gallery):
     gallery.locator("#table-samples [data-nodule]").first.click()
     gallery.wait_for_selector("dialog[open] .card")

@@ -24,6 +24,8 @@ from PIL import Image
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import listing_digest
 from quorum.datasets.folder import FolderSource
+from quorum.datasets.folder.cases import FolderQuery
+from quorum.datasets.folder.layouts.table import list_cases
 from quorum.samples.context import ReadContext
 from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.measuring import measure_listed
@@ -475,6 +477,20 @@ def test_a_reader_keeps_the_same_bit_where_another_has_no_mask(with_gaps):
 
 def test_a_row_that_names_a_missing_file_is_dropped_with_its_line(with_gaps):
     assert str(with_gaps["c"]).startswith("missing file: line 4 names ")
+
+
+@pytest.mark.parametrize(
+    ("lines", "number"),
+    [
+        (["sep=;", "image;age", "gone.png;4"], 3),
+        (["image,age", "", "  ", "gone.png,4", ""], 4),
+        (["image", "", "gone.png"], 3),
+    ],
+)
+def test_blank_lines_and_excels_first_line_count_in_a_rows_number(tmp_path, lines, number):
+    (tmp_path / "cases.csv").write_text("\n".join(lines) + "\n")
+    (case,) = list_cases(FolderQuery(tmp_path))
+    assert case.dropped.detail.startswith(f"line {number} names ")
 
 
 def test_names_of_any_language_stay_and_never_clash(tmp_path):

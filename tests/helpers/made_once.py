@@ -1,8 +1,10 @@
 """Things that take long to make, made by only one of pytest's parallel workers."""
 
+import atexit
 import contextlib
 import fcntl
 import os
+import shutil
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
@@ -10,8 +12,7 @@ from pathlib import Path
 
 def made_once(name: str, make: Callable[[Path], object]) -> Path:
     """Return a folder for which `make` was called once, by whichever worker came first."""
-    # conftest.py makes the folder shared by all workers, and removes it.
-    shared = Path(os.environ.setdefault("QUORUM_TESTS_SHARE", tempfile.mkdtemp()))
+    shared = _shared_folder()
     folder = shared / name
     with only_worker(shared / f"{name}.lock"):
         if not (shared / f"{name}.done").is_file():
@@ -33,3 +34,12 @@ def only_worker(path: Path):
     with open(path, "w") as stream:
         fcntl.flock(stream, fcntl.LOCK_EX)
         yield
+
+
+def _shared_folder() -> Path:
+    """Return the folder of all workers. conftest.py makes and removes it, but only under pytest."""
+    if "QUORUM_TESTS_SHARE" not in os.environ:
+        folder = tempfile.mkdtemp(prefix="quorum-tests-")
+        atexit.register(shutil.rmtree, folder, ignore_errors=True)
+        os.environ["QUORUM_TESTS_SHARE"] = folder
+    return Path(os.environ["QUORUM_TESTS_SHARE"])

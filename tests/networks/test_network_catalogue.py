@@ -135,6 +135,18 @@ def test_a_classifier_returns_its_logits_and_every_parameter_has_a_gradient(
         assert torch.allclose(maps.mean((2, 3, 4)), logits, atol=1e-4)
 
 
+@pytest.mark.parametrize("block", get_args(BlockKind))
+@torch.no_grad()
+def test_every_kind_of_block_uses_the_activation(block):
+    image = torch.randn(1, 1, 8, 8, 8)
+    logits = {}
+    for activation in ("relu", "tanh"):
+        torch.manual_seed(0)
+        network = build("class_map", block=block, activation=activation, channels=[8], strides=[2])
+        logits[activation] = network.eval()(image)
+    assert not torch.equal(logits["relu"], logits["tanh"])
+
+
 @torch.no_grad()
 def test_googlenet_takes_299_pixels_and_adds_no_noise_in_evaluation():
     network = build(

@@ -6,6 +6,8 @@ import torch
 from network_factory import build
 
 from quorum.prediction.explain import (
+    ClassMap,
+    PooledLogit,
     cam,
     coarsest_layer,
     explain_crop,
@@ -86,6 +88,20 @@ def test_a_network_in_2d_is_explained_too():
     maps = explain_crop(network, inputs, mask, methods=methods, patch_vox=(4, 8, 8))
     assert {heat_map.shape for heat_map in maps.values()} == {mask.shape}
     assert all(heat_map.max() > 0 for heat_map in maps.values())
+
+
+@torch.no_grad()
+def test_a_classifiers_logit_is_pooled_without_enlarging_its_features():
+    """At the crop's size, EfficientNet's 1,280 features take 170 MB, for each of 500 passes."""
+    network = build("class_map", num_outputs=2, channels=[4, 8], strides=[2, 2]).eval()
+    class_map = ClassMap(network, output=1)
+    inputs, _ = bright_spot()
+    mean_of_map = class_map(inputs).mean().item()
+    sizes = []
+    network.head.register_forward_pre_hook(lambda _, features: sizes.append(features[0].shape[2:]))
+    logit = PooledLogit(class_map, np.ones(SHAPE, bool))(inputs)
+    assert logit.item() == pytest.approx(mean_of_map, abs=1e-5)
+    assert sizes == [(4, 4, 4)]
 
 
 def test_a_network_without_a_plain_head_has_no_class_activation_map():

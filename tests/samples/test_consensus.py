@@ -133,3 +133,11 @@ def test_staple_is_finite_where_readers_are_apart():
     probability = staple_probability(readers_of(*masks), 2)
     assert np.isfinite(probability).all()
     assert 0 <= probability.min() <= probability.max() <= 1
+
+
+def test_where_staple_does_not_converge_an_empty_reader_is_left_out_too(monkeypatch):
+    monkeypatch.setattr("SimpleITK.GetArrayFromImage", lambda _: np.full(SHAPE, np.nan))
+    first = ball(SHAPE, (17, 17, 17), 4)
+    second = ball(SHAPE, (17, 17, 19), 4)
+    probability = staple_probability(readers_of(first, np.zeros(SHAPE), second), 3)
+    assert np.unique(probability).tolist() == [0, 0.5, 1]

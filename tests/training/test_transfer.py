@@ -99,6 +99,13 @@ def test_weights_of_another_shape_are_counted_and_the_first_is_named(tmp_path):
         load_pretrained(network, starting_from(path))
 
 
+def test_a_missing_package_is_not_replaced_by_the_current_folder(tmp_path, monkeypatch):
+    (tmp_path / "weights.pt").write_bytes(b"other weights")
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(InputError, match="the package not_installed isn't installed"):
+        transfer.find_file("package:not_installed/weights.pt", sha256=None)
+
+
 def test_an_unreadable_a_missing_and_a_too_large_file_are_refused(tmp_path, monkeypatch):
     network = build("class_map", channels=[8, 16], strides=[2, 2])
     path = tmp_path / "weights.pt"
@@ -107,7 +114,7 @@ def test_an_unreadable_a_missing_and_a_too_large_file_are_refused(tmp_path, monk
         load_pretrained(network, starting_from(path))
     # A missing file counts as one of 0 bytes.
     with pytest.raises(InputError, match=r"wrong size \(0 bytes\)"):
-        load_pretrained(network, starting_from("package:not_installed/weights.pt"))
+        load_pretrained(network, starting_from(tmp_path / "missing.pt"))
     monkeypatch.setattr(transfer, "MAX_FILE_BYTES", 5)
     with pytest.raises(InputError, match=r"wrong size \(10 bytes\)"):
         load_pretrained(network, starting_from(path))

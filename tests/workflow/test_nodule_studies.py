@@ -42,6 +42,8 @@ QUICK = {
     "compare_experiments": {"bootstrap_resamples": 100},
     "write_report": {"max_viewer_nodules": 2},
 }
+# Of the flow that generates nodules. Each is a pass of the network for each of hundreds of nodules.
+NUM_EULER_STEPS = 2
 # Studies with many similar experiments run only these. test_gpu_jobs.py tries every network.
 FEWER_EXPERIMENTS = {
     "augmentations": ["augmented"],
@@ -59,6 +61,8 @@ def shorten_experiment(path: Path) -> None:
     """Change an experiment's file to a few steps, one seed, and the first point of its sweep."""
     content = merge(load_yaml(path) or {}, FEW_STEPS)
     content.pop("seeds", None)
+    if content.get("task", {}).get("name") == "generation":
+        content["task"]["num_steps"] = NUM_EULER_STEPS
     sweep = content.get("sweep")
     if isinstance(sweep, dict):
         content["sweep"] = {key: values[:1] for key, values in sweep.items()}

@@ -463,7 +463,7 @@ class SampleDialog {
  * @param {SampleDialog | null} sampleDialog
  */
 function followAddress(galleryTable, sampleDialog) {
-  const fragment = decodeURIComponent(location.hash.slice(1));
+  const fragment = addressFragment();
   if (galleryTable && fragment.startsWith("sample-")) {
     const sampleId = fragment.slice("sample-".length);
     const sampleIds = shownSampleIds(galleryTable);
@@ -477,6 +477,16 @@ function followAddress(galleryTable, sampleDialog) {
   if (part instanceof HTMLDetailsElement) {
     part.open = true;
     target?.scrollIntoView();
+  }
+}
+
+/** Return what follows the address's #. It stays as it is if it can't be decoded, like `50%`. */
+function addressFragment() {
+  const fragment = location.hash.slice(1);
+  try {
+    return decodeURIComponent(fragment);
+  } catch {
+    return fragment;
   }
 }
 

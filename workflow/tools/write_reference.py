@@ -370,7 +370,8 @@ def _flag_rows(
         annotation = parameter.annotation
         if isinstance(annotation, type) and issubclass(annotation, Settings):
             for key, field in annotation.model_fields.items():
-                yield _flag(key), _flag_default(field.default), field.description or ""
+                default = field.get_default(call_default_factory=True)
+                yield _flag(key), _flag_default(default), field.description or ""
         elif name == "threads":
             # Its default can depend on the machine.
             yield _flag(name), "", meanings[name]
@@ -385,7 +386,7 @@ def _flag(name: str) -> str:
 def _flag_default(default: object) -> str:
     if default is inspect.Parameter.empty:
         return "required"
-    if default in (None, "", ()):
+    if default in (None, "", (), {}):
         return ""
     if isinstance(default, Path) and default.is_relative_to(sys.prefix):
         return f"`<environment>/{default.relative_to(sys.prefix).as_posix()}`"

@@ -172,6 +172,16 @@ def read_identity(path: str | Path) -> Dataset:
     return header
 
 
+def has_all_pixels(path: str | Path) -> bool:
+    """Return whether a DICOM file has pixels, and isn't cut off before their end."""
+    try:
+        with open_header(path, _SLICE_KEYWORDS) as (stream, header):
+            check_pixel_bytes(stream, header)
+    except BadFile:
+        return False
+    return True
+
+
 def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
     """Return the header of each slice in a file: one, except for enhanced multi-frame files.
 

@@ -69,6 +69,9 @@ class PooledLogit(nn.Module):
 
     def forward(self, inputs: Tensor) -> Tensor:
         """Return the mean logit (batch, 1) in the mask, for crops (batch, channel, z, y, x)."""
+        if isinstance(self.network, ClassMap) and self.mask.all():
+            # The map's mean is the logit. To make the map can take thirty times as long.
+            return self.network.logit(inputs)
         logits: Tensor = self.network(inputs).mean(1)  # over the heads
         return logits[:, self.mask].mean(1, keepdim=True)
 
@@ -88,7 +91,12 @@ class ClassMap(nn.Module):
         """Return the map: (batch, 1, z, y, x)."""
         if isinstance(self.network, HasClassMap):
             return self.network.class_map(inputs)[:, self.outputs]
-        return spread_like(self.network(inputs)[:, self.outputs], inputs)
+        return spread_like(self.logit(inputs), inputs)
+
+    def logit(self, inputs: Tensor) -> Tensor:
+        """Return the classifier's logit: (batch, 1)."""
+        logits: Tensor = self.network(inputs)
+        return logits[:, self.outputs]
 
 
 class SanityCheck(NamedTuple):

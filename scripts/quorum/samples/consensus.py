@@ -153,5 +153,5 @@ def staple_probability(readers: ReaderBits, num_readers: int) -> NDArray[np.floa
     estimate = staple.Execute([sitk.GetImageFromArray(mask) for mask in masks])
     probability: NDArray[np.float64] = sitk.GetArrayFromImage(estimate)
     if not np.isfinite(probability).all():
-        return share_of_readers(readers, num_readers).astype(np.float64)
+        return share_of_readers(readers, len(masks)).astype(np.float64)
     return np.clip(probability, 0, 1)

@@ -24,6 +24,7 @@ from quorum.core.table_schemas import column_names
 from quorum.images.dicom_files import (
     MASK_MODALITIES,
     STACK_MODALITIES,
+    has_all_pixels,
     is_phantom,
     read_identity,
     referenced_series_uid,
@@ -115,7 +116,8 @@ def read_index(
             else:
                 files.append(result)
 
-    instances, copies = _choose_instances([file for file in files if file.kind != "volume"])
+    dicom_files = [file for file in files if file.kind != "volume"]
+    instances, copies = _choose_instances(root, dicom_files)
     volumes, spare_volumes = _choose_volumes(files)
     return FileIndex.of(instances + volumes, unused + copies + spare_volumes)
 
@@ -279,15 +281,31 @@ def _text_or_none(header: Dataset, keyword: str) -> str | None:
     return str(header.get(keyword) or "") or None
 
 
-def _choose_instances(files: list[ImageFile]) -> tuple[list[ImageFile], list[UnusedFile]]:
-    """Return the first file of each SOPInstanceUID, and its duplicates as unused files."""
-    by_instance: dict[str | None, ImageFile] = {}
-    unused = []
+def _choose_instances(
+    root: Path, files: list[ImageFile]
+) -> tuple[list[ImageFile], list[UnusedFile]]:
+    """Return one file of each SOPInstanceUID, and its duplicates as unused files."""
+    copies_by_instance = defaultdict(list)
     for file in files:
-        first = by_instance.setdefault(file.sop_instance_uid, file)
-        if first is not file:
-            unused.append(UnusedFile(file.path, "same instance twice", f"as in {first.path}"))
-    return list(by_instance.values()), unused
+        copies_by_instance[file.sop_instance_uid].append(file)
+
+    used = []
+    unused = []
+    for copies in copies_by_instance.values():
+        chosen = _first_whole_copy(root, copies)
+        used.append(chosen)
+        for file in copies:
+            if file is not chosen:
+                unused.append(UnusedFile(file.path, "same instance twice", f"as in {chosen.path}"))
+    return used, unused
+
+
+def _first_whole_copy(root: Path, copies: list[ImageFile]) -> ImageFile:
+    """Return the first of an instance's files that has all its pixels; if none has, the first."""
+    if len(copies) == 1:
+        return copies[0]
+    whole_copies = (file for file in copies if has_all_pixels(root / file.path))
+    return next(whole_copies, copies[0])
 
 
 def _choose_volumes(files: list[ImageFile]) -> tuple[list[ImageFile], list[UnusedFile]]:

@@ -26,7 +26,7 @@ def find_images(
     DICOM files are identified by their SeriesInstanceUID, whatever their name. Without `volumes`,
     volumes are identified by their name, `<SeriesInstanceUID>.mhd` as in LUNA16. If a series exists
     as DICOM and as a volume, the DICOM files are used. Of files with the same SOPInstanceUID, the
-    first by path is used. Links are followed.
+    first by path that isn't cut off is used. Links are followed.
 
     A list of volumes needs the columns file (relative to the list's folder or its `images/`) and
     series_uid. A cut-out also needs row0, col0 and slice0, the index of its first voxel in the full

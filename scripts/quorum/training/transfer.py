@@ -307,13 +307,17 @@ def _download(url: str, sha256: str | None) -> Path:
 def _file_in_package(package_and_path: str) -> Path:
     """Return the path of a file in an installed package, given as `<package>/<path in it>`.
 
-    If the package isn't installed, it returns just `<path in it>`, and leaves the error about a
-    missing file to `_check_file`.
+    Raises:
+        InputError: If the package isn't installed.
     """
     package, _, inner_path = package_and_path.partition("/")
     spec = importlib.util.find_spec(package)
     if spec is None or spec.origin is None:
-        return Path(inner_path)
+        raise InputError(
+            f"the package {package} isn't installed",
+            f"a package with the file {inner_path}",
+            "install it, or correct start_from.weights",
+        )
     return Path(spec.origin).parent / inner_path
 
 
@@ -324,7 +328,7 @@ def _check_file(path: Path, sha256: str | None, origin: str) -> None:
         raise InputError(
             f"{origin} is missing or has a wrong size ({size} bytes)",
             f"a file of weights with at most {MAX_FILE_BYTES} bytes",
-            "correct start_from.weights, or install the package",
+            "correct start_from.weights",
         )
     if sha256 and (actual := sha256_file(path)) != sha256:
         raise InputError(f"{origin} has the SHA-256 {actual}", sha256, "download the file again")

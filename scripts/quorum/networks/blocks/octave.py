@@ -6,7 +6,8 @@ import torch
 from torch import Tensor, nn
 from typing_extensions import override
 
-from quorum.networks.blocks.convolution import Layers, Norm
+from quorum.networks.blocks.convolution import Layers, Norm, make_activation
+from quorum.networks.blocks.settings import Activation
 from quorum.networks.blocks.tensors import resize_to
 
 _UNIT_SHARE_LOW = 0.25
@@ -22,7 +23,7 @@ class Octaves(NamedTuple):
 
 
 class OctaveConv(nn.Module):
-    """Convolution, normalisation and ReLU; each resolution is computed from both.
+    """Convolution, normalisation and activation; each resolution is computed from both.
 
     Args:
         layers: The layers of 2D or 3D.
@@ -31,6 +32,7 @@ class OctaveConv(nn.Module):
         share_low: The share of the channels that have the low resolution.
         has_low_input: False for a first layer, whose input is all at full resolution.
         norm: The normalisation.
+        activation: The activation function.
     """
 
     def __init__(
@@ -42,6 +44,7 @@ class OctaveConv(nn.Module):
         *,
         has_low_input: bool = True,
         norm: Norm = "instance",
+        activation: Activation = "relu",
     ) -> None:
         super().__init__()
         low_in = round(num_in * share_low) if has_low_input else 0
@@ -55,6 +58,7 @@ class OctaveConv(nn.Module):
             self.low_to_fine = layers.Conv(low_in, fine_out, 3, padding=1, bias=False)
             self.low_to_low = layers.Conv(low_in, low_out, 3, padding=1, bias=False)
         self.norms = nn.ModuleList([layers.norm(norm, fine_out), layers.norm(norm, low_out)])
+        self.activate = make_activation(activation)
 
     @override
     def forward(self, fine: Tensor, low: Tensor | None = None) -> Octaves:
@@ -65,18 +69,26 @@ class OctaveConv(nn.Module):
             new_fine = new_fine + resize_to(self.low_to_fine(low), fine.shape[2:])
             new_low = new_low + self.low_to_low(low)
         fine_norm, low_norm = self.norms
-        return Octaves(torch.relu(fine_norm(new_fine)), torch.relu(low_norm(new_low)))
+        return Octaves(self.activate(fine_norm(new_fine)), self.activate(low_norm(new_low)))
 
 
 class OctaveUnit(nn.Module):
     """Two octave convolutions between plain features. It preserves the size."""
 
-    def __init__(self, layers: Layers, num_in: int, num_out: int) -> None:
+    def __init__(self, layers: Layers, num_in: int, num_out: int, activation: Activation) -> None:
         super().__init__()
         self.first = OctaveConv(
-            layers, num_in, num_out, _UNIT_SHARE_LOW, has_low_input=False, norm="batch"
+            layers,
+            num_in,
+            num_out,
+            _UNIT_SHARE_LOW,
+            has_low_input=False,
+            norm="batch",
+            activation=activation,
         )
-        self.second = OctaveConv(layers, num_out, num_out, _UNIT_SHARE_LOW, norm="batch")
+        self.second = OctaveConv(
+            layers, num_out, num_out, _UNIT_SHARE_LOW, norm="batch", activation=activation
+        )
 
     @override
     def forward(self, features: Tensor) -> Tensor:

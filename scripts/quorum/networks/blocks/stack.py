@@ -73,7 +73,7 @@ def _make_pooled_block(config: StackConfig, num_in: int, num_out: int, stride: i
     layers = Layers(config.dimensions)
     unit: nn.Module
     if config.block == "octave":
-        unit = OctaveUnit(layers, num_in, num_out)
+        unit = OctaveUnit(layers, num_in, num_out, config.activation)
     else:
         unit = Inception(layers, num_in, InceptionWidths.sharing(num_out), config.activation)
     return nn.Sequential(unit, layers.AvgPool(stride), layers.Dropout(config.dropout))

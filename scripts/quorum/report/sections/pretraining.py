@@ -89,20 +89,27 @@ class Pretraining(Section):
         where labels are scarce. The verdict's `condition` is a phrase that names this amount.
         """
         rows = [row for row in all_rows if row["measure"] == measure]
-        fewest = min(map(_training_size, rows))
+        fewest = min(rows, key=self._num_training_patients)["training_patients"]
         better = [
             row["experiment"]
             for row in rows
-            if _training_size(row) == fewest and row["is_better"] == "yes"
+            if row["training_patients"] == fewest and row["is_better"] == "yes"
         ]
-        # Infinity stands for all patients, up to 1 is a share of them, and more is their number.
-        if math.isinf(fewest):
+        # Up to 1, the setting is a share of the patients; above that, their number.
+        if fewest == _ALL_PATIENTS:
             condition = ""
         elif fewest <= 1:
             condition = f" with {100 * fewest:g} % of the training {self.terms.patients}"
         else:
             condition = f" with {fewest:g} training {self.terms.patients}"
         return _Verdict(measure, condition, better)
+
+    def _num_training_patients(self, row: Record) -> float:
+        """Return on how many patients a row's runs trained on average; infinity for all."""
+        if row["training_patients"] == _ALL_PATIENTS:
+            return math.inf
+        runs = self.tables["runs"]
+        return float(runs.loc[runs["experiment"] == row["experiment"], "num_patients"].mean())
 
 
 def compare(
@@ -161,9 +168,3 @@ def _common_samples(scores: pd.DataFrame) -> pd.DataFrame:
     keys = [column for column in ("sample_id", "structure", "class") if column in scores]
     num_runs = scores.groupby(keys)["experiment"].transform("size")
     return scores[num_runs == num_runs.max()]
-
-
-def _training_size(row: Record) -> float:
-    """Return a row's number or share of training patients, for sorting; infinity for all."""
-    size = row["training_patients"]
-    return math.inf if size == _ALL_PATIENTS else float(size)

@@ -73,7 +73,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
             labels["boxes"] = _parse_boxes(row["boxes"], image)
         dropped = None
         if missing := [path for path in (image, *masks) if path and not path.exists()]:
-            line = table.index[index] + _LINE_OF_FIRST_ROW
+            line = table.index[index]
             dropped = DropReason("missing file", f"line {line} names {missing[0]}")
         case = Case(
             name=names[index],
@@ -111,7 +111,10 @@ def _sniff(path: Path) -> _CsvFile | None:
 
 
 def _read_table(root: Path) -> pd.DataFrame:
-    """Return the folder's table. The user's own columns are numbers if they can be."""
+    """Return the folder's table, indexed by the number of each row's line in the file.
+
+    The user's own columns are numbers if they can be.
+    """
     file, *other_files = _find_tables(root)
     if other_files:
         names = f"{file.path.name} and {other_files[0].path.name}"
@@ -122,10 +125,13 @@ def _read_table(root: Path) -> pd.DataFrame:
             encoding=file.encoding,
             sep=file.delimiter,
             skiprows=file.num_skipped_lines,
+            skip_blank_lines=False,  # They count as lines.
             dtype=str,
             keep_default_na=False,  # Words such as None and NA are text.
             skipinitialspace=True,
         )
+    first_line = file.num_skipped_lines + _LINE_OF_FIRST_ROW
+    table.index = pd.RangeIndex(first_line, first_line + len(table))
     table = table.rename(columns=lambda name: str(name).strip().lower())
     table = table.apply(lambda column: column.str.strip())
     # Spreadsheets leave empty rows at the end.
