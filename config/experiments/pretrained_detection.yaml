@@ -1,5 +1,4 @@
 # The detector: a heat map of nodule centres, learned from crops of 80 mm. Its study sets the steps.
-# The weights in workflow/pretrained are older: they had neither fresh pasting nor mined crops.
 task: {name: detection, pasted_per_crop: 3, screened_crops: 4, mined_crops: 1}
 network: {name: centre_map}
 crop_vox: [40, 40, 40]

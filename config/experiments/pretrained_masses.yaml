@@ -9,7 +9,7 @@ flip_axes: [x]
 batch_size: 4
 max_steps: 4000
 validate_every_steps: 60000
-optimizer: {name: adamw, learning_rate: 0.005, weight_decay: 0.05}
+optimizer: {name: muon, learning_rate: 0.005, weight_decay: 0.1}
 schedule: {warmup_steps: 200}
 # Batch normalisation tracks the current weights, not their average.
 ema_decay: 0.0

@@ -1,16 +1,20 @@
 """Measure the pretrained models on real patients, and update the first part of their card.
 
-    python tests/bench/bench_tumours.py $QUORUM_REAL_DATA SCANS OUT
+    python tests/bench/bench_tumours.py $QUORUM_REAL_DATA SCANS STUDY OUT
 
 SCANS holds the series of $QUORUM_REAL_DATA/more-scans.csv, a folder each. Each scan in
 real_scans.csv is read as `quorum read` reads it; its findings are kept in OUT, and reused.
 known_tumours.csv has the centres (LPS) and sizes of ten tumours of 20 mm or more.
+
+STUDY holds the results of the study that trained the networks for nodules and masses. If one of
+them learned from a patient, the run that held the patient out reads in its place.
 """
 
 import argparse
 import math
 import re
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -18,15 +22,20 @@ import jinja2
 import numpy as np
 import pandas as pd
 
-import quorum
+from quorum.config.reading import ReadingConfig
 from quorum.core.files import sha256_file
 from quorum.core.paths import PRETRAINED
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.luna16.tables import read_findings, read_series_uids
+from quorum.prediction.candidate_calibration import fit_stage_weights, weighted_candidates
+from quorum.prediction.reading import ScanReader
+from quorum.prediction.trained import SEARCHING_TASKS
 from quorum.report import CARD_TEMPLATES
+from quorum.sources.any_series import open_series
 from quorum.tasks.detection.froc import COORDINATES, Luna16Tables, match_candidates
 from quorum.tasks.detection.measures import OPERATING_RATE, find_outcomes, threshold_at
-from quorum.training.model_files import pretrained_path
+from quorum.tasks.detection.task import DetectionCalibration
+from quorum.training.model_files import load_model, pretrained_path
 
 _HERE = Path(__file__).parent
 _SECTION = CARD_TEMPLATES / "pretrained_tumours.md"
@@ -43,8 +52,10 @@ class _Scan:
     patient_id: str
     series_uid: str
     description: str
-    trained_parts: list[str]
-    """The models that learned from this patient."""
+    held_out_tasks: list[str]
+    """The tasks for which a run of the cross-validation stood in for the final model."""
+    trained_tasks: list[str]
+    """The tasks whose models read the scan although they had learned from the patient."""
     findings: pd.DataFrame
     """Table `scan_findings`."""
 
@@ -103,27 +114,53 @@ class _Luna16Result(NamedTuple):
     false_positives_per_scan: float
 
 
-def _read_scans(folders: dict[str, Path]) -> list[_Scan]:
-    """Return the scans of real_scans.csv with their findings, which are kept for the next run.
+def _held_out_model(task: str, patient_id: str, study: Path, out: Path) -> Path:
+    """Return the model file of the run that held a patient out.
 
-    `folders` has the command line's folders: `data`, `scans` and `out`.
+    A detector is calibrated first, on the candidates of the other folds, and saved in `out`.
     """
+    splits = read_table(study / "split_patients/splits.csv", "splits")
+    part = splits.set_index("patient_id").loc[patient_id, "part"]
+    path = study / f"train_model/pretrained_{task}/{part}_seed0/model.pt"
+    if task != "detection":
+        return path
+    model = load_model(path)
+    scores = study / "score_experiment/pretrained_detection"
+    candidates = weighted_candidates(read_table(scores / "detections.csv", "detections"))
+    weights = fit_stage_weights(candidates[candidates["fold"] != model.run.fold])
+    calibrated_path = out / f"detection_{part}.pt"
+    replace(model, calibration=DetectionCalibration(stage_weights=weights)).save(calibrated_path)
+    return calibrated_path
+
+
+def _read_scan(row: Mapping[str, str], folders: Mapping[str, Path]) -> _Scan:
+    """Return a row of real_scans.csv with its findings, which are kept for the next run.
+
+    `folders` has the command line's folders: `data`, `scans`, `study` and `out`.
+    """
+    patient_id = row["patient_id"]
     patients = read_table(PRETRAINED / "patients.csv", "pretrained_patients")
-    scans = []
-    for row in pd.read_csv(_HERE / "real_scans.csv", keep_default_na=False).to_dict("records"):
-        findings_csv = folders["out"] / f"{row['patient_id']}_{row['series_uid'][-8:]}.csv"
-        if not findings_csv.is_file():
-            image = folders[row["folder"]] / row["image"]
-            series_uid = "" if image.name.endswith(".nii.gz") else row["series_uid"]
-            reading = quorum.read_scan(image, series_uid=series_uid)
-            write_table(reading.table(), findings_csv, "scan_findings")
-        # Where the patient was in the pretrained models' split; empty for any other patient.
-        parts = sorted(patients["part"][patients["patient_id"] == row["patient_id"]])
-        findings = read_table(findings_csv, "scan_findings")
-        scans.append(
-            _Scan(row["patient_id"], row["series_uid"], row["description"], parts, findings)
-        )
-    return scans
+    # The column `part` names the task of the model that learned from a patient.
+    learned_tasks = sorted(patients["part"][patients["patient_id"] == patient_id])
+    held_out_tasks = [task for task in learned_tasks if task in SEARCHING_TASKS]
+
+    findings_csv = folders["out"] / f"{patient_id}_{row['series_uid'][-8:]}.csv"
+    if not findings_csv.is_file():
+        model_paths = {task: pretrained_path(task) for task in patients["part"].unique()}
+        for task in held_out_tasks:
+            model_paths[task] = _held_out_model(task, patient_id, folders["study"], folders["out"])
+        image = folders[row["folder"]] / row["image"]
+        series_uid = "" if image.name.endswith(".nii.gz") else row["series_uid"]
+        reading = ScanReader(model_paths, ReadingConfig()).read(open_series(image, series_uid))
+        write_table(reading.table(), findings_csv, "scan_findings")
+    return _Scan(
+        patient_id=patient_id,
+        series_uid=row["series_uid"],
+        description=row["description"],
+        held_out_tasks=held_out_tasks,
+        trained_tasks=[task for task in learned_tasks if task not in held_out_tasks],
+        findings=read_table(findings_csv, "scan_findings"),
+    )
 
 
 def _find_tumours(scans: list[_Scan]) -> list[_Tumour]:
@@ -206,17 +243,19 @@ def _render(scans: list[_Scan], luna16_folder: Path) -> str:
         ours=_score_luna16(tables),
         deeplung=_score_luna16(_with_deeplung(tables, luna16_folder)),
         reconstructions=[(versions, _match_reconstructions(versions)) for versions in repeated],
-        digests={task: sha256_file(pretrained_path(task)) for task in ("detection", "masses")},
+        digests={task: sha256_file(pretrained_path(task)) for task in SEARCHING_TASKS},
     )
 
 
 def main() -> None:
     """Read the scans, and write the figures into the card and beside its template."""
     parser = argparse.ArgumentParser(description=__doc__)
-    for name in ("data", "scans", "out"):
+    for name in ("data", "scans", "study", "out"):
         parser.add_argument(name, type=Path)
     folders = vars(parser.parse_args())
-    section = _render(_read_scans(folders), folders["data"] / "luna16").strip() + "\n\n"
+    rows = pd.read_csv(_HERE / "real_scans.csv", keep_default_na=False).to_dict("records")
+    scans = [_read_scan(row, folders) for row in rows]
+    section = _render(scans, folders["data"] / "luna16").strip() + "\n\n"
     print(section)
     _SECTION.write_text(section, "utf-8")
     card = PRETRAINED / "card.md"

@@ -156,7 +156,7 @@ def assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm):
 
 def assert_pasted_nodules_are_in_their_boxes(scan, copy, num_nodules: int):
     is_pasted = np.isnan(copy.labels["marked_by"])  # no reader marked them in this scan
-    # Some masses find no place.
+    # Some nodules find no place.
     assert num_nodules - 3 <= is_pasted.sum() <= num_nodules
     assert is_pasted.tolist() == [True] * is_pasted.sum() + [False], "its own nodule comes last"
     is_changed = copy.image[0] != scan.image[0]
@@ -184,18 +184,6 @@ def test_real_nodules_are_pasted_into_real_lungs(real_data):
     assert_pasted_nodules_are_in_their_boxes(scan, copy, source.num_nodules)
     assert_own_nodule_is_uncovered_in_the_copy(scan, copy)
     assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm)
-
-
-def test_an_unsure_spot_moves_with_the_lungs_in_a_varied_copy(real_data):
-    source = pasted_nodules(real_data, copies=0, varied=1, num_nodules=0)
-    varied = source.list_samples({})[-1]
-    plain = read(source, varied)
-    unsure = {varied.patient_id: [[*OWN_NODULE_LPS_MM, SPOT_DIAMETER_MM]]}
-    masked = read(source.replace(unsure=unsure), varied)
-    # The spot is put on the scan's only nodule, so it must still be there in the varied copy.
-    center = masked.labels["nodules"].reshape(2, 3).mean(0)
-    spot_voxels = np.argwhere(plain.coverage & ~masked.coverage)  # an unsure spot is uncovered
-    assert spot_voxels.mean(0) == pytest.approx(center, abs=2)
 
 
 @pytest.mark.parametrize("key", ["known", "unsure"])
@@ -241,14 +229,14 @@ def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(r
 )
 @pytest.mark.slow
 def test_a_scan_is_decoded_once(real_data, monkeypatch, lungs, decoder):
-    """The scan and all its copies share one decoding. In a varied copy, the nodule moves along."""
+    """The scan and all its copies share one decoding."""
     spy = mock.Mock(wraps=pkgutil.resolve_name(decoder))
     monkeypatch.setattr(decoder, spy)
-    source = pasted_nodules(real_data, lungs, copies=1, varied=1, num_nodules=2)
+    source = pasted_nodules(real_data, lungs, copies=1, num_nodules=2)
     read_lung_scan.cache_clear()
     for listed in source.list_samples({}):
         sample = read(source, listed)
-        assert sample.labels["only_trained"] == listed.recipe.is_varied
+        assert not sample.labels["only_trained"]
         own_nodule = center_voxel(sample.labels["nodules"][-1])
         assert sample.image[0][own_nodule] > -100, "there is tissue, not lung"
     assert spy.call_count == 1

@@ -34,6 +34,26 @@ def test_lungs_are_found_behind_an_open_airway(opening: int) -> None:
     assert not lungs[105:].any()
 
 
+def _with_head(image: Image) -> Image:
+    """Return a body whose neck and trachea go on for 100 mm more."""
+    return np.concatenate([image[:120], np.repeat(image[120:121], 50, axis=0), image[120:]])
+
+
+def test_a_long_throat_is_no_lung_even_if_the_scan_shows_no_opening() -> None:
+    """Else the tongue has "lung" above and below it, and can be listed as a mass."""
+    image = _with_head(_body())
+    image[165:170, 15:32, 38:52] = -1000  # the mouth
+    lungs = find_lungs(image, _SPACING_MM)
+    assert lungs[image == _LUNG_HU].all()
+    assert not lungs[105:].any()
+
+
+def test_a_lobe_above_a_long_narrow_stretch_is_not_taken_for_the_throat() -> None:
+    image = _with_head(_body())
+    image[135:165, 12:48, 12:43] = _LUNG_HU
+    assert find_lungs(image, _SPACING_MM)[image == _LUNG_HU].all()
+
+
 def test_a_lung_that_the_field_of_view_cuts_is_found() -> None:
     image = _body()[:, :, :70]  # the second lung reaches to column 78
     lungs = find_lungs(image, _SPACING_MM)

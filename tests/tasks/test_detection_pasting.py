@@ -4,14 +4,18 @@ import numpy as np
 import pytest
 import torch
 from model_factory import tiny_task
+from scipy import ndimage
+from scipy.spatial.transform import Rotation
 from simulated_gpu import simulated_gpu
 from task_runs import SHORT, make_scans, train_resume_score
 
-from quorum.tasks.detection.pasting import cut_patch
+from quorum.tasks.detection.pasting import cut_patch, paste_into_crop
+from quorum.tasks.detection.variations import LabelledCrop, warp
 from quorum.training.batches import BatchKey
 
 BATCH_SIZE = 2
 NUM_SCREENED = 3
+LUNG_HU = -850
 
 
 def detector(**changes):
@@ -58,7 +62,8 @@ def test_pasted_nodules_are_where_their_boxes_say(store):
     for row, nodule in pasted:
         center = pasted_boxes[row, nodule].reshape(2, 3).mean(0).long().tolist()
         assert batch.inputs[row, 0, *center] > batch.inputs[row].median() + 0.1
-        assert batch.heat[row, 0, *center] > 0.9
+        # A centre can lie half a voxel from this one along each axis.
+        assert batch.heat[row, 0, *center] > 0.68
 
 
 def test_the_same_step_pastes_the_same_and_the_next_one_elsewhere(store):
@@ -67,6 +72,46 @@ def test_the_same_step_pastes_the_same_and_the_next_one_elsewhere(store):
     assert torch.equal(first.inputs, again.inputs)
     # A crop's first box is the scan's own nodule; the others are pasted.
     assert not torch.equal(first.boxes[:, 1:].nan_to_num(), second.boxes[:, 1:].nan_to_num())
+
+
+def lung_with_nodule() -> LabelledCrop:
+    """Return a crop of even lung, not a cube, with a nodule of 4 voxels off its middle."""
+    image_hu = np.full((24, 28, 32), LUNG_HU, np.float32)
+    image_hu[8:12, 14:18, 18:22] = 40
+    boxes = np.array([[7.5, 13.5, 17.5, 12.5, 18.5, 22.5]])
+    return LabelledCrop(image_hu, np.ones(image_hu.shape, bool), boxes)
+
+
+def test_a_warped_nodule_is_in_its_warped_box_and_what_came_from_beyond_is_not_valid():
+    rotation = Rotation.from_rotvec([0.6, 0.2, -0.1]).as_matrix()
+    warped = warp(lung_with_nodule(), rotation @ np.diag([0.8, 0.8, 0.8]))
+    tissue = (warped.image_hu - LUNG_HU) * warped.is_valid
+    low, high = warped.boxes.reshape(2, 3)
+    # In a box's coordinates, the centre of voxel i is at i + 0.5.
+    center_vox = np.array(ndimage.center_of_mass(tissue)) + 0.5
+    assert center_vox == pytest.approx((low + high) / 2, abs=0.1)
+    assert high - low == pytest.approx([5 / 0.8] * 3)
+
+    shrunken = warp(lung_with_nodule(), np.diag([2.0, 2.0, 2.0]))
+    assert shrunken.is_valid.mean() == pytest.approx(1 / 8)
+
+
+def test_some_nodules_become_ground_glass_and_some_touch_the_wall_but_none_is_buried():
+    donor = lung_with_nodule()
+    patch = cut_patch(donor.image_hu, donor.boxes)
+    image_hu = np.full((32, 32, 32), LUNG_HU, np.float32)
+    image_hu[:, :, 22:] = 40  # the wall
+    lungs = image_hu == LUNG_HU
+    crop = LabelledCrop(image_hu, np.ones(lungs.shape, bool), np.empty((0, 6)))
+
+    rng = np.random.default_rng(0)
+    pasted = [paste_into_crop(crop, lungs, [patch], rng) for _ in range(200)]
+    peaks_hu = np.array([result.image_hu[lungs].max() for result in pasted])
+    boxes = np.concatenate([result.boxes for result in pasted])
+    assert 0.1 < np.mean(peaks_hu < -300) < 0.3
+    assert peaks_hu.min() > LUNG_HU + 100, "ground glass stays visible"
+    assert 0.15 < np.mean(boxes[:, 5] > 22) < 0.5
+    assert ((boxes[:, 2] + boxes[:, 5]) / 2 < 21).all(), "a box is centred on what can be seen"
 
 
 def test_a_nodule_at_the_wall_is_not_cut_out():

@@ -159,6 +159,8 @@ export const MIN_BOWEL_VOLUME_MM3: number;
 export const NECK_AREA_FRACTION: number;
 /** The apices end at most this far above that. */
 export const APEX_HEIGHT_MM: number;
+/** Narrow air that goes on this far above the apices is the throat. */
+export const MIN_THROAT_LENGTH_MM: number;
 /** If the largest region like lung is smaller, a scan shows no lungs. */
 export const MIN_LUNG_VOLUME_MM3: number;
 /** Every part of the lungs has this fraction of the largest one's volume. */

@@ -20,12 +20,13 @@ import {
   MIN_LUNG_VOLUME_MM3,
   MIN_OPEN_LUNG_VOLUME_FRACTION,
   MIN_PARENCHYMA_FRACTION,
+  MIN_THROAT_LENGTH_MM,
   NECK_AREA_FRACTION,
   SOFT_TISSUE_ABOVE_HU,
 } from "./constants.js";
 import { convexHullRows } from "./convex_hull.js";
 import { distanceTransform, erode, labelComponents } from "./morphology.js";
-import { clamp, maximum, product, quantileIndex, range } from "./numbers.js";
+import { clamp, maximum, product, quantileIndex, range, sum } from "./numbers.js";
 
 /**
  * Return the aerated lungs with their vessels, nodules, bronchi and trachea, or null.
@@ -46,9 +47,11 @@ export function findLungMask(image) {
   const lungs = selectLungs({ labels: regions.labels, sizes }, openAir, shape);
   removeBowel(lungs, image);
   const isOpen = lungs.some((isLung, offset) => isLung && openAir[offset]);
-  if (isOpen) {
-    // An open airway leads on to the throat and the sinuses: clear all slices above the lungs.
-    lungs.fill(0, ravelIndex([firstSliceAboveLungs(lungs, image), 0, 0], shape));
+  const areas = countAlong(lungs, shape, 0);
+  const aboveLungs = firstSliceAboveLungs(areas, spacingMm[0]);
+  if (isOpen || isThroat(areas, aboveLungs, spacingMm[0])) {
+    // The airway leads on to the mouth and the sinuses: clear all slices above the lungs.
+    lungs.fill(0, ravelIndex([aboveLungs, 0, 0], shape));
   }
   return closeGaps(lungs, image);
 }
@@ -273,15 +276,26 @@ function removeBowel(lungs, image) {
 /**
  * Return the first slice above the lungs' apices. It lies `APEX_HEIGHT_MM` above the slice where
  * the mask, followed upwards from its largest cross-section, narrows to the neck's airway.
- * @param {Uint8Array} lungs
- * @param {Grid} grid
+ * @param {number[]} areas The mask's voxels in each slice.
+ * @param {number} sliceSpacingMm
  */
-function firstSliceAboveLungs(lungs, { shape, spacingMm }) {
-  const areas = countAlong(lungs, shape, 0);
+function firstSliceAboveLungs(areas, sliceSpacingMm) {
   const largestArea = maximum(areas);
   let neck = areas.indexOf(largestArea);
   while (neck < areas.length && areas[neck] >= NECK_AREA_FRACTION * largestArea) neck++;
-  return neck + Math.ceil(APEX_HEIGHT_MM / spacingMm[0]);
+  return neck + Math.ceil(APEX_HEIGHT_MM / sliceSpacingMm);
+}
+
+/**
+ * Return whether the air from a slice upwards is long and narrow.
+ * @param {number[]} areas The mask's voxels in each slice.
+ * @param {number} firstSlice
+ * @param {number} sliceSpacingMm
+ */
+function isThroat(areas, firstSlice, sliceSpacingMm) {
+  const areasAbove = areas.slice(firstSlice).filter((area) => area > 0);
+  const isLong = areasAbove.length * sliceSpacingMm >= MIN_THROAT_LENGTH_MM;
+  return isLong && sum(areasAbove) / areasAbove.length < NECK_AREA_FRACTION * maximum(areas);
 }
 
 /**

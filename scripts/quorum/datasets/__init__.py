@@ -15,6 +15,9 @@ MIN_READERS = 3
 # ASSUME: up to 3 voxels (6 mm) around such a nodule belong to it.
 MARGIN_VOX = 3
 
+# ASSUME: a pasted nodule replaces some of the air in each voxel by soft tissue, of 40 HU (choice).
+TISSUE_HU = 40.0
+
 DETECTION_FIELDS = (
     SampleField("nodules", "float64", BOXES, "voxel", "boxes around the nodules"),
     SampleField("marked_by", "float64", (None,), "", "readers who marked each nodule; nan: pasted"),

@@ -5,9 +5,8 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike
-from scipy import ndimage
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.datasets import MARGIN_VOX, MIN_READERS
 from quorum.images.geometry import near_boxes
 
@@ -48,21 +47,3 @@ class NoduleBoxes(NamedTuple):
         """Return the voxels in or near a nodule that too few readers marked."""
         # A nodule without readers has nan, which compares as False: it is never doubtful.
         return near_boxes(self.nodules[self.marked_by < MIN_READERS], shape_vox, MARGIN_VOX)
-
-
-def ball_box(center_vox: FloatArray, radius_vox: float) -> FloatArray:
-    """Return the box z0 y0 x0 z1 y1 x1 around a ball. The first voxel extends from 0 to 1."""
-    return np.concatenate([center_vox - radius_vox, center_vox + radius_vox])
-
-
-def equivalent_ball_box(share: Array, start_zyx: ArrayLike) -> FloatArray:
-    """Return the box around the ball that has a body's volume and centre of mass.
-
-    Args:
-        share: The part of each voxel that the body fills, (z, y, x).
-        start_zyx: Where that array begins in the scan.
-    """
-    # In a box's coordinates, the centre of voxel i is at i + 0.5.
-    center_vox = np.asarray(start_zyx) + np.array(ndimage.center_of_mass(share)) + 0.5
-    radius_vox = (3 * share.sum() / (4 * np.pi)) ** (1 / 3)
-    return ball_box(center_vox, radius_vox)

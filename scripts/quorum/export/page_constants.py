@@ -39,6 +39,7 @@ def shared_constants() -> dict[str, object]:
         "MIN_BOWEL_VOLUME_MM3": lung_masks.MIN_BOWEL_MM3,
         "NECK_AREA_FRACTION": lung_masks.NECK_AREA_SHARE,
         "APEX_HEIGHT_MM": lung_masks.APEX_MM,
+        "MIN_THROAT_LENGTH_MM": lung_masks.MIN_THROAT_MM,
         "MIN_LUNG_VOLUME_MM3": lung_masks.MIN_VOLUME_MM3,
         "MIN_LUNG_VOLUME_FRACTION": lung_masks.MIN_VOLUME_SHARE,
         "MIN_OPEN_LUNG_VOLUME_FRACTION": lung_masks.MIN_OPEN_VOLUME_SHARE,

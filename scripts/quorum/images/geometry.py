@@ -345,6 +345,25 @@ def tight_box(*masks: Array, margin: int = 1) -> tuple[slice, ...]:
     return tuple(box)
 
 
+def ball_box(center_vox: FloatArray, radius_vox: float) -> FloatArray:
+    """Return the box z0 y0 x0 z1 y1 x1 around a ball. The first voxel extends from 0 to 1."""
+    return np.concatenate([center_vox - radius_vox, center_vox + radius_vox])
+
+
+def equivalent_ball_box(share: Array, start_zyx: ArrayLike) -> FloatArray:
+    """Return the box around the ball that has a body's volume and centre of mass.
+
+    Args:
+        share: The part of each voxel that the body fills, (z, y, x).
+        start_zyx: Where that array begins in the scan.
+    """
+    # In a box's coordinates, the centre of voxel i is at i + 0.5.
+    center_of_mass = np.tensordot(np.indices(share.shape), share, axes=3) / share.sum()
+    center_vox = np.asarray(start_zyx) + center_of_mass + 0.5
+    radius_vox = (3 * share.sum() / (4 * np.pi)) ** (1 / 3)
+    return ball_box(center_vox, radius_vox)
+
+
 def near_boxes(boxes: ArrayLike, shape_vox: Sequence[int], margin_vox: int) -> BoolArray:
     """Return the mask (z, y, x) of the voxels in or near any box; a box is z0 y0 x0 z1 y1 x1."""
     is_near = np.zeros(shape_vox, bool)

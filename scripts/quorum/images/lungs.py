@@ -50,6 +50,9 @@ MIN_BOWEL_MM3 = 1e3
 # ASSUME: the apices end within 20 mm of where the air's cross-section falls to 4 % of its largest.
 NECK_AREA_SHARE = 0.04
 APEX_MM = 20.0
+# ASSUME: air that stays so narrow for another 60 mm is the throat, not a part of a lung that a
+# tumour cuts off (choice, made on LCTSC-Test-S1-102).
+MIN_THROAT_MM = 60.0
 # ASSUME: closing by 12 mm includes vessels, and nodules up to that size at the wall; larger ones
 # still have their inner part inside.
 CLOSING_MM = 12.0
@@ -155,9 +158,11 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
             "choose another series, or give a nodule's place with --point-lps-mm",
         )
     lungs = _without_bowel(_select_lungs(labels, sizes, open_air), image_hu, spacing_mm)
-    if (lungs & open_air).any():
-        # An open airway leads on to the throat and the sinuses.
-        lungs[_first_slice_above_lungs(lungs, spacing_mm[0]) :] = False
+    areas = lungs.sum(axis=(1, 2))
+    above_lungs = _first_slice_above_lungs(areas, spacing_mm[0])
+    if (lungs & open_air).any() or _is_throat(areas, above_lungs, spacing_mm[0]):
+        # The airway leads on to the mouth and the sinuses.
+        lungs[above_lungs:] = False
     box = _box_for_closing(lungs, spacing_mm)
     lungs[box] = _close(lungs[box], spacing_mm)
     return lungs
@@ -312,13 +317,20 @@ def _without_bowel(lungs: Mask, image_hu: Image, spacing_mm: Sequence[float]) ->
     return remaining
 
 
-def _first_slice_above_lungs(lungs: Mask, slice_spacing_mm: float) -> int:
-    """Return the index of the slice `APEX_MM` above where a mask (z, y, x) narrows to the neck."""
-    areas = lungs.sum(axis=(1, 2))
+def _first_slice_above_lungs(areas: NDArray[np.intp], slice_spacing_mm: float) -> int:
+    """Return the slice `APEX_MM` above where the air's areas, one per slice, narrow to the neck."""
     neck = int(areas.argmax())
     while neck < len(areas) and areas[neck] >= NECK_AREA_SHARE * areas.max():
         neck += 1
     return neck + int(np.ceil(APEX_MM / slice_spacing_mm))
+
+
+def _is_throat(areas: NDArray[np.intp], first_slice: int, slice_spacing_mm: float) -> bool:
+    """Return whether the air from a slice upwards is long and narrow; `areas` has one per slice."""
+    areas_above = areas[first_slice:]
+    num_slices = np.count_nonzero(areas_above)
+    is_long = num_slices * slice_spacing_mm >= MIN_THROAT_MM
+    return bool(is_long and areas_above.sum() / num_slices < NECK_AREA_SHARE * areas.max())
 
 
 def _box_for_closing(mask: Mask, spacing_mm: Sequence[float]) -> tuple[slice, ...]:

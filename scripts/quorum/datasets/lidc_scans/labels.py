@@ -11,12 +11,12 @@ import pandas as pd
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.tables import read_foreign_csv
-from quorum.datasets._nodule_boxes import NoduleBoxes, ball_box
+from quorum.datasets._nodule_boxes import NoduleBoxes
 from quorum.datasets.lidc import pylidc_database
 from quorum.datasets.lidc.marks import enclosed_pixels, voxel_points
 from quorum.datasets.lidc.pylidc_grouping import group_series
 from quorum.images.contours import Contour, contours_by_annotation
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, ball_box
 from quorum.images.scans import Raster
 
 _BALL_COLUMNS = ["x_mm", "y_mm", "z_mm", "diameter_mm"]

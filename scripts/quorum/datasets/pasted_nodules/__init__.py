@@ -32,13 +32,11 @@ class CopyRecipe(ScanRecipe):
     Attributes:
         scan_index: The scan's position among all scans. It decides whose nodules it gets.
         is_copy: Whether nodules are pasted into it.
-        is_varied: Whether it is one of the `varied` copies.
         nodules_from: Which nodules.
     """
 
     scan_index: int
     is_copy: bool = True
-    is_varied: bool = False
     nodules_from: NodulePool = "all"
 
 
@@ -58,12 +56,6 @@ class PastedNodulesConfig(LidcScansConfig):
     """Number of copies of each scan."""
     num_nodules: NonNegativeInt = 20
     """Number of nodules to paste into a copy."""
-    varied: NonNegativeInt = 0
-    """Number of further copies of each scan, only for training.
-
-    Their lungs are rotated, stretched, made denser and given thicker slices. They hold more
-    nodules, among them what the cut-outs lack: masses, also at the wall, and large ground glass.
-    """
     generated: str | None = None
     """Folder of generated nodules, to see what they are worth; empty for none.
 
@@ -116,7 +108,7 @@ class PastedNodulesConfig(LidcScansConfig):
         """Return the recipes of one scan's samples, by the suffix of their ids.
 
         The scan itself has no suffix. Its plain copies are `_000` and so on; with generated
-        nodules, there are also `_few000` and `_generated000`. Varied copies are `_varied000`.
+        nodules, there are also `_few000` and `_generated000`.
         `index` is the scan's position among all scans.
         """
         pool_of_prefix: dict[str, NodulePool] = {"": "all"}
@@ -126,6 +118,4 @@ class PastedNodulesConfig(LidcScansConfig):
         for prefix, pool in pool_of_prefix.items():
             for number in range(self.copies):
                 recipes[f"_{prefix}{number:03d}"] = CopyRecipe(path, index, nodules_from=pool)
-        for number in range(self.varied):
-            recipes[f"_varied{number:03d}"] = CopyRecipe(path, index, is_varied=True)
         return recipes

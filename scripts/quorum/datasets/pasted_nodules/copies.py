@@ -1,7 +1,6 @@
-"""Make the samples of the data set: a scan as it is, a plain copy, or a varied one."""
+"""Make the samples of the data set: a scan as it is, or a copy with pasted nodules."""
 
 import functools
-from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,15 +11,14 @@ from quorum.datasets._nodule_boxes import VOXEL_MM
 from quorum.datasets.lidc_scans.scans import LungScan, read_lung_scan
 from quorum.datasets.pasted_nodules import CopyRecipe, PastedNodulesConfig
 from quorum.datasets.pasted_nodules.donors import choose_donors
-from quorum.datasets.pasted_nodules.patches import Patch, make_patch, paste_patches
-from quorum.datasets.pasted_nodules.variations import Warp, vary_density, vary_slice_thickness
+from quorum.datasets.pasted_nodules.patches import make_patch, paste_patches
 from quorum.datasets.phantom.seeding import seeded_rng
 from quorum.images.lungs import find_lungs
 from quorum.samples.sample import ListedSample, Sample
 
 
 def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
-    """Return a scan as it is, or its plain or varied copy with pasted nodules, by its recipe.
+    """Return a scan as it is, or its copy with pasted nodules, by its recipe.
 
     The result depends only on the settings and on the sample's id.
     """
@@ -29,10 +27,8 @@ def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
     is_sure = scan.away_from(config.unsure.get(listed.patient_id, ()))
 
     rng = seeded_rng(config.seed, listed.sample_id)
-    if recipe.is_varied:
-        scan = _varied_copy(scan, is_sure, config, recipe, rng)
-    elif recipe.is_copy:
-        scan = _plain_copy(scan, is_sure, config, recipe, rng)
+    if recipe.is_copy:
+        scan = _copy_with_nodules(scan, is_sure, config, recipe, rng)
     else:
         scan = replace(scan, coverage=scan.coverage & is_sure)
 
@@ -40,12 +36,12 @@ def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
     labels = {
         **sample.labels,
         "nodules_from": recipe.nodules_from,
-        "only_trained": recipe.is_varied or recipe.nodules_from != "all",
+        "only_trained": recipe.nodules_from != "all",
     }
     return replace(sample, data_kind="pasted" if recipe.is_copy else "scan", labels=labels)
 
 
-def _plain_copy(
+def _copy_with_nodules(
     scan: LungScan,
     is_sure: BoolArray,
     config: PastedNodulesConfig,
@@ -58,13 +54,9 @@ def _plain_copy(
     """
     image_hu = scan.image_hu.astype(np.float32)
     is_free = scan.coverage & ~scan.nodules.surroundings(image_hu.shape)
+    patches = [make_patch(donor, rng) for donor in choose_donors(config, recipe, rng)]
     pasted = paste_patches(
-        image_hu,
-        _make_patches(config, recipe, rng),
-        rng,
-        aerated_lungs=_aerated_lungs(recipe.path),
-        is_free=is_free,
-        is_varied=False,
+        image_hu, patches, rng, aerated_lungs=_aerated_lungs(recipe.path), is_free=is_free
     )
     # The scan's own nodules are scored once, in the scan as it is. Here they get 0 readers, which
     # makes them neither targets nor false positives.
@@ -72,49 +64,6 @@ def _plain_copy(
     return replace(
         scan, image_hu=image_hu, coverage=is_free & is_sure, nodules=pasted.followed_by(ignored)
     )
-
-
-def _varied_copy(
-    scan: LungScan,
-    is_sure: BoolArray,
-    config: PastedNodulesConfig,
-    recipe: CopyRecipe,
-    rng: np.random.Generator,
-) -> LungScan:
-    """Return a scan that is warped, varied in density and thickness, and has pasted nodules.
-
-    Its own nodules still count. `is_sure` (z, y, x) is False around the spots of `config.unsure`,
-    which are ignored.
-    """
-    warp = Warp.random(scan.image_hu.shape, rng)
-    image_hu = vary_density(warp.of_image(scan.image_hu.astype(np.float32)), rng)
-    lungs, aerated_lungs, coverage, is_sure = warp.of_masks(
-        scan.lungs, _aerated_lungs(recipe.path), scan.coverage, is_sure
-    )
-    nodules = warp.of_nodules(scan.nodules)
-    pasted = paste_patches(
-        image_hu,
-        _make_patches(config, recipe, rng),
-        rng,
-        aerated_lungs=aerated_lungs,
-        is_free=coverage & ~nodules.surroundings(image_hu.shape),
-        is_varied=True,
-    )
-    return replace(
-        scan,
-        image_hu=vary_slice_thickness(image_hu, rng),
-        lungs=lungs,
-        coverage=coverage & is_sure,
-        nodules=pasted.followed_by(nodules),
-    )
-
-
-def _make_patches(
-    config: PastedNodulesConfig, recipe: CopyRecipe, rng: np.random.Generator
-) -> Sequence[Patch]:
-    """Return the nodules to paste into one copy."""
-    donors = choose_donors(config, recipe, rng)
-    return [make_patch(donor, rng, is_varied=recipe.is_varied) for donor in donors]
 
 
 @functools.lru_cache(maxsize=1)

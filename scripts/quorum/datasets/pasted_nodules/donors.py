@@ -12,8 +12,6 @@ from quorum.core.tables import read_foreign_csv
 from quorum.datasets.lidc_scans.labels import read_pylidc
 from quorum.datasets.pasted_nodules import CopyRecipe, NodulePool, PastedNodulesConfig
 
-# ASSUME: varied copies have five times the nodules (choice).
-_VARIED_NODULES_FACTOR = 5
 _GENERATED_COLUMNS = ["file", "patient_id", "texture"]
 
 
@@ -35,9 +33,6 @@ def choose_donors(
     Raises:
         InputError: If the table of cut-outs or of generated nodules is missing.
     """
-    num_nodules = config.num_nodules
-    if recipe.is_varied:
-        num_nodules *= _VARIED_NODULES_FACTOR
     pools: list[NodulePool] = [recipe.nodules_from]
     if recipe.nodules_from == "generated":
         pools = ["few", "generated"]
@@ -45,7 +40,7 @@ def choose_donors(
     donors = []
     for pool in pools:
         eligible = _eligible_donors(config, pool, recipe.scan_index)
-        drawn = rng.permutation(len(eligible))[: num_nodules // len(pools)]
+        drawn = rng.permutation(len(eligible))[: config.num_nodules // len(pools)]
         donors += [eligible[index] for index in drawn]
     return donors
 

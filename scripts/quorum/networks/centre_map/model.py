@@ -49,11 +49,15 @@ class CentreMap(CompactUNet):
         Channel 0 is the heat map. With a second stage, channel 1 has that stage's logits at the
         map's highest peaks, and -inf elsewhere.
         """
-        heat_map = super().forward(image)
+        heat_map = self.first_stage(image)
         if self.second is None:
             return heat_map
         rescored = self._rescore_peaks(self.second, image, heat_map.detach().float())
         return torch.cat([heat_map, rescored], dim=1)
+
+    def first_stage(self, image: Tensor) -> Tensor:
+        """Return channel 0 of `forward`, without running the second stage."""
+        return super().forward(image)
 
     def _rescore_peaks(self, second_stage: nn.Module, image: Tensor, heat_map: Tensor) -> Tensor:
         """Return the second stage's logits at the highest peaks, and -inf elsewhere.

@@ -19,6 +19,7 @@ class DetectionConfig(TaskConfig):
     pasted_per_crop: NonNegativeInt = 0
     """Most nodules of training scans to paste into each crop, anew in each step.
 
+    The crops are also rotated and stretched, and vary in density, sharpness and noise.
     Samples that already have pasted nodules then only supply these: all crops are of real scans.
 
     Source: Ghiasi 2021, arXiv 2012.07177.

@@ -93,7 +93,7 @@ def stage_maps(
 def scan_flips(flip_axes: Sequence[str]) -> list[list[int]]:
     """Return the axes (0 is z) to flip in each pass over a scan: none, then all of `flip_axes`.
 
-    The passes take most of a scan's time. With these two, the pretrained detector listed 83.1 %
+    The passes take most of a scan's time. With these two, a detector listed 83.1 %
     of 728 nodules in other lungs, and with all eight combinations of flips 83.0 %.
     """
     all_axes = ["zyx".index(axis) for axis in flip_axes]

@@ -6,12 +6,14 @@ baseline is a blob detector, which learns nothing.
 """
 
 import math
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import pandas as pd
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 from torch.nn.functional import binary_cross_entropy_with_logits
 
 from quorum.core.arrays import FloatArray, IntArray
@@ -20,7 +22,7 @@ from quorum.datasets import MIN_READERS
 from quorum.datasets.lidc.ratings import TEXTURES
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.lungs import MARGIN_MM
-from quorum.networks import HasDetectionLoss
+from quorum.networks import HasDetectionLoss, HasFirstStage
 from quorum.samples.shards import SampleSet
 from quorum.tasks.detection import DetectionConfig, measures
 from quorum.tasks.detection.candidates import (
@@ -31,8 +33,9 @@ from quorum.tasks.detection.candidates import (
     weigh_stages,
 )
 from quorum.tasks.detection.froc import froc, match_candidates
-from quorum.tasks.detection.pasting import cut_patch, paste_into_crop
+from quorum.tasks.detection.pasting import Patch, cut_patch, paste_into_crop
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
+from quorum.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
 from quorum.training.augmentation import denormalize, normalize
 from quorum.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.training.crops import Crops, crop_batch
@@ -49,6 +52,8 @@ DETECTION_COLUMNS = ("nodules", "marked_by", "texture", "places", "origin_lps_mm
 
 # ASSUME: two thirds of the crops are centred near a nodule, the others anywhere in the lungs.
 _NODULE_CROP_SHARE = 2 / 3
+# ASSUME: far fewer if nodules are pasted. The scans' own are then few, and so are the crops there.
+_NODULE_CROP_SHARE_WITH_PASTING = 0.15
 # How far a crop's centre may be from there, as a share of the crop's size.
 _MAX_CROP_OFFSET = 0.4
 # ASSUME: a nodule that isn't solid is twice as likely to be chosen (choice; they are rare).
@@ -140,13 +145,15 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         num_crops = self.settings.batch_size + self.config.screened_crops
         draw = random_draw(store, self._choose_samples(store, key), self.settings, key)
         crop = np.array(self.settings.train_crop_vox)
+        is_pasting = self.config.pasted_per_crop > 0
+        batch_share = _NODULE_CROP_SHARE_WITH_PASTING if is_pasting else _NODULE_CROP_SHARE
         for row, sample in enumerate(draw.sample.tolist()):
             is_donor = row >= num_crops
             if is_donor:
                 box = _choose_box(store, sample, generator, nodule_share=1)
                 offset = np.zeros(3)
             else:
-                nodule_share = _NODULE_CROP_SHARE if row < self.settings.batch_size else 0
+                nodule_share = batch_share if row < self.settings.batch_size else 0
                 box = _choose_box(store, sample, generator, nodule_share)
                 offset = generator.uniform(-_MAX_CROP_OFFSET, _MAX_CROP_OFFSET, 3) * crop
             center = (box[:3] + box[3:]) / 2 + offset
@@ -164,15 +171,27 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         scan_boxes = _counted_boxes(store, draw.sample)
         boxes = boxes_in_crops(scan_boxes, draw.start, draw.is_flipped, crop_vox)
         inputs = crops.inputs
+        is_valid = crops.is_valid
         if self.config.pasted_per_crop:
-            inputs, boxes = self._paste(crops, boxes, np.random.default_rng(draw.noise_seed))
-        heat = heat_maps(boxes, crop_vox).to(inputs.device)
-        return DetectionBatch(inputs, heat, crops.is_valid[: len(inputs), None], boxes)
+            pasted = self._paste(crops, boxes, np.random.default_rng(draw.noise_seed))
+            images_hu, is_valid, boxes = (
+                torch.from_numpy(np.stack(field)) for field in zip(*pasted, strict=True)
+            )
+            inputs = normalize(images_hu[:, None], self.settings.hu_window)
+        device = crops.inputs.device
+        heat = heat_maps(boxes, crop_vox)
+        return DetectionBatch(
+            inputs.to(device), heat.to(device), is_valid[:, None].to(device), boxes
+        )
 
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
         """Return the focal loss plus the second stage's cross-entropy, or the network's own."""
         if self.config.screened_crops:
-            batch = self.keep_hardest(trainer.predict, batch)
+            network = trainer.network
+            first_stage = network.first_stage if isinstance(network, HasFirstStage) else network
+            # Screened crops have few nodules, and mustn't enter the statistics of batch norm.
+            with _evaluation_mode(network):
+                batch = self.keep_hardest(trainer.speed.predictor(first_stage), batch)
         if isinstance(trainer.network, HasDetectionLoss):
             with trainer.speed.autocast():
                 inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
@@ -295,39 +314,33 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         donors = rng.choice(len(store), num_donors, p=num_nodules / num_nodules.sum())
         return np.concatenate([rng.choice(real_scans, num_crops), donors])
 
-    def _paste(
-        self, crops: Crops, boxes: Tensor, rng: np.random.Generator
-    ) -> tuple[Tensor, Tensor]:
+    def _paste(self, crops: Crops, boxes: Tensor, rng: np.random.Generator) -> list[LabelledCrop]:
         """Paste the nodules of a draw's last crops, the donors, into its first `batch_size`.
 
-        The screened crops in between get no nodules, but the same changes of density, blur and
-        noise.
+        The screened crops in between get no nodules, but are varied in the same way.
 
         Returns:
-            The inputs (crops, 1, z, y, x) without the donors, and their boxes, (crops,
-            nodules + `pasted_per_crop`, 6).
+            The crops without the donors. Each has `pasted_per_crop` more rows of boxes.
         """
         batch_size = self.settings.batch_size
         num_crops = batch_size + self.config.screened_crops
-        window = self.settings.hu_window
-        images_hu = denormalize(crops.inputs[:, 0], window).cpu().numpy()
+        images_hu = denormalize(crops.inputs[:, 0], self.settings.hu_window).cpu().numpy()
+        is_valid = crops.is_valid.cpu().numpy()
         # For scans, the mask `readers` holds the lungs.
-        lungs = ((crops.masks["readers"][:, 0] > 0) & crops.is_valid).cpu().numpy()
+        lungs = crops.masks["readers"][:, 0].cpu().numpy() > 0
         own_boxes = boxes.numpy()
         # The rows of each receiving crop's donors: (batch_size, pasted_per_crop).
         donors = np.arange(num_crops, len(images_hu)).reshape(batch_size, -1)
 
-        new_boxes = np.full((num_crops, self.config.pasted_per_crop, 6), np.nan)
+        pasted = []
         for row in range(num_crops):
-            own_donors = donors[row] if row < batch_size else []
-            attempts = [cut_patch(images_hu[donor], own_boxes[donor]) for donor in own_donors]
-            patches = [patch for patch in attempts if patch]
-            images_hu[row], new_boxes[row, : len(patches)] = paste_into_crop(
-                images_hu[row], patches, rng, lungs=lungs[row], boxes=own_boxes[row]
-            )
-        inputs = normalize(torch.from_numpy(images_hu[:num_crops, None]), window)
-        all_boxes = torch.cat([boxes[:num_crops], torch.from_numpy(new_boxes)], dim=1)
-        return inputs.to(crops.inputs.device), all_boxes
+            patches: list[Patch | None] = [None] * self.config.pasted_per_crop
+            if row < batch_size:
+                patches = [cut_patch(images_hu[donor], own_boxes[donor]) for donor in donors[row]]
+            crop = LabelledCrop(vary_density(images_hu[row], rng), is_valid[row], own_boxes[row])
+            crop = paste_into_crop(crop, lungs[row], patches, rng)
+            pasted.append(vary_acquisition(crop, rng))
+        return pasted
 
     def _nodule_rows(self, scan: Store) -> pd.DataFrame:
         """Return a row per known nodule of a store's only scan. Boxes are z0 y0 x0 z1 y1 x1."""
@@ -422,6 +435,18 @@ def _second_stage_loss(logits: Tensor, heat: Tensor) -> Tensor:
     is_hit = heat >= _MIN_HIT_HEAT
     weights = torch.where(is_hit, 1.0, _FALSE_POSITIVE_WEIGHT)
     return binary_cross_entropy_with_logits(logits, is_hit.float(), weights)
+
+
+@contextmanager
+def _evaluation_mode(network: nn.Module) -> Iterator[None]:
+    """Put a network into evaluation mode, and then each layer back: frozen ones stay frozen."""
+    was_training = {layer: layer.training for layer in network.modules()}
+    network.eval()
+    try:
+        yield
+    finally:
+        for layer, is_training in was_training.items():
+            layer.training = is_training
 
 
 def _first_scans(store: Store) -> Store:
