@@ -31,6 +31,7 @@ from quorum.prediction.candidate_calibration import fit_stage_weights, weighted_
 from quorum.prediction.reading import ScanReader
 from quorum.prediction.trained import SEARCHING_TASKS
 from quorum.report import CARD_TEMPLATES
+from quorum.samples.description import read_description
 from quorum.sources.any_series import open_series
 from quorum.tasks.detection.froc import COORDINATES, Luna16Tables, match_candidates
 from quorum.tasks.detection.measures import OPERATING_RATE, find_outcomes, threshold_at
@@ -126,7 +127,9 @@ def _held_out_model(task: str, patient_id: str, study: Path, out: Path) -> Path:
         return path
     model = load_model(path)
     scores = study / "score_experiment/pretrained_detection"
-    candidates = weighted_candidates(read_table(scores / "detections.csv", "detections"))
+    detections = read_table(scores / "detections.csv", "detections")
+    source = read_description(study / "list_samples/description.json").source
+    candidates = weighted_candidates(detections, source.unsure)
     weights = fit_stage_weights(candidates[candidates["fold"] != model.run.fold])
     calibrated_path = out / f"detection_{part}.pt"
     replace(model, calibration=DetectionCalibration(stage_weights=weights)).save(calibrated_path)

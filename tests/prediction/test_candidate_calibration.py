@@ -33,7 +33,7 @@ def test_half_of_the_candidates_with_a_probability_of_one_half_are_nodules():
             "center_x_mm": np.arange(len(is_hit)),
             "outcome": np.where(is_hit, "hit", "false_positive"),
         }
-    ).assign(fold=0, seed=0, center_y_mm=0.0, center_z_mm=0.0)
+    ).assign(patient_id="a", fold=0, seed=0, center_y_mm=0.0, center_z_mm=0.0)
     detections = pd.concat(
         [
             places.assign(subject="network", probability=stages[1]),
@@ -41,7 +41,7 @@ def test_half_of_the_candidates_with_a_probability_of_one_half_are_nodules():
             places[is_hit].assign(subject="nodule", outcome="found"),
         ]
     )
-    probability = join_stages(stages.T, fit_stage_weights(weighted_candidates(detections)))
+    probability = join_stages(stages.T, fit_stage_weights(weighted_candidates(detections, {})))
     is_near_half = np.abs(probability - 0.5) < 0.1
     num_hits = (is_near_half & is_hit).sum() * NODULES_PER_SCAN / NUM_NODULES
     num_false = (is_near_half & ~is_hit).sum()
@@ -56,18 +56,29 @@ def test_a_misleading_stage_gets_no_weight_and_the_other_its_true_one():
     assert weigh_stages(expit(logits), is_hit) == pytest.approx([0, 1, -2], abs=0.08)
 
 
-def test_candidates_on_unsure_spots_count_as_false_or_not_at_all():
-    """Of four candidates, one is on a nodule and one on its own patient's unsure spot."""
-    candidates = pd.DataFrame(
+def test_a_false_candidate_on_an_unsure_spot_is_shown_apart_and_not_calibrated_on():
+    places = pd.DataFrame(
         {
             "patient_id": ["a", "a", "a", "b"],
-            "coordX": [0.0, 50.0, 90.0, 50.0],
-            "is_hit": [True, False, False, False],
+            "sample_id": ["a", "a", "a", "b"],
+            "center_x_mm": [0.0, 50.0, 90.0, 50.0],
+            "outcome": ["hit", "false_positive", "false_positive", "false_positive"],
+            "probability": [0.69, 0.6, 0.4, 0.4],
         }
-    ).assign(coordY=0.0, coordZ=0.0, probability=0.5, weight=1.0)
+    ).assign(fold=0, seed=0, center_y_mm=0.0, center_z_mm=0.0)
+    detections = pd.concat(
+        [
+            places.assign(subject="network"),
+            places.assign(subject="first_stage"),
+            places[:1].assign(subject="nodule", outcome="found"),
+        ]
+    )
     spot = [51, 0, 0, 6]  # x, y, z and diameter [mm]
-    (with_spot,) = reliability(candidates, unsure_spots={"a": [spot]})
-    assert with_spot.hit_share == pytest.approx(1 / 4)
-    assert with_spot.hit_share_without_unsure == pytest.approx(1 / 3)
-    (without_spot,) = reliability(candidates, unsure_spots={})
-    assert without_spot.hit_share == without_spot.hit_share_without_unsure == 1 / 4
+    with_spot = weighted_candidates(detections, unsure_spots={"a": [spot]})
+    without_spot = weighted_candidates(detections, unsure_spots={})
+
+    (shares,) = reliability(with_spot)
+    assert shares.hit_share == pytest.approx(1 / 4)
+    assert shares.hit_share_without_unsure == pytest.approx(1 / 3)
+    assert fit_stage_weights(with_spot) == fit_stage_weights(without_spot.drop(index=1))
+    assert fit_stage_weights(with_spot) != fit_stage_weights(without_spot)

@@ -114,6 +114,17 @@ def test_some_nodules_become_ground_glass_and_some_touch_the_wall_but_none_is_bu
     assert ((boxes[:, 2] + boxes[:, 5]) / 2 < 21).all(), "a box is centred on what can be seen"
 
 
+def test_a_nodule_that_fills_no_voxel_by_half_can_be_pasted_and_made_ground_glass():
+    crop = lung_with_nodule()
+    image_hu = np.full_like(crop.image_hu, LUNG_HU)
+    image_hu[9:11, 9:11, 9:11] = -500
+    patch = cut_patch(image_hu, np.array([[9.25, 9.25, 9.25, 10.75, 10.75, 10.75]]))
+    assert patch.ball.max() < 0.5
+    rng = np.random.default_rng(0)
+    for _ in range(30):
+        assert np.isfinite(paste_into_crop(crop, crop.is_valid, [patch], rng).image_hu).all()
+
+
 def test_a_nodule_at_the_wall_is_not_cut_out():
     image_hu = np.full((24, 24, 24), -850, np.float32)
     image_hu[10:14, 10:14, 10:14] = 40

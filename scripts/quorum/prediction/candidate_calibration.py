@@ -8,15 +8,20 @@ many more nodules than patients have, so a hit counts only as often as it would 
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import TypeAlias
 
 import numpy as np
 import pandas as pd
 
 from quorum.config.reading import MIN_CANDIDATE_PROBABILITY
+from quorum.core.arrays import BoolArray
 from quorum.datasets.luna16.tables import COORDINATES
 from quorum.tasks.detection.candidates import join_stages, weigh_stages
 from quorum.tasks.detection.froc import hit_matrix
 from quorum.tasks.detection.measures import TO_LUNA16, find_outcomes
+
+Spots: TypeAlias = Mapping[str, Sequence[Sequence[float]]]
+"""Balls by patient: x, y, z (LPS) and diameter [mm]."""
 
 # ASSUME: patients have 1.34 nodules per scan, as in LUNA16 (1186 in 888 scans, Setio 2017).
 NODULES_PER_SCAN = 1186 / 888
@@ -56,7 +61,7 @@ class KnownNodule:
     """The number of the scan's listed candidates that are on no nodule."""
 
 
-def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
+def weighted_candidates(detections: pd.DataFrame, unsure_spots: Spots) -> pd.DataFrame:
     """Return the network's candidates in the table `detections`, with weights for calibration.
 
     The table mixes kinds of rows, which its column `subject` tells apart. `nodule` rows are the
@@ -64,9 +69,14 @@ def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
     candidates with the probability of the first stage alone. The detector must not be
     calibrated yet, so that the probability in a `network` row is that of its second stage.
 
+    Args:
+        detections: The table.
+        unsure_spots: What may be nodules too, although it isn't among the true ones.
+
     Returns:
-        The `network` rows, with LUNA16's names of coordinates and four more columns: `first` and
-        `second` (each stage's probability), `is_hit`, and the `weight` with which each row counts.
+        The `network` rows, with LUNA16's names of coordinates and five more columns: `first` and
+        `second` (each stage's probability), `is_hit`, the `weight` with which each row counts, and
+        `is_sure`, which is False for a false candidate on an unsure spot.
     """
     rows = detections.rename(columns=TO_LUNA16)
     candidate_key = _SCAN + COORDINATES
@@ -81,19 +91,26 @@ def weighted_candidates(detections: pd.DataFrame) -> pd.DataFrame:
     # Hits count less if these scans have more nodules than patients do.
     hit_weight = min(1.0, NODULES_PER_SCAN * num_scans / num_nodules)
     weight_by_outcome = {"hit": hit_weight, "false_positive": 1.0, "not_counted": 0.0}
+    is_hit = candidates["outcome"] == "hit"
     return candidates.assign(
         second=candidates["probability"],
         weight=candidates["outcome"].map(weight_by_outcome).astype(float),
-        is_hit=candidates["outcome"] == "hit",
+        is_hit=is_hit,
+        is_sure=is_hit | ~_is_on_spot(candidates, unsure_spots),
     )
 
 
 def fit_stage_weights(candidates: pd.DataFrame) -> tuple[float, ...] | None:
-    """Fit how the stages' probabilities are combined into one; see `weigh_stages`."""
+    """Fit how the stages' probabilities are combined into one; see `weigh_stages`.
+
+    Candidates on unsure spots are left out, as LUNA16 leaves out its irrelevant findings. Counted
+    as false, real lesions that nobody marked would lower every probability.
+    """
+    sure = candidates[candidates["is_sure"]]
     return weigh_stages(
-        candidates[_STAGES].to_numpy(float),
-        candidates["is_hit"].to_numpy(bool),
-        candidates["weight"].to_numpy(float),
+        sure[_STAGES].to_numpy(float),
+        sure["is_hit"].to_numpy(bool),
+        sure["weight"].to_numpy(float),
     )
 
 
@@ -107,25 +124,10 @@ def cross_calibrate(candidates: pd.DataFrame) -> pd.DataFrame:
     return calibrated
 
 
-def reliability(
-    candidates: pd.DataFrame, unsure_spots: Mapping[str, Sequence[Sequence[float]]]
-) -> list[ReliabilityBin]:
-    """Return a reliability diagram: per range of probability, the share of real nodules.
-
-    Args:
-        candidates: With calibrated probabilities.
-        unsure_spots: By patient, what may be nodules too: x, y, z (LPS) and diameter [mm].
-    """
-    spot_rows = [[patient, *spot] for patient, spots in unsure_spots.items() for spot in spots]
-    spot_table = pd.DataFrame(spot_rows, columns=["seriesuid", *COORDINATES, "diameter_mm"])
-    # `find_outcomes` pairs candidates and spots by `seriesuid`, so that column holds the patient.
-    by_patient = candidates.assign(seriesuid=candidates["patient_id"])
-    is_on_unsure_spot = find_outcomes(by_patient, spot_table).is_hit
-    counted = candidates.assign(
-        # Surely right or surely wrong: all but the false candidates on unsure spots.
-        is_sure=candidates["is_hit"].to_numpy(bool) | ~is_on_unsure_spot,
-        interval=pd.cut(candidates["probability"], _PROBABILITY_EDGES),
-    ).query("weight > 0")
+def reliability(candidates: pd.DataFrame) -> list[ReliabilityBin]:
+    """Return a reliability diagram of calibrated candidates: the share of nodules in each range."""
+    intervals = pd.cut(candidates["probability"], _PROBABILITY_EDGES)
+    counted = candidates.assign(interval=intervals).query("weight > 0")
 
     bins = []
     for _, rows in counted.groupby("interval", observed=True):
@@ -174,3 +176,12 @@ def known_nodules(candidates: pd.DataFrame, nodules: pd.DataFrame) -> list[Known
                 )
             )
     return known
+
+
+def _is_on_spot(candidates: pd.DataFrame, spots: Spots) -> BoolArray:
+    """Return whether each candidate lies in one of its patient's spots."""
+    rows = [[patient, *spot] for patient, own_spots in spots.items() for spot in own_spots]
+    spot_table = pd.DataFrame(rows, columns=["seriesuid", *COORDINATES, "diameter_mm"])
+    # `find_outcomes` pairs candidates and spots by `seriesuid`, so that column holds the patient.
+    by_patient = candidates.assign(seriesuid=candidates["patient_id"])
+    return find_outcomes(by_patient, spot_table).is_hit

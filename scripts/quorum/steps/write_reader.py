@@ -222,7 +222,9 @@ def _collect(path: Path, folder: Path) -> _Entry:
     figures: _Figures
     if task == "detection":
         detections = results.table("detections")
-        candidates = weighted_candidates(detections)
+        source = results.source
+        unsure_spots = source.unsure if isinstance(source, LidcScansConfig) else {}
+        candidates = weighted_candidates(detections, unsure_spots)
         calibration = DetectionCalibration(stage_weights=fit_stage_weights(candidates))
         model = replace(model, calibration=calibration)
         figures = _detection_figures(results, detections, cross_calibrate(candidates))
@@ -255,13 +257,11 @@ def _detection_figures(
     """
     real_scans = results.samples.query("data_kind == 'scan'")["sample_id"]
     nodules = detections[detections["subject"] == "nodule"]
-    source = results.source
-    unsure_spots = source.unsure if isinstance(source, LidcScansConfig) else {}
     return _DetectionFigures(
         froc=python_rows(results.table("detection_froc").query("subject == 'network'")),
         groups=python_rows(results.table("detection_groups").query("subject == 'network'")),
         known=known_nodules(candidates, nodules[nodules["sample_id"].isin(real_scans)]),
-        reliability=reliability(candidates, unsure_spots),
+        reliability=reliability(candidates),
         over_seeds=[_sensitivity(rows) for _, rows in detections.groupby("seed")],
     )
 

@@ -65,7 +65,7 @@ class PastedNodulesConfig(LidcScansConfig):
     ones, in equal numbers. Only the first kind is scored.
     """
     seed: NonNegativeInt = 0
-    """Seed of the choice of nodules, their places, and the variations."""
+    """Seed of the choice of nodules and of their places."""
 
     def list_scans(self) -> list[ListedSample]:
         """Return the scans without their copies."""
@@ -107,7 +107,7 @@ class PastedNodulesConfig(LidcScansConfig):
     def _recipes(self, path: Path, index: int) -> dict[str, CopyRecipe]:
         """Return the recipes of one scan's samples, by the suffix of their ids.
 
-        The scan itself has no suffix. Its plain copies are `_000` and so on; with generated
+        The scan itself has no suffix. Its copies are `_000` and so on; with generated
         nodules, there are also `_few000` and `_generated000`.
         `index` is the scan's position among all scans.
         """

@@ -8,7 +8,7 @@ import numpy as np
 from scipy.special import expit
 
 from quorum.core.arrays import FloatArray
-from quorum.datasets._nodule_boxes import SPACING_MM, VOXEL_MM, NoduleBoxes, equivalent_ball_box
+from quorum.datasets._nodule_boxes import SPACING_MM, VOXEL_MM, NoduleBoxes
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.datasets.phantom.chest import Chest, Site, lung_distance, make_chest
 from quorum.datasets.phantom.latent import Latent
@@ -17,7 +17,7 @@ from quorum.datasets.phantom.scanner import lung_texture, render_slices, to_pixe
 from quorum.datasets.phantom.seeding import seeded_rng
 from quorum.datasets.phantom.slab import Slab
 from quorum.datasets.phantom.vessels import grow_vessels
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, equivalent_ball_box
 from quorum.images.lungs import find_lungs
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 

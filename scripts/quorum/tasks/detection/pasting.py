@@ -121,8 +121,10 @@ def _as_ground_glass(patch: Patch, rng: np.random.Generator) -> Patch:
     side = len(patch.ball)
     new_side = 2 * round(side / 2 * rng.uniform(*_GROUND_GLASS_ZOOM_RANGE))
     tissue, ball = (ndimage.zoom(array, new_side / side, order=1) for array in patch)
+    # A tiny nodule may fill no voxel by half.
+    is_inside = ball >= min(0.5, ball.max())
     # The densest part of the nodule itself, and not a vessel that runs through it.
-    peak = np.percentile(tissue[ball > 0.5], 90)
+    peak = np.percentile(tissue[is_inside], 90)
     new_peak = rng.uniform(*_GROUND_GLASS_PEAK_RANGE)
     return Patch(tissue * new_peak / max(peak, new_peak), ball)
 
