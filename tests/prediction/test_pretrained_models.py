@@ -69,14 +69,15 @@ def test_the_network_for_masses_learned_from_no_patient_of_the_known_tumours(pat
 
 
 @pytest.mark.slow
-def test_a_tumour_that_the_detector_misses_is_listed_whole_first_and_once(real_data):
+def test_a_tumour_at_the_mediastinum_is_listed_first_and_once(real_data):
     """No network has learned from this patient; the boxes around the tumour span 81 mm."""
     series_uid = "1.3.6.1.4.1.14519.5.2.1.6655.2359.207154000096236603057216610983"
     reading = quorum.read_scan(real_data / "lung-pet-ct-dx" / "A0002.tar.xz", series_uid=series_uid)
     tumour, *others = reading.findings
     boxes_center_lps_mm = [-52.5, -100.0, 212.0]
     assert math.dist(tumour.center_lps_mm, boxes_center_lps_mm) < 81 / 2
-    assert tumour.segmentation.measurements.long_axis_mm == pytest.approx(81, rel=0.25)
+    ball_diameter_mm = math.cbrt(6 * tumour.segmentation.measurements.volume_mm3 / math.pi)
+    assert 81 / 2 < ball_diameter_mm < 81, "no fragment, by the card's rule, and no leak"
     assert not any(tumour.contains(other.center_lps_mm) for other in others)
 
 
@@ -187,8 +188,12 @@ def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
     """Three algorithms segmented this tumour three times each; our segmenter never saw it."""
     folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz").folder
     read_scan(image=folder, out_folder=tmp_path / "out", config=ReadingConfig())
+    findings = read_table(tmp_path / "out" / "findings.csv", "scan_findings")
+    tumour_lps_mm = [52.3, -85.8, 277.4]
+    is_tumour = [math.dist(center, tumour_lps_mm) < 10 for center in findings["center_lps_mm"]]
+    (rank,) = findings.loc[is_tumour, "rank"]
     # A finding's SEG has two segments: the mask as readers would draw it, then the tight one.
-    tight = planes_of(tmp_path / "out" / "finding-1.seg.dcm", segment=2)
+    tight = planes_of(tmp_path / "out" / f"finding-{rank}.seg.dcm", segment=2)
     others = [planes_of(path) for path in folder.glob("*/seg/*.dcm")]
     assert len(others) == 9
 

@@ -3,8 +3,8 @@
 # Source: the model card, workflow/pretrained/card.md.
 KNOWN_MISSES = (
     "Cancer is not excluded. The pretrained models often miss ground glass, and some small "
-    "nodules. In a small test they listed 9 of 10 large tumours; one at the hilum, or within "
-    "collapsed lung or fluid, is the likeliest to be missed. Nothing outside the lungs is "
+    "nodules. In a small test they listed all 10 large tumours, but one at the hilum, or within "
+    "collapsed lung or fluid, can be missed. Nothing outside the lungs is "
     "examined. A category or a follow-up applies to one listed finding, never to the scan or the "
     "patient."
 )
