@@ -68,17 +68,29 @@ def test_the_network_for_masses_learned_from_no_patient_of_the_known_tumours(pat
     assert trained <= set(pd.read_csv(PROJECT / "config" / "pretrained_series.csv")["patient_id"])
 
 
-@pytest.mark.slow
-def test_a_tumour_at_the_mediastinum_is_listed_first_and_once(real_data):
+@pytest.fixture(scope="module")
+def findings_of_a0002(real_data):
     """No network has learned from this patient; the boxes around the tumour span 81 mm."""
     series_uid = "1.3.6.1.4.1.14519.5.2.1.6655.2359.207154000096236603057216610983"
-    reading = quorum.read_scan(real_data / "lung-pet-ct-dx" / "A0002.tar.xz", series_uid=series_uid)
-    tumour, *others = reading.findings
+    archive = real_data / "lung-pet-ct-dx" / "A0002.tar.xz"
+    return quorum.read_scan(archive, series_uid=series_uid).findings
+
+
+@pytest.mark.slow
+def test_a_tumour_at_the_mediastinum_is_listed_first_and_once(findings_of_a0002):
+    tumour, *others = findings_of_a0002
     boxes_center_lps_mm = [-52.5, -100.0, 212.0]
     assert math.dist(tumour.center_lps_mm, boxes_center_lps_mm) < 81 / 2
     ball_diameter_mm = math.cbrt(6 * tumour.segmentation.measurements.volume_mm3 / math.pi)
     assert 81 / 2 < ball_diameter_mm < 81, "no fragment, by the card's rule, and no leak"
     assert not any(tumour.contains(other.center_lps_mm) for other in others)
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="these weights measure 59 mm")
+def test_a_tumour_at_the_mediastinum_has_its_whole_long_axis(findings_of_a0002):
+    measurements = findings_of_a0002[0].segmentation.measurements
+    assert measurements.long_axis_mm == pytest.approx(81, rel=0.25)
 
 
 def test_a_network_can_start_from_the_pretrained_weights(segmenter):
