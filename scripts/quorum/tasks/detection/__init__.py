@@ -35,7 +35,7 @@ class DetectionConfig(TaskConfig):
     source = (
         "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
     )
-    # The boxes only follow shifts and flips.
+    # The boxes don't follow these settings' warps. Pasting has a warp of its own, which they do.
     unsuited_augmentations = ("rotation", "scaling")
 
     def create(self, run: "RunSpec") -> "AnyTask":

@@ -26,7 +26,7 @@ LUNG_MARGIN_VOX = 2
 MAX_STAGE_LOGIT = 10
 # ASSUME: a lung's clutter is the mean logit of its 40 most probable candidates below 0.5.
 NUM_CLUTTER_CANDIDATES = 40
-# ASSUME: the mean clutter of six real lungs.
+# ASSUME: the mean clutter of six real lungs, measured with an earlier detector.
 TYPICAL_CLUTTER_LOGIT = -3.5
 # ASSUME: none of these had more; beyond it, the spots may all be nodules.
 MAX_CLUTTER_LOGIT = -2.0
