@@ -3,8 +3,9 @@
     python tests/bench/bench_tumours.py $QUORUM_REAL_DATA SCANS STUDY OUT
 
 SCANS holds the series of $QUORUM_REAL_DATA/more-scans.csv, a folder each. Each scan in
-real_scans.csv is read as `quorum read` reads it; its findings are kept in OUT, and reused.
-known_tumours.csv has the centres (LPS) and sizes of ten tumours of 20 mm or more.
+real_scans.csv is read as `quorum read` reads it; its findings are kept in OUT, and reused until
+the weights change. known_tumours.csv has the centres (LPS) and sizes of ten tumours of 20 mm or
+more.
 
 STUDY holds the results of the study that trained the networks for nodules and masses. If one of
 them learned from a patient, the run that held the patient out reads in its place.
@@ -147,11 +148,12 @@ def _read_scan(row: Mapping[str, str], folders: Mapping[str, Path]) -> _Scan:
     learned_tasks = sorted(patients["part"][patients["patient_id"] == patient_id])
     held_out_tasks = [task for task in learned_tasks if task in SEARCHING_TASKS]
 
-    findings_csv = folders["out"] / f"{patient_id}_{row['series_uid'][-8:]}.csv"
+    model_paths = {task: pretrained_path(task) for task in patients["part"].unique()}
+    for task in held_out_tasks:
+        model_paths[task] = _held_out_model(task, patient_id, folders["study"], folders["out"])
+    digests = "".join(sha256_file(path)[:4] for path in model_paths.values())
+    findings_csv = folders["out"] / f"{patient_id}_{row['series_uid'][-8:]}_{digests}.csv"
     if not findings_csv.is_file():
-        model_paths = {task: pretrained_path(task) for task in patients["part"].unique()}
-        for task in held_out_tasks:
-            model_paths[task] = _held_out_model(task, patient_id, folders["study"], folders["out"])
         image = folders[row["folder"]] / row["image"]
         series_uid = "" if image.name.endswith(".nii.gz") else row["series_uid"]
         reading = ScanReader(model_paths, ReadingConfig()).read(open_series(image, series_uid))

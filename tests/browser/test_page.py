@@ -324,6 +324,20 @@ def test_the_page_finds_the_same_mass_as_read_scan(page, tmp_path):
     assert findings[0]["diameter_mm"] > 60
 
 
+def test_the_page_does_not_search_the_throat(page, tmp_path):
+    """The trachea leads to a mouth far above the lungs, which holds a ball like a nodule."""
+    chest = make_chest()
+    head = np.repeat(chest[-1:], len(chest), axis=0)
+    chest[ellipsoid((150, 100, 125), (6, 6, 60))] = -1000  # the main bronchi
+    chest[ellipsoid((250, 100, 125), (100, 8, 8))] = -1000  # the trachea
+    head[ellipsoid((0, 100, 125), (160, 6, 6))] = -1000  # the throat
+    head[ellipsoid((140, 100, 125), (24, 26, 26))] = -850  # the mouth
+    head[ellipsoid((140, 100, 125), (7, 7, 7))] = 30
+    path = tmp_path / "head_and_chest.nii"
+    write(path, np.concatenate([chest, head]), SPACING_MM[::-1])
+    assert len(read_in_chromium(page, path)) == len(NODULE_CENTERS_ZYX_MM)
+
+
 def test_results_without_a_network_are_refused(tmp_path):
     with pytest.raises(InputError, match="holds no network"):
         make_page(tmp_path / "page", models=tmp_path)

@@ -72,6 +72,11 @@ def test_staple_is_thresholded_at_one_half():
     assert consensus_mask(ALL_PATTERNS[:4], 4, probability, "staple").tolist() == [0, 0, 1, 1]
 
 
+def test_staple_without_its_probability_is_an_error_and_not_an_empty_mask():
+    with pytest.raises(ValueError, match="STAPLE's probability"):
+        consensus_mask(ALL_PATTERNS, 4, None, "staple")
+
+
 def test_the_majority_of_the_others_leaves_the_reader_out():
     # Without reader 1's bit, 0b0010, two of the other three are a majority.
     others = [(bits & 0b1101).bit_count() >= 2 for bits in range(16)]

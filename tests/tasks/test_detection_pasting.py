@@ -7,7 +7,8 @@ from model_factory import tiny_task
 from scipy import ndimage
 from scipy.spatial.transform import Rotation
 from simulated_gpu import simulated_gpu
-from task_runs import SHORT, make_scans, train_resume_score
+from task_runs import SHORT, make_scans, train_resume_score, trainer_on
+from torch import nn
 
 from quorum.tasks.detection.pasting import cut_patch, paste_into_crop
 from quorum.tasks.detection.variations import LabelledCrop, warp
@@ -143,6 +144,17 @@ def test_the_screened_crop_with_the_worst_false_positive_joins_the_batch(store):
     batch.inputs[-2, 0, 0, 0, 0] = 5
     mined = task.keep_hardest(lambda inputs: inputs, batch)
     assert torch.equal(mined.inputs, batch.inputs[[*range(BATCH_SIZE), -2]])
+
+
+def test_screening_leaves_the_statistics_of_batch_norm_alone(store):
+    """Only the pass that learns may update them; the screened crops have too few nodules."""
+    task = detector()
+    trainer = trainer_on("cpu", task, store)
+    trainer.network.train()
+    task.loss(trainer, batch_of(task, store, step=0))
+    norms = [layer for layer in trainer.network.modules() if isinstance(layer, nn.BatchNorm3d)]
+    assert {int(norm.num_batches_tracked) for norm in norms} == {1}
+    assert all(norm.training for norm in norms)
 
 
 @pytest.mark.slow

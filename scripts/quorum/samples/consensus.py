@@ -99,11 +99,14 @@ def consensus_mask(
 
     Raises:
         InputError: If the rule is unknown, or names a reader that the sample doesn't have.
+        ValueError: If the rule is `staple`, and STAPLE's probability is missing.
     """
     rule = str(consensus)
     if rule == "majority":
         return level_mask(readers, num_readers, MAJORITY_LEVEL)
     if rule == "staple":
+        if staple is None:
+            raise ValueError("the consensus staple needs STAPLE's probability")
         return np.asarray(staple, dtype=np.float32) >= STAPLE_THRESHOLD
     reader_number = rule.removeprefix("reader")
     if rule.startswith("reader") and reader_number.isdigit():
