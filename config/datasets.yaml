@@ -43,6 +43,7 @@ nlst501:
     National Lung Screening Trial Research Team. Data from the National Lung Screening Trial (NLST).
     The Cancer Imaging Archive, 2013, doi 10.7937/tcia.hmq8-j677 (the images).
   num_series: 2505
+  num_samples: 501
   size_gb: 54.6
   fetched_by: "download_images (public bucket)"
   purpose: four independent reads of 501 screening CTs, as an external test; the study nlst501
@@ -60,6 +61,7 @@ nsclc_radiomics:
   doi: 10.7937/k9/tcia.2015.pf0m9rei
   paper: null
   num_series: 844
+  num_samples: 422
   size_gb: 27.5
   fetched_by: "download_images (public bucket)"
   purpose: the study lung_tumours; non-commercial use only
@@ -116,6 +118,7 @@ upenn_gbm:
     Murugesan GK, McCrumb D, Aboian M, et al. The AIMI Initiative: AI-Generated Annotations for
     Imaging Data Commons Collections. arXiv 2310.14897, 2023 (the tumours).
   num_series: 4991
+  num_samples: 671
   size_gb: 47.7
   fetched_by: "download_images (public bucket)"
   purpose: brain tumours in four MR channels; segmented by a network, some corrected by radiologists
@@ -133,6 +136,7 @@ nsclc_interobserver:
   doi: 10.7937/tcia.2019.cwvlpd26
   paper: null
   num_series: 43
+  num_samples: 22
   size_gb: 2.0
   fetched_by: "download_images (public bucket)"
   purpose: lung tumours segmented by five people, by hand and semi-automatically; non-commercial use only

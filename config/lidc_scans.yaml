@@ -8,7 +8,8 @@ pathvars:
 source:
   kind: lidc_scans
   spacing_mm: 1
-  disk_budget_gb: 30
+  # The samples alone take up to 28 GB.
+  disk_budget_gb: 45
 
 plan_shards:
   num_shards: 32

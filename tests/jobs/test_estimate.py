@@ -7,6 +7,7 @@ from collections import Counter
 import numpy as np
 import pandas as pd
 import pytest
+from annotation_factory import real_tables
 from image_folders import write
 from image_tables import fill_rows
 from simulated_gpu import simulated_gpu
@@ -115,7 +116,7 @@ def estimate_of(*settings) -> Estimate:
 
 def test_an_untimed_training_uses_the_step_time_from_the_table_of_costs(dry_run, monkeypatch):
     dry_run(JOB_TABLE)
-    monkeypatch.setattr(estimate, "time_steps", lambda study: StepTimes())
+    monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes())
     step_s = seconds_per_item("train_model", read_table(COSTS, "costs"))
     run = estimate_of("experiments=[unet3d]", "train_model={max_steps: 700}")
     assert run.mean_job_s["train_model"] == pytest.approx(700 * step_s)
@@ -126,7 +127,7 @@ def test_a_training_takes_its_timed_steps_and_baselines_dont_count(dry_run):
     run = estimate_of("experiments=[ball, unet3d]", f"train_model={{{SMALL_TRAINING}}}")
     ((name, step_s),) = run.step_times.step_s.items()
     assert name == "unet3d"
-    assert run.longest_training_s == run.mean_job_s["train_model"] == 1000 * step_s > 0
+    assert run.longest_chain_s["train_model"] == run.mean_job_s["train_model"] == 1000 * step_s > 0
     assert "GPU hours        not known: all times here are those of CPUs" in run.lines()
 
 
@@ -166,11 +167,64 @@ def test_phantoms_take_disk_space_and_local_files_are_already_there(tmp_path):
 
 
 def test_an_unlisted_download_is_estimated_from_the_catalogue():
-    """The catalogue knows the number of series; half of them are masks."""
+    """The catalogue knows the number of scans, and their size with the masks."""
     study = load(study="lung_tumours")
     workload = measure_workload(study, Counter())
     assert 100 < workload.items_per_job["check_images"] * study.config.plan_shards.num_shards < 1000
+    assert workload.items_per_job["download_images"] * 8 == pytest.approx(27.5e3)
     assert 5 < workload.peak_disk_gb < 100
+
+
+@pytest.mark.parametrize("min_annotations", [1, 2, 3, 4])
+def test_the_cohort_grows_if_fewer_readers_suffice(min_annotations):
+    nodules = read_table(real_tables()["nodules"], "nodules")
+    cohort = nodules[nodules["num_annotations"].between(min_annotations, 4)]
+    study = load(f"select_nodules={{min_annotations: {min_annotations}}}", study="lidc")
+    items = measure_workload(study, Counter()).items_per_job
+    assert items["make_samples"] * 32 == pytest.approx(len(cohort))
+    assert items["check_images"] * 32 == pytest.approx(cohort["series_uid"].nunique())
+
+
+def test_a_needed_studys_downloads_disk_and_training_count(dry_run, monkeypatch):
+    """from_pretrained needs pretrained (90 GB), which needs pretrained_lungs (55 GB)."""
+    monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes())
+
+    def estimate_for(study: str, prefix: str, num_shards: int) -> Estimate:
+        dry_run(f"Job stats:\n{prefix}download_images {num_shards}\n{prefix}train_model 3\n")
+        return estimate_run(SnakemakeCall.build([], study=study), COSTS, line_mbit=100)
+
+    for study, prefix, num_shards, size_gb in [
+        ("pretrained", "needed_", 32, 90),
+        ("pretrained_lungs", "needed_needed_", 16, 55),
+    ]:
+        alone = estimate_for(study, "", num_shards)
+        needed = estimate_for("from_pretrained", prefix, num_shards)
+        assert needed.download_gb == pytest.approx(size_gb, rel=0.03)
+        assert needed.peak_disk_gb == alone.peak_disk_gb
+        assert needed.total_hours(num_nodes=100) == alone.total_hours(num_nodes=100)
+        assert needed.lines()[2:] == alone.lines()[2:]
+
+
+def test_a_training_waits_for_the_one_that_it_starts_from(dry_run, monkeypatch):
+    """The study doesn't list the encoder, which is trained all the same."""
+    dry_run("Job stats:\ntrain_model 19\n")
+    settings = ["--config", "experiments=[few_ratings]"]
+    call = SnakemakeCall.build(settings, study="ladder")
+    study = call.load_study()
+    encoders = ["encoder_autoencoder", "encoder_contrastive"]
+    one_second_each = dict.fromkeys([*study.config.experiment_names(), *encoders], 1.0)
+    monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes(step_s=one_second_each))
+    encoder_steps = max(study.experiment(name).settings.max_steps for name in encoders)
+    hours = estimate_run(call, COSTS, line_mbit=100).total_hours(num_nodes=100)
+    assert hours * 3600 == pytest.approx(encoder_steps + 300)
+
+
+def test_a_data_set_that_only_its_download_can_list_is_of_unknown_size(capsys, dry_run):
+    dry_run("Job stats:\ndownload_dataset 1\nmake_samples 2\n")
+    plan(study="medmnist_xray")
+    printed = capsys.readouterr().out
+    assert "GB + unknown" in printed
+    assert "unknown          download_dataset, make_samples:" in printed
 
 
 @pytest.mark.parametrize(
@@ -206,9 +260,9 @@ def test_the_printed_estimate():
 
     One node needs 3 + 0.1 hours. With ten, the trainings run side by side: 0.5 + 0.1.
     """
-    num_jobs = Counter(make_samples=3, train_model=6, write_report=1)
-    mean_job_s = {"make_samples": 0.0, "train_model": 1800.0, "write_report": 360.0}
-    printed = Estimate(num_jobs, mean_job_s, longest_training_s=1800, peak_disk_gb=8).lines()
+    num_jobs = Counter(train_model=6, write_report=1)
+    mean_job_s = {"train_model": 1800.0, "write_report": 360.0}
+    printed = Estimate(num_jobs, mean_job_s, {"train_model": 1800}, peak_disk_gb=8).lines()
     lines = [" ".join(line.split()) for line in printed]
     assert "train_model 6 jobs 1800 s per job" in lines
     assert "CPU hours 0.10, and 3.0 of training and prediction" in lines
@@ -220,7 +274,7 @@ def test_the_printed_estimate():
 
 def test_no_number_of_nodes_shortens_the_longest_training():
     num_jobs = Counter(train_model=3)
-    run = Estimate(num_jobs, {"train_model": 3600.0}, longest_training_s=3 * 3600, peak_disk_gb=0)
+    run = Estimate(num_jobs, {"train_model": 3600.0}, {"train_model": 3 * 3600}, peak_disk_gb=0)
     assert run.total_hours(num_nodes=100) == 3
 
 
@@ -233,7 +287,7 @@ def test_the_plan_for_whole_scans_adds_the_download_time_to_the_scoring_time(cap
     assert 4 < float(scoring) < 80, "about a minute for each of 1018 scans, at 1 mm"
     assert float(total) - float(scoring) == pytest.approx(28.5, abs=0.1)
     assert "download 128.4 GB" in printed
-    assert "not measured" not in printed
+    assert "unknown" not in printed
 
 
 def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
@@ -246,10 +300,16 @@ def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
     ]
     write_table(fill_rows("costs", rows), tmp_path / "costs.csv", "costs")
     plan(costs=tmp_path / "costs.csv", snakemake_flags=["--config", "experiments=[rating]"])
-    assert "not measured     train_nnunet: counted as 0 s" in capsys.readouterr().out
+    printed = capsys.readouterr().out
+    assert "unknown          train_nnunet: their time comes on top" in printed
+    assert printed.count("h + unknown (one job per node") == 3
+
+
+def test_gpu_hours_are_unknown_if_a_papers_network_is_trained():
+    num_jobs = Counter(train_paper_network=1)
+    run = Estimate(num_jobs, {"train_paper_network": 0}, {}, 0, step_times=StepTimes("cuda"))
+    assert "GPU hours        not known: not every training was timed" in run.lines()
 
 
 def test_a_run_with_nothing_to_do_takes_no_time():
-    assert (
-        Estimate(Counter(), {}, longest_training_s=0, peak_disk_gb=0).total_hours(num_nodes=1) == 0
-    )
+    assert Estimate(Counter(), {}, {}, peak_disk_gb=0).total_hours(num_nodes=1) == 0

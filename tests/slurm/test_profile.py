@@ -153,7 +153,7 @@ def test_rules_request_their_measured_memory_and_time_plus_a_margin(resources):
 
 
 def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
-    """Otherwise, `make plan` would count 0 s for it."""
+    """Otherwise, `make plan` wouldn't know its time."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
     assert set(count_jobs(SnakemakeCall(flags=()))) <= set(measured["rule"])

@@ -12,7 +12,16 @@ from image_tables import fill_rows
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.sources.disk_space import DiskEstimate, estimate_disk, folder_size, refuse_overflow
+from quorum.jobs.launch import SnakemakeCall
+from quorum.sources.disk_space import (
+    CUBE_MB,
+    DiskEstimate,
+    estimate_disk,
+    expected_voxels,
+    folder_size,
+    refuse_overflow,
+    stored_mb,
+)
 from quorum.sources.shard_download import ShardPaths, check_disk
 from quorum.steps.plan_shards import shard_of
 
@@ -25,7 +34,7 @@ def shard_table(sizes_gb: list[float], num_nodules: int = 0) -> pd.DataFrame:
         {
             "shard": f"shard{number:02d}",
             "num_series": 1,
-            "num_nodules": num_nodules,
+            "samples_mb": num_nodules * CUBE_MB,
             "num_bytes": int(size * GB),
         }
         for number, size in enumerate(sizes_gb)
@@ -55,6 +64,21 @@ def test_all_cubes_count_towards_the_peak_but_finished_shards_need_no_more_space
     assert (estimate.peak_gb, estimate.needed_gb) == pytest.approx((1.3, 1.3))
     estimate = estimate_disk(shards, concurrent=1, done=["shard00", "shard02"])
     assert (estimate.peak_gb, estimate.needed_gb) == pytest.approx((1.3, 1.1))
+
+
+def sample_mb_of(study: str) -> float:
+    config = SnakemakeCall.build([], study=study).load_study().config
+    return stored_mb(config.source, expected_voxels(config.source, config.make_samples))
+
+
+def test_a_nodules_cube_is_booked_at_one_megabyte():
+    assert sample_mb_of("lidc") == CUBE_MB == 1
+
+
+@pytest.mark.parametrize(("study", "measured_mb"), [("pretrained_lungs", 2.8), ("lidc_scans", 21)])
+def test_whole_lungs_are_booked_a_little_above_what_real_ones_take(study, measured_mb):
+    """The studies have voxels of 2 mm and of 1 mm."""
+    assert measured_mb < sample_mb_of(study) < 1.5 * measured_mb
 
 
 def test_images_already_on_the_disk_reduce_the_needed_space():

@@ -12,8 +12,9 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.sample import ListedSample
-from quorum.sources.disk_space import CUBE_MB
 from quorum.steps.plan_shards import plan_shards, shard_name, shard_of
+
+SAMPLE_MB = 28
 
 
 def run_plan_shards(tables, folder, num_shards=4, names=None, nodules=None):
@@ -36,6 +37,7 @@ def run_plan_shards(tables, folder, num_shards=4, names=None, nodules=None):
         out_shards=paths,
         out_summary=folder / "shards.csv",
         config=ShardsConfig(num_shards=num_shards),
+        sample_mb=SAMPLE_MB,
     )
     return [read_listing(path) for path in paths], read_table(folder / "shards.csv", "shard_sizes")
 
@@ -52,12 +54,27 @@ def test_samples_are_divided_by_patient_into_shards_of_similar_size(tmp_path):
     assert summary["num_series"].min() > 0.6 * summary["num_series"].mean()
 
 
-def test_a_shards_disk_space_is_that_of_its_series_and_its_cubes(tmp_path):
+def test_a_shards_disk_space_is_that_of_its_series_and_its_samples(tmp_path):
     shards, summary = run_plan_shards(make_tables(tmp_path), tmp_path)
     for shard, row in zip(shards, summary.itertuples(), strict=True):
         # Each series of the factory has 21 MB.
         assert row.num_bytes == 21_000_000 * len({sample.series_uids for sample in shard})
-        assert row.disk_mb == row.num_bytes / 1e6 + len(shard) * CUBE_MB
+        assert row.samples_mb == len(shard) * SAMPLE_MB
+
+
+def test_masks_that_are_downloaded_count_too(tmp_path):
+    series = make_tables(tmp_path)["series"]
+    image_uid, mask_uid = read_table(series, "series")["series_uid"][:2]
+    sample = ListedSample("scan", "patient", series_uids=(image_uid,), mask_uids=(mask_uid,))
+    write_listing([sample], tmp_path / "listed.parquet")
+    plan_shards(
+        samples=tmp_path / "listed.parquet",
+        series=series,
+        out_shards=[tmp_path / "shard00.parquet"],
+        out_summary=tmp_path / "shards.csv",
+        config=ShardsConfig(num_shards=1),
+    )
+    assert read_table(tmp_path / "shards.csv", "shard_sizes")["num_bytes"].sum() == 2 * 21_000_000
 
 
 def test_the_log_tells_how_much_is_to_be_fetched(tmp_path, caplog):

@@ -438,9 +438,16 @@ def test_cores_all_is_added_only_without_a_profile_or_executor():
         assert SnakemakeCall.build(flags).cores_flags() == []
 
 
-def test_a_run_that_ends_with_the_samples_also_says_what_was_left_out(tmp_path):
+@pytest.mark.parametrize(
+    ("shards", "used"),
+    [
+        ("shard00", "2 of 3 cases used"),
+        ("shard00\nshard01", "2 of 3 cases used so far, in 1 of 2 shards"),
+    ],
+)
+def test_a_run_that_ends_with_the_samples_also_says_what_was_left_out(tmp_path, shards, used):
     tables = {
-        "plan_shards/shards.csv": "shard\nshard00\n",
+        "plan_shards/shards.csv": f"shard\n{shards}\n",
         "list_samples/dropped.csv": "sample_id\n",
         "make_samples/shard00.samples.csv": "sample_id\na\nb\n",
         "make_samples/shard00.dropped.csv": "sample_id\nc\n",
@@ -449,4 +456,11 @@ def test_a_run_that_ends_with_the_samples_also_says_what_was_left_out(tmp_path):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     dropped = tmp_path / "make_samples/shard00.dropped.csv"
-    assert outcome_lines(tmp_path) == [f"2 of 3 cases used; 1 left out: see {dropped}"]
+    assert outcome_lines(tmp_path) == [f"{used}; 1 left out: see {dropped}"]
+
+
+def test_a_run_that_only_lists_the_samples_says_what_was_left_out(tmp_path):
+    dropped = tmp_path / "list_samples" / "dropped.csv"
+    dropped.parent.mkdir()
+    dropped.write_text("sample_id\na\n")
+    assert outcome_lines(tmp_path) == [f"no samples are made yet; 1 left out: see {dropped}"]

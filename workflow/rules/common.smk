@@ -38,6 +38,7 @@ from quorum.report import (
     SUMMARIES,
     report_template_folders,
 )
+from quorum.sources.disk_space import expected_voxels, stored_mb
 from quorum.worklist.shards import ShardAssignment, scan_shards_of
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
@@ -88,6 +89,9 @@ if SERIES_RULE in ("simulate_images", "download_images"):
 else:
     IMAGE_FOLDER = []
     IMAGE_FILES = "<results>/find_images/files.csv"
+
+# The samples stay when their images are deleted, so a download's budget has to hold them too.
+SAMPLE_MB = stored_mb(SOURCE, expected_voxels(SOURCE, CONFIG.make_samples)) if SERIES_RULE else 0
 
 # A streamed shard takes one slot of the resource `images`, from its download until its samples are
 # made. The slot is briefly free between two of its jobs, so later jobs have a higher priority.

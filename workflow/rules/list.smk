@@ -64,7 +64,7 @@ checkpoint plan_shards:
         script=script("plan_shards"),
         code=step_code("plan_shards"),
         optional=optional_inputs("series"),
-        flags=as_flags(CONFIG.plan_shards),
+        flags=as_flags(CONFIG.plan_shards, sample_mb=SAMPLE_MB),
     shell:
         "python {params.script:q}"
         " --samples {input.samples:q}"

@@ -56,6 +56,10 @@ class SourceConfig(Settings):
     """Whether the images are so small that a second thread has nothing to do."""
     is_lidc_nodules: ClassVar[bool] = False
     """Whether the samples are LIDC-IDRI's nodules, each cut out of its series."""
+    typical_extent_mm: ClassVar[tuple[float, float, float]] = (300, 360, 360)
+    """Size along z, y and x of a whole image that isn't there yet [mm]; by default a chest's."""
+    stored_bytes_per_voxel: ClassVar[float | None] = None
+    """Disk space of a sample's voxel, with all channels and masks; None for as much as a cube's."""
 
     kind: str
     """The data set: a module of `quorum.datasets`, or of an extension.
@@ -80,7 +84,7 @@ class SourceConfig(Settings):
     concurrent_shards: PositiveInt = 2
     """Number of shards that are downloaded, and kept on the disk, at a time."""
     disk_budget_gb: PositiveFloat | None = None
-    """Most disk space that a download may take [GB]; empty for all free space."""
+    """Most disk space that a download may take, with its samples [GB]; empty for all free space."""
 
     # What the workflow asks. Every dry run does, so these import nothing slow.
 

@@ -155,6 +155,9 @@ class StudyConfig(Settings):
 
     Its rules join the DAG, so its outputs can be inputs here. If both studies have final models,
     these are collected for reading new scans.
+
+    It downloads from this one's `source.endpoint`, by this one's `source.index`. If both are on
+    LIDC-IDRI's nodules, it also reads the copy in this one's `source.root`.
     """
     external_models: dict[Annotated[str, Field(pattern=r"^\w+$")], str] = Field(
         default_factory=dict

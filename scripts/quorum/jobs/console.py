@@ -12,6 +12,7 @@ from rich.live import Live
 from rich.text import Text
 
 from quorum.jobs.status import Job, RunStatus, format_duration
+from quorum.jobs.study import Study
 
 # Without a terminal, a long step is announced again after this time [s].
 _REMIND_EVERY_S = 600.0
@@ -81,6 +82,21 @@ def closing_line(status: RunStatus) -> str:
     return f"{len(status.jobs_in('done'))} of {status.num_jobs} steps done in {duration}"
 
 
+def other_study_lines(study: Study, folder: Path) -> list[str]:
+    """Return which papers weren't run, and the cases used by each study that `study` includes.
+
+    `folder` is the run's working directory.
+    """
+    lines = []
+    for each in study.with_needed_studies():
+        for name, reason in each.paper_studies.left_out.items():
+            lines.append(f"the paper {name} is not run: {reason}")
+        if each is not study:
+            results = each.config.results
+            lines += [f"{results}: {line}" for line in _case_lines(folder / results)]
+    return lines
+
+
 def outcome_lines(results: Path) -> list[str]:
     """Return the lines that end a successful run: the cases used, and where the results are.
 
@@ -142,15 +158,23 @@ def without_preamble(output: str) -> str:
 
 
 def _case_lines(results: Path) -> list[str]:
-    """Return the lines that tell how many cases were used, left out, repaired or renamed."""
-    samples_tables, dropped_tables = _case_tables(results)
-    if not samples_tables or not all(path.is_file() for path in samples_tables + dropped_tables):
+    """Return the lines that tell how many cases were used, left out, repaired or renamed.
+
+    If only some shards are made, their cases are counted.
+    """
+    all_samples_tables, dropped_tables = _case_tables(results)
+    samples_tables = [path for path in all_samples_tables if path.is_file()]
+    samples = [row for path in samples_tables for row in _read_rows(path)]
+    num_dropped = {path: len(_read_rows(path)) for path in dropped_tables if path.is_file()}
+    total_dropped = sum(num_dropped.values())
+    if not (samples_tables or total_dropped):
         return []
 
-    samples = [row for path in samples_tables for row in _read_rows(path)]
-    num_dropped = {path: len(_read_rows(path)) for path in dropped_tables}
-    total_dropped = sum(num_dropped.values())
     line = f"{len(samples)} of {len(samples) + total_dropped} cases used"
+    if not samples_tables:
+        line = "no samples are made yet"
+    elif samples_tables != all_samples_tables:
+        line += f" so far, in {len(samples_tables)} of {len(all_samples_tables)} shards"
     if total_dropped:
         tables = ", ".join(str(path) for path, count in num_dropped.items() if count)
         line += f"; {total_dropped} left out: see {tables}"

@@ -2,17 +2,19 @@
 
 The jobs come from a dry run. A job takes its rule's measured seconds per item times its items: a
 sample counts by its size, a training step by its multiplications, a download by its bytes. With N
-nodes and one job per node, the jobs of a rule run N at a time, and rules one after the other.
+nodes and one job per node, the jobs of a rule run N at a time, and rules one after the other. The
+rules of a needed study, or of a paper's, are estimated from that study's settings.
 
 Those times were measured on another machine's CPU. Only training is timed on this one, for a few
-steps of each experiment that allows it.
+steps of each experiment that allows it. What a rule that was never measured takes is left unknown.
 """
 
 import contextlib
 import math
 import re
 import subprocess
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
@@ -31,9 +33,9 @@ from quorum.jobs.study import Study
 from quorum.samples.grid import choose_spacing, shape_on_grid
 from quorum.samples.listing import read_listing
 from quorum.samples.measuring import measure_listed
-from quorum.samples.sample import ImageSize, ListedSample
+from quorum.samples.sample import ListedSample
 from quorum.sources.catalog import IdcCollection, read_catalog
-from quorum.sources.disk_space import CUBE_MB
+from quorum.sources.disk_space import CUBE_VOXELS, expected_voxels, stored_mb
 from quorum.training.auto_settings import STEP_VOXELS
 
 PREDICTION_MB = 0.3
@@ -41,23 +43,22 @@ PREDICTION_MB = 0.3
 PHANTOM_SERIES_MB = 30.0
 """Size of a simulated series. Measured: 28.0 MB for 53 slices."""
 
-# Counted with pylidc 0.2.3, for the nodules that four readers marked.
-_LIDC_NODULES = 897
-_LIDC_SERIES = 559
-_LIDC_NODULES_PER_PATIENT = 1.6
+# The nodules that at least so many readers marked, and their series. Counted with pylidc 0.2.3.
+_LIDC_COUNTS = {1: (2637, 878), 2: (1866, 797), 3: (1378, 696), 4: (897, 559)}
 
-_MEASURED_CUBE_VOXELS = 40 * 80 * 80
 # Per voxel, a whole image takes this share of a cube's time (tests/bench/bench_first_run.py).
 _WHOLE_IMAGE_SHARE = 0.2
 # Assumed: a small image takes a tenth of a cube's time, for opening its file.
 _MIN_SIZE_IN_CUBES = 0.1
 # Assumed for an image that isn't there yet.
-_CHEST_CT = ImageSize(shape_vox=(150, 512, 512), spacing_mm=(2.0, 0.7, 0.7))
+_CHEST_CT_VOXELS = 150 * 512 * 512
 # Assumed for a network that has no setting `channels`.
 _DEFAULT_WIDTH = 16
 _NUM_MEASURED_IMAGES = 20
 
 _DOWNLOAD_RULE = "download_images"
+_UNSIZED_DOWNLOADS = ("download_dataset", "download_scans", "fetch_paper_files")
+_UNTIMED_TRAININGS = ("train_nnunet", "train_paper_network")
 _PREDICTING_RULES = ("predict_baseline", "predict_samples", "train_nnunet")
 
 
@@ -80,7 +81,7 @@ class StepTimes:
 
     Attributes:
         device: The type of device that they were timed on.
-        step_s: By experiment.
+        step_s: By experiment, with the prefix of its study's rules.
         why_untimed: For each other experiment that trains a network, the reason.
     """
 
@@ -106,78 +107,90 @@ class Estimate:
     """What a run will take.
 
     Attributes:
-        num_jobs: By rule.
-        mean_job_s: By rule; 0 if the rule has never been measured.
-        longest_training_s: The longest job of train_model, which no number of nodes shortens.
-        peak_disk_gb: See `Workload`.
-        download_gb: All downloads together.
+        num_jobs: By rule, named as in the dry run: `train_model`, `needed_train_model` and so on.
+        mean_job_s: By rule; 0 if it is unknown.
+        longest_chain_s: For each rule that trains, the longest chain of trainings that start from
+            each other. No number of nodes shortens it.
+        peak_disk_gb: See `Workload`; of all studies together.
+        download_gb: All downloads of series together.
         line_mbit: The speed assumed for them [Mbit/s].
         step_times: What was timed on this machine; it is part of the times above.
     """
 
     num_jobs: Counter[str]
     mean_job_s: dict[str, float]
-    longest_training_s: float
+    longest_chain_s: dict[str, float]
     peak_disk_gb: float
     download_gb: float = 0.0
     line_mbit: float = 0.0
     step_times: StepTimes = field(default_factory=StepTimes)
 
     def total_hours(self, num_nodes: int) -> float:
-        """Return the run's duration [h], with one job per node and no queueing.
+        """Return the duration of the known jobs [h], with one job per node and no queueing.
 
         Downloads run one after the other, because all nodes share one network connection.
         """
         total_s = 0.0
         for rule, count in self.num_jobs.items():
-            num_turns = count if rule == _DOWNLOAD_RULE else math.ceil(count / num_nodes)
-            rule_s = num_turns * self.mean_job_s[rule]
-            if rule == "train_model":
-                rule_s = max(rule_s, self.longest_training_s)
-            total_s += rule_s
+            num_turns = count if rule.endswith(_DOWNLOAD_RULE) else math.ceil(count / num_nodes)
+            total_s += max(num_turns * self.mean_job_s[rule], self.longest_chain_s.get(rule, 0.0))
         return total_s / 3600
 
     def lines(self) -> list[str]:
-        """Return the estimate as text."""
-        lines = [
-            f"{rule:<22}{count:>5} jobs{self.mean_job_s[rule]:>10.0f} s per job"
-            for rule, count in self.num_jobs.items()
-        ]
-        lines += self.step_times.lines()
-        lines += self._hours_lines()
-        lines.append(f"peak disk        {self.peak_disk_gb:.1f} GB")
+        """Return the estimate as text. A total that lacks a part says so."""
+        unknown = sorted(rule for rule in self.num_jobs if not self.mean_job_s[rule])
+        more_time = " + unknown" if unknown else ""
+        more_space = " + unknown" if self._rules_like(*_UNSIZED_DOWNLOADS) else ""
+
+        lines = self._rule_lines() + self.step_times.lines() + self._hours_lines(more_time)
+        lines.append(f"peak disk        {self.peak_disk_gb:.1f} GB{more_space}")
         for num_nodes in (1, 10, 100):
-            duration = f"{self.total_hours(num_nodes):.1f} h"
+            duration = f"{self.total_hours(num_nodes):.1f} h{more_time}"
             lines.append(f"with {num_nodes:>3} nodes   {duration} (one job per node, no queueing)")
         if self.download_gb:
             speed = f"{self.line_mbit:g} Mbit/s (--line-mbit)"
-            lines.append(f"download         {self.download_gb:.1f} GB, at {speed}")
-        if unmeasured := sorted(rule for rule in self.num_jobs if not self.mean_job_s[rule]):
-            lines.append(f"not measured     {', '.join(unmeasured)}: counted as 0 s")
+            lines.append(f"download         {self.download_gb:.1f} GB{more_space}, at {speed}")
+        if unknown:
+            lines.append(f"unknown          {', '.join(unknown)}: their time comes on top")
         return lines
 
-    def _hours_lines(self) -> list[str]:
-        """Return the lines on CPU hours and GPU hours."""
-        hours = {
-            rule: count * self.mean_job_s[rule] / 3600 for rule, count in self.num_jobs.items()
-        }
-        hours.pop(_DOWNLOAD_RULE, None)
-        training_hours = hours.pop("train_model", 0.0)
-        prediction_hours = hours.pop("predict_samples", 0.0)
-        other_hours = sum(hours.values())
+    def _rule_lines(self) -> list[str]:
+        """Return a line for each rule, with its jobs and their time."""
+        width = max(map(len, self.num_jobs), default=0)
+        lines = []
+        for rule, count in self.num_jobs.items():
+            job_s = f"{self.mean_job_s[rule]:.0f}" if self.mean_job_s[rule] else "?"
+            lines.append(f"{rule:<{width}}{count:>6} jobs{job_s:>10} s per job")
+        return lines
+
+    def _hours_lines(self, more_time: str) -> list[str]:
+        """Return the lines on CPU hours and GPU hours. `more_time` follows the CPU hours."""
+        training = self._rules_like("train_model")
+        prediction = self._rules_like("predict_samples")
+        others = set(self.num_jobs) - training - prediction - self._rules_like(_DOWNLOAD_RULE)
+        training_hours = self._hours_of(training)
+        prediction_hours = self._hours_of(prediction)
+        cpu_hours = f"CPU hours        {self._hours_of(others):.2f}{more_time}"
 
         is_on_gpu = self.step_times.device != "cpu"
-        if is_on_gpu and not self.step_times.why_untimed:
+        has_untimed = self.step_times.why_untimed or self._rules_like(*_UNTIMED_TRAININGS)
+        if is_on_gpu and not has_untimed:
             return [
-                f"CPU hours        {other_hours:.2f}, and {prediction_hours:.1f} of prediction",
+                f"{cpu_hours}, and {prediction_hours:.1f} of prediction",
                 f"GPU hours        {training_hours:.1f} of training steps, on this machine's GPU",
             ]
         reason = "not every training was timed" if is_on_gpu else "all times here are those of CPUs"
         return [
-            f"CPU hours        {other_hours:.2f}, "
-            f"and {training_hours + prediction_hours:.1f} of training and prediction",
+            f"{cpu_hours}, and {training_hours + prediction_hours:.1f} of training and prediction",
             f"GPU hours        not known: {reason}",
         ]
+
+    def _rules_like(self, *names: str) -> set[str]:
+        """Return the run's rules that have one of these names, with any study's prefix."""
+        return {rule for rule in self.num_jobs if rule.endswith(names)}
+
+    def _hours_of(self, rules: set[str]) -> float:
+        return sum(self.num_jobs[rule] * self.mean_job_s[rule] for rule in rules) / 3600
 
 
 def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Estimate:
@@ -191,33 +204,56 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
     Raises:
         InputError: If a setting is wrong.
     """
-    study = call.load_study()
+    studies = call.load_study().by_rule_prefix()
     num_jobs = count_jobs(call)
+    jobs_by_prefix = _split_by_study(num_jobs, studies)
     costs = read_table(costs_table, "costs")
     with contextlib.chdir(call.folder):
-        workload = measure_workload(study, num_jobs)
-        step_times = time_steps(study) if num_jobs["train_model"] else StepTimes()
-        training_s = _training_times(study, step_times, seconds_per_item("train_model", costs))
-    mean_job_s = {
-        rule: seconds_per_item(rule, costs) * workload.items_per_job.get(rule, 1)
-        for rule in num_jobs
-    }
-    mean_job_s["train_model"] = sum(training_s) / max(1, len(training_s))
-    shard_mb = workload.items_per_job.get(_DOWNLOAD_RULE, 0.0)
-    mean_job_s[_DOWNLOAD_RULE] = 8 * shard_mb / max(line_mbit, 1)  # 8 bits per byte
+        workloads = {
+            prefix: measure_workload(studies[prefix], jobs)
+            for prefix, jobs in jobs_by_prefix.items()
+        }
+        training_studies = {
+            prefix: studies[prefix]
+            for prefix, jobs in jobs_by_prefix.items()
+            if jobs["train_model"]
+        }
+        step_times = time_steps(training_studies) if training_studies else StepTimes()
+
+    mean_job_s = {}
+    download_mb = 0.0
+    for prefix, jobs in jobs_by_prefix.items():
+        for rule, count in jobs.items():
+            num_items = workloads[prefix].items_per_job.get(rule, 1)
+            item_s = seconds_per_item(rule, costs)
+            if rule == _DOWNLOAD_RULE:
+                item_s = 8 / max(line_mbit, 1)  # an item is a megabyte
+                download_mb += count * num_items
+            mean_job_s[prefix + rule] = num_items * item_s
+
+    longest_chain_s = {}
+    default_step_s = seconds_per_item("train_model", costs)
+    for prefix, study in training_studies.items():
+        training_s = _training_times(study, prefix, step_times, default_step_s)
+        mean_job_s[f"{prefix}train_model"] = sum(training_s.values()) / max(1, len(training_s))
+        longest_chain_s[f"{prefix}train_model"] = _longest_chain_s(study, training_s)
+
     return Estimate(
         num_jobs=num_jobs,
         mean_job_s=mean_job_s,
-        longest_training_s=max(training_s, default=0.0),
-        peak_disk_gb=workload.peak_disk_gb,
-        download_gb=num_jobs[_DOWNLOAD_RULE] * shard_mb / 1e3,
+        longest_chain_s=longest_chain_s,
+        peak_disk_gb=sum(workload.peak_disk_gb for workload in workloads.values()),
+        download_gb=download_mb / 1e3,
         line_mbit=line_mbit,
         step_times=step_times,
     )
 
 
-def time_steps(study: Study) -> StepTimes:
-    """Time a few steps of each experiment that trains a network, on this machine's device."""
+def time_steps(studies: Mapping[str, Study]) -> StepTimes:
+    """Time a few steps of each experiment that trains a network, on this machine's device.
+
+    `studies` are given by the prefix of their rules.
+    """
     # Imported here, because torch takes seconds.
     from quorum.training.devices import choose_device
     from quorum.training.timing import time_experiment, why_untimed
@@ -225,11 +261,12 @@ def time_steps(study: Study) -> StepTimes:
     device = choose_device()
     step_s = {}
     reasons = {}
-    for experiment in _network_experiments(study):
-        if reason := why_untimed(experiment.settings, study.config.make_samples):
-            reasons[experiment.name] = reason
-        else:
-            step_s[experiment.name] = time_experiment(experiment, device)
+    for prefix, study in studies.items():
+        for experiment in _network_experiments(study):
+            if reason := why_untimed(experiment.settings, study.config.make_samples):
+                reasons[prefix + experiment.name] = reason
+            else:
+                step_s[prefix + experiment.name] = time_experiment(experiment, device)
     return StepTimes(device.type, step_s, reasons)
 
 
@@ -285,13 +322,13 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
     """Estimate how many items a job of each rule handles, and the run's peak disk space.
 
     Depending on the rule, an item is a series, a megabyte to download, or a cube of
-    `_MEASURED_CUBE_VOXELS`: a sample of another size counts as more or less than one cube.
+    `CUBE_VOXELS`: a sample of another size counts as more or less than one cube.
     """
     config = study.config
     num_shards = config.plan_shards.num_shards
     num_folds = config.split_patients.num_folds
     collection = _downloaded_collection(config)
-    samples = _list_samples(config, collection)
+    samples = _list_samples(study, collection)
     size = _mean_size(config, samples)
 
     # Without `shape_vox`, samples are whole images, which take less time per voxel than cubes.
@@ -314,15 +351,21 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
     }
 
     # Only simulated and downloaded images take new space on the disk.
-    series_mb = PHANTOM_SERIES_MB if config.source.series_rule == "simulate_images" else 0.0
-    if collection and collection.size_gb:
-        series_mb = 1e3 * collection.size_gb / collection.num_series
-        items_per_job[_DOWNLOAD_RULE] = series_per_shard * series_mb
+    shard_mb = 0.0
+    if config.source.series_rule == "simulate_images":
+        shard_mb = series_per_shard * PHANTOM_SERIES_MB
+    elif collection and collection.size_gb:
+        # Only of LIDC-IDRI's nodules is a part of the collection downloaded.
+        is_partial = config.source.is_lidc_nodules
+        share = series_per_shard / collection.num_series if is_partial else 1 / num_shards
+        shard_mb = 1e3 * collection.size_gb * share
+    items_per_job[_DOWNLOAD_RULE] = shard_mb
 
-    images_mb = study.shards_on_disk * series_per_shard * series_mb
+    images_mb = min(study.shards_on_disk, num_shards) * shard_mb
+    samples_mb = stored_mb(config.source, cubes_stored * CUBE_VOXELS)
     num_predictions = sum(num_jobs[rule] for rule in _PREDICTING_RULES) * cubes_per_fold
     predictions_mb = num_predictions * len(config.predict_samples.click_offsets_mm) * PREDICTION_MB
-    peak_disk_gb = (images_mb + cubes_stored * CUBE_MB + predictions_mb) / 1e3
+    peak_disk_gb = (images_mb + samples_mb + predictions_mb) / 1e3
     return Workload(items_per_job, peak_disk_gb)
 
 
@@ -333,24 +376,52 @@ class _SizeInCubes(NamedTuple):
     as_stored: float
 
 
+def _split_by_study(num_jobs: Counter[str], prefixes: Collection[str]) -> dict[str, Counter[str]]:
+    """Return the jobs of each study that has any, by its prefix, and by rule without it."""
+    jobs_by_prefix: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    for rule, count in num_jobs.items():
+        prefix = max((prefix for prefix in prefixes if rule.startswith(prefix)), key=len)
+        jobs_by_prefix[prefix][rule.removeprefix(prefix)] = count
+    return dict(jobs_by_prefix)
+
+
 def _network_experiments(study: Study) -> list[Experiment]:
-    return [
-        experiment for experiment in study.experiments() if experiment.settings.method == "network"
-    ]
+    """Return the experiments that train a network, with those that are only started from."""
+    chains = (_chain_of(study, experiment.name) for experiment in study.experiments())
+    experiments = map(study.experiment, dict.fromkeys(name for chain in chains for name in chain))
+    return [experiment for experiment in experiments if experiment.settings.method == "network"]
 
 
-def _training_times(study: Study, step_times: StepTimes, default_step_s: float) -> list[float]:
+def _chain_of(study: Study, name: str) -> list[str]:
+    """Return an experiment's name, that of the one that it starts from, and so on."""
+    chain = [name]
+    while (
+        start := study.experiment(chain[-1]).settings.start_from.experiment
+    ) and start not in chain:
+        chain.append(start)
+    return chain
+
+
+def _training_times(
+    study: Study, prefix: str, step_times: StepTimes, default_step_s: float
+) -> dict[str, float]:
     """Return how long a run of each experiment with a network trains [s].
 
     A step that wasn't timed takes `default_step_s`, the default study's, scaled by its work.
     """
     default_work = work_per_step(StudyConfig().train_model)
-    times_s = []
+    times_s = {}
     for experiment in _network_experiments(study):
         scaled_step_s = default_step_s * work_per_step(experiment.settings) / default_work
-        step_s = step_times.step_s.get(experiment.name, scaled_step_s)
-        times_s.append(experiment.settings.max_steps * step_s)
+        step_s = step_times.step_s.get(prefix + experiment.name, scaled_step_s)
+        times_s[experiment.name] = experiment.settings.max_steps * step_s
     return times_s
+
+
+def _longest_chain_s(study: Study, training_s: Mapping[str, float]) -> float:
+    """Return the longest that trainings take which start from each other, or a single one [s]."""
+    chains = (_chain_of(study, name) for name in training_s)
+    return max((sum(training_s.get(name, 0) for name in chain) for chain in chains), default=0)
 
 
 def _downloaded_collection(config: StudyConfig) -> IdcCollection | None:
@@ -362,22 +433,39 @@ def _downloaded_collection(config: StudyConfig) -> IdcCollection | None:
     return collection if isinstance(collection, IdcCollection) else None
 
 
-def _list_samples(config: StudyConfig, collection: IdcCollection | None) -> list[ListedSample]:
-    """Return the run's own list if it has one, and otherwise a list of about the right length."""
-    listing = config.results / "list_samples" / "samples.parquet"
+def _list_samples(study: Study, collection: IdcCollection | None) -> list[ListedSample]:
+    """Return the run's own list if it has one, and otherwise a list of about the right length.
+
+    It is empty if only a file that the run has yet to download can tell.
+    """
+    source = study.config.source
+    listing = study.config.results / "list_samples" / "samples.parquet"
     if listing.is_file():
         return read_listing(listing)
-    if config.source.is_lidc_nodules:
-        num_patients = config.select_nodules.num_patients
-        if num_patients is None:
-            return _placeholders(_LIDC_NODULES, _LIDC_SERIES)
-        return _placeholders(round(_LIDC_NODULES_PER_PATIENT * num_patients), num_patients)
+    if source.is_lidc_nodules:
+        return _lidc_placeholders(study)
     if collection:
-        # In a collection of several modalities, half of the series are masks.
-        has_masks = not isinstance(collection.modality, str)
-        num_series = collection.num_series // 2 if has_masks else collection.num_series
-        return _placeholders(num_series, num_series)
-    return config.source.list_samples({})
+        num_samples = collection.num_samples or collection.num_series
+        return _placeholders(num_samples, num_samples)
+    if source.listing_tables:
+        return []
+    return source.list_samples({})
+
+
+def _lidc_placeholders(study: Study) -> list[ListedSample]:
+    """Return about as many dummy samples as a study selects of LIDC-IDRI's nodules.
+
+    Limits on diameters and slice thickness aren't counted, so they may be fewer.
+    """
+    cohort = study.config.select_nodules
+    num_nodules, num_series = _LIDC_COUNTS[min(cohort.min_annotations, max(_LIDC_COUNTS))]
+    share = 1.0
+    if cohort.held_out_in and study.needed:
+        share = 1 / study.needed.config.split_patients.num_folds
+    if num_patients := cohort.num_patients or len(cohort.patients):
+        # Nearly every patient has one series.
+        share = min(share, num_patients / num_series)
+    return _placeholders(round(share * num_nodules), round(share * num_series))
 
 
 def _placeholders(num_samples: int, num_series: int) -> list[ListedSample]:
@@ -389,24 +477,27 @@ def _placeholders(num_samples: int, num_series: int) -> list[ListedSample]:
 
 
 def _mean_size(config: StudyConfig, samples: list[ListedSample]) -> _SizeInCubes:
-    """Return the samples' mean size as read and as stored, in cubes of `_MEASURED_CUBE_VOXELS`.
+    """Return the samples' mean size as read and as stored, in cubes of `CUBE_VOXELS`.
 
     If the study sets the samples' shape, both sizes are that shape's. Otherwise, samples are whole
-    images, of which a few are measured. Images that aren't on this machine count as a chest CT.
+    images, of which a few are measured. Images that aren't on this machine are read as a chest CT,
+    and stored in the size that their data set expects.
     """
     grid = config.make_samples
     if grid.shape_vox:
-        size = math.prod(grid.shape_vox) / _MEASURED_CUBE_VOXELS
+        size = expected_voxels(config.source, grid) / CUBE_VOXELS
         return _SizeInCubes(size, size)
 
     sizes = []
     is_downloaded = config.source.series_rule == _DOWNLOAD_RULE
     measurable = [] if is_downloaded else samples
-    stride = math.ceil(len(samples) / _NUM_MEASURED_IMAGES)
+    stride = max(1, math.ceil(len(samples) / _NUM_MEASURED_IMAGES))
     for sample in measurable[::stride]:
         with contextlib.suppress(InputError, Dropped):
             sizes.append(measure_listed(config.source, sample))
-    sizes = sizes or [_CHEST_CT]
+    if not sizes:
+        stored_voxels = expected_voxels(config.source, grid) or _CHEST_CT_VOXELS
+        return _SizeInCubes(_CHEST_CT_VOXELS / CUBE_VOXELS, stored_voxels / CUBE_VOXELS)
 
     spacing_mm: tuple[float, ...] | None = grid.spacing_mm
     if spacing_mm is None:
@@ -415,4 +506,4 @@ def _mean_size(config: StudyConfig, samples: list[ListedSample]) -> _SizeInCubes
         spacing_mm = choose_spacing(sizes, max_megavoxels)[0]
     voxels_read = np.mean([math.prod(size.shape_vox) for size in sizes])
     voxels_stored = np.mean([math.prod(shape_on_grid(*size, spacing_mm)) for size in sizes])
-    return _SizeInCubes(voxels_read / _MEASURED_CUBE_VOXELS, voxels_stored / _MEASURED_CUBE_VOXELS)
+    return _SizeInCubes(voxels_read / CUBE_VOXELS, voxels_stored / CUBE_VOXELS)

@@ -10,7 +10,7 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_extensions
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.yaml_files import Block
-from quorum.jobs.console import outcome_lines
+from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.events import record_run
 from quorum.jobs.locks import end_on_sigterm, lock_results
 from quorum.jobs.results_folder import claim_results, refuse_other_results
@@ -67,9 +67,7 @@ def finish_run(study: Study) -> list[str]:
     """Remove leftover images, and return the lines that tell the user the outcome."""
     for each in study.with_needed_studies():
         _remove_leftover_images(each)
-    left_out = study.paper_studies.left_out
-    not_run = [f"the paper {name} is not run: {reason}" for name, reason in left_out.items()]
-    return not_run + outcome_lines(study.config.results)
+    return other_study_lines(study, Path()) + outcome_lines(study.config.results)
 
 
 def _set_job_environment() -> None:

@@ -27,6 +27,7 @@ from quorum.jobs.console import (
     closing_line,
     error_lines,
     open_progress,
+    other_study_lines,
     outcome_lines,
     without_preamble,
 )
@@ -183,11 +184,12 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     if is_locked(call.folder):
         LOG.info("clearing the lock of a run that died")
         remove(call.folder / SNAKEMAKE_LOCKS)
-    results = call.folder / call.load_study().config.results
+    study = call.load_study()
 
     exit_status = _run_snakemake(call)
     if exit_status == 0:
-        for line in outcome_lines(results):
+        results = call.folder / study.config.results
+        for line in other_study_lines(study, call.folder) + outcome_lines(results):
             print(line)
     return exit_status
 

@@ -100,11 +100,19 @@ class Study:
 
     def with_needed_studies(self) -> Iterator["Study"]:
         """Yield this study, the one that it needs, those of its papers, and so on."""
-        yield self
-        if self.needed:
-            yield from self.needed.with_needed_studies()
-        for study in self.paper_studies.ready.values():
-            yield from study.with_needed_studies()
+        yield from self.by_rule_prefix().values()
+
+    def by_rule_prefix(self) -> dict[str, "Study"]:
+        """Return `with_needed_studies` by what the Snakefile puts before their rules' names.
+
+        This study has the prefix "", the one that it needs "needed_", and a paper's "luna16_".
+        """
+        included = {"needed": self.needed} if self.needed else {}
+        studies = {"": self}
+        for name, study in (included | self.paper_studies.ready).items():
+            for prefix, each in study.by_rule_prefix().items():
+                studies[f"{name}_{prefix}"] = each
+        return studies
 
     def final_models(self) -> list[str]:
         """Return the paths of the final models, which are trained on all folds.
@@ -255,9 +263,9 @@ def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
         path = find_paper(name).study
         if path is None:
             continue
-        changes: Block = {"source": {"root": copies[name]}} if name in copies else {}
+        copy: Block = {"root": copies[name]} if name in copies else {}
         try:
-            studies.ready[name] = _load_other_study(path, changes, config, depth)
+            studies.ready[name] = _load_other_study(path, copy, config, depth)
         except MissingFilesError as error:
             if config.papers != "all":
                 raise
@@ -266,13 +274,23 @@ def _load_paper_studies(config: StudyConfig, depth: int) -> PaperStudies:
 
 
 def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
+    """Load the study that `config` needs, if any. It reads LIDC-IDRI from the same local copy."""
     path = config.needs.get(config.source.kind)
-    return None if path is None else _load_other_study(path, {}, config, depth)
+    if path is None:
+        return None
+    ours = config.source
+    theirs = _read_other_study(path)["source"]
+    # Other data sets expect other files in their root, or other collections.
+    downloads_nodules = theirs["kind"] == "idc" and not theirs.get("root")
+    shares_copy = downloads_nodules and ours.series_rule == "find_images"
+    copy: Block = {"root": ours.root, "volumes": ours.volumes} if shares_copy else {}
+    return _load_other_study(path, copy, config, depth)
 
 
-def _load_other_study(path: str, changes: Block, config: StudyConfig, depth: int) -> Study:
-    """Load a study whose outputs the study `config` needs, from its file and with `changes`.
+def _load_other_study(path: str, copy: Block, config: StudyConfig, depth: int) -> Study:
+    """Load a study whose outputs the study `config` needs, from its file.
 
+    It gets that study's mirror, and the settings of `source` in `copy`, which name a local copy.
     `depth` counts how many studies deep the chain of needs is. A chain that is too long is taken
     for a cycle.
     """
@@ -282,8 +300,9 @@ def _load_other_study(path: str, changes: Block, config: StudyConfig, depth: int
             "a study that needs no other at the end of the chain",
             "correct the key needs",
         )
-    content = merge(read_config_file(DEFAULT_CONFIG), read_config_file(find_config_file(path)))
-    needed = Study.from_config(merge(content, changes), depth=depth + 1)
+    content = _read_other_study(path)
+    mirror = _shared_mirror(config.source, DATASETS.parse(content["source"]))
+    needed = Study.from_config(merge(content, {"source": mirror | copy}), depth=depth + 1)
     if needed.config.results == config.results:
         raise InputError(
             f"this study and {path}, which it needs, both write to {config.results}",
@@ -291,6 +310,21 @@ def _load_other_study(path: str, changes: Block, config: StudyConfig, depth: int
             "set pathvars.results in one of them",
         )
     return needed
+
+
+def _read_other_study(path: str) -> Block:
+    return merge(read_config_file(DEFAULT_CONFIG), read_config_file(find_config_file(path)))
+
+
+def _shared_mirror(ours: SourceConfig, theirs: SourceConfig) -> Block:
+    """Return our `endpoint` and `index`, as far as they are set, if they serve another source."""
+    # Their `endpoint` is another kind of server than a bucket of the Imaging Data Commons.
+    if any(source.kind == "tcia" or source.download for source in (ours, theirs)):
+        return {}
+    if theirs.series_rule != "download_images":
+        return {}
+    mirror = {"endpoint": ours.endpoint, "index": ours.index}
+    return {key: value for key, value in mirror.items() if value}
 
 
 def _without_folders(value: object) -> object:

@@ -56,6 +56,8 @@ class IdcCollection(Collection):
     """A paper to cite as well; empty for none."""
     num_series: PositiveInt
     """Number of series of that modality in that release."""
+    num_samples: PositiveInt | None = None
+    """Number of scans or examinations that these series make up; empty if each series is one."""
     fetched_by: _Text
     """How to download it."""
     num_shards: int = Field(ge=1, le=9999)

@@ -1,21 +1,27 @@
 """Peak disk space of a download, compared with the budget and the free space.
 
 Peak = the largest sum of images over as many shards as can be on the disk at a time (all shards if
-they are kept), plus the cubes of all shards.
+they are kept), plus the samples of all shards.
 """
 
 import contextlib
+import math
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-import pandas as pd
-
+from quorum.config.samples import SamplesConfig
+from quorum.config.source import SourceConfig
 from quorum.core.errors import InputError
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 # ASSUME: a nodule takes 1 MB in a shard of cubes, compressed (measured: 0.3 to 0.6 MB, 0.34 MB for
 # a full real series, LIDC-IDRI-0001; noise compresses worst, so this includes a margin).
 CUBE_MB = 1.0
+CUBE_VOXELS = 40 * 80 * 80
 
 
 @dataclass(frozen=True)
@@ -27,7 +33,7 @@ class DiskEstimate:
         fetched_gb: Their size.
         largest_shard_gb: The size of the largest shard's series.
         concurrent_shards: How many shards have their images on the disk at a time.
-        cubes_gb: The size of all samples.
+        samples_gb: The size of all samples.
         peak_gb: The most that is on the disk at any time.
         needed_gb: What must be free now for the rest of the run.
     """
@@ -36,36 +42,55 @@ class DiskEstimate:
     fetched_gb: float
     largest_shard_gb: float
     concurrent_shards: int
-    cubes_gb: float
+    samples_gb: float
     peak_gb: float
     needed_gb: float
 
 
+def expected_voxels(source: SourceConfig, grid: SamplesConfig) -> float:
+    """Return how many voxels to expect of a sample before its image is there.
+
+    That is 0 for a whole image whose voxel size is yet to be chosen.
+    """
+    if grid.shape_vox:
+        return math.prod(grid.shape_vox)
+    if grid.spacing_mm is None:
+        return 0
+    return math.prod(source.typical_extent_mm) / math.prod(grid.spacing_mm)
+
+
+def stored_mb(source: SourceConfig, num_voxels: float) -> float:
+    """Return the disk space that so many voxels of a data set's samples take in a shard [MB]."""
+    if source.stored_bytes_per_voxel is None:
+        return CUBE_MB * num_voxels / CUBE_VOXELS
+    return source.stored_bytes_per_voxel * num_voxels / 1e6
+
+
 def estimate_disk(
-    shards: pd.DataFrame, *, concurrent: int, done: Iterable[str] = (), present_gb: float = 0.0
+    shards: "pd.DataFrame", *, concurrent: int, done: Iterable[str] = (), present_gb: float = 0.0
 ) -> DiskEstimate:
     """Return how much disk space a download takes, and how much it still needs.
 
     Args:
         shards: Table `shard_sizes`.
         concurrent: How many shards may have their images on the disk at a time.
-        done: The shards whose cubes exist, or will in a moment.
+        done: The shards whose samples exist, or will in a moment.
         present_gb: The images that are on the disk already.
     """
     shard_images_gb = shards["num_bytes"].astype(float) / 1e9
-    cubes_gb = shards["num_nodules"].astype(float) * CUBE_MB / 1e3
+    samples_gb = shards["samples_mb"].astype(float) / 1e3
     concurrent = min(concurrent, len(shards))
     # At worst, the largest shards are on the disk together.
     peak_images_gb = float(shard_images_gb.nlargest(concurrent).sum())
-    future_cubes_gb = float(cubes_gb[~shards["shard"].isin(list(done))].sum())
+    future_samples_gb = float(samples_gb[~shards["shard"].isin(list(done))].sum())
     return DiskEstimate(
         num_series=int(shards["num_series"].sum()),
         fetched_gb=float(shard_images_gb.sum()),
         largest_shard_gb=float(shard_images_gb.max()),
         concurrent_shards=concurrent,
-        cubes_gb=float(cubes_gb.sum()),
-        peak_gb=peak_images_gb + float(cubes_gb.sum()),
-        needed_gb=max(0.0, peak_images_gb + future_cubes_gb - present_gb),
+        samples_gb=float(samples_gb.sum()),
+        peak_gb=peak_images_gb + float(samples_gb.sum()),
+        needed_gb=max(0.0, peak_images_gb + future_samples_gb - present_gb),
     )
 
 
@@ -77,8 +102,8 @@ def refuse_overflow(estimate: DiskEstimate, *, budget_gb: float | None, free_gb:
     needs = (
         f"{estimate.num_series} series of {estimate.fetched_gb:.1f} GB need "
         f"{estimate.peak_gb:.1f} GB at their peak ({estimate.concurrent_shards} shards at once, "
-        f"the largest of {estimate.largest_shard_gb:.1f} GB, and {estimate.cubes_gb:.1f} GB of "
-        "cubes)"
+        f"the largest of {estimate.largest_shard_gb:.1f} GB, and {estimate.samples_gb:.1f} GB of "
+        "samples)"
     )
     use_less = "raise plan_shards.num_shards, lower source.concurrent_shards"
     if budget_gb is not None and estimate.peak_gb > budget_gb:

@@ -81,5 +81,5 @@ def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
 def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:
     """Return the table `shard_sizes` of a download that consists of this shard."""
     num_bytes = sum(series.num_bytes for series in wanted)
-    row = {"shard": name, "num_series": len(wanted), "num_nodules": 0, "num_bytes": num_bytes}
+    row = {"shard": name, "num_series": len(wanted), "num_bytes": num_bytes, "samples_mb": 0}
     return pd.DataFrame([row])

@@ -14,9 +14,6 @@ from quorum.core.provenance import step, without_input_digests
 from quorum.core.tables import Row, read_columns, write_table
 from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.sample import ListedSample
-from quorum.sources.disk_space import CUBE_MB
-
-_BYTES_PER_MB = 1_000_000
 
 
 @step
@@ -27,6 +24,7 @@ def plan_shards(
     out_shards: list[Path],
     out_summary: Path,
     config: ShardsConfig,
+    sample_mb: float = 0.0,
 ) -> None:
     """Assign samples to shards, the units of parallel work, and estimate each one's disk space.
 
@@ -39,6 +37,7 @@ def plan_shards(
         out_shards: Tables `listed_samples` to write, `shard00.parquet` and so on; may be empty.
         out_summary: Table `shard_sizes` to write.
         config: The number of shards.
+        sample_mb: Expected disk space of a sample that is made from such series [MB].
 
     Raises:
         InputError: If `out_shards` doesn't name one file per shard, in order.
@@ -59,7 +58,7 @@ def plan_shards(
     if series:
         bytes_by_series = dict(read_columns(series, "series_uid", "num_bytes").to_numpy())
     summary = pd.DataFrame(
-        _summarize(number, shard, bytes_by_series) for number, shard in enumerate(shards)
+        _summarize(number, shard, bytes_by_series, sample_mb) for number, shard in enumerate(shards)
     )
     if bytes_by_series:
         LOG.info(
@@ -91,14 +90,17 @@ def _require_shard_files(paths: list[Path], num_shards: int) -> None:
         )
 
 
-def _summarize(number: int, samples: list[ListedSample], bytes_by_series: Mapping[str, int]) -> Row:
+def _summarize(
+    number: int, samples: list[ListedSample], bytes_by_series: Mapping[str, int], sample_mb: float
+) -> Row:
     """Return a shard's row of the table `shard_sizes`."""
     series_uids = {series_uid for sample in samples for series_uid in sample.series_uids}
-    num_bytes = sum(bytes_by_series.get(series_uid, 0) for series_uid in series_uids)
+    mask_uids = {mask_uid for sample in samples for mask_uid in sample.mask_uids}
+    num_bytes = sum(bytes_by_series.get(uid, 0) for uid in series_uids | mask_uids)
     return {
         "shard": shard_name(number),
         "num_series": len(series_uids),
         "num_nodules": len(samples),
         "num_bytes": num_bytes,
-        "disk_mb": math.ceil(num_bytes / _BYTES_PER_MB) + math.ceil(len(samples) * CUBE_MB),
+        "samples_mb": math.ceil(len(samples) * sample_mb),
     }

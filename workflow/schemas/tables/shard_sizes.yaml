@@ -6,4 +6,4 @@ columns:
   - {name: num_series, dtype: integer, unit: null, nullable: false, meaning: series with a selected nodule}
   - {name: num_nodules, meaning: selected nodules}
   - {name: num_bytes, dtype: integer, unit: byte, nullable: false, meaning: size of its series' DICOM files}
-  - {name: disk_mb, dtype: integer, unit: MB, nullable: false, meaning: "peak disk space: DICOM files, and 1 MB per nodule for the cubes"}
+  - {name: samples_mb, dtype: integer, unit: MB, nullable: false, meaning: "expected size of the samples that are made from them; 0 if no rule supplies series"}

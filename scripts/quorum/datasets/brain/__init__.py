@@ -41,6 +41,9 @@ class BrainSource(CaseSource):
         "CC BY 4.0); Baid et al. 2021, arXiv 2107.02314 (BraTS)"
     )
     public_collection = "upenn_gbm"
+    # Not measured: a head, and four channels of 16 bits that don't compress at all.
+    typical_extent_mm = (192, 256, 192)
+    stored_bytes_per_voxel = 8
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per examination. Those of one patient stay together."""

@@ -48,6 +48,10 @@ class LidcScansConfig(SourceConfig):
     )
     sample_noun: ClassVar[str] = "scan"
     public_collection: ClassVar[str | None] = "lidc_idri"
+    # Measured: the mean box around the lungs of 19 real scans.
+    typical_extent_mm = (300, 220, 300)
+    # Measured: 1.15 for those at 2 mm, and 1.1 for two at 1 mm. The rest is a margin for noise.
+    stored_bytes_per_voxel = 1.4
 
     lungs: str | tuple[str, ...] = "*"
     """Glob pattern, or several, for the scans below the root: folders, archives or volumes.

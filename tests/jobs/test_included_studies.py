@@ -1,0 +1,71 @@
+"""The studies that a run includes: where their images come from, and what is said of them."""
+
+from pathlib import Path
+
+import pytest
+
+from quorum.jobs import launch
+from quorum.jobs.hooks import finish_run
+from quorum.jobs.launch import SnakemakeCall, run_workflow
+
+MIRROR = "https://mirror.example"
+
+
+@pytest.fixture(autouse=True)
+def empty_working_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def call_of(*settings: str, study: str | None = None) -> SnakemakeCall:
+    return SnakemakeCall.build(["--config", *settings] if settings else [], study=study)
+
+
+def sources_of(*settings: str, study: str | None = None) -> dict:
+    """Return the source of each included study, by the prefix of its rules."""
+    studies = call_of(*settings, study=study).load_study().by_rule_prefix()
+    return {prefix: each.config.source for prefix, each in studies.items() if prefix}
+
+
+def test_a_mirror_serves_needed_studies_and_those_of_papers():
+    source = f"source={{endpoint: '{MIRROR}', index: other.parquet}}"
+    sources = sources_of(source, "papers=[recipe2021]", study="from_pretrained")
+    assert list(sources) == ["needed_", "needed_needed_", "recipe2021_"]
+    assert {(each.endpoint, each.index) for each in sources.values()} == {(MIRROR, "other.parquet")}
+
+
+@pytest.mark.parametrize("kind", ["tcia", "medmnist"])
+def test_another_kind_of_server_is_not_taken_for_a_mirror_of_the_bucket(kind):
+    sources = sources_of(f"source={{kind: {kind}, endpoint: '{MIRROR}'}}", "papers=[recipe2021]")
+    assert sources["recipe2021_"].endpoint is None
+
+
+def test_a_copy_of_lidc_idri_serves_a_needed_study_on_its_nodules(tmp_path):
+    sources = sources_of(f"source={{root: {tmp_path}, volumes: v.csv}}", study="from_pretrained")
+    assert (sources["needed_"].root, sources["needed_"].volumes) == (str(tmp_path), "v.csv")
+    # The whole lungs are of six collections.
+    assert sources["needed_needed_"].series_rule == "download_images"
+
+
+def test_a_needed_study_keeps_its_own_copy(tmp_path):
+    Path("own").mkdir()
+    Path("other.yaml").write_text("pathvars: {results: other}\nsource: {kind: idc, root: own}\n")
+    sources = sources_of(f"source={{kind: idc, root: {tmp_path}}}", "needs={idc: other.yaml}")
+    assert sources["needed_"].root == "own"
+
+
+def test_the_last_lines_say_what_included_studies_left_out(monkeypatch, capsys):
+    """They do so with `quorum train`, which hides Snakemake's output, and with Snakemake alone."""
+    for study in ("pretrained_lungs", "recipe2021"):
+        tables = Path("results/studies", study, "check_samples")
+        tables.mkdir(parents=True)
+        (tables / "samples.csv").write_text("sample_id\na\nb\n")
+        (tables / "dropped.csv").write_text("sample_id\nc\n")
+    call = call_of("papers=all", study="from_pretrained")
+    monkeypatch.setattr(launch, "_run_snakemake", lambda call: 0)
+
+    assert run_workflow(call, wait_s=0) == 0
+    printed = capsys.readouterr().out
+    assert "the paper luna16 is not run: LUNA16 isn't in data/luna16" in printed
+    assert "results/studies/pretrained_lungs: 2 of 3 cases used; 1 left out" in printed
+    assert "results/studies/recipe2021: 2 of 3 cases used; 1 left out" in printed
+    assert finish_run(call.load_study()) == printed.splitlines()
