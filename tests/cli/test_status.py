@@ -72,8 +72,8 @@ def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     One training has been running since second 90.
     """
     costs = {"list_series": 30, "make_samples": 60, "train_model": 90}
-    # Without its log, the training gives no estimate of its own.
-    (folder / "train.log").unlink()
+    # With an empty log, the training gives no estimate of its own.
+    (folder / "train.log").write_text("")
     # In 100 s: 30 s of finished work and 10 s of a running training, out of 30 + 2 * 60 + 2 * 90.
     assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (330 - 40) / 40)
     # A rule without a measurement gets the mean of the others, 45 s: 240 s of work in all.
@@ -84,6 +84,14 @@ def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     assert read(folder, **costs).seconds_left(now_s=900) == pytest.approx(
         900 * (240 - done_s) / done_s
     )
+
+
+def test_a_job_in_a_clusters_queue_is_waiting_and_has_done_no_work(folder):
+    """It was submitted at second 90, but has no log yet."""
+    (folder / "train.log").unlink()
+    run = read(folder, list_series=30, make_samples=60, train_model=90)
+    assert run.seconds_left(now_s=900) == pytest.approx(900 * (330 - 30) / 30)
+    assert status_lines(run, now_s=900)[1] == "waiting: all 1, make_samples 1, train_model 2"
 
 
 def test_the_time_left_is_unknown_before_a_run_starts():

@@ -124,9 +124,10 @@ def clean(*, results: Path = Path("results")) -> None:
 def status_lines(run: RunStatus, now_s: float) -> list[str]:
     """Return a run's progress and its running and waiting jobs; errors of failed jobs come last."""
     lines = [run.progress_line(now_s)]
-    if run.jobs_in("running") and not run.has_ended:
+    if run.running_jobs() and not run.has_ended:
         lines += ["running:", *run.running_lines()]
-    started = Counter(job.rule for job in run.jobs.values())
+    started_jobs = [*run.jobs_in("done"), *run.jobs_in("failed"), *run.running_jobs()]
+    started = Counter(job.rule for job in started_jobs)
     if waiting := Counter(run.num_jobs_by_rule) - started:
         counts = ", ".join(f"{rule} {count}" for rule, count in sorted(waiting.items()))
         lines.append(f"waiting: {counts}")

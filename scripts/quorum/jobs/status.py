@@ -119,6 +119,13 @@ class RunStatus:
         """Return the jobs that are in a state."""
         return [job for job in self.jobs.values() if job.state == state]
 
+    def running_jobs(self) -> list[Job]:
+        """Return the jobs that are at work, without those that wait in a cluster's queue.
+
+        For Snakemake, a job starts when it is submitted. Its log appears when it really does.
+        """
+        return [job for job in self.jobs_in("running") if job.log.exists()]
+
     def seconds_left(self, now_s: float) -> float | None:
         """Estimate the time until the run ends [s]; None while too little is done to know.
 
@@ -126,7 +133,7 @@ class RunStatus:
         remaining work goes at the same pace as the work so far. If a running job's log announces a
         longer time, that is returned instead.
         """
-        running = self.jobs_in("running")
+        running = self.running_jobs()
         done_work_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
         for job in running:
             # A running job counts with its time so far, but never as finished.
@@ -156,7 +163,7 @@ class RunStatus:
     def running_lines(self) -> list[str]:
         """Return what each running job does, and the last line of its log."""
         lines = []
-        for job in self.jobs_in("running"):
+        for job in self.running_jobs():
             lines.append(f"  {self.descriptions.get(job.rule, '')} ({job})")
             if last_line := job.last_log_line():
                 lines.append(f"    {last_line}")
