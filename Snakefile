@@ -12,6 +12,7 @@ sys.path.insert(0, str(PROJECT / "scripts"))
 
 from quorum.core.extensions import extension_files
 from quorum.jobs.hooks import finish_run, load_study, start_run
+from quorum.jobs.included_rules import apply_profile_to_included_rules
 
 
 configfile: str(PROJECT / "config" / "config.yaml")
@@ -80,6 +81,9 @@ for extension_rules in extension_files("rules.smk"):
 
 
 include: "workflow/rules/report.smk"
+
+
+apply_profile_to_included_rules(workflow)
 
 
 onstart:

@@ -1,5 +1,6 @@
 """`quorum doctor` on described GPUs, with a scripted sinfo and a local S3 server."""
 
+import contextlib
 import os
 import shutil
 import socket
@@ -10,11 +11,13 @@ from dataclasses import replace
 
 import pytest
 from needs import ROOT
+from publisher import serve_folder
 from s3_server import PUBLIC_BUCKET, client, s3_server
 
 from quorum.cli.doctor import doctor
 from quorum.config.source import DATASETS
 from quorum.jobs import readiness
+from quorum.jobs.launch import SnakemakeCall
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.readiness import Level
 from quorum.training import devices
@@ -103,6 +106,27 @@ def test_a_timeout_of_the_bucket_is_an_error_only_for_studies_that_download(monk
         assert check_bucket(endpoint, "phantom").level == Level.WARNING
 
 
+def check_servers(study: str, endpoint: str | None = None) -> list[readiness.Check]:
+    flags = ["--config", f"source={{endpoint: '{endpoint}'}}"] if endpoint else []
+    return readiness.check_servers(SnakemakeCall.build(flags, study=study).load_study())
+
+
+def test_a_data_set_of_one_file_is_checked_at_its_own_server(tmp_path):
+    with serve_folder(tmp_path) as endpoint:
+        (missing,) = check_servers("medmnist_skin", endpoint)
+        assert missing.level == Level.ERROR
+        file_name = missing.outcome.split()[0].removeprefix(f"{endpoint}/")
+        (tmp_path / file_name).write_bytes(b"images")
+        assert [check.level for check in check_servers("medmnist_skin", endpoint)] == [Level.OK]
+
+
+def test_the_bucket_of_a_needed_study_is_needed_too(tmp_path, monkeypatch):
+    monkeypatch.setattr(readiness, "_find_server_problem", lambda url, is_listing: "no network")
+    flags = ["--config", "needs={phantom: config/lidc.yaml}"]
+    (check,) = readiness.check_servers(SnakemakeCall.build(flags).load_study())
+    assert check.level == Level.ERROR
+
+
 def four_gpu_profile(folder) -> Profile:
     """Return a profile that trains for 600 minutes with 8 GPUs on 2 nodes, so 4 per node."""
     training = {"slurm_partition": "gpu", "gpu": 8, "nodes": 2, "runtime": 600}
@@ -136,6 +160,32 @@ def test_an_unfit_partition_is_an_error_only_if_the_profile_is_used(tmp_path, gp
     assert (check.level, check.outcome) == (Level.ERROR, problem)
     assert f"correct train_model in {profile.path}" in check.remedy
     assert readiness.check_partitions(profile, is_used=False)[0].level == Level.WARNING
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cpu_limit", "gpu_limit", "level", "phrase"),
+    [
+        ("infinite", "1:00:00", "error", "train_model asks for 240 minutes"),
+        ("infinite", "8:00:00", "warning", "last retry of train_model asks for 720 minutes"),
+        ("2:00:00", "infinite", "error", "check_images with make_samples asks for 140 minutes"),
+        ("7:00:00", "12:00:00", "ok", "the partitions fit"),
+    ],
+)
+def test_the_rules_own_times_must_fit_the_partitions(
+    tmp_path, monkeypatch, capsys, cpu_limit, gpu_limit, level, phrase
+):
+    """Downloads may take 12 hours too, but they aren't submitted."""
+    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.defpath}")
+    monkeypatch.setattr(readiness, "check_servers", lambda study: [])
+    monkeypatch.setattr(devices, "inspect_machine", lambda: A100)
+    install_sinfo(tmp_path, f"cpu|up|{cpu_limit}|(null)", f"gpu|up|{gpu_limit}|gpu:1")
+    flags = ["--workflow-profile", str(SLURM_PROFILE), "--config", "seeds=[0]", "run_folds=[0]"]
+    with contextlib.suppress(SystemExit):
+        doctor(study="lidc", snakemake_flags=flags)
+    lines = capsys.readouterr().out.splitlines()
+    assert [line.split()[0] for line in lines if phrase in line] == [level], lines
+    assert (lines[-1] == "ready") == (level != "error")
 
 
 def test_the_exit_status_says_whether_this_run_would_stop(tmp_path, monkeypatch, capsys):

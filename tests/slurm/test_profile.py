@@ -17,13 +17,19 @@ from quorum.jobs.estimate import count_jobs
 from quorum.jobs.launch import SnakemakeCall
 
 
+def read_rules() -> dict[str, str]:
+    """Return the text of every rule by its name, including the extensions' rules."""
+    paths = [*ROOT.glob("workflow/rules/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
+    text = "\n".join(path.read_text() for path in paths)
+    # After the text before the first rule, names and bodies alternate.
+    start_of_rule = r"^(?:rule|checkpoint|use rule \w+ as) (\w+)(?: with)?:"
+    blocks = re.split(start_of_rule, text, flags=re.M)[1:]
+    return dict(zip(blocks[::2], blocks[1::2], strict=True))
+
+
 def read_local_rules() -> set[str]:
     """Return the rules that run on a cluster's head node."""
-    text = "\n".join(path.read_text() for path in (ROOT / "workflow" / "rules").glob("*.smk"))
-    # After the text before the first rule, names and bodies alternate.
-    blocks = re.split(r"^(?:rule|checkpoint) (\w+):", text, flags=re.M)[1:]
-    bodies = zip(blocks[::2], blocks[1::2], strict=True)
-    return {name for name, body in bodies if "localrule:" in body}
+    return {name for name, body in read_rules().items() if "localrule:" in body}
 
 
 @pytest.mark.slow
@@ -125,18 +131,61 @@ def resources_in_profile(name: str):
     return load_yaml(ROOT / "workflow" / "profiles" / name / "config.yaml")["set-resources"]
 
 
-@pytest.mark.parametrize("profile", ["slurm", "kubernetes"])
-def test_a_profile_names_the_rules_that_can_use_a_gpu(resources, profile):
-    gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
-    assert "train_model" in gpu_rules
-    assert gpu_rules <= set(resources_in_profile(profile))
+def read_gpu_rules() -> set[str]:
+    """Return the rules that have the resource `gpu`, whichever study or paper uses them."""
+    return {name for name, body in read_rules().items() if re.search(r"^ +gpu=", body, re.M)}
 
 
-def test_the_kubernetes_profile_gives_each_gpu_rule_a_manufacturer(resources):
+def test_the_slurm_profile_gives_a_gpu_to_each_rule_that_can_use_one():
+    gpu_rules = read_gpu_rules()
+    assert {"train_model", "train_paper_network", "paint_nodules"} <= gpu_rules
+    by_rule = resources_in_profile("slurm")
+    assert {rule for rule, asked in by_rule.items() if asked["gpu"] == 1} == gpu_rules
+
+
+def test_the_kubernetes_profile_gives_each_gpu_rule_a_manufacturer():
     """Kubernetes' plugin fails on rules that set `gpu` without a manufacturer, even if it is 0."""
-    gpu_rules = {rule for rule, asked in resources.items() if "gpu" in asked}
     by_rule = resources_in_profile("kubernetes")
-    assert {by_rule[rule]["gpu_manufacturer"] for rule in gpu_rules} == {"nvidia"}
+    assert {by_rule[rule]["gpu_manufacturer"] for rule in read_gpu_rules()} == {"nvidia"}
+
+
+def test_each_gpu_rule_counts_against_a_workstations_gpus():
+    rules = read_rules()
+    assert [rule for rule in read_gpu_rules() if "gpu_jobs=1" not in rules[rule]] == []
+
+
+# The study from_pretrained needs pretrained, which needs pretrained_lungs.
+LUNGS_MODELS = "results/studies/pretrained_lungs/train_model"
+LUNGS_MODEL = f"{LUNGS_MODELS}/pretrained_detection/fold0_seed0/model.pt"
+
+
+@pytest.mark.parametrize(
+    ("study", "prefix"),
+    [
+        ((LUNGS_MODEL, "--configfile", "config/from_pretrained.yaml"), "needed_needed_"),
+        pytest.param(
+            ("reproduce_papers", "--config", "papers=[recipe2021]"),
+            "recipe2021_",
+            marks=pytest.mark.slow,
+        ),
+    ],
+)
+def test_what_is_set_for_a_rule_also_holds_in_included_studies(project, study, prefix):
+    flags = ["-n", "--workflow-profile", PROFILE, "--cores", "8", *study]
+    flags += ["--set-threads", "train_model=3", "--groups", "download_images=download_{shard}"]
+    flags += ["--set-resources", "train_model:qos=long", "train_model:mem_mb=9000*attempt"]
+    flags += [f"{prefix}train_model:qos=own"]
+    result = quorum(project, "train", *flags)
+    assert result.returncode == 0, result.stdout
+    assert "gpu=0" not in result.stdout
+    training = re.search(
+        rf"^rule {prefix}train_model:.*?resources: .*?$", result.stdout, re.M | re.S
+    )
+    for part in ("gpu=1", "slurm_partition=gpu", "threads: 3", "mem_mb=9000", "qos=own"):
+        assert part in training[0]
+    # The rules of a group are indented.
+    assert f"\n    rule {prefix}make_samples:" in result.stdout
+    assert f"\n    rule {prefix}download_images:" in result.stdout
 
 
 def test_rules_request_their_measured_memory_and_time_plus_a_margin(resources):

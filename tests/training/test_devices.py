@@ -106,6 +106,11 @@ def test_other_jobs_use_the_cpu_and_say_why(choose_on, caplog, cause):
     assert cause in caplog.messages[1]
 
 
+def test_the_remedy_names_the_pinned_version():
+    assert devices.PINNED_TORCH in (ROOT / "envs" / "constraints.txt").read_text().splitlines()
+    assert devices.PINNED_TORCH in devices.GPU_REMEDY
+
+
 def test_a_laptop_gets_no_warning(choose_on, caplog):
     assert choose_on(Machine("2.13.0", toolkit=None, driver=None), "auto") == "cpu"
     assert caplog.messages == ["device: cpu (torch 2.13.0 for CPUs; no NVIDIA driver found)"]

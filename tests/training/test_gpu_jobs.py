@@ -14,6 +14,7 @@ import pytest
 import torch
 from model_factory import history_of
 from needs import ROOT
+from scored_runs import explain, predicting_positive, train_classifier
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
 from terminations import sigterm_in_validation
@@ -22,11 +23,15 @@ from workflow_copy import ON_SIMULATED_GPU
 from quorum.config.evaluation import ExplanationConfig
 from quorum.config.network import NETWORKS
 from quorum.core.errors import Preempted
+from quorum.core.tables import read_table
+from quorum.prediction.explain import check_sanity
 from quorum.steps.explain_predictions import explain_predictions
+from quorum.training.devices import CPU
 from quorum.training.hardware import Hardware
 from quorum.training.workers import map_in_workers
 
 LOADINGS = ("memory", "workers")
+METHODS = ("grad_cam", "cam", "occlusion")
 
 
 def assert_same_losses(out: Path, expected_out: Path) -> None:
@@ -116,30 +121,64 @@ def test_a_job_that_is_ended_resumes_on_the_gpu(
     assert_same_losses(tmp_path, cpu_run)
 
 
+@pytest.fixture
+def explained_on(monkeypatch) -> list[torch.device]:
+    """The device of each crop that explain_predictions has explained."""
+    used = []
+
+    def check_and_note(network, untrained, inputs, *args, **kwargs):
+        used.append(inputs.device)
+        return check_sanity(network, untrained, inputs, *args, **kwargs)
+
+    monkeypatch.setattr("quorum.steps.explain_predictions.check_sanity", check_and_note)
+    return used
+
+
+def assert_same_maps(folder: Path, expected_folder: Path) -> None:
+    with h5py.File(folder / "maps.h5") as file, h5py.File(expected_folder / "maps.h5") as expected:
+        assert expected["map"][()].any()
+        np.testing.assert_allclose(file["map"][()], expected["map"][()], atol=0.02)
+
+
 @pytest.mark.slow
-def test_a_run_is_explained_on_a_machine_with_a_gpu(
-    cohort, experiment, cpu_run, cpu_predictions, tmp_path, caplog
+def test_a_segmenter_is_explained_on_the_gpu_as_on_the_cpu(
+    cohort, experiment, cpu_run, cpu_predictions, tmp_path, explained_on
 ):
-    caplog.set_level(logging.INFO)
     predictions = Path(shutil.copy(cpu_predictions, tmp_path))
     with h5py.File(predictions, "r+") as file:
         file.attrs["threshold"] = 0.0  # so short a training may segment nothing
-    with simulated_gpu():
+
+    def explain_into(folder: Path) -> None:
         explain_predictions(
             experiment=experiment,
             model=cpu_run / "model.pt",
             predictions=predictions,
             splits=cohort.splits,
             shards=cohort.shards,
-            out_maps=tmp_path / "maps.h5",
-            out_sanity=tmp_path / "sanity.csv",
-            out_tests=tmp_path / "tests.csv",
-            out_evidence=tmp_path / "evidence.csv",
-            config=ExplanationConfig(num_nodules=1, methods=["grad_cam"], patch_vox=(8, 8, 8)),
+            out_maps=folder / "maps.h5",
+            out_sanity=folder / "sanity.csv",
+            out_tests=folder / "tests.csv",
+            out_evidence=folder / "evidence.csv",
+            config=ExplanationConfig(num_nodules=1, methods=METHODS, patch_vox=(8, 8, 8)),
         )
-    assert "maps themselves are computed on the CPU" in caplog.text
-    with h5py.File(tmp_path / "maps.h5") as file:
-        assert len(file["map"]) == 1
+
+    explain_into(tmp_path / "cpu")
+    with simulated_gpu() as gpu:
+        explain_into(tmp_path / "gpu")
+    assert explained_on == [CPU, gpu]
+    assert_same_maps(tmp_path / "gpu", tmp_path / "cpu")
+
+
+@pytest.mark.slow
+def test_a_classifier_is_explained_and_its_maps_are_tested_on_the_gpu(tmp_path, explained_on):
+    classifier = train_classifier(tmp_path)
+    model = predicting_positive(classifier.models[0], tmp_path / "model.pt")
+    explain(classifier, model, tmp_path / "cpu", METHODS)
+    with simulated_gpu() as gpu:
+        explain(classifier, model, tmp_path / "gpu", METHODS)
+    assert explained_on == [CPU, CPU, gpu, gpu]
+    assert_same_maps(tmp_path / "gpu", tmp_path / "cpu")
+    assert len(read_table(tmp_path / "gpu" / "tests.csv", "explanation_tests")) > 0
 
 
 @pytest.fixture(scope="module")

@@ -134,6 +134,7 @@ def test_loading_with_two_workers_gives_the_same_arrays(cohort, monkeypatch):
 def test_samples_may_take_half_of_the_free_memory(monkeypatch):
     """With their masks, 897 of these cubes take 1.6 GB."""
     cube_vox = (40, 80, 80)
+    monkeypatch.setattr(memory, "used_mb", lambda: 0)
     assert fits_memory(100, cube_vox, device="cpu", memory_mb=3000)
     assert not fits_memory(897, cube_vox, device="cpu", memory_mb=2000)
     # `mem_get_info` returns the GPU's free bytes, and its total, which doesn't matter here.
@@ -141,6 +142,14 @@ def test_samples_may_take_half_of_the_free_memory(monkeypatch):
     assert not fits_memory(897, cube_vox, device="cuda")
     monkeypatch.setattr(torch.cuda, "mem_get_info", lambda: (4000 * 10**6, 0))
     assert fits_memory(897, cube_vox, device="cuda")
+
+
+@pytest.mark.parametrize(("used_mb", "fits"), [(300, True), (2000, False)])
+def test_what_the_process_holds_counts_against_the_jobs_memory(monkeypatch, used_mb, fits):
+    """The samples take 1.6 GB: less than half of the job's memory."""
+    monkeypatch.setattr(memory, "device_memory", lambda _: memory.DeviceMemory(80_000, 80_000))
+    monkeypatch.setattr(memory, "used_mb", lambda: used_mb)
+    assert fits_memory(897, (40, 80, 80), device="cuda", memory_mb=3500) is fits
 
 
 @pytest.mark.parametrize(

@@ -60,6 +60,8 @@ rule train_model:
         mem_mb=per_attempt(3500),
         runtime=per_attempt(240),
         gpu=0,
+        # On a workstation, only as many such jobs run at once as it has GPUs.
+        gpu_jobs=1,
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -115,6 +117,7 @@ rule predict_samples:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(120),
         gpu=0,
+        gpu_jobs=1,
     params:
         script=script("predict_samples"),
         code=step_code("predict_samples"),
@@ -163,6 +166,7 @@ rule score_experiment:
         mem_mb=per_attempt(4000),
         runtime=per_attempt(240),
         gpu=0,
+        gpu_jobs=1,
     params:
         script=script("score_experiment"),
         code=step_code("score_experiment"),

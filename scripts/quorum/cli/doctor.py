@@ -44,9 +44,10 @@ def _run_checks(call: SnakemakeCall) -> Iterator[Check]:
     yield readiness.check_python(must_train=bool(call.flags))
     profile = call.load_profile()
     yield from readiness.check_torch(profile)
-    config = call.load_study().config
+    study = call.load_study()
+    config = study.config
     yield readiness.check_disk(call.folder / config.results, config.source.disk_budget_gb)
-    yield readiness.check_bucket(config.source)
+    yield from readiness.check_servers(study)
 
     if call.profile_location is None:
         # This run doesn't use a profile, but a later one may use the bundled one.
@@ -56,4 +57,7 @@ def _run_checks(call: SnakemakeCall) -> Iterator[Check]:
         outcome = f"not checked: there is no profile in {call.profile_location.absolute()}"
         yield Check("SLURM", outcome, Level.WARNING, "name the profile by its path")
     elif profile.uses_slurm:
-        yield from readiness.check_partitions(profile, is_used=True)
+        checks = readiness.check_partitions(profile, is_used=True)
+        if all(check.level == Level.OK for check in checks):
+            checks = readiness.check_time_limits(call, profile) or checks
+        yield from checks

@@ -36,6 +36,8 @@ class RunStarted(BaseModel):
     pid: int
     descriptions: dict[str, str]
     """What each rule does, from its docstring."""
+    warning: str | None = None
+    """What the user should know before the first job."""
 
 
 class JobsCounted(BaseModel):
@@ -83,16 +85,16 @@ Event: TypeAlias = Annotated[
 ]
 
 
-def record_run(workflow: "Workflow") -> None:
+def record_run(workflow: "Workflow", warning: str | None = None) -> None:
     """Write the events of a run from now on. Call it in the Snakefile's `onstart`."""
     os.environ[RUN_FOLDER_VARIABLE] = os.getcwd()
-    logging.getLogger("snakemake.logging").addHandler(_EventWriter(workflow))
+    logging.getLogger("snakemake.logging").addHandler(_EventWriter(workflow, warning))
 
 
 class _EventWriter(logging.Handler):
     """Turns Snakemake's log records into events."""
 
-    def __init__(self, workflow: "Workflow") -> None:
+    def __init__(self, workflow: "Workflow", warning: str | None) -> None:
         super().__init__()
         self._workflow = workflow
         self._num_jobs = 0
@@ -101,10 +103,14 @@ class _EventWriter(logging.Handler):
         descriptions = {
             rule.name: (rule.docstring or rule.name).strip(" .\n") for rule in workflow.rules
         }
-        host = socket.gethostname()
-        self._write(
-            RunStarted(time_s=time.time(), host=host, pid=os.getpid(), descriptions=descriptions)
+        started = RunStarted(
+            time_s=time.time(),
+            host=socket.gethostname(),
+            pid=os.getpid(),
+            descriptions=descriptions,
+            warning=warning,
         )
+        self._write(started)
         self._write_job_counts()
 
     def emit(self, record: logging.LogRecord) -> None:

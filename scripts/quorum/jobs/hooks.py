@@ -8,10 +8,12 @@ from typing import TYPE_CHECKING
 
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_extensions
+from quorum.core.logs import LOG
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.yaml_files import Block
 from quorum.jobs.console import outcome_lines
 from quorum.jobs.events import record_run
+from quorum.jobs.gpus import prepare_gpus
 from quorum.jobs.locks import end_on_sigterm, lock_results
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.slurm import check_slurm
@@ -55,12 +57,15 @@ def start_run(workflow: "Workflow", study: Study) -> None:
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
         check_slurm(workflow)
+        gpu_warning = prepare_gpus(workflow)
         fetch_weights(workflow, study)
         for each in study.with_needed_studies():
             lock_results(each.config.results)
             claim_results(each.config.results, each.config.source)
     end_on_sigterm()
-    record_run(workflow)
+    record_run(workflow, gpu_warning)
+    if gpu_warning:
+        LOG.warning(gpu_warning)
 
 
 def finish_run(study: Study) -> list[str]:

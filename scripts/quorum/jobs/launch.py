@@ -254,6 +254,7 @@ def _relay_signals(snakemake: subprocess.Popen[bytes]) -> list[int]:
 def _follow(snakemake: subprocess.Popen[bytes], folder: Path) -> RunStatus:
     """Show a run's progress until it has ended, and return its last status."""
     status = RunStatus(folder)
+    has_warned = False
     with contextlib.closing(open_progress()) as progress:
         while True:
             has_ended = snakemake.poll() is not None
@@ -262,6 +263,9 @@ def _follow(snakemake: subprocess.Popen[bytes], folder: Path) -> RunStatus:
             is_of_earlier_run = status.pid != snakemake.pid
             if is_of_earlier_run:
                 status = RunStatus(folder)
+            if status.warning and not has_warned:
+                print(status.warning, file=sys.stderr, flush=True)
+                has_warned = True
             progress.show(status)
             if has_ended:
                 return status

@@ -45,6 +45,11 @@ class Profile:
         """Whether it submits jobs to SLURM."""
         return self.content.get("executor") == "slurm"
 
+    @property
+    def num_retries(self) -> int:
+        """How often a failed job is submitted again."""
+        return int(self.content.get("retries", 0))
+
     def entries(self, key: str) -> list[str]:
         """Return a block as on the command line, such as `train_model:gpu=1`."""
         block = self.content.get(key) or []

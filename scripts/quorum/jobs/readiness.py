@@ -1,6 +1,7 @@
 """The checks of `quorum doctor`. None needs the extra `train`, and none changes anything."""
 
 import importlib.util
+import math
 import os
 import platform
 import shutil
@@ -13,8 +14,11 @@ from http.client import HTTPException
 from pathlib import Path
 
 from quorum.config.source import SourceConfig
+from quorum.jobs.dry_run import Request, list_requests
+from quorum.jobs.launch import SnakemakeCall
 from quorum.jobs.profiles import Profile, ResourceValues
 from quorum.jobs.slurm import Partition, read_partitions, requested_gpus
+from quorum.jobs.study import Study
 from quorum.sources.buckets import MAIN_BUCKET, url_of_bucket
 
 BUCKET_TIMEOUT_S = 5.0
@@ -23,7 +27,7 @@ BUCKET_TIMEOUT_S = 5.0
 _MIN_FREE_GB = 1.0
 # Not all of the extra `train`, but no run starts without these.
 _TRAINING_MODULES = ("snakemake", "pylidc", "idc_index_data", "requests", "lightning_fabric")
-_LISTING_START_BYTES = 1000
+_START_BYTES = 1000
 
 
 class Level(StrEnum):
@@ -125,12 +129,24 @@ def check_disk(results: Path, budget_gb: float | None) -> Check:
     return Check("disk", outcome)
 
 
+def check_servers(study: Study) -> list[Check]:
+    """Check the servers that a study and those it includes download from; if none, the bucket."""
+    checks = []
+    for each in study.with_needed_studies():
+        source = each.config.source
+        if source.download and not source.root:
+            checks.append(_check_file(source.download.url))
+        elif source.series_rule == "download_images":
+            checks.append(check_bucket(source))
+    return list(dict.fromkeys(checks)) or [check_bucket(study.config.source)]
+
+
 def check_bucket(source: SourceConfig) -> Check:
     """Check that the Imaging Data Commons' bucket, or the study's mirror of it, can be listed."""
     if source.kind == "tcia":
         return Check("bucket", "not checked: this study downloads from TCIA")
     url = url_of_bucket(MAIN_BUCKET, source.endpoint)
-    problem = _find_listing_problem(url)
+    problem = _find_server_problem(f"{url}?list-type=2&max-keys=1", is_listing=True)
     if problem is None:
         return Check("bucket", f"{url} answers")
     is_needed = source.series_rule == "download_images"
@@ -175,6 +191,54 @@ def check_partitions(profile: Profile, *, is_used: bool) -> list[Check]:
         )
         for problem, rules in rules_by_problem.items()
     ]
+
+
+def check_time_limits(call: SnakemakeCall, profile: Profile) -> list[Check]:
+    """Return a check for each time limit that is too short for a run's jobs, or for their retries.
+
+    SLURM queues such a job forever. The rules have times of their own, so dry runs are asked.
+    """
+    partitions = read_partitions()
+    if all(math.isinf(partition.max_runtime_min) for partition in partitions.values()):
+        return []
+    for attempt in sorted({1, 1 + profile.num_retries}):
+        requests = list_requests(call, attempt)
+        if requests is None:
+            remedy = "run `quorum plan` with the same flags, and correct its error"
+            outcome = "the jobs' times are not checked, because a dry run fails"
+            return [Check("SLURM", outcome, Level.WARNING, remedy)]
+        checks = [_check_time(request, attempt, partitions, profile) for request in requests]
+        if faults := [check for check in checks if check is not None]:
+            return faults
+    return []
+
+
+def _check_time(
+    request: Request, attempt: int, partitions: dict[str, Partition], profile: Profile
+) -> Check | None:
+    """Return the fault if a job asks for more time than its partitions allow. Retries only warn."""
+    named = [partitions[name] for name in request.partition.split(",") if name in partitions]
+    limit_min = max((partition.max_runtime_min for partition in named), default=math.inf)
+    if request.runtime_min <= limit_min:
+        return None
+    rules = " with ".join(request.rules)
+    job = rules if attempt == 1 else f"the last retry of {rules}"
+    return Check(
+        "SLURM",
+        f"{job} asks for {request.runtime_min} minutes, "
+        f"but the partition {request.partition} allows {limit_min:g}",
+        _level(stops_run=attempt == 1),
+        f"set a shorter `runtime` or another partition under set-resources in {profile.path}",
+    )
+
+
+def _check_file(url: str) -> Check:
+    """Check that the download of a data set's one file starts."""
+    problem = _find_server_problem(url, is_listing=False)
+    if problem is None:
+        return Check("server", f"{url} answers")
+    remedy = "check the network and HTTPS_PROXY, or name a copy in source.root"
+    return Check("server", f"{url} can't be downloaded ({problem})", Level.ERROR, remedy)
 
 
 def _check_apple_gpu(problem: str | None, requested: str) -> Check:
@@ -231,8 +295,8 @@ def _find_partition_problem(
     return ", and ".join(problems)
 
 
-def _find_listing_problem(url: str) -> str | None:
-    """Try to list one object of a bucket; return why that fails, or None if it works.
+def _find_server_problem(url: str, *, is_listing: bool) -> str | None:
+    """Read the start of a file or of a bucket's listing; return why that fails, or None.
 
     The request runs in a thread that we stop waiting for after `BUCKET_TIMEOUT_S`, because a
     socket's own timeout doesn't cover the DNS lookup.
@@ -242,9 +306,10 @@ def _find_listing_problem(url: str) -> str | None:
 
     def ask() -> None:
         try:
-            with urllib.request.urlopen(f"{url}?list-type=2&max-keys=1") as response:
-                is_listing = b"ListBucketResult" in response.read(_LISTING_START_BYTES)
-            outcomes.append(None if is_listing else "the answer is no listing")
+            with urllib.request.urlopen(url) as response:
+                start = response.read(_START_BYTES)
+            is_wrong = is_listing and b"ListBucketResult" not in start
+            outcomes.append("the answer is no listing" if is_wrong else None)
         except (OSError, HTTPException, ValueError) as error:
             outcomes.append(str(getattr(error, "reason", error)))
 

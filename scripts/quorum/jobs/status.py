@@ -88,6 +88,8 @@ class RunStatus:
     has_ended: bool = False
     descriptions: dict[str, str] = field(default_factory=dict)
     """What each rule does."""
+    warning: str | None = None
+    """What the user should know before the first job."""
     num_jobs_by_rule: dict[str, int] = field(default_factory=dict)
     jobs: dict[int, Job] = field(default_factory=dict)
     """The jobs that have been started, by Snakemake's ID."""
@@ -176,6 +178,7 @@ class RunStatus:
                 self.pid = event.pid
                 self.started_s = event.time_s
                 self.descriptions = event.descriptions
+                self.warning = event.warning
             case JobsCounted():
                 self.num_jobs_by_rule = event.num_jobs
             case JobStarted():

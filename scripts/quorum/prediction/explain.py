@@ -9,8 +9,9 @@ segmented. A classifier's logit is the mean of its map over the crop.
     occlusion  the decrease of that logit when a patch is replaced by its mean (MONAI)
     intrinsic  the map of a classifier that is interpretable by design; see `HasIntrinsicMap`
 
-Throughout, `inputs` are one crop, float32 (1, channels, z, y, x). `mask` is the trained network's
-segmentation in it, which isn't empty. A map is float32 (z, y, x), and never negative.
+Throughout, `inputs` are one crop, float32 (1, channels, z, y, x) on the network's device. `mask` is
+the trained network's segmentation in it, which isn't empty. A map is float32 (z, y, x), and never
+negative.
 
 Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74); Zhou 2016 (doi 10.1109/CVPR.2016.319); Zeiler
 2014 (doi 10.1007/978-3-319-10590-1_53); for segmentation, Vinogradova 2020 (doi
@@ -182,8 +183,10 @@ def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray 
     explain = GradCAM(
         pooled, f"network.{layer}", upsampler=_upsampler, postprocessing=lambda values: values
     )
-    heat_maps: Tensor = explain(inputs, class_idx=0)
-    return heat_maps[0, 0].detach().numpy()
+    # cuDNN has no gradients for a recurrent layer in evaluation mode.
+    with torch.backends.cudnn.flags(enabled=False):
+        heat_maps: Tensor = explain(inputs, class_idx=0)
+    return heat_maps[0, 0].numpy(force=True)
 
 
 def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
@@ -205,7 +208,7 @@ def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
     weights = head.weight.detach()[outputs].flatten(1)
     # o: output, c: channel, b: batch.
     by_head = torch.einsum("oc,bc...->bo...", weights, features)[0]
-    return by_head.mean(0).clamp(min=0).reshape(inputs.shape[2:]).numpy()
+    return by_head.mean(0).clamp(min=0).reshape(inputs.shape[2:]).numpy(force=True)
 
 
 def occlusion(
@@ -226,8 +229,9 @@ def occlusion(
 
     pooled = PooledLogit(network, mask)
     box = occlusion_box(mask, patch_vox)
+    # MONAI replaces the patches on the CPU: it keeps their places in its own kind of tensor.
     explain = OcclusionSensitivity(
-        pooled,
+        _CalledFromCpu(pooled, inputs.device),
         mask_size=np.minimum(patch_vox, mask.shape).tolist(),
         n_batch=_OCCLUSION_BATCH_SIZE,
         verbose=False,
@@ -238,7 +242,7 @@ def occlusion(
     bounds = [bound for side in box for bound in (side.start, side.stop)]
     with torch.no_grad():
         logit = float(pooled(inputs))
-        occluded_logits, _ = explain(inputs, b_box=bounds)
+        occluded_logits, _ = explain(inputs.cpu(), b_box=bounds)
     decrease = np.zeros(mask.shape, np.float32)
     decrease[box] = logit - occluded_logits[0, 0].numpy()
     return np.maximum(decrease, 0)
@@ -291,6 +295,20 @@ def rank_correlation(first: FloatArray, second: FloatArray) -> float:
     return float(stats.spearmanr(first.ravel(), second.ravel()).statistic)
 
 
+class _CalledFromCpu(nn.Module):
+    """A network in evaluation mode on a device, whose inputs and outputs are on the CPU."""
+
+    def __init__(self, network: nn.Module, device: torch.device) -> None:
+        super().__init__()
+        self.network = network
+        self.device = device
+        self.eval()
+
+    def forward(self, inputs: Tensor) -> Tensor:
+        outputs: Tensor = self.network(inputs.to(self.device))
+        return outputs.cpu()
+
+
 class _ConvolutionCall(NamedTuple):
     layer: nn.Conv2d | nn.Conv3d
     input: Tensor
@@ -329,7 +347,7 @@ def _intrinsic_map(network: nn.Module, inputs: Tensor) -> FloatArray | None:
     if not isinstance(classifier, HasIntrinsicMap):
         return None
     with torch.no_grad():
-        return resize_to(classifier.intrinsic_map(inputs), inputs.shape[2:])[0, 0].numpy()
+        return resize_to(classifier.intrinsic_map(inputs), inputs.shape[2:])[0, 0].numpy(force=True)
 
 
 def _upsampler(shape_vox: Sequence[int]) -> Callable[[Tensor], Tensor]:

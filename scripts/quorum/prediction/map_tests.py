@@ -131,8 +131,9 @@ def _deletion_and_insertion(
     ranks = np.empty(priority.size, int)
     highest_first = np.argsort(-priority, axis=None, kind="stable")
     ranks[highest_first] = np.arange(priority.size)  # each voxel's place in that order
-    voxel_ranks = torch.from_numpy(ranks.reshape(priority.shape))
-    blurred = torch.from_numpy(ndimage.gaussian_filter(inputs.numpy(), BLUR_VOX, axes=(2, 3, 4)))
+    voxel_ranks = torch.from_numpy(ranks.reshape(priority.shape)).to(inputs.device)
+    blurred_values = ndimage.gaussian_filter(inputs.numpy(force=True), BLUR_VOX, axes=(2, 3, 4))
+    blurred = torch.from_numpy(blurred_values).to(inputs.device)
     deletion = _mean_probability(predict, inputs, blurred, voxel_ranks)
     insertion = _mean_probability(predict, blurred, inputs, voxel_ranks)
     return deletion, insertion
@@ -144,7 +145,7 @@ def _mean_probability(predict: _Classifier, start: Tensor, end: Tensor, ranks: T
     The crops are (1, channel, z, y, x). `ranks` (z, y, x) is the order in which voxels change.
     """
     probabilities = []
-    num_changed_by_step = torch.linspace(0, ranks.numel(), NUM_STEPS + 1)
+    num_changed_by_step = torch.linspace(0, ranks.numel(), NUM_STEPS + 1).to(ranks.device)
     for num_changed in num_changed_by_step.split(_BATCH_SIZE):
         is_changed = ranks < num_changed[:, None, None, None]  # (step, z, y, x)
         with torch.no_grad():

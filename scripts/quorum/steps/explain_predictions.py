@@ -31,7 +31,7 @@ from quorum.samples.reader_masks import paste
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.training.added_inputs import add_clinical, add_positions
 from quorum.training.batches import plain_draw
-from quorum.training.devices import CPU, choose_device
+from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel, load_models
 from quorum.training.store import load_store
 from quorum.training.task import AnyTask
@@ -98,8 +98,6 @@ def explain_predictions(
         raise InputError(what, "a network", "explain another experiment")
     add_positions(samples, planned.settings, slices)
     add_clinical(samples, trained.run.clinical)
-    if choose_device() != CPU:
-        LOG.info("the heat maps themselves are computed on the CPU")
 
     task = trained.create_task()
     # A segmenter's predictions come from its file; a classifier is run here.
@@ -108,7 +106,7 @@ def explain_predictions(
     else:
         parts = read_table(splits, "splits")
         targets, num_left_out = _positive_nodules(trained, task, samples, parts, config)
-    explainer = _Explainer(trained, task, samples, config)
+    explainer = _Explainer(trained, task, samples, config, choose_device())
     results = [explainer.explain(target) for target in progress(targets, "nodules")]
 
     _write_maps(out_maps, results, trained, samples, config)
@@ -220,19 +218,26 @@ def _run_label(experiment: str, fold: int, seed: int) -> str:
 
 
 class _Explainer:
-    """Explains the predictions of one model, nodule by nodule, on the CPU."""
+    """Explains the predictions of one model, nodule by nodule."""
 
     def __init__(
-        self, model: TrainedModel, task: AnyTask, samples: SampleSet, config: ExplanationConfig
+        self,
+        model: TrainedModel,
+        task: AnyTask,
+        samples: SampleSet,
+        config: ExplanationConfig,
+        device: torch.device,
     ) -> None:
         self._model = model
         self._samples = samples
         self._config = config
+        self._device = device
         # Whole crops, cut as the task cuts them to train.
         self._task = task.with_settings(training_crop_vox=None)
-        self._network = model.load_network()
+        self._network = model.load_network(device)
         # Random weights for the sanity check; their seed differs from that of the training.
-        self._untrained = task.build_network(model.run.seed + config.seed + 1).eval()
+        untrained = task.build_network(model.run.seed + config.seed + 1, device.type)
+        self._untrained = untrained.to(device).eval()
 
     def explain(self, target: _Target) -> _Explanation:
         """Return a prediction's heat maps, their sanity check, and a classifier's tests."""
@@ -281,7 +286,7 @@ class _Explainer:
         task = self._task
         store = load_store(self._samples, [index], arrays=task.arrays, columns=task.columns)
         inputs: Tensor = task.make_batch(store, plain_draw([0], [start.tolist()])).inputs
-        return inputs
+        return inputs.to(self._device)
 
     def _test_maps(
         self, network: nn.Module, inputs: Tensor, maps: HeatMaps, target: _Target

@@ -26,7 +26,11 @@ CPU = torch.device("cpu")
 GPU = torch.device("cuda")
 APPLE_GPU = torch.device("mps")
 INSTALL_GUIDE = "https://pytorch.org/get-started/locally/"
-GPU_REMEDY = f"install a build of torch that fits the GPU and its driver ({INSTALL_GUIDE})"
+PINNED_TORCH = "torch==2.13.0"
+GPU_REMEDY = (
+    f"uninstall torch, and install {PINNED_TORCH} in a build that fits the GPU and its driver "
+    f"({INSTALL_GUIDE})"
+)
 DEVICE_CHOICES = ("auto", "cpu", "cuda", "mps")
 
 _LOG = logging.getLogger("quorum")

@@ -39,7 +39,8 @@ from quorum.training.store import (
 from quorum.training.task import AnyTask
 from quorum.training.trial_steps import find_batch_size
 
-_USE_SMALLER_BATCHES = (
+_USE_LESS_MEMORY = (
+    "if other jobs share that memory, run fewer at once (--resources gpu_jobs=1); otherwise, "
     "reduce train_model.batch_size and increase accumulate_batches accordingly; the same command "
     "with --find-batch-size True finds a size that fits"
 )
@@ -129,7 +130,7 @@ def train(
 
     batch = f"{settings.batch_size} crops of {list(settings.train_crop_vox)}"
     when = f"in a run of {settings.network.name} on {batch}"
-    with explaining_out_of_memory(device, when, _USE_SMALLER_BATCHES), explaining_lost_processes():
+    with explaining_out_of_memory(device, when, _USE_LESS_MEMORY), explaining_lost_processes():
         trainer.fit(workers=hardware.threads, tensorboard=folders.tensorboard)
         if not group.is_main:
             return None

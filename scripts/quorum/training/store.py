@@ -272,14 +272,16 @@ def fits_memory(
         num_samples: Number of samples to load.
         shape_vox: Size of a sample, (z, y, x).
         device: Type of the device that they are moved to.
-        memory_mb: The job's limit on the host's memory, if it has one.
+        memory_mb: The job's limit on the host's memory, if it has one. What its processes already
+            hold counts against it.
         num_processes: The job's processes on this host; each loads all samples.
         bytes_per_vox: Size of a voxel in all arrays together.
     """
+    # The device is asked first: that starts CUDA, which takes some of the host's memory.
+    device_mb = memory.device_memory(device).free_mb
     host_mb = memory.device_memory("cpu").free_mb
     if memory_mb:
-        host_mb = min(host_mb, memory_mb)
-    device_mb = memory.device_memory(device).free_mb
+        host_mb = min(host_mb, memory_mb - num_processes * memory.used_mb())
     available_mb = min(host_mb / num_processes, device_mb)
     needed_mb = num_samples * math.prod(shape_vox) * bytes_per_vox / memory.MEGABYTE
     return needed_mb <= _MEMORY_SHARE * available_mb

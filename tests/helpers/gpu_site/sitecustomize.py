@@ -2,7 +2,7 @@
 
 Only scripts with QUORUM_DEVICE=cuda get one: on a cluster, those that ask for a GPU. The simulation
 starts when they import the module that chooses the device, so that other jobs don't load torch.
-SIMULATED_GPU_MB sets its free memory.
+The probe at a run's start gets one too. SIMULATED_GPU_MB sets the GPU's free memory.
 """
 
 import contextlib
@@ -42,5 +42,6 @@ class SimulatingFinder:
 
 
 _is_script = len(sys.orig_argv) > 1 and sys.orig_argv[1].endswith(".py")
-if _is_script and os.environ.get("QUORUM_DEVICE") == "cuda":
+_is_probe = sys.orig_argv[1:] == ["-m", "quorum.jobs.gpu_probe"]
+if (_is_script or _is_probe) and os.environ.get("QUORUM_DEVICE") == "cuda":
     sys.meta_path.insert(0, SimulatingFinder())

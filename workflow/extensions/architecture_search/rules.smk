@@ -26,12 +26,15 @@ rule search_skips:
     resources:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(240),
+        gpu=0,
+        gpu_jobs=1,
     params:
         script=script("search_skips", Path(workflow.snakefile).parent),
         code=code_digest("quorum_architecture_search.steps.search_skips"),
+        python=python,
         flags=as_flags(SEARCH_SKIPS, num_folds=CONFIG.split_patients.num_folds),
     shell:
-        "python {params.script:q}"
+        "{params.python} {params.script:q}"
         " --experiment {input.experiment:q}"
         " --splits {input.splits:q}"
         " --shards {input.shards:q}"

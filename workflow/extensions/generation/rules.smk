@@ -21,6 +21,7 @@ rule paint_nodules:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(60),
         gpu=0,
+        gpu_jobs=1,
     params:
         script=script("paint_nodules", Path(workflow.snakefile).parent),
         code=code_digest("quorum_generation.steps.paint_nodules"),

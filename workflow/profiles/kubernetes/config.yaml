@@ -47,6 +47,16 @@ set-resources:
   train_nnunet:
     gpu_manufacturer: nvidia
     # gpu: 1
+  # The extensions' rules.
+  infer_membership:
+    gpu_manufacturer: nvidia
+    # gpu: 1
+  paint_nodules:
+    gpu_manufacturer: nvidia
+    # gpu: 1
+  search_skips:
+    gpu_manufacturer: nvidia
+    # gpu: 1
 
 # Restart preempted pods, with more memory and time.
 retries: 2

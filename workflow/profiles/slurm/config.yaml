@@ -12,10 +12,11 @@ default-resources:
   # The quality of service, if your site requires one.
   # qos: normal
 
-# Rules that can use a GPU.
+# Rules that can use a GPU. What this file sets for `train_model` also holds for `needed_train_model`
+# and `luna16_train_model`, the rules of included studies; and so for every rule.
 set-resources:
   # Training: partition and GPUs. For a cluster without GPUs: `gpu: 0` and a CPU partition.
-  train_model: &training
+  train_model:
     slurm_partition: gpu
     gpu: 1
     # Memory [MB] and time [min], instead of the rule's. `attempt` is 1, then 2 for the first retry.
@@ -32,34 +33,24 @@ set-resources:
     # tasks: 8
     # tasks_per_gpu: 1
   # Prediction: minutes on one GPU, with the same options.
-  predict_samples: &prediction
+  predict_samples: &one_gpu
     slurm_partition: gpu
     gpu: 1
   # The same for other tasks than segmentation: a detector needs hours of CPU for 1,000 scans.
-  score_experiment:
-    slurm_partition: gpu
-    gpu: 1
-  # nnU-Net, if enabled: hours on one GPU.
-  train_nnunet:
-    slurm_partition: gpu
-    gpu: 1
-  # Papers that train a network: minutes to a day on one GPU. The others ask for none.
-  train_paper_network:
-    slurm_partition: gpu
-    gpu: 1
-  # The same rules in a study that this one `needs`.
-  needed_train_model: *training
-  needed_predict_samples: *prediction
-  needed_score_experiment: *prediction
-  # And in the studies that papers name.
-  luna16_train_model: *training
-  luna16_score_experiment: *prediction
-  recipe2021_train_model: *training
-  recipe2021_predict_samples: *prediction
+  score_experiment: *one_gpu
   # Models that were trained elsewhere.
-  score_external_model: *prediction
-  # A cohort's scans are read on CPUs. To read them on GPUs:
-  # read_scans: *prediction
+  score_external_model: *one_gpu
+  # nnU-Net, if enabled: hours on one GPU.
+  train_nnunet: *one_gpu
+  # Papers that train a network: minutes to a day on one GPU. The others ask for none.
+  train_paper_network: *one_gpu
+  # The extensions' rules.
+  infer_membership: *one_gpu
+  paint_nodules: *one_gpu
+  search_skips: *one_gpu
+  # Heat maps and a cohort's scans take CPUs. To give them GPUs:
+  # explain_predictions: *one_gpu
+  # read_scans: *one_gpu
   # For downloads on a transfer partition; see `groups` below.
   # download_images:
   #   slurm_partition: transfer

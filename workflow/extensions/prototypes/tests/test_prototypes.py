@@ -5,6 +5,7 @@ import pytest
 import torch
 from model_factory import tiny_task
 from scored_runs import CROP, explain, make_sized_cohort, predicting_positive, train_runs
+from simulated_gpu import simulated_gpu
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -99,6 +100,15 @@ def test_an_explanation_lists_each_prototypes_contribution(runs, explained):
     assert set(evidence["training_sample_id"]) == set(prototypes)
     products = evidence["similarity"] * evidence["weight"]
     assert np.allclose(products, evidence["contribution"], atol=1e-6)
+
+
+@pytest.mark.slow
+def test_a_gpu_lists_the_same_contributions(runs, explained, tmp_path):
+    with simulated_gpu():
+        explain(runs, explained / "model.pt", tmp_path, methods=("intrinsic", "grad_cam"))
+    on_gpu = read_table(tmp_path / "evidence.csv", "prototype_evidence")
+    on_cpu = read_table(explained / "evidence.csv", "prototype_evidence")
+    assert np.allclose(on_gpu["contribution"], on_cpu["contribution"], atol=1e-4)
 
 
 def test_the_report_shows_the_prototypes(explained):
