@@ -17,14 +17,13 @@ select_nodules:
 plan_shards:
   num_shards: 32
 
-# Soft targets raised the validation Dice by 0.011 in sample.yaml. The recipe without them is the
-# experiment unet3d_original. Rotation, scaling, blur, low resolution and gamma are off, because it is
-# not yet measured which of them help: augmentations.yaml does that.
+# Targets and augmentation are those of sample.yaml, where soft targets raised the validation Dice by
+# 0.011. The earlier recipe is the experiment unet3d_original. Rotation, scaling, blur, low resolution
+# and gamma are off, because it is not yet measured which of them help: augmentations.yaml does that.
 train_model:
   network: {num_res_units: 2, name: unet3d, channels: [32, 64, 128, 256], norm: instance}
   target: soft
   training_crop_vox: null
-  intensity: {max_shift_hu: 0.0, max_scale: 0.0, noise_hu: 0.0}
   batch_size: 8
   max_steps: 20000
   validate_every_steps: 500

@@ -8,8 +8,8 @@ For whole jobs, see `workflow_copy.ON_SIMULATED_GPU`.
 The rules: no operation mixes devices, no tensor becomes a NumPy array without `.cpu()`, and a
 forked process can't use the GPU. It also keeps one of Apple's: there is no float64. The tensors
 claim the device `meta`, because a CPU build of torch can't run autograd on `cuda`. Not simulated:
-a GPU's kernels and rounding, bf16, pinned memory, torch.compile, running out of memory, and several
-GPUs.
+a GPU's kernels and rounding, autocast, pinned memory, torch.compile, running out of memory, and
+several GPUs.
 """
 
 import contextlib
@@ -140,6 +140,12 @@ def _refuse_mixed_devices(operation, args: tuple[object, ...], kwargs: dict[str,
         raise RuntimeError(f"Expected tensors on the same device (simulated): {operation}")
 
 
+def _convolve_in_bf16(*args: Any) -> torch.Tensor:
+    """Return `aten.convolution` of CPU tensors, computed in bf16, in the type of its input."""
+    rounded = tree_map_only(torch.Tensor, torch.Tensor.bfloat16, args)
+    return _aten.convolution(*rounded).to(args[0].dtype)
+
+
 def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> Any:
     """Run an operation on the CPU, and put its results where CUDA would."""
     inputs = _tensors_in((args, kwargs))
@@ -157,6 +163,8 @@ def _compute(operation, args: tuple[object, ...], kwargs: dict[str, object]) -> 
     args, kwargs = tree_map_only(GpuTensor, lambda tensor: tensor.on_host, (args, kwargs))
     if target is not None:
         kwargs["device"] = devices.CPU
+    if operation is _aten.convolution.default and _Dispatcher.convolves_in_bf16:
+        return GpuTensor(_convolve_in_bf16(*args))
     results = operation(*args, **kwargs)
     if target == devices.CPU:
         return results
@@ -176,6 +184,7 @@ class _Dispatcher(TorchDispatchMode):
     """Catches the operations that create a tensor on the GPU, or move one there."""
 
     owner_pid = os.getpid()
+    convolves_in_bf16 = False
 
     def __torch_dispatch__(self, operation, types, args=(), kwargs=None):
         return _compute(operation, args, kwargs or {})
@@ -205,11 +214,15 @@ def _without_gradients(mode: bool = True) -> Any:
 
 
 @contextlib.contextmanager
-def simulated_gpu(memory_mb: int = MEMORY_MB) -> Iterator[torch.device]:
+def simulated_gpu(
+    memory_mb: int = MEMORY_MB, *, convolves_in_bf16: bool = False
+) -> Iterator[torch.device]:
     """Give this process a GPU, which Quorum then chooses as it would a real one.
 
     Args:
         memory_mb: Free memory that the GPU reports, in MiB.
+        convolves_in_bf16: Whether convolutions round to bf16, as on tensor cores. On a CPU that has
+            bf16, a large network then takes a third of the time.
 
     Yields:
         The device.
@@ -229,6 +242,7 @@ def simulated_gpu(memory_mb: int = MEMORY_MB) -> Iterator[torch.device]:
         for name, replacement in replacements.items():
             stack.enter_context(mock.patch(name, replacement))
         stack.enter_context(mock.patch.object(_Dispatcher, "owner_pid", os.getpid()))
+        stack.enter_context(mock.patch.object(_Dispatcher, "convolves_in_bf16", convolves_in_bf16))
         stack.enter_context(warnings.catch_warnings())
         warnings.filterwarnings("ignore", message=".*copying from a non-meta parameter")
         # The choice of device is cached, so it is forgotten now and again at the end.

@@ -1,9 +1,9 @@
 """Rehearse config/lidc.yaml as it would run on a cluster: `make rehearsal`.
 
 All 559 series are simulated, small, and served by a local S3 server. The study runs in
-conda-forge's Python, through a real SLURM whose node has a simulated GPU and reaches nothing but
-its controller. Halfway through the shards, the run is killed and started again. Only the number of
-steps and the disk budget differ from the study's own settings.
+conda-forge's Python, through a real SLURM whose two nodes have a simulated GPU each and reach
+nothing but their controller. Halfway through the shards, the run is killed and started again. Only
+the number of steps and the disk budget differ from the study's own settings.
 
 It needs Linux, root, and micromamba, mamba or conda. The networks learn nothing, so the report's
 numbers mean nothing. `--patients 12` is a short trial, with four shards and one run per experiment.
@@ -32,12 +32,13 @@ from s3_server import s3_server
 from simulated_series import AnnotatedSeries, write_simulated_series
 from slurm_cluster import MARK, Cluster, free_port, missing_reason, start_cluster
 from slurm_runs import PROFILE, QUICK, WITHOUT_ACCOUNTING, wait_until_idle
-from workflow_copy import ON_SIMULATED_GPU, ROOT, copy_project, failed_logs
+from workflow_copy import ON_SIMULATED_GPU, ROOT, change, copy_project, failed_logs
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.images.contours import contours_by_annotation
 from quorum.sources.disk_space import CUBE_MB
+from quorum.training.precision import has_fast_bf16
 
 LIMIT_MINUTES = 90
 NUM_SERIES = 559
@@ -48,6 +49,8 @@ STUDY = load_yaml(ROOT / "config" / "lidc.yaml")
 # Where a run keeps its images and their cubes: what `disk_budget_gb` limits.
 BUDGETED_FOLDERS = (".partial", "download_images", "make_samples")
 POLL_EVERY_S = 0.2
+NUM_NODES = 2
+GPU_RULES = ("train_model", "predict_samples", "explain_predictions")
 
 
 class Cohort(NamedTuple):
@@ -82,6 +85,7 @@ class Rehearsal:
         return inherited | {
             "PATH": f"{self.python.parent}{os.pathsep}{os.environ['PATH']}",
             "PYTHONPATH": os.pathsep.join(import_folders),
+            "SIMULATED_GPU_BF16": str(int(has_fast_bf16("cpu"))),
         }
 
     def start(self, *flags: str) -> subprocess.Popen:
@@ -210,7 +214,7 @@ def check_results(rehearsal: Rehearsal, cohort: Cohort) -> dict[str, bool]:
     results = rehearsal.results
     samples = read_table(results / "check_samples/samples.csv", "samples")
     report = (results / "write_report/index.html").read_text()
-    logs = [*results.glob("logs/train_model/*/*.log"), *results.glob("logs/predict_samples/*/*")]
+    logs = [log for rule in GPU_RULES for log in results.glob(f"logs/{rule}/*/*.log")]
     on_gpu = [log for log in logs if "device: cuda (simulated GPU" in log.read_text()]
     num_nodules = cohort.num_nodules
     peak = f"{rehearsal.peak_gb:.3f} GB at their peak, of {cohort.budget_gb:.3f} GB"
@@ -229,6 +233,9 @@ def rehearse(folder: Path, num_patients: int | None) -> dict[str, bool]:
     if num_patients:
         settings = settings | SHORT_TRIAL | {"select_nodules": {"num_patients": num_patients}}
     project = copy_project(folder / "project")
+    # As a site may choose, so that explaining meets the GPU too.
+    on_gpu = {"explain_predictions": {"slurm_partition": "gpu", "gpu": 1}}
+    change(project / PROFILE / "config.yaml", {"set-resources": on_gpu})
     rehearsal = Rehearsal(project, install_conda_python(folder / "conda"), settings)
     cohort = simulate_cohort(list_annotated_series(rehearsal), folder / "series")
     index = folder / "index.parquet"
@@ -237,7 +244,7 @@ def rehearse(folder: Path, num_patients: int | None) -> dict[str, bool]:
     flags = ["--workflow-profile", PROFILE, *QUICK, *WITHOUT_ACCOUNTING]
     with (
         s3_server(free_port()) as endpoint,
-        start_cluster(folder / MARK, is_offline=True) as cluster,
+        start_cluster(folder / MARK, NUM_NODES, is_offline=True) as cluster,
     ):
         stand_ins.move_to_server(endpoint, cohort.folders)
         source = {"endpoint": endpoint, "index": str(index), "disk_budget_gb": cohort.budget_gb}

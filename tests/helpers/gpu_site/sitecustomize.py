@@ -2,7 +2,8 @@
 
 Only scripts with QUORUM_DEVICE=cuda get one: on a cluster, those that ask for a GPU. The simulation
 starts when they import the module that chooses the device, so that other jobs don't load torch.
-The probe at a run's start gets one too. SIMULATED_GPU_MB sets the GPU's free memory.
+The probe at a run's start gets one too. SIMULATED_GPU_MB sets the GPU's free memory, and
+SIMULATED_GPU_BF16=1 makes its convolutions coarser and faster.
 """
 
 import contextlib
@@ -19,7 +20,9 @@ def start_simulation():
     sys.path.append(str(Path(__file__).resolve().parent.parent))
     from simulated_gpu import MEMORY_MB, simulated_gpu
 
-    _open_contexts.enter_context(simulated_gpu(int(os.environ.get("SIMULATED_GPU_MB", MEMORY_MB))))
+    memory_mb = int(os.environ.get("SIMULATED_GPU_MB", MEMORY_MB))
+    convolves_in_bf16 = os.environ.get("SIMULATED_GPU_BF16") == "1"
+    _open_contexts.enter_context(simulated_gpu(memory_mb, convolves_in_bf16=convolves_in_bf16))
 
 
 class SimulatingFinder:
