@@ -43,6 +43,7 @@ train_model:
   has_validation_fold: false
   max_steps: 30000
 
-experiments: [pretrained_detection, pretrained_masses]
+# The report leads with the last.
+experiments: [pretrained_masses, pretrained_detection]
 run_folds: [0, 1, 2]
 final_models: [pretrained_detection, pretrained_masses]

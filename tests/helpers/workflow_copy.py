@@ -8,7 +8,9 @@ from pathlib import Path
 
 import yaml
 
+from quorum.config.experiment import experiment_paths
 from quorum.core.yaml_files import Block, load_yaml, merge
+from quorum.jobs.launch import study_paths
 
 ROOT = Path(__file__).resolve().parents[2]
 PARTS = ("Snakefile", "Makefile", "config", "envs", "scripts", "workflow")
@@ -55,6 +57,16 @@ def copy_project(folder: Path) -> Path:
         else:
             shutil.copy2(ROOT / part, folder / part)
     return folder
+
+
+def study_file(project: Path, name: str) -> Path:
+    """Return a study's configuration in a copy of the project."""
+    return project / study_paths()[name].relative_to(ROOT)
+
+
+def experiment_file(project: Path, name: str) -> Path:
+    """Return an experiment's file in a copy of the project."""
+    return project / experiment_paths()[name].relative_to(ROOT)
 
 
 def environment_of(variables: dict[str, str]) -> dict[str, str]:
@@ -128,6 +140,11 @@ def assert_trained_on_gpu(results: Path):
     assert logs, f"{results} has no log of a training"
     for log in logs:
         assert "device: cuda (simulated GPU" in log.read_text(), log
+
+
+def report_text(results: Path) -> str:
+    """Return the HTML of all pages of a study's report."""
+    return "".join(page.read_text() for page in results.glob("write_report/*.html"))
 
 
 def run_tiny(folder: Path):

@@ -2,12 +2,14 @@
 
 import contextlib
 import shutil
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pydicom
 import pytest
 import yaml
+from cohort_factory import write_chest_series
 from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
 from image_folders import make_seg, write_brain
 from nlst_factory import Ball, write_ct, write_read
@@ -20,10 +22,12 @@ from workflow_copy import (
     change,
     failed_logs,
     planned_jobs,
+    report_text,
     snakemake,
 )
 
 from quorum.core.tables import read_table, read_tables
+from quorum.core.yaml_files import load_yaml
 from quorum.samples.shards import open_shards
 
 BUCKET = "another-bucket"
@@ -45,6 +49,9 @@ ENTRY = {
 }
 MASK = np.zeros((3, ROWS, COLUMNS), np.uint8)
 MASK[1:, 10:20, 5:15] = 1
+# The nodule of `write_chest_series`: x, y, z (LPS) and diameter [mm].
+CHEST_NODULE = [225, 120, 100, 18]
+ONE_OF_TWO_FOLDS = {"split_patients": {"num_folds": 2}, "run_folds": [0]}
 
 
 def index_row(folder, collection: str) -> dict[str, object]:
@@ -152,6 +159,71 @@ def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_pa
     ((box,),) = samples.columns["nodules"]
     center = samples.geometry(0).index_to_lps((box[:3] + box[3:] - 1) / 2)
     assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
+
+
+def write_chests(folder: Path, series_uids: dict[str, str]) -> None:
+    """Write a series with `CHEST_NODULE` for each patient, given the series' UIDs by patient."""
+    for patient_id, series_uid in series_uids.items():
+        write_chest_series(folder / series_uid, patient_id=patient_id, series_uid=series_uid)
+
+
+@pytest.mark.slow
+def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(project, tmp_path):
+    """Two simulated chests pose as its scans, each in a shard of its own.
+
+    The detector keeps its levels and layers, but they are narrow.
+    """
+    # A series that pylidc doesn't know gives its UID to its patient.
+    patients = ["1.2.826.7.0", "1.2.826.7.1"]
+    write_chests(tmp_path / "made", {patient: patient for patient in patients})
+    narrow = {"channels": [4] * 5, "second_channels": [4] * 8}
+    small = {"network": narrow, "crop_vox": [64, 64, 64], "batch_size": 2, "flip_axes": []}
+    change(project / "config/experiments/large_detection.yaml", FEW_STEPS | small)
+    config = project / "config/lidc_scans.yaml"
+    change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 2}})
+    change(config, {"source": {"known": {patient: [CHEST_NODULE] for patient in patients}}})
+    with public_collection(tmp_path / "made", "lidc_idri", 5783) as source:
+        change(config, {"source": source})
+        flags = ("--cores", "2", "--configfile", config)
+        result = snakemake(project, *flags, **ON_SMALL_SIMULATED_GPU)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    results = project / "results/studies/lidc_scans"
+    assert_trained_on_gpu(results)
+    log = (results / "logs/train_model/large_detection/fold0_seed0.log").read_text()
+    assert "loading: workers" in log
+    # The final model has the number of the fold after the last.
+    assert (results / "train_model/large_detection/fold2_seed0/model.pt").is_file()
+    assert "detector (experiment large_detection)" in report_text(results)
+
+
+@pytest.mark.slow
+def test_pretrained_lungs_downloads_only_its_listed_series_and_runs_to_its_report(
+    project, tmp_path
+):
+    """The collection has three chests, and the list names two."""
+    listed = {"P0": "1.2.826.7.0", "P1": "1.2.826.7.1"}
+    write_chests(tmp_path / "made", listed | {"P2": "1.2.826.7.2"})
+    series_list = pd.DataFrame(listed.items(), columns=["patient_id", "series_uid"])
+    series_list = series_list.assign(collection="lctsc", licence=ENTRY["licence"])
+    series_list.to_csv(project / "config/pretrained_series.csv", index=False)
+    config = project / "config/pretrained_lungs.yaml"
+    settings = load_yaml(config)
+    settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
+    settings["source"]["unsure"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
+    config.write_text(yaml.safe_dump(settings))
+    change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 1}})
+    for name in settings["experiments"]:
+        change(project / f"config/experiments/{name}.yaml", FEW_STEPS | {"flip_axes": []})
+    with public_collection(tmp_path / "made", "lctsc", 5784) as source:
+        change(config, {"source": source})
+        flags = ("--cores", "2", "--configfile", config)
+        result = snakemake(project, *flags, **ON_SMALL_SIMULATED_GPU)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    results = project / "results/studies/pretrained_lungs"
+    manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
+    assert set(manifest["series_uid"]) == set(listed.values())
+    assert_trained_on_gpu(results)
+    assert "detector (experiment pretrained_detection)" in report_text(results)
 
 
 @pytest.mark.slow

@@ -167,6 +167,10 @@ class SourceConfig(Settings):
         """
         raise NotImplementedError
 
+    def list_shard(self) -> "list[ListedSample]":
+        """Return the samples in `root`, which holds only one shard of a downloaded collection."""
+        return self.list_samples({})
+
     def read_sample(self, listed: "ListedSample", context: "ReadContext") -> "Sample":
         """Return a sample's arrays and labels. Whole images stay on their own grid.
 

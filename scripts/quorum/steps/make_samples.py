@@ -116,7 +116,7 @@ def _list_downloaded(indexed: Sequence[ListedSample], source: SourceConfig) -> l
     """
     indexed_ids = {sample.sample_id for sample in indexed}
     downloaded = defaultdict(list)
-    for sample in source.list_samples({}):
+    for sample in source.list_shard():
         downloaded[listed_id(sample.sample_id, indexed_ids)].append(sample)
 
     not_there = DropReason("no image", "the downloaded files have no such sample")

@@ -93,6 +93,10 @@ class LidcScansConfig(SourceConfig):
             check_name(patient_id, patient_ids, "patient", "edit source.known or source.unsure")
         return scans
 
+    def list_shard(self) -> list[ListedSample]:
+        """Return a shard's scans. The patients of `known` and `unsure` may be in other shards."""
+        return self.replace(known={}, unsure={}).list_samples({})
+
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
         """Return a scan's lungs with their nodules; the coverage leaves out `unsure` spots."""
         from quorum.datasets.lidc_scans.scans import read_lung_scan
