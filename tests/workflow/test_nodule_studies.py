@@ -1,27 +1,34 @@
 """The studies on LIDC-IDRI's nodules, each from real samples to its report, on the simulated GPU.
 
-They share one results folder, so that the samples of a few patients are made only once.
+Most share one results folder, so that the samples of a few patients are made only once.
 """
 
 from pathlib import Path
 
 import pytest
 import yaml
+from chest_factory import NODULE_LPS_MM, write_chest
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
     ROOT,
     assert_trained_on_gpu,
+    change,
     copy_project,
+    experiment_file,
     failed_logs,
+    report_text,
     snakemake,
+    study_file,
 )
 
 from quorum.config.experiment import experiment_paths
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.launch import study_paths
+from quorum.report.sections.pretraining import Pretraining
+from quorum.sources.catalog import read_series_list
 
 pytestmark = pytest.mark.slow
 
@@ -55,6 +62,9 @@ FEWER_EXPERIMENTS = {
 # Whether a study's samples fit on its simulated GPU, or have to be streamed to it.
 IN_MEMORY = ("sample", "networks", "ladder", "prototypes", "painted_nodules")
 STREAMED = ("augmentations", "rating", "suspicion")
+# Patients in config/pretrained_series.csv without a tumour. Simulated chests pose as their scans.
+LUNG_PATIENTS = ("C3N-00247", "LCTSC-Test-S1-102")
+TWO_FOLDS = {"plan_shards": {"num_shards": 1}, "split_patients": {"num_folds": 2}}
 
 
 def shorten_experiment(path: Path) -> None:
@@ -103,5 +113,90 @@ def test_a_study_runs_to_its_report(study, shared_project, real_data):
     # The experiments of a sweep have a suffix that starts with ~.
     trained = {name.partition("~")[0] for name in runs["experiment"]}
     assert trained >= set(settings["experiments"])
-    pages = "".join(page.read_text() for page in results.glob("write_report/*.html"))
-    assert settings["experiments"][-1] in pages
+    assert settings["experiments"][-1] in report_text(results)
+
+
+@pytest.fixture(scope="module")
+def pasting_project(shared_project, real_data) -> Path:
+    """The shared project with data/pasting: real cut-outs, and two simulated chests.
+
+    The studies that read them, and those that these need, are made short in their own files.
+    """
+    root = shared_project / "data/pasting"
+    (root / "series").mkdir(parents=True)
+    (root / "lidc-dicom").symlink_to("series")
+    (root / "lidc-vois").symlink_to(real_data / "lidc-vois")
+    listed = read_series_list(ROOT / "config/datasets.yaml", "pretrained_series")
+    for series_uid in listed.loc[listed["patient_id"].isin(LUNG_PATIENTS), "series_uid"]:
+        write_chest(root / "series" / f"{series_uid}.nii.gz")
+
+    known = {patient: [[*NODULE_LPS_MM, 18]] for patient in LUNG_PATIENTS}
+    one_copy = {"copies": 1, "num_nodules": 4}
+    cut_outs = {"kind": "local", "root": "data/pasting", "volumes": "lidc-vois/volumes.csv"}
+    changes_by_study = {
+        "pasted_nodules": {"source": one_copy | {"known": known}, "run_folds": [0, 1]},
+        "pretrained": {
+            "source": cut_outs,
+            "select_nodules": {"num_patients": 20},
+            "run_folds": [0],
+            "seeds": [0],
+        },
+        "from_pretrained": {
+            "source": cut_outs,
+            "needs": {"local": "config/pretrained.yaml"},
+            "run_folds": [0],
+        },
+        "few_nodules": {
+            "source": one_copy | {"generated": f"{RESULTS}/paint_nodules/painted_few/fold0_seed0"}
+        },
+    }
+    for name, changes in changes_by_study.items():
+        change(study_file(shared_project, name), QUICK | TWO_FOLDS | changes)
+    painted_nodules = short_study("painted_nodules", real_data) | {"experiments": ["painted_few"]}
+    study_file(shared_project, "painted_nodules").write_text(yaml.safe_dump(painted_nodules))
+    # Each mirror image is another pass over a whole scan.
+    for name in ("pretrained_detection", "few_nodules"):
+        change(experiment_file(shared_project, name), {"flip_axes": []})
+    return shared_project
+
+
+def run_study(project: Path, name: str) -> Path:
+    """Run a study to its report on the simulated GPU, after those it needs; return its results."""
+    flags = ("--cores", "2", "--configfile", study_file(project, name))
+    result = snakemake(project, *flags, **ON_SIMULATED_GPU)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    results = project / "results/studies" / name
+    assert_trained_on_gpu(results)
+    return results
+
+
+def test_pasted_nodules_runs_to_its_report(pasting_project):
+    results = run_study(pasting_project, "pasted_nodules")
+    assert "detector (experiment pretrained_detection)" in report_text(results)
+
+
+def test_pretrained_runs_to_its_report_and_packages_four_models_with_their_card(pasting_project):
+    results = run_study(pasting_project, "pretrained")
+    assert "pretrained_segmentation" in report_text(results)
+    models = {path.stem for path in results.glob("write_reader/*.pt")}
+    assert models == {"detection", "masses", "rating", "segmentation"}
+    card = (results / "write_reader/card.md").read_text()
+    for patient in LUNG_PATIENTS:
+        assert f"| {patient} | 18 mm |" in card
+
+
+def test_from_pretrained_compares_its_two_starts_on_patients_that_were_held_out(pasting_project):
+    both_starts = load_yaml(experiment_paths()["forty"])["sweep"]
+    change(experiment_file(pasting_project, "forty"), {"sweep": both_starts})
+    results = run_study(pasting_project, "from_pretrained")
+    assert Pretraining.title in report_text(results)
+    patients = read_table(results / "split_patients/splits.csv", "splits")["patient_id"]
+    earlier = read_table(results.with_name("pretrained") / "split_patients/splits.csv", "splits")
+    assert set(patients) == set(earlier.query("part == 'fold0'")["patient_id"])
+
+
+def test_few_nodules_runs_from_generating_nodules_to_its_report(pasting_project):
+    with_generated = {"training_samples.nodules_from": ["generated"]}
+    change(experiment_file(pasting_project, "few_nodules"), {"sweep": with_generated})
+    results = run_study(pasting_project, "few_nodules")
+    assert "few_nodules~" in report_text(results)

@@ -14,12 +14,13 @@ from workflow_copy import (
     ROOT,
     assert_trained_on_gpu,
     change,
+    experiment_file,
     failed_logs,
     planned_jobs,
     snakemake,
+    study_file,
 )
 
-from quorum.config.experiment import experiment_paths
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.launch import study_paths
@@ -33,15 +34,6 @@ COMMANDS = [
     for name, path in study_paths().items()
     for command in re.findall(r'^#   make run ARGS="?(.*?)"?$', path.read_text(), re.M)
 ]
-
-
-def study_file(project, name):
-    """Return a study's configuration in a copy of the project."""
-    return project / study_paths()[name].relative_to(ROOT)
-
-
-def experiment_file(project, name):
-    return project / experiment_paths()[name].relative_to(ROOT)
 
 
 def run_on_simulated_gpu(project: Path, study: str) -> None:
@@ -69,6 +61,7 @@ def provide_empty_data(project: Path) -> None:
 
 
 STUDIES_WITH_FILES = [name for name in study_paths() if paths_to_provide(name)]
+STUDIES_WITH_NEEDS = [name for name, path in study_paths().items() if "needs" in load_yaml(path)]
 # `full` has no data of its own.
 SELF_CONTAINED = [name for name in study_paths() if name not in (*STUDIES_WITH_FILES, "full")]
 
@@ -100,6 +93,13 @@ def test_a_study_that_needs_the_users_files_names_their_folder_in_its_header_and
 def test_a_study_without_its_files_says_where_to_get_them(project, name):
     result = snakemake(project, "-n", "--configfile", study_file(project, name))
     assert re.search("^error: .*data/.* at https://", result.stdout, re.M), result.stdout
+
+
+@pytest.mark.parametrize("name", quick_only(STUDIES_WITH_NEEDS, "few_nodules"))
+def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
+    provide_empty_data(project)
+    result = snakemake(project, "-n", "--configfile", study_file(project, name))
+    assert any(job.startswith("needed_train_model:") for job in planned_jobs(result))
 
 
 # Every 15th command is among the quick tests; the others are marked as slow.

@@ -67,6 +67,11 @@ class PastedNodulesConfig(LidcScansConfig):
     seed: NonNegativeInt = 0
     """Seed of the choice of nodules and of their places."""
 
+    def watched_folders(self) -> list[Path]:
+        """Return the root, and the folder of generated nodules, which a needed study may make."""
+        generated = [Path(self.generated)] if self.generated else []
+        return super().watched_folders() + generated
+
     def list_scans(self) -> list[ListedSample]:
         """Return the scans without their copies."""
         return super().list_samples({})

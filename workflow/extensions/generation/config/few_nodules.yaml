@@ -1,7 +1,7 @@
 # What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
 # without generated ones, and from all others. It needs files of your own in data/pasting: cut-out
 # nodules of LIDC-IDRI, listed in lidc-vois/volumes.csv (see docs/guides/public-data.md), and at least two
-# patients' whole series in lidc-dicom, one folder each.
+# patients' whole series in lidc-dicom, one folder each. painted_nodules.yaml runs first, with its download.
 #   make run ARGS="--configfile workflow/extensions/generation/config/few_nodules.yaml"
 pathvars:
   results: results/studies/few_nodules
