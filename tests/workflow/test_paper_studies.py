@@ -6,7 +6,16 @@ from pathlib import Path
 import pandas as pd
 import pytest
 from chest_factory import NODULE_LPS_MM, write_chest
-from workflow_copy import FEW_STEPS, ON_SIMULATED_GPU, change, failed_logs, planned_jobs, snakemake
+from workflow_copy import (
+    FEW_STEPS,
+    ON_SIMULATED_GPU,
+    assert_trained_on_gpu,
+    change,
+    failed_logs,
+    planned_jobs,
+    report_text,
+    snakemake,
+)
 
 from quorum.config.source import DATASETS
 from quorum.core.errors import InputError
@@ -114,7 +123,7 @@ def test_a_named_paper_without_its_files_says_where_to_get_them(project):
 
 
 @pytest.mark.slow
-def test_luna16_runs_from_the_challenges_files_to_its_cpm(project):
+def test_luna16_runs_from_the_challenges_files_to_its_cpm_and_its_report(project):
     write_luna16(project / "data/luna16", num_subsets=2)
     two_folds = {"split_patients": {"num_folds": 2}, "run_folds": [0, 1]}
     change(project / "config/luna16.yaml", two_folds | {"plan_shards": {"num_shards": 1}})
@@ -123,10 +132,18 @@ def test_luna16_runs_from_the_challenges_files_to_its_cpm(project):
     assert figures.loc[["scans", "nodules"], "ours"].tolist() == [2, 2]
     assert 0 <= figures.loc["CPM", "ours"] <= 1
 
-    tables = project / "results/studies/luna16/score_experiment/pretrained_detection"
+    results = project / "results/studies/luna16"
+    tables = results / "score_experiment/pretrained_detection"
     detections = read_table(tables / "detections.csv", "detections")
     # Each of the two scans is scored only by the model of its own fold.
     assert detections.groupby("sample_id")["fold"].unique().map(list).tolist() == [[0], [1]]
+
+    flags = ("--cores", "1", "--configfile", "config/luna16.yaml")
+    study = snakemake(project, *flags, **ON_SIMULATED_GPU)
+    assert study.returncode == 0, study.stdout[-3000:] + failed_logs(project)
+    assert "rule train_model:" not in study.stdout, "the paper's runs are the study's"
+    assert_trained_on_gpu(results)
+    assert "detector (experiment pretrained_detection)" in report_text(results)
 
 
 @pytest.mark.slow
