@@ -200,7 +200,7 @@ chase_db1:
   citation: Fraz MM et al. IEEE Transactions on Biomedical Engineering 59(9), 2538-2548, 2012.
   doi: 10.1109/tbme.2012.2205687
   size_gb: 0.003
-  purpose: the study fundus
+  purpose: the study fundus, which downloads it unless you name a copy
   holds: {"Image_???.jpg": 28, "Image_*_1stHO.png": 28, "Image_*_2ndHO.png": 28}
 drive:
   title: DRIVE

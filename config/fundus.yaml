@@ -1,13 +1,13 @@
-# Retinal vessels in colour photographs, segmented by two readers: CHASE_DB1, in 2D. Unpack it into
-# data/chase-db1; it is at
-# https://researchinnovation.kingston.ac.uk/en/datasets/chasedb1-retinal-vessel-reference-dataset-4/
+# Retinal vessels in colour photographs, segmented by two readers: CHASE_DB1, in 2D; a download of 3 MB.
 #   quorum train --study fundus
+# If the publisher refuses the download, get CHASEDB1.zip with a browser, at
+# https://researchinnovation.kingston.ac.uk/en/datasets/chasedb1-retinal-vessel-reference-dataset-4/
+# Unpack it, remove results/studies/fundus, and add: --config 'source={root: my_folder}'
 pathvars:
   results: results/studies/fundus
 
 source:
   kind: fundus
-  root: data/chase-db1
 
 # At half the resolution, vessels are learned in a quarter of the time, and with a higher Dice.
 make_samples:

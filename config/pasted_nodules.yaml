@@ -3,7 +3,9 @@
 # data/pasting/series, each named after its UID in config/pretrained_series.csv.
 #   quorum train --study pasted_nodules
 # Pasted nodules are easier to find than nodules where they grew.
-# It downloads nothing: put its files into data/pasting.
+# Get the scans from Imaging Data Commons. The cut-outs in data/pasting/lidc-vois are yours to make from
+# LIDC-IDRI (https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx): see "Nodules to paste" in
+# docs/guides/public-data.md.
 pathvars:
   results: results/studies/pasted_nodules
 

@@ -14,7 +14,7 @@ guesses:
 files:
   licence: CC BY 4.0 (Fraz et al. 2012, doi 10.1109/TBME.2012.2205687)
   downloads:
-    - url: https://researchdata.kingston.ac.uk/96/1/CHASEDB1.zip
+    - url: https://researchinnovation.kingston.ac.uk/files/40659508/CHASEDB1.zip
       names: ["Image_0[1-9][LR]*", "Image_10[LR]*"]
       sha256: e59c91c8332ff413da57495d2b3bcdc1f9d90b65ff7db9cc45fe9f755cad8f0c
 

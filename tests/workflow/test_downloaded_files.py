@@ -1,5 +1,7 @@
 """Studies and papers that download files and train, from a local server to their results."""
 
+import hashlib
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -7,6 +9,7 @@ from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_arc
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
+    ON_SMALL_SIMULATED_GPU,
     assert_trained_on_gpu,
     change,
     failed_logs,
@@ -16,6 +19,7 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.datasets import fundus
 from quorum.datasets.medmnist.sets import SETS
 from quorum.papers.paper import Paper
 from quorum.steps.reproduce_papers import reproduce_papers
@@ -116,3 +120,30 @@ def test_a_study_on_medmnist_runs_from_its_download_to_its_report(project, tmp_p
     locked = set(splits.loc[splits["part"] == "test", "patient_id"])
     assert locked == {f"test{number:06d}" for number in range(images_per_part)}
     assert "melanoma" in "".join(page.read_text() for page in results.glob("write_report/*.html"))
+
+
+@pytest.mark.slow
+def test_the_study_fundus_runs_from_its_download_to_its_report(
+    project, tmp_path_factory, real_data
+):
+    """With the left eyes of five children, streamed to the GPU for a few steps."""
+    published = tmp_path_factory.mktemp("published")
+    paths = sorted((real_data / "chase-db1").glob("Image_0[1-5]L*"))
+    with zipfile.ZipFile(published / "CHASEDB1.zip", "w") as archive:
+        for path in paths:
+            archive.write(path, path.name)
+    # The project's copy is made to expect the checksum of these few files.
+    sha256 = hashlib.sha256(b"".join(path.read_bytes() for path in paths)).hexdigest()
+    plugin = project / "scripts/quorum/datasets/fundus/__init__.py"
+    plugin.write_text(plugin.read_text().replace(fundus.SHA256, sha256))
+    config = project / "config/fundus.yaml"
+    with serve_folder(published) as url:
+        change(config, {"source": {"endpoint": url}, "train_model": FEW_STEPS, "run_folds": [0]})
+        flags = ("--cores", "2", "--configfile", config)
+        result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SMALL_SIMULATED_GPU)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    assert "5 of 5 cases used" in result.stdout
+
+    results = project / "results/studies/fundus"
+    assert_trained_on_gpu(results)
+    assert "Too few children for conclusions" in (results / "write_report/index.html").read_text()

@@ -26,7 +26,7 @@ from quorum.jobs.launch import study_paths
 from quorum.samples.shards import open_shards
 
 # These run on a GPU that is too small for their samples.
-STREAMED = ("detection", "fundus", "ultrasound")
+STREAMED = ("detection", "ultrasound")
 # Each study's name with the flags of each `make run` in its file's comments.
 COMMANDS = [
     (name, command)
@@ -96,7 +96,7 @@ def test_a_study_that_needs_the_users_files_names_their_folder_in_its_header_and
         assert re.search(rf"^\| `{name}` .*`{folder}`", guide_section, re.M)
 
 
-@pytest.mark.parametrize("name", quick_only(["fundus", "readers"], "fundus"))
+@pytest.mark.parametrize("name", quick_only(["skin", "readers"], "skin"))
 def test_a_study_without_its_files_says_where_to_get_them(project, name):
     result = snakemake(project, "-n", "--configfile", study_file(project, name))
     assert re.search("^error: .*data/.* at https://", result.stdout, re.M), result.stdout
@@ -135,7 +135,7 @@ def test_samples_are_made_outside_the_clone_without_an_activated_environment(pro
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("study", ["chest_xray", "fundus", "skin", "ultrasound"])
+@pytest.mark.parametrize("study", ["chest_xray", "skin", "ultrasound"])
 def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     """With few steps, on the few files of each collection."""
     config = study_file(project, study)
@@ -146,7 +146,7 @@ def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     run_on_simulated_gpu(project, study)
     page = (project / "results/studies" / study / "write_report/index.html").read_text()
     # The report warns of a small sample, in the study's own unit; for chest_xray it doesn't.
-    units_by_study = {"fundus": ["children"], "skin": ["lesions"], "ultrasound": ["images"]}
+    units_by_study = {"skin": ["lesions"], "ultrasound": ["images"]}
     assert re.findall(r"Too few (\w+) for conclusions", page) == units_by_study.get(study, [])
 
 

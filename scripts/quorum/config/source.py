@@ -29,6 +29,8 @@ SeriesRule: TypeAlias = Literal["simulate_images", "find_images", "download_imag
 
 INDEX_TABLE = "index"
 """The name under which `list_samples` gets the index of a collection that is downloaded."""
+DOWNLOADED_FILES = "files"
+"""The name under which `list_samples` gets the folder with the files of its `download`."""
 
 
 class SourceConfig(Settings):
@@ -48,10 +50,11 @@ class SourceConfig(Settings):
     """The entry of config/datasets.yaml that is downloaded if there is no `root`."""
     manual_collection: ClassVar[str | None] = None
     """The entry of config/datasets.yaml that says where users get the files for `root`."""
-    listing_tables: ClassVar[Mapping[str, str]] = {}
-    """The tables that `list_samples` reads: by name, their paths below the results folder."""
     cohort_tables: ClassVar[Mapping[str, str]] = {}
-    """Likewise, what else is known of the cohort and its readers, for evaluation and report."""
+    """What is known of the cohort and its readers, for evaluation and report.
+
+    By name, the tables' paths below the results folder.
+    """
     is_tiny: ClassVar[bool] = False
     """Whether the images are so small that a second thread has nothing to do."""
     is_lidc_nodules: ClassVar[bool] = False
@@ -120,10 +123,14 @@ class SourceConfig(Settings):
     def download(self) -> Download | None:
         """The data set's address and checksum, if it is published as one file.
 
-        The rule download_dataset gets it, from `root` if that is set. List its output,
-        `download_dataset/files`, in `listing_tables`.
+        The rule download_dataset gets it, from `root` if that is set.
         """
         return None
+
+    @property
+    def listing_tables(self) -> Mapping[str, str]:
+        """What `list_samples` reads: by name, the paths below the results folder."""
+        return {DOWNLOADED_FILES: "download_dataset/files"} if self.download else {}
 
     @property
     def series_rule(self) -> SeriesRule | None:

@@ -24,20 +24,25 @@ class CaseSource(SourceConfig):
         from quorum.datasets.folder.cases import Case
         from quorum.datasets.folder.reading import read_case
 
-        return read_case(listed.recipe_as(Case), self.require_root(), context.images)
+        return read_case(listed.recipe_as(Case), self._series_root, context.images)
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its headers."""
         from quorum.datasets.folder.cases import Case
         from quorum.datasets.folder.reading import measure_case
 
-        return measure_case(listed.recipe_as(Case), self.require_root())
+        return measure_case(listed.recipe_as(Case), self._series_root)
 
     def private_files(self, listed: ListedSample) -> list[str]:
         """Return the paths and series UIDs of a sample's images and masks."""
         from quorum.datasets.folder.cases import Case
 
         return listed.recipe_as(Case).all_files()
+
+    @property
+    def _series_root(self) -> Path:
+        """The folder that the paths of DICOM series are relative to. Other files need none."""
+        return self.root_folder or Path()
 
 
 @DATASETS.register

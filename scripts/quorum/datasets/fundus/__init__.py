@@ -8,7 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
-from quorum.config.source import DATASETS
+from quorum.config.downloads import Download
+from quorum.config.source import DATASETS, DOWNLOADED_FILES
 from quorum.core.errors import InputError
 from quorum.datasets.folder import CaseSource
 from quorum.samples.sample import UNNAMED_STRUCTURE, ListedSample, Sample
@@ -20,25 +21,36 @@ _PHOTOGRAPH = re.compile(r"Image_(?P<child>\d+)[LR]")
 # The first and the second human observer.
 _READERS = ("1stHO", "2ndHO")
 
+_PUBLISHER = "https://researchinnovation.kingston.ac.uk/files/40659508"
+SHA256 = "67451057a9208fd1f60eb7343f2dc8f14fa254897b52fe31046dcd3d7d473ff5"
+"""Of all 28 photographs and their 56 masks."""
+
 
 @DATASETS.register
 class FundusSource(CaseSource):
-    """CHASE_DB1: retinal vessels in photographs, in `root`."""
+    """CHASE_DB1: retinal vessels in photographs, downloaded or from an unpacked copy in `root`."""
 
     title = "CHASE_DB1, photographs of the retina"
     structure_labels: ClassVar[Mapping[str, str]] = {UNNAMED_STRUCTURE: "retinal vessels"}
-    manual_collection = "chase_db1"
     citation = (
         "Fraz et al. 2012, IEEE TBME 59(9), 2538-2548, doi 10.1109/TBME.2012.2205687; CC BY 4.0"
     )
     sample_noun = "photograph"
     owner_noun = "child"
 
+    @property
+    def download(self) -> Download | None:
+        """The publisher's archive, unless there is a copy. That may hold fewer photographs."""
+        if self.root:
+            return None
+        server = (self.endpoint or _PUBLISHER).rstrip("/")
+        return Download(url=f"{server}/CHASEDB1.zip", names=("Image_*",), sha256=SHA256)
+
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per photograph. Both eyes of a child stay together."""
         from quorum.datasets.folder.cases import Case
 
-        root = self.require_root()
+        root = self.root_folder or tables[DOWNLOADED_FILES]
         paths = sorted(root.rglob("Image_*.jpg"))
         cases = [
             Case(

@@ -41,11 +41,6 @@ class LidcNodulesConfig(SourceConfig):
         "Armato et al. 2011, Medical Physics 38(2), 915-931, doi 10.1118/1.3528204; CC BY 3.0"
     )
     is_lidc_nodules: ClassVar[bool] = True
-    listing_tables: ClassVar[Mapping[str, str]] = {
-        "nodules": "select_nodules/nodules.csv",
-        "series": "list_series/series.csv",
-        "contours": "read_annotations/contours.parquet",
-    }
     cohort_tables: ClassVar[Mapping[str, str]] = {
         "series": "list_series/series.csv",
         "nodules": "select_nodules/nodules.csv",
@@ -60,6 +55,15 @@ class LidcNodulesConfig(SourceConfig):
         "labels": "label_malignancy/label_counts.csv",
         "diagnoses": "label_malignancy/diagnoses.csv",
     }
+
+    @property
+    def listing_tables(self) -> Mapping[str, str]:
+        """The selected nodules, their series and their contours."""
+        return {
+            "nodules": "select_nodules/nodules.csv",
+            "series": "list_series/series.csv",
+            "contours": "read_annotations/contours.parquet",
+        }
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return the selected nodules, each with all its contours."""

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.config.downloads import Download
-from quorum.config.source import DATASETS, SourceConfig
+from quorum.config.source import DATASETS, DOWNLOADED_FILES, SourceConfig
 from quorum.datasets.medmnist.sets import PARTS, SETS, MedMnistSet, Part, SetName
 from quorum.samples.fields import TEXT, SampleField
 from quorum.samples.sample import ImageSize, ListedSample, Sample
@@ -47,7 +47,6 @@ class MedMnistSource(SourceConfig):
         "and the set's own source that it names; CC BY 4.0, but DermaMNIST CC BY-NC 4.0"
     )
     owner_noun = "image"
-    listing_tables = {"files": "download_dataset/files"}  # noqa: RUF012
     is_tiny = True
 
     set: SetName = "breastmnist"
@@ -67,7 +66,7 @@ class MedMnistSource(SourceConfig):
 
     @override
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
-        path = tables["files"] / self._entry.file_name
+        path = tables[DOWNLOADED_FILES] / self._entry.file_name
         samples = []
         for part in PARTS:
             for number, labels in enumerate(_read_once(path, self._entry, part).labels):

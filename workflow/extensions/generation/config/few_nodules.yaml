@@ -1,7 +1,8 @@
 # What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
-# without generated ones, and from all others. It needs files of your own in data/pasting: cut-out
-# nodules of LIDC-IDRI, listed in lidc-vois/volumes.csv (see docs/guides/public-data.md), and at least two
-# patients' whole series in lidc-dicom, one folder each.
+# without generated ones, and from all others. It can't download its files. Get LIDC-IDRI at
+# https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx, put at least two patients' series into
+# data/pasting/lidc-dicom, and cut its nodules out into data/pasting/lidc-vois: see "Nodules to paste" in
+# docs/guides/public-data.md.
 #   make run ARGS="--configfile workflow/extensions/generation/config/few_nodules.yaml"
 pathvars:
   results: results/studies/few_nodules
