@@ -2,7 +2,6 @@
 task: {name: classification, label: class}
 network: {name: class_map}
 training_crop_vox: null
-max_steps: 400
 validate_every_steps: 40
 schedule: {warmup_steps: 60}
 # Batch normalisation tracks the current weights, not their average.

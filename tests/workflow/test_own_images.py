@@ -17,6 +17,8 @@ from workflow_copy import (
 )
 
 from quorum.core.tables import read_table
+from quorum.core.yaml_files import load_yaml
+from quorum.jobs.study import Study
 
 SHAPE = (8, 40, 36)
 # The widths of the two readers' masks. Bob's lies inside Ann's.
@@ -71,13 +73,13 @@ def folder_per_class(root):
         write(name.with_name(f"{number}_mask.png"), mask[3] * 255)
 
 
-def train_briefly(project, folder) -> str:
+def train_briefly(project, folder, *flags) -> str:
     """Run `quorum train --data` for a few steps, check that it succeeds, and return its output."""
     small = yaml.safe_load(TINY) | {"train_model": FEW_STEPS}
     change(project / "config" / "config.yaml", small)
     change(project / "config" / "folder.yaml", {"train_model": FEW_STEPS})
     change(project / "config" / "experiments" / "classes.yaml", FEW_STEPS)
-    result = quorum(project, "train", "--data", folder, "--cores", "2", **ON_SIMULATED_GPU)
+    result = quorum(project, "train", "--data", folder, "--cores", "2", *flags, **ON_SIMULATED_GPU)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
     return result.stdout
 
@@ -135,6 +137,26 @@ def test_a_table_of_volumes_with_two_readers_runs_to_the_report(project, tmp_pat
     dice = 2 * BOB_WIDTH_VOX / (ANN_WIDTH_VOX + BOB_WIDTH_VOX)
     # Fold 0 has three of the eight patients.
     np.testing.assert_allclose(dice_between_readers(results), [dice] * 3)
+
+
+@pytest.mark.slow
+def test_the_study_full_runs_to_a_report_that_is_no_quick_run(project, tmp_path):
+    """With two of its folds."""
+    table_of_two_readers(tmp_path / "mine")
+    change(project / "config" / "full.yaml", {"train_model": FEW_STEPS, "run_folds": [0, 1]})
+    train_briefly(project, tmp_path / "mine", "--study", "full")
+    results = project / RESULTS
+    assert_trained(results, experiments={"unet3d", "classes"})
+    assert set(read_table(results / "list_runs/runs.csv", "runs")["fold"]) == {0, 1}
+    assert "quick first run" not in (results / "write_report/index.html").read_text()
+
+
+def test_the_study_full_trains_both_masks_and_classes_for_its_many_steps(tmp_path):
+    table_of_two_readers(tmp_path)
+    full = load_yaml(ROOT / "config" / "full.yaml")
+    study = Study.from_config(full | {"source": {"kind": "folder", "root": str(tmp_path)}})
+    num_steps = {each.name: each.settings.max_steps for each in study.experiments()}
+    assert num_steps == dict.fromkeys(("unet3d", "classes"), full["train_model"]["max_steps"])
 
 
 @pytest.mark.slow
