@@ -79,4 +79,4 @@ def test_the_real_breastmnist_has_the_stated_checksum_and_split(real_data, tmp_p
     assert tuple(parts.values()) == SETS["breastmnist"].counts
     # BUSI has 210 malignant images, 437 benign and 133 normal ones.
     classes = Counter(sample.category for sample in listed)
-    assert classes == {"malignant": 210, "normal, benign": 437 + 133}
+    assert classes == {"malignant": 210, "benign or normal": 437 + 133}
