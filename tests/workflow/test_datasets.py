@@ -92,7 +92,8 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     """Six patients are served, each with three slices and a mask.
 
     With `is_new`, they are a collection that the user has added, and the masks are SEG. Otherwise
-    they pose as the bundled lung_tumours, whose masks are RTSTRUCT.
+    they pose as the bundled lung_tumours, whose masks are RTSTRUCT, and that study goes on to its
+    report.
     """
     register = project / "config" / "datasets.yaml"
     register.write_text(register.read_text() + yaml.safe_dump({"new_ct": ENTRY}))
@@ -117,10 +118,11 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     with public_collection(tmp_path / "made", collection, 5785) as source:
         if is_new:
             source |= {"kind": "collection", "collection": "new_ct", "structures": {"lesion": "."}}
-        settings = {"source": source, "plan_shards": {"num_shards": 3}}
+        settings = {"source": source, "plan_shards": {"num_shards": 3}, "train_model": FEW_STEPS}
         (project / "config" / "new.yaml").write_text(yaml.safe_dump(settings))
         files = ("config/lung_tumours.yaml", "config/new.yaml")
-        result = snakemake(project, "samples", "--cores", "3", "--configfile", *files)
+        flags = ("samples" if is_new else "all", "--cores", "3", "--configfile", *files)
+        result = snakemake(project, *flags, **ON_SIMULATED_GPU)
     assert result.returncode == 0, result.stdout[-4000:] + failed_logs(project)
     results = project / "results/studies/lung_tumours"
     manifests = [*results.glob("download_images/*.manifest.csv")]
@@ -135,6 +137,9 @@ def test_a_collection_is_downloaded_in_shards_and_turned_into_samples(project, t
     assert agreement["volume_all_mm3"].tolist() == pytest.approx([MASK.sum() * 0.7 * 0.7] * 6)
     shards = sorted(results.glob("make_samples/*.h5"))
     assert open_shards(shards).image_unit == "HU"
+    if not is_new:
+        assert_trained_on_gpu(results)
+        assert "unet3d" in (results / "write_report/models.html").read_text()
 
 
 @pytest.mark.slow
@@ -208,6 +213,8 @@ def test_nlst501_is_streamed_and_the_pretrained_model_is_compared_with_its_reade
     manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
     assert manifest["series_uid"].nunique() == 3 * (1 + 4), "each scan that was read, and its reads"
     assert not list(results.glob("download_images/**/*.dcm"))
+    log = (results / "logs/score_external_model/pretrained.log").read_text()
+    assert "device: cuda (simulated GPU" in log
     tables = results / "score_external_model/pretrained"
     # The endpoint "others" is the Dice with the consensus of the other readers.
     dice = (

@@ -44,17 +44,21 @@ QUICK = {
 }
 # Of the flow that generates nodules. Each is a pass of the network for each of hundreds of nodules.
 NUM_EULER_STEPS = 2
-# Studies with many similar experiments run only these. test_gpu_jobs.py tries every network.
+# Studies with many similar experiments, or with the same baselines as others, run only these.
+# test_gpu_jobs.py tries every network.
 FEWER_EXPERIMENTS = {
     "augmentations": ["augmented"],
     "ladder": ["encoder_autoencoder", "few_ratings", "few_nodule_masks"],
+    "lidc": ["unet3d"],
+    "lidc_first": ["unet3d"],
     "networks": ["coverage_threshold", "unet3d_coverage", "position_unet"],
     "painted_nodules": ["painted_nodules_gan", "painted_nodules"],
+    "recipe2021": ["recipe2021"],
     "suspicion": ["suspicion", "suspicion_imagenet"],
 }
 # Whether a study's samples fit on its simulated GPU, or have to be streamed to it.
-IN_MEMORY = ("sample", "networks", "ladder", "prototypes", "painted_nodules")
-STREAMED = ("augmentations", "rating", "suspicion")
+IN_MEMORY = ("sample", "networks", "ladder", "prototypes", "painted_nodules", "lidc_first")
+STREAMED = ("augmentations", "rating", "suspicion", "recipe2021")
 
 
 def shorten_experiment(path: Path) -> None:
@@ -89,15 +93,13 @@ def shared_project(tmp_path_factory) -> Path:
     return project
 
 
-@pytest.mark.parametrize("study", [*IN_MEMORY, *STREAMED])
-def test_a_study_runs_to_its_report(study, shared_project, real_data):
-    settings = short_study(study, real_data)
-    (shared_project / "study.yaml").write_text(yaml.safe_dump(settings))
-    gpu = ON_SMALL_SIMULATED_GPU if study in STREAMED else ON_SIMULATED_GPU
-    result = snakemake(shared_project, "--cores", "2", "--configfile", "study.yaml", **gpu)
-    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(shared_project)
+def run_to_report(project: Path, settings: Block, gpu: dict[str, str]) -> Path:
+    """Run a study, check that it trained and reported its experiments, and return its results."""
+    (project / "study.yaml").write_text(yaml.safe_dump(settings))
+    result = snakemake(project, "--cores", "2", "--configfile", "study.yaml", **gpu)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
 
-    results = shared_project / RESULTS
+    results = project / settings["pathvars"]["results"]
     assert_trained_on_gpu(results)
     runs = read_table(results / "list_runs/runs.csv", "runs")
     # The experiments of a sweep have a suffix that starts with ~.
@@ -105,3 +107,32 @@ def test_a_study_runs_to_its_report(study, shared_project, real_data):
     assert trained >= set(settings["experiments"])
     pages = "".join(page.read_text() for page in results.glob("write_report/*.html"))
     assert settings["experiments"][-1] in pages
+    return results
+
+
+@pytest.mark.parametrize("study", [*IN_MEMORY, *STREAMED])
+def test_a_study_runs_to_its_report(study, shared_project, real_data):
+    gpu = ON_SMALL_SIMULATED_GPU if study in STREAMED else ON_SIMULATED_GPU
+    run_to_report(shared_project, short_study(study, real_data), gpu)
+
+
+def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_project, real_data):
+    """With two folds of a few patients. Its test set needs a results folder of its own."""
+    changes = {
+        "pathvars": {"results": "results/studies/lidc"},
+        "select_nodules": {"min_annotations": 4, "num_patients": 12},
+        "split_patients": {"test_fraction": 0.25},
+        "run_folds": [0, 1],
+        "train_model": {"batch_size": 2},
+        "compare_with_readers": {"opens_test_set": True},
+    }
+    settings = merge(short_study("lidc", real_data), changes)
+    results = run_to_report(shared_project, settings, ON_SIMULATED_GPU)
+
+    log = (results / "logs/predict_samples/unet3d/ensemble.log").read_text()
+    assert "device: cuda (simulated GPU" in log
+    splits = read_table(results / "split_patients/splits.csv", "splits")
+    locked = set(splits.loc[splits["part"] == "test", "patient_id"])
+    scores = read_table(results / "score_predictions/unet3d/ensemble.csv", "scores")
+    assert locked
+    assert set(scores["patient_id"]) == locked
