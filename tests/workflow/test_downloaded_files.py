@@ -1,5 +1,7 @@
 """Studies and papers that download files and train, from a local server to their results."""
 
+import hashlib
+import zipfile
 from pathlib import Path
 
 import pytest
@@ -7,15 +9,17 @@ from publisher import kohl_pictures, serve_folder, write_medmnist, write_png_arc
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
+    ON_SMALL_SIMULATED_GPU,
     assert_trained_on_gpu,
     change,
     failed_logs,
-    planned_jobs,
     snakemake,
 )
 
+from quorum.config.evaluation import ExplanationConfig
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.datasets import fundus
 from quorum.datasets.medmnist.sets import SETS
 from quorum.papers.paper import Paper
 from quorum.steps.reproduce_papers import reproduce_papers
@@ -85,34 +89,68 @@ def test_the_probabilistic_unet_runs_from_its_download_to_its_figures(project, t
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("study", ["retina", "ultrasound", "xray"])
-def test_a_study_on_medmnist_plans_its_own_download(project, study):
-    config = f"config/medmnist_{study}.yaml"
-    result = snakemake(project, "-n", "--configfile", config, QUORUM_REAL_DATA="")
-    assert "download_dataset" in planned_jobs(result)
-
-
-@pytest.mark.slow
-def test_a_study_on_medmnist_runs_from_its_download_to_its_report(project, tmp_path_factory):
-    """DermaMNIST, in colour and with seven classes, for a few steps."""
+@pytest.mark.parametrize(
+    ("study", "class_name", "heat_maps"),
+    [
+        ("medmnist_retina", "grade 4", []),
+        ("medmnist_skin", "melanoma", []),
+        ("medmnist_ultrasound", "malignant", []),
+        ("medmnist_xray", "pneumonia", ExplanationConfig().methods),
+    ],
+    ids=["retina", "skin", "ultrasound", "xray"],
+)
+def test_a_study_on_medmnist_runs_from_its_download_to_its_report(
+    study, class_name, heat_maps, project, tmp_path_factory
+):
+    """With generated images of the set's size, colours and classes, for a few steps."""
+    config = project / "config" / f"{study}.yaml"
+    set_name = load_yaml(config)["source"]["set"]
     published = tmp_path_factory.mktemp("published")
     images_per_part = 35
-    md5 = write_medmnist(published, "dermamnist", images_per_part)
+    md5 = write_medmnist(published, set_name, images_per_part)
     # The project's copy is made to expect the checksum of the generated file.
     sets = project / "scripts/quorum/datasets/medmnist/sets.py"
-    sets.write_text(sets.read_text().replace(SETS["dermamnist"].md5, md5))
+    sets.write_text(sets.read_text().replace(SETS[set_name].md5, md5))
     change(project / "config/experiments/classes.yaml", FEW_STEPS)
-    config = project / "config/medmnist_skin.yaml"
+    change(config, {"explain_predictions": {"methods": list(heat_maps)}})
     with serve_folder(published) as url:
-        change(config, {"source": {"endpoint": url}, "explain_predictions": {"methods": []}})
+        change(config, {"source": {"endpoint": url}})
         flags = ("--cores", "2", "--configfile", config)
         result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SIMULATED_GPU)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
 
-    results = project / "results/studies/medmnist_skin"
+    results = project / "results/studies" / study
     assert_trained_on_gpu(results)
     splits = read_table(results / "split_patients/splits.csv", "splits")
     # The test set is the published one; each of its images counts as a patient.
     locked = set(splits.loc[splits["part"] == "test", "patient_id"])
     assert locked == {f"test{number:06d}" for number in range(images_per_part)}
-    assert "melanoma" in "".join(page.read_text() for page in results.glob("write_report/*.html"))
+    assert class_name in "".join(page.read_text() for page in results.glob("write_report/*.html"))
+    assert (results / "explain_predictions/classes/fold0_seed0.h5").is_file() == bool(heat_maps)
+
+
+@pytest.mark.slow
+def test_the_study_fundus_runs_from_its_download_to_its_report(
+    project, tmp_path_factory, real_data
+):
+    """With the left eyes of five children, streamed to the GPU for a few steps."""
+    published = tmp_path_factory.mktemp("published")
+    paths = sorted((real_data / "chase-db1").glob("Image_0[1-5]L*"))
+    with zipfile.ZipFile(published / "CHASEDB1.zip", "w") as archive:
+        for path in paths:
+            archive.write(path, path.name)
+    # The project's copy is made to expect the checksum of these few files.
+    sha256 = hashlib.sha256(b"".join(path.read_bytes() for path in paths)).hexdigest()
+    plugin = project / "scripts/quorum/datasets/fundus/__init__.py"
+    plugin.write_text(plugin.read_text().replace(fundus.SHA256, sha256))
+    config = project / "config/fundus.yaml"
+    with serve_folder(published) as url:
+        change(config, {"source": {"endpoint": url}, "train_model": FEW_STEPS, "run_folds": [0]})
+        flags = ("--cores", "2", "--configfile", config)
+        result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SMALL_SIMULATED_GPU)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    assert "5 of 5 cases used" in result.stdout
+
+    results = project / "results/studies/fundus"
+    assert_trained_on_gpu(results)
+    assert "Too few children for conclusions" in (results / "write_report/index.html").read_text()
