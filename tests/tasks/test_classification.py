@@ -97,6 +97,25 @@ def test_a_fold_of_one_class_and_an_unknown_label_are_refused(runs, label, messa
         task.select(samples, large, "fold1")
 
 
+def select_with_positive_class(samples, positive_class: str | None):
+    """Return a classifier's task that has read the column `class` of the first four samples."""
+    task = tiny_task(
+        task={"name": "classification", "label": "class", "positive_class": positive_class}
+    )
+    task.select(samples, [0, 1, 2, 3], "fold1")
+    return task
+
+
+def test_the_positive_class_is_the_alphabetically_last_unless_it_is_named(runs):
+    samples = open_shards(runs.cohort.shards)
+    samples.columns["class"] = np.array(["cancer", "healthy"] * 12)
+    assert list(select_with_positive_class(samples, None).run.classes) == ["healthy"]
+    assert list(select_with_positive_class(samples, "cancer").run.classes) == ["cancer"]
+    assert samples.columns["target"][:2, 0].tolist() == [1, 0]
+    with pytest.raises(InputError, match="the classes are cancer, healthy"):
+        select_with_positive_class(samples, "tumour")
+
+
 def classify_invented_columns(cohort, folder, label):
     """Add three columns to a copy of the cohort; train and score a classifier of some of them."""
     numbers = np.arange(24)  # of the cohort's nodules: two shards of 12

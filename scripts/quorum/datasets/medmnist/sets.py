@@ -137,7 +137,7 @@ _SETS = (
         title="BreastMNIST",
         md5="750601b1f35ba3300ea97c75c52ff8f6",
         counts=(546, 78, 156),
-        # Published as "normal, benign". Of two classes, the alphabetically last is positive.
+        # Published as "normal, benign". By default, the alphabetically last class is positive.
         classes=("malignant", "benign or normal"),
     ),
     MedMnistSet(

@@ -1,8 +1,8 @@
 """Classification: two or more exclusive classes, or several labels."""
 
-from typing import TYPE_CHECKING, Annotated, Literal, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Literal, Self, TypeAlias
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from quorum.config.task import TASKS, TaskConfig
 
@@ -25,6 +25,11 @@ class ClassificationConfig(TaskConfig):
     A column of the samples whose values are the classes, a list of columns that hold 0 or 1, or a
     rule that derives the suspicion of malignancy from LIDC-IDRI's ratings.
     """
+    positive_class: str | None = None
+    """Which of two classes sensitivity is measured on, such as `cancer` beside `healthy`.
+
+    Empty for the last in alphabetical order, or for the larger number.
+    """
     cost: Cost = "cross_entropy"
     """The loss: the `cross_entropy` or the `squared` error of the probabilities."""
 
@@ -35,4 +40,10 @@ class ClassificationConfig(TaskConfig):
         """Return the task that trains and scores a run's network."""
         from quorum.tasks.classification.task import ClassificationTask
 
-        return ClassificationTask(run, self.label, self.cost)
+        return ClassificationTask(run, self.label, self.cost, self.positive_class)
+
+    @model_validator(mode="after")
+    def _require_classes_for_a_positive_one(self) -> Self:
+        if self.positive_class is not None and not isinstance(self.label, str):
+            raise ValueError("positive_class needs a label that is one column of classes")
+        return self

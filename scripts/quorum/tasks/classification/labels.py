@@ -40,14 +40,18 @@ class Labels(NamedTuple):
         return labelled
 
 
-def read_labels(samples: SampleSet, label: str | Sequence[str]) -> Labels:
+def read_labels(
+    samples: SampleSet, label: str | Sequence[str], positive_class: str | None = None
+) -> Labels:
     """Return the targets of all samples for `ClassificationConfig.label`.
 
     The label names a column of classes, a rule in `RULES` that turns the readers' ratings of
-    malignancy into two classes, or several columns of 0 or 1.
+    malignancy into two classes, or several columns of 0 or 1. For `positive_class`, see the same
+    settings.
 
     Raises:
-        InputError: If the label is neither a column of single values nor a rule for the ratings.
+        InputError: If the label is neither a column of single values nor a rule for the ratings,
+            or `positive_class` isn't one of two classes.
     """
     columns = sorted(name for name, values in samples.columns.items() if values.ndim == 1)
     if not isinstance(label, str):
@@ -61,10 +65,24 @@ def read_labels(samples: SampleSet, label: str | Sequence[str]) -> Labels:
     if label in columns:
         names = np.array([_class_name(value) for value in samples.columns[label]])
         classes = sorted({str(name) for name in names if name}, key=_numeric_order)
-        return _one_hot(names, classes, missing="")
+        return _one_hot(names, _positive_last(classes, positive_class), missing="")
     malignancy = samples.columns["ratings"][:, RATINGS.index("malignancy")]
     names = np.array([RULES[label](ratings) for ratings in malignancy])
-    return _one_hot(names, [UNSUSPICIOUS, SUSPICIOUS], missing=DROPPED)
+    classes = _positive_last([UNSUSPICIOUS, SUSPICIOUS], positive_class)
+    return _one_hot(names, classes, missing=DROPPED)
+
+
+def _positive_last(classes: list[str], positive_class: str | None) -> list[str]:
+    """Return two classes with the positive one last; without one, the classes as they are."""
+    if positive_class is None:
+        return classes
+    if len(classes) != 2 or positive_class not in classes:
+        raise InputError(
+            f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
+            "one of exactly two classes",
+            "correct or remove task.positive_class",
+        )
+    return sorted(classes, key=lambda name: name == positive_class)
 
 
 def _one_hot(names: Array, classes: list[str], missing: str) -> Labels:

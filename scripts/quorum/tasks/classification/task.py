@@ -55,10 +55,17 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     arrays = ("image", "coverage")
     columns: tuple[str, ...] = ("target",)
 
-    def __init__(self, run: RunSpec, label: Label, cost: Cost = "cross_entropy") -> None:
+    def __init__(
+        self,
+        run: RunSpec,
+        label: Label,
+        cost: Cost = "cross_entropy",
+        positive_class: str | None = None,
+    ) -> None:
         super().__init__(run)
         self.label = label
         self.cost = cost
+        self.positive_class = positive_class
 
     @property
     def is_exclusive(self) -> bool:
@@ -77,7 +84,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         Raises:
             InputError: If the label is unknown, or the samples are all of one class.
         """
-        labels = read_labels(samples, self.label)
+        labels = read_labels(samples, self.label, self.positive_class)
         samples.columns["target"] = labels.target
         self.run = self.run.replace(classes=labels.classes)
         if "diameter_mm" in samples.columns:
