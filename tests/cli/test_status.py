@@ -86,9 +86,13 @@ def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     )
 
 
-def test_a_job_in_a_clusters_queue_is_waiting_and_has_done_no_work(folder):
-    """It was submitted at second 90, but has no log yet."""
-    (folder / "train.log").unlink()
+@pytest.mark.parametrize("is_retry", [False, True])
+def test_a_job_in_a_clusters_queue_is_waiting_and_has_done_no_work(folder, is_retry):
+    """It was submitted at second 90. It has no log yet, or that of its last attempt."""
+    if is_retry:
+        os.utime(folder / "train.log", (80, 80))
+    else:
+        (folder / "train.log").unlink()
     run = read(folder, list_series=30, make_samples=60, train_model=90)
     assert run.seconds_left(now_s=900) == pytest.approx(900 * (330 - 30) / 30)
     assert status_lines(run, now_s=900)[1] == "waiting: all 1, make_samples 1, train_model 2"

@@ -154,6 +154,15 @@ def test_each_gpu_rule_counts_against_a_workstations_gpus():
     assert [rule for rule in read_gpu_rules() if "gpu_jobs=1" not in rules[rule]] == []
 
 
+def test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one():
+    """With plain `python`, a job that was given a GPU could fall back to the CPU."""
+    rules = {name: body for name, body in read_rules().items() if "shell:" in body}
+    counted = {name for name, body in rules.items() if "gpu_jobs=1" in body}
+    started_for_gpu = {name for name, body in rules.items() if "{params.python}" in body}
+    # Its script also serves train_paper_network, which is counted.
+    assert counted == started_for_gpu - {"run_paper"}
+
+
 # The study from_pretrained needs pretrained, which needs pretrained_lungs.
 LUNGS_MODELS = "results/studies/pretrained_lungs/train_model"
 LUNGS_MODEL = f"{LUNGS_MODELS}/pretrained_detection/fold0_seed0/model.pt"

@@ -32,9 +32,10 @@ rule explain_predictions:
         code=step_code("explain_predictions"),
         optional=optional_inputs("predictions", "slices"),
         plugins=plugins_code,
+        python=python,
         flags=as_flags(CONFIG.explain_predictions),
     shell:
-        "python {params.script:q}"
+        "{params.python} {params.script:q}"
         " --experiment {input.experiment:q}"
         " --model {input.model:q}"
         " --splits {input.splits:q}"

@@ -95,6 +95,7 @@ rule read_scans:
         # One scan at a time. Measured on 200 scans of up to 484 slices: 2,000 MB, 5 s of CPU each.
         mem_mb=per_attempt(4000),
         runtime=per_attempt(10 + 3 * CONFIG.list_scans.scans_per_shard),
+        gpu_jobs=1,
     params:
         script=script("read_scans"),
         code=step_code("read_scans"),

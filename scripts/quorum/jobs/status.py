@@ -33,6 +33,8 @@ _PACE_AFTER_SHARE = 0.05
 # A job that takes longer than was measured counts as this far done.
 _MAX_SHARE_DONE = 0.9
 _LOG_TAIL_BYTES = 4000
+# Some file systems round a file's time down by this much.
+_FILE_TIME_RESOLUTION_S = 2.0
 _TIME_LEFT = re.compile(r"about (\d+) s left$")
 _EVENT: TypeAdapter[Event] = TypeAdapter(Event)
 
@@ -49,6 +51,17 @@ class Job:
 
     def __str__(self) -> str:
         return f"{self.rule} {self.wildcards}".strip()
+
+    def has_begun(self) -> bool:
+        """Return whether the job is past a cluster's queue.
+
+        For Snakemake, a job starts when it is submitted. Until it really does, it has no log, or
+        only that of an earlier attempt.
+        """
+        try:
+            return self.log.stat().st_mtime > self.started_s - _FILE_TIME_RESOLUTION_S
+        except OSError:
+            return False
 
     def log_tail(self) -> list[str]:
         """Return the last lines of the job's log, where a long job reports its progress."""
@@ -122,11 +135,8 @@ class RunStatus:
         return [job for job in self.jobs.values() if job.state == state]
 
     def running_jobs(self) -> list[Job]:
-        """Return the jobs that are at work, without those that wait in a cluster's queue.
-
-        For Snakemake, a job starts when it is submitted. Its log appears when it really does.
-        """
-        return [job for job in self.jobs_in("running") if job.log.exists()]
+        """Return the jobs that are at work, without those that wait in a cluster's queue."""
+        return [job for job in self.jobs_in("running") if job.has_begun()]
 
     def seconds_left(self, now_s: float) -> float | None:
         """Estimate the time until the run ends [s]; None while too little is done to know.
