@@ -275,7 +275,8 @@ def test_the_pins_resolve_to_wheels(platform, python):
     """Asks the package index for metadata; installs nothing."""
     sources = list(PURE_SOURCES)
     if python == "3.14" and "windows" not in platform:
-        sources.append("immutables")  # Snakemake's, and the only one to compile: see docs/install.md
+        # Snakemake's, and the only one to compile: see docs/install.md
+        sources.append("immutables")
     result = call(
         ROOT,
         *(sys.executable, "-m", "uv", "pip", "compile"),
