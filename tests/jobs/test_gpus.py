@@ -2,6 +2,7 @@
 
 import os
 import types
+from unittest import mock
 
 import pytest
 from workflow_copy import ON_SIMULATED_GPU, ROOT, copy_project, quorum, snakemake
@@ -67,7 +68,11 @@ def workflow_of(executor: str, rule: str = "train_model", **resources: int):
 
 
 def test_torch_is_only_asked_if_a_network_may_meet_a_gpu(driver, monkeypatch):
-    monkeypatch.setattr(gpus, "_ask_torch", lambda device: pytest.fail("torch was asked"))
+    ask_torch = mock.Mock(return_value=A100)
+    monkeypatch.setattr(gpus, "_ask_torch", ask_torch)
+    prepare_gpus(workflow_of("local", gpu_jobs=1, gpu=0))
+    assert ask_torch.call_count == 1
+
     prepare_gpus(workflow_of("local", "make_samples"))
     prepare_gpus(workflow_of("slurm", gpu_jobs=1, gpu=0))
     prepare_gpus(workflow_of("slurm", "train_nnunet", gpu_jobs=1, gpu=1))
@@ -75,6 +80,7 @@ def test_torch_is_only_asked_if_a_network_may_meet_a_gpu(driver, monkeypatch):
     prepare_gpus(workflow_of("local", gpu_jobs=1, gpu=0))
     monkeypatch.setenv("QUORUM_DEVICE", "cpu")
     prepare_gpus(workflow_of("slurm", gpu_jobs=1, gpu=1))
+    assert ask_torch.call_count == 1, "none of these five runs needs to ask"
 
 
 def test_an_unusable_gpu_is_a_warning_unless_a_job_demands_it(driver, monkeypatch):

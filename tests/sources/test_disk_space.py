@@ -106,8 +106,11 @@ def test_a_run_that_cannot_fit_says_so(budget_gb, free_gb, message):
     assert message in str(error.value)
 
 
-def test_a_run_that_fits_passes():
-    refuse_overflow(estimate_for([1.0, 5.0, 4.0]), budget_gb=9.5, free_gb=9.5)
+def test_a_run_passes_if_it_fits_exactly():
+    estimate = estimate_for([1.0, 5.0, 4.0])
+    refuse_overflow(estimate, budget_gb=estimate.peak_gb, free_gb=estimate.needed_gb)
+    with pytest.raises(InputError, match="disk_budget_gb"):
+        refuse_overflow(estimate, budget_gb=estimate.peak_gb - 0.01, free_gb=estimate.needed_gb)
 
 
 def test_a_folders_size_includes_unfinished_downloads(tmp_path):
