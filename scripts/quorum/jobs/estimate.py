@@ -139,17 +139,17 @@ class Estimate:
     def lines(self) -> list[str]:
         """Return the estimate as text. A total that lacks a part says so."""
         unknown = sorted(rule for rule in self.num_jobs if not self.mean_job_s[rule])
-        more_time = " + unknown" if unknown else ""
-        more_space = " + unknown" if self._rules_like(*_UNSIZED_DOWNLOADS) else ""
+        time_suffix = " + unknown" if unknown else ""
+        disk_suffix = " + unknown" if self._rules_like(*_UNSIZED_DOWNLOADS) else ""
 
-        lines = self._rule_lines() + self.step_times.lines() + self._hours_lines(more_time)
-        lines.append(f"peak disk        {self.peak_disk_gb:.1f} GB{more_space}")
+        lines = self._rule_lines() + self.step_times.lines() + self._hours_lines(time_suffix)
+        lines.append(f"peak disk        {self.peak_disk_gb:.1f} GB{disk_suffix}")
         for num_nodes in (1, 10, 100):
-            duration = f"{self.total_hours(num_nodes):.1f} h{more_time}"
+            duration = f"{self.total_hours(num_nodes):.1f} h{time_suffix}"
             lines.append(f"with {num_nodes:>3} nodes   {duration} (one job per node, no queueing)")
         if self.download_gb:
             speed = f"{self.line_mbit:g} Mbit/s (--line-mbit)"
-            lines.append(f"download         {self.download_gb:.1f} GB{more_space}, at {speed}")
+            lines.append(f"download         {self.download_gb:.1f} GB{disk_suffix}, at {speed}")
         if unknown:
             lines.append(f"unknown          {', '.join(unknown)}: their time comes on top")
         return lines
@@ -163,14 +163,17 @@ class Estimate:
             lines.append(f"{rule:<{width}}{count:>6} jobs{job_s:>10} s per job")
         return lines
 
-    def _hours_lines(self, more_time: str) -> list[str]:
-        """Return the lines on CPU hours and GPU hours. `more_time` follows the CPU hours."""
+    def _hours_lines(self, time_suffix: str) -> list[str]:
+        """Return the lines on CPU hours and GPU hours.
+
+        `time_suffix` is appended to the CPU hours. It is empty unless some rule's time is unknown.
+        """
         training = self._rules_like("train_model")
         prediction = self._rules_like("predict_samples")
         others = set(self.num_jobs) - training - prediction - self._rules_like(_DOWNLOAD_RULE)
         training_hours = self._hours_of(training)
         prediction_hours = self._hours_of(prediction)
-        cpu_hours = f"CPU hours        {self._hours_of(others):.2f}{more_time}"
+        cpu_hours = f"CPU hours        {self._hours_of(others):.2f}{time_suffix}"
 
         is_on_gpu = self.step_times.device != "cpu"
         has_untimed = self.step_times.why_untimed or self._rules_like(*_UNTIMED_TRAININGS)
