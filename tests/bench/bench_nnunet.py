@@ -7,8 +7,11 @@ Both train on two cores, on the nodule volumes in QUORUM_REAL_DATA, and are scor
 against the readers' majority. Ours is the recipe of config/sample.yaml, which was chosen with the
 run of fold 0: that is scored on fold 0, and validated on fold 1. So the default is fold 2.
 
+nnU-Net gets the volumes without the padding of our cubes. It computes in float32, as on any CPU;
+ours uses bfloat16 if the CPU has it. Only ours hides the end slices, which hint at the answer.
+
 A short pilot of each turns minutes into steps, so nothing else should run meanwhile. The minutes
-that are printed are those measured. Ours then also trains for 1/16, 1/8, 1/4 and 1/2 of the time,
+that are printed are those measured. Ours then also trains for 1/32, 1/16 ... 1/2 of the time,
 each with a whole schedule, until one reaches nnU-Net's Dice; so the ratio is an upper bound.
 """
 
@@ -34,13 +37,14 @@ from quorum.core.tables import read_table  # noqa: E402
 from quorum.core.yaml_files import Block, load_yaml, merge  # noqa: E402
 from quorum.training.records import load_record  # noqa: E402
 
-SHARES_OF_THE_TIME = (1 / 16, 1 / 8, 1 / 4, 1 / 2, 1)
-PILOT_STEPS = 20
+SHARES_OF_THE_TIME = (1 / 32, 1 / 16, 1 / 8, 1 / 4, 1 / 2, 1)
+# The first steps are slower, so a pilot needs many more.
+PILOT_STEPS = 200
 # Of our time; the rest is left for loading, validating and calibrating.
-STEPS_SHARE = 0.9
+STEPS_SHARE = 0.95
 NUM_VALIDATIONS = 5
 NUM_RESAMPLES = 2000
-NNUNET_BATCHES_PER_EPOCH = 10
+NNUNET_BATCHES_PER_EPOCH = 100
 # The first epoch is slower, so the pilot's second one is timed.
 NNUNET_PILOT_EPOCHS = 2
 
@@ -162,13 +166,15 @@ def main() -> None:
     contest = prepare(arguments)
     budget_s = 60 * arguments.minutes
 
-    # The pilot's last epoch tells how many epochs fit into the time.
+    # Both pilots come first, so that a fault shows early. Of nnU-Net's, the last epoch is timed.
+    num_steps = STEPS_SHARE * budget_s / contest.our_step_s()
     contest.run_nnunet(NNUNET_PILOT_EPOCHS)
     num_epochs = max(NNUNET_PILOT_EPOCHS, round(budget_s / contest.nnunet_epochs_s()[-1]))
+    print(f"{num_epochs} epochs of nnU-Net against {num_steps:.0f} of our steps", flush=True)
+
     nnunet = contest.run_nnunet(num_epochs)
     report("nnU-Net", nnunet)
 
-    num_steps = STEPS_SHARE * budget_s / contest.our_step_s()
     ours = contest.run_ours(max(PILOT_STEPS, round(num_steps)))
     report("Quorum", ours)
     difference = describe_difference(ours.dice, nnunet.dice)

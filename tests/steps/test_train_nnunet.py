@@ -19,11 +19,13 @@ from sample_steps import write_assignment
 
 from quorum.baselines.nnunet_data import LabelScheme, write_dataset
 from quorum.baselines.nnunet_inputs import (
+    Example,
     NativeInputs,
     PlacedImage,
     SampleInputs,
     resample_probability,
 )
+from quorum.baselines.nnunet_runner import run_job
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NnUNetConfig
 from quorum.config.samples import SamplesConfig
@@ -155,14 +157,41 @@ def test_the_data_set_holds_images_in_hu_and_labels_on_the_same_grid(tmp_path):
     name = str(cubes.sample_id[3])
     image = sitk.ReadImage(str(folder / "imagesTr" / f"{name}_0000.nii.gz"))
     labels = sitk.ReadImage(str(folder / "labelsTr" / f"{name}.nii.gz"))
-    np.testing.assert_array_equal(sitk.GetArrayFromImage(image), cubes.image(3)[0])
+    # The uncovered slices are cut off, and the others stay in their place.
+    np.testing.assert_array_equal(sitk.GetArrayFromImage(image), cubes.image(3)[0, 2:-2])
+    np.testing.assert_allclose(image.GetOrigin(), cubes.origin_lps_mm[3] + (0, 0, 2))
     assert image.GetSpacing() == labels.GetSpacing() == (1.0, 1.0, 1.0)
-    label_map = sitk.GetArrayFromImage(labels)
-    nodule, ignore = described["labels"]["nodule"], described["labels"]["ignore"]
-    # Only the uncovered slices are to be ignored.
-    assert (label_map[:2] == ignore).all()
-    assert (label_map[2:-2] < ignore).all()
-    assert (label_map == nodule).sum() > 0
+    consensus = cubes.consensus(3, "majority")[0, 2:-2]
+    assert consensus.any()
+    np.testing.assert_array_equal(sitk.GetArrayFromImage(labels), consensus)
+
+
+def test_voxels_without_data_inside_an_image_are_to_be_ignored():
+    placed = PlacedImage(np.zeros((1, 1, 1, 3)), Geometry.regular((1, 1, 3), (1, 1, 1)))
+    masks = np.array([[[[True, True, False]]]])
+    example = Example(placed, masks, coverage=np.array([[[1, 0, 1]]]))
+    assert LabelScheme(["nodule"], {0, 1}).label_map(example).tolist() == [[[1, 2, 0]]]
+
+
+def test_nnunet_predicts_with_as_much_of_the_cube_as_keeps_the_click_in_the_middle(
+    tmp_path, stand_in, monkeypatch
+):
+    shapes = []
+
+    def note_shapes(python, folder, training, images, **options):
+        images = list(images)
+        shapes.extend(image.geometry.shape for image in images)
+        return run_job(python, folder, training, images, **options)
+
+    monkeypatch.setattr("quorum.steps.train_nnunet.run_job", note_shapes)
+    program, _ = stand_in
+    train_nnunet(**arguments_of(make_cohort(tmp_path), program))
+    with open_predictions(tmp_path / "p.h5") as file:
+        boxes = file["inside_crop"][:].reshape(-1, 2, 3)
+    cube_vox = np.array([20, 40, 40])
+    off_center_vox = np.abs(boxes.mean(axis=1) - cube_vox / 2)
+    assert off_center_vox.any()
+    np.testing.assert_array_equal(shapes, cube_vox - 2 * off_center_vox)
 
 
 def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(tmp_path, stand_in):

@@ -68,7 +68,7 @@ class Example:
 
 
 class SampleInputs:
-    """The samples as they are stored, without what pads them to a common size."""
+    """The samples as they are stored, without what pads them to a common size or fills a cube."""
 
     def __init__(self, samples: SampleSet, consensus: Consensus) -> None:
         self.samples = samples
@@ -78,7 +78,7 @@ class SampleInputs:
         """Return a sample's image. A photograph is one slice, with nnU-Net's spacing for that."""
         box = self.box(index)
         geometry = self.samples.geometry(index).part(box)
-        if geometry.shape[0] == 1:
+        if self.samples.size_vox[index][0] == 1:
             _, rows, columns = geometry.axes
             geometry = dataclasses.replace(
                 geometry, axes=(Axis.regular(1, _SLICE_SPACING_2D_MM), rows, columns)
@@ -95,13 +95,13 @@ class SampleInputs:
         return set(np.unique(combination_map(self._masks(index))).tolist())
 
     def box(self, index: int) -> list[Range]:
-        """Return a sample's (start, stop) along z, y and x in its arrays, which are padded.
+        """Return the (start, stop) along z, y and x between which a sample's arrays have data.
 
-        The sample lies in their middle.
+        A cut-out volume may fill a few percent of its cube. Given the whole cube, nnU-Net would
+        plan its patches for that, and spend its time on voxels that it must ignore.
         """
-        size = self.samples.size_vox[index]
-        start = (np.array(self.samples.shape_vox) - size) // 2
-        return list(zip(start.tolist(), (start + size).tolist(), strict=True))
+        starts, stops = self.samples.coverage_box[index].reshape(2, 3).tolist()
+        return list(zip(starts, stops, strict=True))
 
     def _masks(self, index: int) -> BoolArray:
         """Return a sample's consensus without the padding: (structure, z, y, x)."""
@@ -157,14 +157,14 @@ class NativeInputs(SampleInputs):
     def image(self, index: int) -> PlacedImage:
         """Return a nodule's image on its series' own grid."""
         scan = self._scan(index)
-        grid = _native_grid(scan.geometry, self.samples.geometry(index))
+        grid = self._grid(scan, index)
         image_hu, _ = read_cube(scan, grid)
         return PlacedImage(image_hu[None], grid)
 
     def example(self, index: int) -> Example:
         """Return a nodule's image with the consensus of the contours as they were drawn on it."""
         scan = self._scan(index)
-        grid = _native_grid(scan.geometry, self.samples.geometry(index))
+        grid = self._grid(scan, index)
         image_hu, coverage = read_cube(scan, grid)
         mask = self._consensus_on(grid, scan, index)
         return Example(PlacedImage(image_hu[None], grid), mask[None], coverage)
@@ -172,6 +172,10 @@ class NativeInputs(SampleInputs):
     def structure_combinations(self, index: int) -> set[int]:
         """Return {1}, the combination of the nodule alone: there is no other structure."""
         return {1}
+
+    def _grid(self, scan: Scan, index: int) -> Geometry:
+        """Return the series' own grid over the part of a nodule's cube that has data."""
+        return _native_grid(scan.geometry, self.samples.geometry(index).part(self.box(index)))
 
     def _scan(self, index: int) -> Scan:
         """Return the scan that a nodule's cube was made from."""

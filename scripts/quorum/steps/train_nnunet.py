@@ -83,12 +83,14 @@ def train_nnunet(
     The inputs are our samples with the consensus as label or, for the `native` variants, the
     nodules' fields of view on their series' own grid (unevenly spaced slices are interpolated
     linearly to equal steps) with the consensus of the contours drawn there. Regions without data
-    have nnU-Net's ignore label. The `small` variants have a reduced budget; the others nnU-Net's
-    own schedule, 1000 epochs of 250 batches of its planned size. Its sampling is not seeded.
+    are cut off where a box can do so, and otherwise have nnU-Net's ignore label.
+    The `small` variants have a reduced budget; the others nnU-Net's own schedule, 1000 epochs of
+    250 batches of its planned size. Its sampling is not seeded.
 
     nnU-Net plans its own network (3d_fullres), spacing and anisotropy. It predicts the crop around
-    each click, without post-processing; from native inputs, the probability is resampled linearly
-    to the 1 mm crop. The mask is where the probability is at least one half.
+    each click, with as much of the cube on both sides as keeps the click in its place, and without
+    post-processing. From native inputs, the probability is resampled linearly to the 1 mm crop.
+    The mask is where the probability is at least one half.
 
     Source: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z (nnunetv2).
 
@@ -179,6 +181,12 @@ class _Crop(NamedTuple):
         """Return the part of a sample's grid that lies in the box z0 y0 x0 z1 y1 x1."""
         return sample.part(list(zip(self.box[:3], self.box[3:], strict=True)))
 
+    def with_context(self, shape_vox: tuple[int, int, int]) -> "_Crop":
+        """Return the largest crop with the same centre that a cube of this shape holds."""
+        starts, stops = self.box[:3], self.box[3:]
+        margins = np.minimum(starts, shape_vox - stops)
+        return _Crop(self.click, np.concatenate([starts - margins, stops + margins]))
+
 
 @dataclass(frozen=True)
 class _Targets:
@@ -190,7 +198,10 @@ class _Targets:
     crop_vox: tuple[int, int, int] | None
 
     def images(self) -> Iterator[PlacedImage]:
-        """Yield the image in every crop, sample by sample."""
+        """Yield the image around every crop, sample by sample.
+
+        nnU-Net has planned its patches for whole cubes, and would fill a bare crop up with zeros.
+        """
         samples = self.inputs.samples
         for index in progress(self.indices, "samples to predict"):
             image = self.inputs.image(index)
@@ -198,7 +209,8 @@ class _Targets:
                 yield image
             else:
                 for crop in self._crops(index):
-                    yield image.crop(crop.geometry_in(samples.geometry(index)))
+                    context = crop.with_context(samples.shape_vox)
+                    yield image.crop(context.geometry_in(samples.geometry(index)))
 
     def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
         """Write nnU-Net's predictions for `images` to an HDF5 file, on the samples' own grids."""
