@@ -84,6 +84,26 @@ pretrained_series:
   fetched_by: "download_images (public bucket)"
   purpose: whole chest CTs whose licences allow weights under Apache-2.0; the study pretrained_lungs
   num_shards: 16
+pasting_series:
+  title: scans of LIDC-IDRI without a nodule
+  source: Imaging Data Commons
+  collection: lidc_idri
+  modality: CT
+  series_list: pasting_series.csv
+  release: idc-index-data 25.0.5
+  licence: CC BY 3.0
+  citation: >-
+    Armato SG III, McLennan G, Bidaut L, et al. Data From LIDC-IDRI. The Cancer Imaging Archive,
+    2015.
+  doi: 10.7937/k9/tcia.2015.lo9ql9sx
+  paper: null
+  num_series: 12
+  size_gb: 1.1
+  fetched_by: "download_images (public bucket)"
+  purpose: >-
+    lungs to paste nodules into, for the study few_nodules: the first twelve patients with slices of
+    at most 2.5 mm in whom no reader outlined a nodule
+  num_shards: 2
 rider_lung_ct:
   title: RIDER Lung CT
   source: Imaging Data Commons

@@ -34,8 +34,8 @@ def data_set(kind, root, **settings):
 
 def pasted_nodules(real_data, lungs="lidc-dicom/*1", **settings):
     """Return the data set that pastes real cut-outs into the scans that match `lungs`."""
-    volumes = "lidc-vois/volumes.csv"
-    return data_set("pasted_nodules", real_data, volumes=volumes, lungs=lungs, **settings)
+    cut_outs = str(real_data / "lidc-vois")
+    return data_set("pasted_nodules", real_data, cut_outs=cut_outs, lungs=lungs, **settings)
 
 
 def read(source, listed):
@@ -195,6 +195,27 @@ def test_spots_of_a_mistyped_patient_are_refused(tmp_path, key):
         source.list_samples({})
 
 
+def test_scans_that_are_downloaded_share_no_donor_although_no_job_has_them_all(tmp_path):
+    patients = [f"P{number}" for number in range(30)]
+    # 84 is an annotation in pylidc. LIDC-IDRI-0028 has one of the scans.
+    rows = [(f"{name}.nii.gz", name, 84) for name in (*patients, "LIDC-IDRI-0028")]
+    table = pd.DataFrame(rows, columns=["file", "patient_id", "annotation_ids"])
+    table.to_csv(tmp_path / "volumes.csv", index=False)
+    settings = {"series_list": "pasting_series", "cut_outs": str(tmp_path), "copies": 1}
+    source = DATASETS.parse({"kind": "pasted_nodules", **settings})
+
+    listed = source.list_samples({})
+    assert len(listed) == 12 * source.samples_per_scan == 24
+    assert all(sample.series_uids == (sample.recipe.path.name,) for sample in listed)
+    donors = [
+        donor.path.name.removesuffix(".nii.gz")
+        for sample in listed
+        if sample.recipe.is_copy
+        for donor in choose_donors(source, sample.recipe, np.random.default_rng(0))
+    ]
+    assert sorted(donors) == sorted(patients)
+
+
 def test_generated_nodules_are_pasted_beside_the_few_that_their_generator_knew(real_data, tmp_path):
     """A real cut-out poses as a generated one, from a generator that knew only its patient."""
     known = min((real_data / "lidc-vois/images").glob("LIDC-IDRI-0013*"))
@@ -234,8 +255,9 @@ def test_a_scan_is_decoded_once(real_data, monkeypatch, lungs, decoder):
     monkeypatch.setattr(decoder, spy)
     source = pasted_nodules(real_data, lungs, copies=1, num_nodules=2)
     read_lung_scan.cache_clear()
+    context = ReadContext()
     for listed in source.list_samples({}):
-        sample = read(source, listed)
+        sample = source.read_sample(listed, context)
         assert not sample.labels["only_trained"]
         own_nodule = center_voxel(sample.labels["nodules"][-1])
         assert sample.image[0][own_nodule] > -100, "there is tissue, not lung"

@@ -85,7 +85,7 @@ def test_the_models_get_their_patients_their_calibration_and_a_card(tmp_path, mo
     tables = study_tables()
     # The patients whose nodules were pasted; `scanned` is also in the table `samples`.
     (tmp_path / "volumes.csv").write_text("patient_id\ndonor\ndonor\nscanned\n")
-    block = {"kind": "pasted_nodules", "root": str(tmp_path), "volumes": "volumes.csv"}
+    block = {"kind": "pasted_nodules", "root": str(tmp_path), "cut_outs": str(tmp_path)}
     description = SimpleNamespace(source=DATASETS.parse(block))
     monkeypatch.setattr(f"{MODULE}.read_description", lambda _: description)
     monkeypatch.setattr(f"{MODULE}.read_table", lambda _, name: tables[name].assign(experiment="x"))

@@ -1,19 +1,14 @@
 """Public collections: listed in the index, downloaded in parts and turned into samples."""
 
-import contextlib
 import shutil
-from pathlib import Path
 
 import numpy as np
-import pandas as pd
-import pydicom
 import pytest
 import yaml
-from cohort_factory import write_chest_series
 from dicom_factory import COLUMNS, ROWS, make_rtstruct, write_series
 from image_folders import make_seg, write_brain
 from nlst_factory import Ball, write_ct, write_read
-from s3_server import put_series, s3_server
+from public_collections import DOI, LICENCE, list_series, public_collection, write_chests
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
@@ -30,16 +25,15 @@ from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
 from quorum.samples.shards import open_shards
 
-BUCKET = "another-bucket"
 ENTRY = {
     "title": "New CT",
     "source": "Imaging Data Commons",
     "collection": "new_ct_of_somebody",
     "modality": ["CT", "SEG"],
     "release": "made here",
-    "licence": "CC BY 4.0",
+    "licence": LICENCE,
     "citation": "Nobody, 2026.",
-    "doi": "10.1/new",
+    "doi": DOI,
     "paper": None,
     "num_series": 12,
     "size_gb": 0.1,
@@ -52,45 +46,6 @@ MASK[1:, 10:20, 5:15] = 1
 # The nodule of `write_chest_series`: x, y, z (LPS) and diameter [mm].
 CHEST_NODULE = [225, 120, 100, 18]
 ONE_OF_TWO_FOLDS = {"split_patients": {"num_folds": 2}, "run_folds": [0]}
-
-
-def index_row(folder, collection: str) -> dict[str, object]:
-    """Return the index's row of a series, by column."""
-    files = sorted(folder.glob("*.dcm"))
-    header = pydicom.dcmread(files[0])
-    key = folder.name.replace(".", "-")
-    return {
-        "collection_id": collection,
-        "SeriesInstanceUID": header.SeriesInstanceUID,
-        "StudyInstanceUID": header.StudyInstanceUID,
-        "StudyDate": header.get("StudyDate"),
-        "PatientID": header.PatientID,
-        "Modality": header.Modality,
-        "Manufacturer": "ACME",
-        "SeriesDescription": header.get("SeriesDescription", ""),
-        "SeriesNumber": str(header.get("SeriesNumber")),
-        "analysis_result_id": "lidc_annot_nlst501" if header.Modality == "SEG" else None,
-        "instanceCount": len(files),
-        "series_size_MB": sum(path.stat().st_size for path in files) / 1e6,
-        "license_short_name": ENTRY["licence"],
-        "source_DOI": ENTRY["doi"],
-        "aws_bucket": BUCKET,
-        "crdc_series_uuid": key,
-        "series_aws_url": f"s3://{BUCKET}/{key}/*",
-    }
-
-
-@contextlib.contextmanager
-def public_collection(folder, collection: str, port: int):
-    """Serve a folder of series as a public collection; yield the settings of its source."""
-    series = sorted(path for path in folder.iterdir() if path.is_dir())
-    rows = [index_row(path, collection) for path in series]
-    index = folder.with_suffix(".parquet")
-    pd.DataFrame(rows).to_parquet(index)
-    with s3_server(port) as endpoint:
-        for path, row in zip(series, rows, strict=True):
-            put_series(endpoint, path, row["crdc_series_uuid"], BUCKET)
-        yield {"endpoint": endpoint, "index": str(index), "disk_budget_gb": 1}
 
 
 @pytest.mark.slow
@@ -166,12 +121,6 @@ def test_a_scan_of_lidc_is_downloaded_and_its_nodule_is_in_place(project, tmp_pa
     assert center == pytest.approx([56.2, 86.3, -115.9], abs=1)  # LUNA16's annotations.csv
 
 
-def write_chests(folder: Path, series_uids: dict[str, str]) -> None:
-    """Write a series with `CHEST_NODULE` for each patient, given the series' UIDs by patient."""
-    for patient_id, series_uid in series_uids.items():
-        write_chest_series(folder / series_uid, patient_id=patient_id, series_uid=series_uid)
-
-
 @pytest.mark.slow
 def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(project, tmp_path):
     """Two simulated chests pose as its scans, each in a shard of its own.
@@ -208,9 +157,7 @@ def test_pretrained_lungs_downloads_only_its_listed_series_and_runs_to_its_repor
     """The collection has three chests, and the list names two."""
     listed = {"P0": "1.2.826.7.0", "P1": "1.2.826.7.1"}
     write_chests(tmp_path / "made", listed | {"P2": "1.2.826.7.2"})
-    series_list = pd.DataFrame(listed.items(), columns=["patient_id", "series_uid"])
-    series_list = series_list.assign(collection="lctsc", licence=ENTRY["licence"])
-    series_list.to_csv(project / "config/pretrained_series.csv", index=False)
+    list_series(project / "config/pretrained_series.csv", listed)
     config = project / "config/pretrained_lungs.yaml"
     settings = load_yaml(config)
     settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}

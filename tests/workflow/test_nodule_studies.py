@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 from chest_factory import NODULE_LPS_MM, write_chest
+from public_collections import list_series, public_collection, write_chests
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
@@ -28,6 +29,7 @@ from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.launch import study_paths
 from quorum.report.sections.pretraining import Pretraining
+from quorum.samples.shards import open_shards
 from quorum.sources.catalog import read_series_list
 
 pytestmark = pytest.mark.slow
@@ -155,7 +157,6 @@ def pasting_project(shared_project, real_data) -> Path:
     """
     root = shared_project / "data/pasting"
     (root / "series").mkdir(parents=True)
-    (root / "lidc-dicom").symlink_to("series")
     (root / "lidc-vois").symlink_to(real_data / "lidc-vois")
     listed = read_series_list(ROOT / "config/datasets.yaml", "pretrained_series")
     for series_uid in listed.loc[listed["patient_id"].isin(LUNG_PATIENTS), "series_uid"]:
@@ -164,6 +165,10 @@ def pasting_project(shared_project, real_data) -> Path:
     known = {patient: [[*NODULE_LPS_MM, 18]] for patient in LUNG_PATIENTS}
     one_copy = {"copies": 1, "num_nodules": 4}
     cut_outs = {"kind": "local", "root": "data/pasting", "volumes": "lidc-vois/volumes.csv"}
+    made_by_painted_nodules = {
+        "cut_outs": f"{RESULTS}/cut_out_nodules/volumes",
+        "generated": f"{RESULTS}/paint_nodules/painted_few/fold0_seed0",
+    }
     changes_by_study = {
         "pasted_nodules": {"source": one_copy | {"known": known}, "run_folds": [0, 1]},
         "pretrained": {
@@ -177,9 +182,7 @@ def pasting_project(shared_project, real_data) -> Path:
             "needs": {"local": "config/pretrained.yaml"},
             "run_folds": [0],
         },
-        "few_nodules": {
-            "source": one_copy | {"generated": f"{RESULTS}/paint_nodules/painted_few/fold0_seed0"}
-        },
+        "few_nodules": {"source": one_copy | made_by_painted_nodules},
     }
     for name, changes in changes_by_study.items():
         change(study_file(shared_project, name), QUICK | TWO_FOLDS | changes)
@@ -226,8 +229,22 @@ def test_from_pretrained_compares_its_two_starts_on_patients_that_were_held_out(
     assert set(patients) == set(earlier.query("part == 'fold0'")["patient_id"])
 
 
-def test_few_nodules_runs_from_generating_nodules_to_its_report(pasting_project):
+def test_few_nodules_gets_its_own_scans_and_nodules_and_runs_to_its_report(
+    pasting_project, tmp_path
+):
+    """Two simulated chests are downloaded, each in a shard of its own."""
+    listed = {"P0": "1.2.826.7.0", "P3": "1.2.826.7.3"}
+    write_chests(tmp_path / "made", listed)
+    list_series(pasting_project / "config/pasting_series.csv", listed)
     with_generated = {"training_samples.nodules_from": ["generated"]}
     change(experiment_file(pasting_project, "few_nodules"), {"sweep": with_generated})
-    results = run_study(pasting_project, "few_nodules")
+    with public_collection(tmp_path / "made", "lidc_idri", 5789) as source:
+        changes = {"source": source, "plan_shards": {"num_shards": 2}}
+        change(study_file(pasting_project, "few_nodules"), changes)
+        results = run_study(pasting_project, "few_nodules")
     assert "few_nodules~" in report_text(results)
+
+    for path in sorted(results.glob("make_samples/*.h5")):
+        samples = open_shards([path])
+        assert len(set(samples.patient_id)) == 1
+        assert set(samples.columns["nodules_from"]) == {"all", "few", "generated"}

@@ -32,6 +32,7 @@ OTHER_TARGETS = [
     "infer_membership/unet3d.csv",
     "export_encoder/encoder.md",
     "paint_nodules/painted_few/fold0_seed0",
+    "cut_out_nodules/volumes",
     "score_radiomics",
     "list_dataset/rider_lung_ct.csv",
     "reproduce_papers/results.csv",

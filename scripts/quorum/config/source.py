@@ -146,6 +146,11 @@ class SourceConfig(Settings):
         """Whether a shard's downloads are deleted once its samples are made, to save disk space."""
         return self.series_rule == "download_images" and not self.keep_dicom
 
+    @property
+    def samples_per_scan(self) -> int:
+        """How many samples are made from each scan of the `downloaded_collection`."""
+        return 1
+
     def watched_folders(self) -> list[Path]:
         """Return the folders to watch: if a file in them changes, the samples are listed again.
 

@@ -448,8 +448,8 @@ def _list_samples(study: Study, collection: IdcCollection | None) -> list[Listed
     if source.is_lidc_nodules:
         return _lidc_placeholders(study)
     if collection:
-        num_samples = collection.num_samples or collection.num_series
-        return _placeholders(num_samples, num_samples)
+        num_scans = collection.num_samples or collection.num_series
+        return _placeholders(num_scans * source.samples_per_scan, num_scans)
     if source.listing_tables:
         return []
     return source.list_samples({})

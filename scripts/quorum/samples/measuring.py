@@ -14,7 +14,7 @@ def measure_listed(source: SourceConfig, listed: ListedSample) -> ImageSize:
     """
     if listed.dropped:
         raise Dropped(*listed.dropped)
-    if listed.is_listed_later:
+    if source.downloaded_collection:
         raise InputError(
             "the voxel size can't be chosen from images that aren't downloaded yet",
             "make_samples.spacing_mm, along z, y, x",

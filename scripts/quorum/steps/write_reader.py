@@ -96,8 +96,8 @@ class _Results:
         These are the patients of its samples, and those whose nodules were pasted into scans.
         """
         patient_ids = [self.samples["patient_id"]]
-        if isinstance(self.source, PastedNodulesConfig) and self.source.volumes:
-            volumes = self.source.require_root() / self.source.volumes
+        if isinstance(self.source, PastedNodulesConfig) and self.source.cut_outs:
+            volumes = Path(self.source.cut_outs, "volumes.csv")
             patient_ids.append(read_foreign_csv(volumes, ["patient_id"])["patient_id"])
         return _count_by_patient(pd.concat(patient_ids))
 

@@ -86,15 +86,12 @@ class LidcScansConfig(SourceConfig):
         from quorum.datasets.collection.index import list_index
         from quorum.datasets.lidc_scans.scans import list_scans
 
-        listed_patients = self._listed_patients()
         if self.downloaded_collection:
             scans = list_index(tables[INDEX_TABLE])
         else:
             patterns = (self.lungs,) if isinstance(self.lungs, str) else self.lungs
-            scans = list_scans(self.require_root(), patterns, listed_patients)
-        patient_ids = sorted({*listed_patients.values(), *(scan.patient_id for scan in scans)})
-        for patient_id in self.known | self.unsure:
-            check_name(patient_id, patient_ids, "patient", "edit source.known or source.unsure")
+            scans = list_scans(self.require_root(), patterns, self._listed_patients())
+        self._check_patients_of_spots(scans)
         return scans
 
     def list_shard(self) -> list[ListedSample]:
@@ -123,6 +120,13 @@ class LidcScansConfig(SourceConfig):
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return the fields of the nodules."""
         return DETECTION_FIELDS
+
+    def _check_patients_of_spots(self, scans: list[ListedSample]) -> None:
+        """Raise an InputError if a patient of `known` or `unsure` is neither scanned nor listed."""
+        scanned = {scan.patient_id for scan in scans}
+        patient_ids = sorted(scanned.union(self._listed_patients().values()))
+        for patient_id in self.known | self.unsure:
+            check_name(patient_id, patient_ids, "patient", "edit source.known or source.unsure")
 
     def _listed_patients(self) -> dict[str, str]:
         """Return the patient of each series in `series_list`."""

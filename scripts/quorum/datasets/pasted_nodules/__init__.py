@@ -42,7 +42,10 @@ class CopyRecipe(ScanRecipe):
 
 @DATASETS.register
 class PastedNodulesConfig(LidcScansConfig):
-    """Copies of the scans that `lungs` names, with the cut-out nodules that `volumes` lists."""
+    """Copies of whole scans, with the nodules of `cut_outs` pasted into them.
+
+    The scans are those of `lungs`. Without a `root`, those of `series_list` are downloaded.
+    """
 
     title = "LIDC-IDRI, CT scans with pasted nodules"
     citation: ClassVar[str] = (
@@ -50,6 +53,11 @@ class PastedNodulesConfig(LidcScansConfig):
     )
     public_collection: ClassVar[str | None] = None
 
+    cut_outs: str | None = None
+    """Folder of the nodules to paste, as the rule cut_out_nodules writes it.
+
+    It has `images`, `masks`, and volumes.csv with the columns file, patient_id and annotation_ids.
+    """
     spacing_mm: float = Field(default=2.0, ge=2.0, le=2.0)
     """Edge length of the voxels [mm]. Nodules are only pasted on this grid."""
     copies: NonNegativeInt = 20
@@ -67,14 +75,35 @@ class PastedNodulesConfig(LidcScansConfig):
     seed: NonNegativeInt = 0
     """Seed of the choice of nodules and of their places."""
 
+    @property
+    def downloaded_collection(self) -> str | None:
+        """The `series_list`, unless the files are in `root`."""
+        return None if self.root else self.series_list
+
+    @property
+    def samples_per_scan(self) -> int:
+        """The scan itself, and its copies of all kinds."""
+        return len(self._recipes(Path(), 0))
+
     def watched_folders(self) -> list[Path]:
-        """Return the root, and the folder of generated nodules, which a needed study may make."""
-        generated = [Path(self.generated)] if self.generated else []
-        return super().watched_folders() + generated
+        """Return the root, and the folders of the nodules, which a needed study may make."""
+        nodule_folders = [Path(folder) for folder in (self.cut_outs, self.generated) if folder]
+        return super().watched_folders() + nodule_folders
 
     def list_scans(self) -> list[ListedSample]:
-        """Return the scans without their copies."""
-        return super().list_samples({})
+        """Return all scans without their copies, also in a job that has only one shard's files.
+
+        Raises:
+            InputError: If there is no scan, or `known` or `unsure` name an unknown patient.
+        """
+        if not self.downloaded_collection:
+            return super().list_samples({})
+        scans = [
+            ListedSample(uid, patient_id, ScanRecipe(Path(uid)), series_uids=(uid,))
+            for uid, patient_id in sorted(self._listed_patients().items())
+        ]
+        self._check_patients_of_spots(scans)
+        return scans
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return a sample for each scan, followed by those of its copies.
@@ -91,7 +120,7 @@ class PastedNodulesConfig(LidcScansConfig):
         """Return a scan's lungs; a copy has nodules of other patients."""
         from quorum.datasets.pasted_nodules.copies import make_sample
 
-        return make_sample(self, listed)
+        return make_sample(self, listed, context.images)
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return the size of a scan's lungs, which is that of all its copies."""

@@ -11,24 +11,29 @@ from quorum.datasets._nodule_boxes import VOXEL_MM
 from quorum.datasets.lidc_scans.scans import LungScan, read_lung_scan
 from quorum.datasets.pasted_nodules import CopyRecipe, PastedNodulesConfig
 from quorum.datasets.pasted_nodules.donors import choose_donors
-from quorum.datasets.pasted_nodules.patches import make_patch, paste_patches
+from quorum.datasets.pasted_nodules.patches import Patch, make_patch, paste_patches
 from quorum.datasets.phantom.seeding import seeded_rng
 from quorum.images.lungs import find_lungs
+from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ListedSample, Sample
 
 
-def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
+def make_sample(config: PastedNodulesConfig, listed: ListedSample, images: ScanIndex) -> Sample:
     """Return a scan as it is, or its copy with pasted nodules, by its recipe.
 
-    The result depends only on the settings and on the sample's id.
+    The result depends only on the settings and on the sample's id. `images` has the shard's series,
+    if they were downloaded.
     """
     recipe = listed.recipe_as(CopyRecipe)
-    scan = read_lung_scan(recipe.path).with_nodules(config.known.get(listed.patient_id, ()))
+    scan = read_lung_scan(recipe.path, images)
+    scan = scan.with_nodules(config.known.get(listed.patient_id, ()))
     is_sure = scan.away_from(config.unsure.get(listed.patient_id, ()))
 
     rng = seeded_rng(config.seed, listed.sample_id)
     if recipe.is_copy:
-        scan = _copy_with_nodules(scan, is_sure, config, recipe, rng)
+        patches = [make_patch(donor, rng) for donor in choose_donors(config, recipe, rng)]
+        aerated_lungs = _aerated_lungs(recipe.path, images)
+        scan = _copy_with_nodules(scan, patches, rng, aerated_lungs=aerated_lungs, is_sure=is_sure)
     else:
         scan = replace(scan, coverage=scan.coverage & is_sure)
 
@@ -43,21 +48,19 @@ def make_sample(config: PastedNodulesConfig, listed: ListedSample) -> Sample:
 
 def _copy_with_nodules(
     scan: LungScan,
-    is_sure: BoolArray,
-    config: PastedNodulesConfig,
-    recipe: CopyRecipe,
+    patches: list[Patch],
     rng: np.random.Generator,
+    *,
+    aerated_lungs: BoolArray,
+    is_sure: BoolArray,
 ) -> LungScan:
     """Return a scan with pasted nodules, and otherwise unchanged. Its own nodules are ignored.
 
-    `is_sure` (z, y, x) is False around the spots of `config.unsure`, which are ignored too.
+    Both masks are (z, y, x). `is_sure` is False around the `unsure` spots, which are ignored too.
     """
     image_hu = scan.image_hu.astype(np.float32)
     is_free = scan.coverage & ~scan.nodules.surroundings(image_hu.shape)
-    patches = [make_patch(donor, rng) for donor in choose_donors(config, recipe, rng)]
-    pasted = paste_patches(
-        image_hu, patches, rng, aerated_lungs=_aerated_lungs(recipe.path), is_free=is_free
-    )
+    pasted = paste_patches(image_hu, patches, rng, aerated_lungs=aerated_lungs, is_free=is_free)
     # The scan's own nodules are scored once, in the scan as it is. Here they get 0 readers, which
     # makes them neither targets nor false positives.
     ignored = scan.nodules._replace(marked_by=np.zeros_like(scan.nodules.marked_by))
@@ -67,9 +70,9 @@ def _copy_with_nodules(
 
 
 @functools.lru_cache(maxsize=1)
-def _aerated_lungs(path: Path) -> BoolArray:
+def _aerated_lungs(path: Path, images: ScanIndex) -> BoolArray:
     """Return the air-filled part of a scan's lungs: (z, y, x).
 
     Unlike `LungScan.lungs`, it leaves out the dents that a mass at the wall could hide in.
     """
-    return find_lungs(read_lung_scan(path).image_hu, VOXEL_MM)
+    return find_lungs(read_lung_scan(path, images).image_hu, VOXEL_MM)

@@ -61,9 +61,9 @@ def _eligible_donors(config: PastedNodulesConfig, pool: NodulePool, scan_index: 
         ]
         return list(map(Donor, usable["file"].map(Path), usable["texture"].map(float)))
 
-    if not config.volumes:
-        raise InputError("source.volumes is empty", "the table of the cut-out nodules", "set it")
-    table_path = config.require_root() / config.volumes
+    if not config.cut_outs:
+        raise InputError("source.cut_outs is empty", "the folder of the nodules to paste", "set it")
+    table_path = Path(config.cut_outs, "volumes.csv")
     cut_outs = read_foreign_csv(table_path, ["file", "patient_id", "annotation_ids"])
     generator_patients = set(generated["patient_id"])
     patients: Collection[str]

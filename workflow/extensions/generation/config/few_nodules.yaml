@@ -1,8 +1,6 @@
 # What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
-# without generated ones, and from all others. It can't download its files. Get LIDC-IDRI at
-# https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx, put at least two patients' series into
-# data/pasting/lidc-dicom, and cut its nodules out into data/pasting/lidc-vois: see "Nodules to paste" in
-# docs/guides/public-data.md. painted_nodules.yaml runs first, with its download.
+# without generated ones, and from all others. painted_nodules.yaml runs first, with its download (90 GB), and
+# supplies both kinds. They are pasted into the lungs of twelve patients without a nodule (1 GB).
 #   make run ARGS="--configfile workflow/extensions/generation/config/few_nodules.yaml"
 pathvars:
   results: results/studies/few_nodules
@@ -11,9 +9,9 @@ needs: {pasted_nodules: workflow/extensions/generation/config/painted_nodules.ya
 
 source:
   kind: pasted_nodules
-  root: data/pasting
-  volumes: lidc-vois/volumes.csv
-  lungs: lidc-dicom/*
+  series_list: pasting_series
+  disk_budget_gb: 10
+  cut_outs: results/studies/painted_nodules/cut_out_nodules/volumes
   generated: results/studies/painted_nodules/paint_nodules/painted_few/fold0_seed0
 
 plan_shards:

@@ -1,0 +1,67 @@
+"""The step of the rule cut_out_nodules."""
+
+import math
+from pathlib import Path
+
+from quorum.core.errors import InputError
+from quorum.core.files import write_whole_folder
+from quorum.core.logs import log_counts, progress
+from quorum.core.provenance import step
+from quorum.core.tables import Row, write_table
+from quorum.images.contours import pieces_of
+from quorum.images.geometry import tight_box
+from quorum.images.image_files import write_volume
+from quorum.samples.shards import SampleSet, open_shards
+
+# Pasting needs some lung around a nodule, to tell how much denser the nodule is.
+_MARGIN_MM = 6.0
+
+
+@step
+def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
+    """Write each of LIDC-IDRI's nodules as a small volume with a mask, to be pasted into lungs.
+
+    A volume is the part of the nodule's cube that lies within 6 mm of its mask's bounding box. The
+    mask is the union of the readers' masks. All nodules are written, also those of the test set.
+
+    Args:
+        shards: HDF5 files of make_samples, with cubes around LIDC-IDRI's nodules.
+        out_volumes: Folder to write, for the setting `source.cut_outs`: images/*.nii.gz (int16,
+            HU), masks/*.nii.gz (uint8, 0 or 1), and volumes.csv, the table `cut_outs`.
+
+    Raises:
+        InputError: If the samples aren't LIDC-IDRI's nodules.
+    """
+    cubes = open_shards(shards)
+    if "annotation_ids" not in cubes.columns:
+        raise InputError(
+            "the samples have no annotations of LIDC-IDRI",
+            "cubes around its nodules",
+            "run a study on these, such as sample",
+        )
+    with write_whole_folder(out_volumes) as folder:
+        (folder / "images").mkdir()
+        (folder / "masks").mkdir()
+        indices = progress(range(len(cubes)), "nodules")
+        rows = [_write_nodule(cubes, index, folder) for index in indices]
+        write_table(rows, folder / "volumes.csv", "cut_outs")
+    log_counts("nodules", came_in=len(cubes), went_out=len(rows))
+
+
+def _write_nodule(cubes: SampleSet, index: int, folder: Path) -> Row:
+    """Write a nodule's image and mask into their subfolders, and return its row of `cut_outs`."""
+    mask = cubes.readers(index)[0] > 0
+    window = tight_box(mask, margin=math.ceil(_MARGIN_MM / cubes.spacing_mm))
+    geometry = cubes.geometry(index).part([(side.start, side.stop) for side in window])
+    # A shard may come from anywhere, so the sample's id doesn't name the file.
+    name = f"nodule_{index:05d}.nii.gz"
+    write_volume(folder / "images" / name, cubes.image(index)[0][window], geometry)
+    write_volume(folder / "masks" / name, mask[window], geometry)
+
+    annotation_ids = cubes.columns["annotation_ids"][index].split()
+    return {
+        "file": name,
+        "sample_id": cubes.sample_id[index],
+        "patient_id": cubes.patient_id[index],
+        "annotation_ids": " ".join(piece for each in annotation_ids for piece in pieces_of(each)),
+    }
