@@ -3,8 +3,8 @@
 # data/pasting/series, each named after its UID in config/pretrained_series.csv.
 #   quorum train --study pasted_nodules
 # Pasted nodules are easier to find than nodules where they grew.
-# Get the scans from Imaging Data Commons. The rule cut_out_nodules makes the cut-outs for
-# data/pasting/lidc-vois from LIDC-IDRI (https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx): see "Nodules to
+# Get the scans from Imaging Data Commons. The rule cut_out_nodules makes the folder for
+# source.cut_outs from LIDC-IDRI (https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx): see "Nodules to
 # paste" in docs/guides/public-data.md.
 pathvars:
   results: results/studies/pasted_nodules

@@ -94,6 +94,19 @@ def test_entrants_get_the_readers_masks_of_a_training_nodule(entry):
     assert np.array_equal(sitk.GetArrayFromImage(readers), samples.readers(0)[0])
 
 
+def test_a_cube_that_reaches_beyond_its_scan_keeps_its_size(entry):
+    shard = make_shard(
+        entry / "ends.h5", NUM_TRAINING, shape=SHAPE, data_kind="scan", uncovered_slices=2
+    )
+    export_benchmark(shards=[shard], out_folder=entry / "ends", benchmark=entry / "tiny.yaml")
+    for path in (entry / "ends" / DATASET_NAME).glob("*Tr/*"):
+        assert sitk.ReadImage(path).GetSize() == SHAPE[::-1]
+    labels = sitk.ReadImage(min((entry / "ends" / DATASET_NAME / "labelsTr").iterdir()))
+    is_ignored = sitk.GetArrayFromImage(labels) == 2
+    assert is_ignored[:2].all()
+    assert not is_ignored[2:-2].any()
+
+
 def test_nnunet_gets_the_benchmarks_folds(entry):
     first, second = open_shards([entry / "shard.h5"]).sample_id[:NUM_TRAINING]
     splits = json.loads((entry / "raw/splits_final.json").read_text())

@@ -46,6 +46,15 @@ def test_a_cut_out_keeps_its_volume_when_it_is_pasted(tmp_path, cubes):
     assert patch.soft_mask.sum() * 2**3 == pytest.approx(volume_mm3, rel=0.02)
 
 
+def test_a_nodule_that_its_cube_cuts_off_is_left_out_and_counted(tmp_path, caplog):
+    caplog.set_level("INFO", "quorum")
+    shard = make_shard(tmp_path / "shard00.h5", num_nodules=2, shape=(16, 40, 40), radii_mm=[3, 12])
+    cut_out_nodules(shards=[shard], out_volumes=tmp_path / "volumes")
+    table = read_table(tmp_path / "volumes/volumes.csv", "cut_outs")
+    assert table["sample_id"].tolist() == [open_shards([shard]).sample_id[0]]
+    assert "reaches its cube's border" in caplog.text
+
+
 def test_other_samples_than_nodules_are_refused(tmp_path):
     with pytest.raises(InputError, match="no annotations of LIDC-IDRI"):
         cut_out_nodules(shards=make_images(tmp_path).shards, out_volumes=tmp_path / "volumes")

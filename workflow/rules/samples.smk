@@ -4,6 +4,7 @@
 rule make_samples:
     """Make one shard's samples: images with their readers' masks and geometry."""
     input:
+        outputs_of_needed_study(SOURCE.watched_folders()),
         folder=IMAGE_FOLDER,
         published_files=branch(bool(SOURCE.download), rules.download_dataset.output.folder),
         assignment=shard_assignment,

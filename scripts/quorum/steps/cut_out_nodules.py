@@ -3,6 +3,8 @@
 import math
 from pathlib import Path
 
+import numpy as np
+
 from quorum.core.errors import InputError
 from quorum.core.files import write_whole_folder
 from quorum.core.logs import log_counts, progress
@@ -22,7 +24,8 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
     """Write each of LIDC-IDRI's nodules as a small volume with a mask, to be pasted into lungs.
 
     A volume is the part of the nodule's cube that lies within 6 mm of its mask's bounding box. The
-    mask is the union of the readers' masks. All nodules are written, also those of the test set.
+    mask is the union of the readers' masks. A nodule that reaches its cube's border may be cut off
+    there, so it is left out. The others are all written, also those of the test set.
 
     Args:
         shards: HDF5 files of make_samples, with cubes around LIDC-IDRI's nodules.
@@ -43,9 +46,16 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
         (folder / "images").mkdir()
         (folder / "masks").mkdir()
         indices = progress(range(len(cubes)), "nodules")
-        rows = [_write_nodule(cubes, index, folder) for index in indices]
+        rows = [_write_nodule(cubes, index, folder) for index in indices if _fits(cubes, index)]
         write_table(rows, folder / "volumes.csv", "cut_outs")
-    log_counts("nodules", came_in=len(cubes), went_out=len(rows))
+    dropped = {"reaches its cube's border": len(cubes) - len(rows)}
+    log_counts("nodules", came_in=len(cubes), dropped=dropped, went_out=len(rows))
+
+
+def _fits(cubes: SampleSet, index: int) -> bool:
+    """Return whether no reader's mask has a voxel on a face of its cube."""
+    readers = cubes.readers(index)[0]
+    return np.count_nonzero(readers[1:-1, 1:-1, 1:-1]) == np.count_nonzero(readers)
 
 
 def _write_nodule(cubes: SampleSet, index: int, folder: Path) -> Row:

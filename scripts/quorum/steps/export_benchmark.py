@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pandas as pd
+from typing_extensions import override
 
 from quorum.baselines.nnunet_data import DATASET_NAME, write_dataset
 from quorum.baselines.nnunet_inputs import SampleInputs
@@ -14,9 +15,18 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
 from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, indices_of
+from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
 
 _NODULES_FILE = "nodules.csv"
+
+
+class _WholeCubes(SampleInputs):
+    """The cubes with what lies beyond their scans, so that all files have the benchmark's grid."""
+
+    @override
+    def box(self, index: int) -> list[Range]:
+        return [(0, side) for side in self.samples.shape_vox]
 
 
 @step
@@ -47,7 +57,7 @@ def export_benchmark(
         raise InputError("the shards have no nodule to train on", expected, "use the study lidc")
 
     with write_whole_folder(out_folder, with_file=_NODULES_FILE) as folder:
-        write_dataset(folder, SampleInputs(samples, "majority"), training)
+        write_dataset(folder, _WholeCubes(samples, "majority"), training)
         readers_folder = folder / DATASET_NAME / "readersTr"
         test_folder = folder / DATASET_NAME / "imagesTs"
         readers_folder.mkdir()

@@ -90,7 +90,8 @@ def train_nnunet(
     nnU-Net plans its own network (3d_fullres), spacing and anisotropy. It predicts the crop around
     each click, with as much of the cube on both sides as keeps the click in its place, and without
     post-processing. From native inputs, the probability is resampled linearly to the 1 mm crop.
-    The mask is where the probability is at least one half.
+    The mask is where the probability is at least one half. A small cut-out volume is the same image
+    for every click, so nnU-Net's scores on cut-outs say nothing about imprecise clicks.
 
     Source: Isensee 2021, nnU-Net, doi 10.1038/s41592-020-01008-z (nnunetv2).
 
@@ -200,7 +201,7 @@ class _Targets:
     def images(self) -> Iterator[PlacedImage]:
         """Yield the image around every crop, sample by sample.
 
-        nnU-Net has planned its patches for whole cubes, and would fill a bare crop up with zeros.
+        nnU-Net's patches may be as large as a cube, and it would fill a bare crop up with zeros.
         """
         samples = self.inputs.samples
         for index in progress(self.indices, "samples to predict"):

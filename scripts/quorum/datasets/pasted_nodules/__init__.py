@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
 from pydantic import Field, NonNegativeInt
 
 from quorum.config.source import DATASETS
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError
 from quorum.datasets import DETECTION_FIELDS
 from quorum.datasets.lidc_scans import LidcScansConfig, ScanRecipe
 from quorum.samples.fields import TEXT, SampleField
@@ -90,6 +92,20 @@ class PastedNodulesConfig(LidcScansConfig):
         nodule_folders = [Path(folder) for folder in (self.cut_outs, self.generated) if folder]
         return super().watched_folders() + nodule_folders
 
+    def cut_outs_table(self) -> Path:
+        """Return the path of the table that lists the nodules to paste.
+
+        Raises:
+            InputError: If `cut_outs` is empty, or doesn't exist.
+        """
+        if not self.cut_outs:
+            raise InputError(
+                "source.cut_outs is empty",
+                "the folder of the nodules to paste",
+                "set it to one that the rule cut_out_nodules has written",
+            )
+        return expand_path(self.cut_outs, "source.cut_outs") / "volumes.csv"
+
     def list_scans(self) -> list[ListedSample]:
         """Return all scans without their copies, also in a job that has only one shard's files.
 
@@ -109,11 +125,17 @@ class PastedNodulesConfig(LidcScansConfig):
         """Return a sample for each scan, followed by those of its copies.
 
         In this order, the cache of `read_lung_scan` lets each scan be read only once.
+
+        Raises:
+            InputError: As `list_scans` and, if there are copies, as `cut_outs_table`.
         """
         samples = []
         for index, scan in enumerate(self.list_scans()):
             for suffix, recipe in self._recipes(scan.recipe_as(ScanRecipe).path, index).items():
                 samples.append(replace(scan, sample_id=scan.sample_id + suffix, recipe=recipe))
+        if self.copies:
+            # Without its nodules, a study should stop here, not after its downloads.
+            self.cut_outs_table()
         return samples
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:

@@ -61,9 +61,7 @@ def _eligible_donors(config: PastedNodulesConfig, pool: NodulePool, scan_index: 
         ]
         return list(map(Donor, usable["file"].map(Path), usable["texture"].map(float)))
 
-    if not config.cut_outs:
-        raise InputError("source.cut_outs is empty", "the folder of the nodules to paste", "set it")
-    table_path = Path(config.cut_outs, "volumes.csv")
+    table_path = config.cut_outs_table()
     cut_outs = read_foreign_csv(table_path, ["file", "patient_id", "annotation_ids"])
     generator_patients = set(generated["patient_id"])
     patients: Collection[str]
