@@ -55,7 +55,8 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
 def _fits(cubes: SampleSet, index: int) -> bool:
     """Return whether no reader's mask has a voxel on a face of its cube."""
     readers = cubes.readers(index)[0]
-    return np.count_nonzero(readers[1:-1, 1:-1, 1:-1]) == np.count_nonzero(readers)
+    inner = readers[1:-1, 1:-1, 1:-1]
+    return bool(np.count_nonzero(inner) == np.count_nonzero(readers))
 
 
 def _write_nodule(cubes: SampleSet, index: int, folder: Path) -> Row:
