@@ -95,20 +95,21 @@ class Contest:
         return Result(dice, record.total_duration_s / 60)
 
     def our_step_s(self) -> float:
-        """Return the median time of a step in a pilot."""
+        """Return the mean time of a step in a pilot."""
         name = f"steps{PILOT_STEPS}"
         self.run_ours(PILOT_STEPS)
         history = read_table(self._run_folder(name) / "history.csv", "history")
-        return float(history["duration_s"].median())
+        return float(history["duration_s"].mean())
 
-    def run_nnunet(self, num_epochs: int) -> Result:
-        """Train and score nnU-Net."""
+    def run_nnunet(self, num_epochs: int, *, flips: bool = True) -> Result:
+        """Train and score nnU-Net. With `flips`, its default, predicting takes eight passes."""
         budget = {
             "schedules": ["small"],
             "epochs": num_epochs,
             "iterations_per_epoch": NNUNET_BATCHES_PER_EPOCH,
         }
-        dice = self.score("nnunet_small", {"train_nnunet": budget})
+        changes = {"train_nnunet": budget, "predict_samples": {"flips": flips}}
+        dice = self.score("nnunet_small", changes)
         return Result(dice, sum(self.nnunet_epochs_s()) / 60)
 
     def nnunet_epochs_s(self) -> list[float]:
@@ -168,7 +169,7 @@ def main() -> None:
 
     # Both pilots come first, so that a fault shows early. Of nnU-Net's, the last epoch is timed.
     num_steps = STEPS_SHARE * budget_s / contest.our_step_s()
-    contest.run_nnunet(NNUNET_PILOT_EPOCHS)
+    contest.run_nnunet(NNUNET_PILOT_EPOCHS, flips=False)
     num_epochs = max(NNUNET_PILOT_EPOCHS, round(budget_s / contest.nnunet_epochs_s()[-1]))
     print(f"{num_epochs} epochs of nnU-Net against {num_steps:.0f} of our steps", flush=True)
 
