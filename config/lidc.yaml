@@ -19,7 +19,7 @@ plan_shards:
 
 # Targets and augmentation are those of sample.yaml, where soft targets raised the validation Dice by
 # 0.011. The earlier recipe is the experiment unet3d_original. Rotation, scaling, blur, low resolution
-# and gamma are off: together they didn't help on both of two folds (docs/guides/compare-settings.md).
+# and gamma are off: together they helped on only one of two folds (docs/guides/compare-settings.md).
 train_model:
   network: {num_res_units: 2, name: unet3d, channels: [32, 64, 128, 256], norm: instance}
   target: soft
