@@ -97,7 +97,7 @@ class _Results:
         """
         patient_ids = [self.samples["patient_id"]]
         if isinstance(self.source, PastedNodulesConfig) and self.source.cut_outs:
-            volumes = self.source.cut_outs_table()
+            volumes = self.source.require_cut_outs_table()
             patient_ids.append(read_foreign_csv(volumes, ["patient_id"])["patient_id"])
         return _count_by_patient(pd.concat(patient_ids))
 

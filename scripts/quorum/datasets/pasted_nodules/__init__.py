@@ -53,7 +53,6 @@ class PastedNodulesConfig(LidcScansConfig):
     citation: ClassVar[str] = (
         "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
     )
-    public_collection: ClassVar[str | None] = None
 
     cut_outs: str | None = None
     """Folder of the nodules to paste, as the rule cut_out_nodules writes it.
@@ -92,7 +91,7 @@ class PastedNodulesConfig(LidcScansConfig):
         nodule_folders = [Path(folder) for folder in (self.cut_outs, self.generated) if folder]
         return super().watched_folders() + nodule_folders
 
-    def cut_outs_table(self) -> Path:
+    def require_cut_outs_table(self) -> Path:
         """Return the path of the table that lists the nodules to paste.
 
         Raises:
@@ -127,7 +126,7 @@ class PastedNodulesConfig(LidcScansConfig):
         In this order, the cache of `read_lung_scan` lets each scan be read only once.
 
         Raises:
-            InputError: As `list_scans` and, if there are copies, as `cut_outs_table`.
+            InputError: As `list_scans` and, if there are copies, as `require_cut_outs_table`.
         """
         samples = []
         for index, scan in enumerate(self.list_scans()):
@@ -135,7 +134,7 @@ class PastedNodulesConfig(LidcScansConfig):
                 samples.append(replace(scan, sample_id=scan.sample_id + suffix, recipe=recipe))
         if self.copies:
             # Without its nodules, a study should stop here, not after its downloads.
-            self.cut_outs_table()
+            self.require_cut_outs_table()
         return samples
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:

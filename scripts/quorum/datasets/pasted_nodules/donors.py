@@ -61,7 +61,7 @@ def _eligible_donors(config: PastedNodulesConfig, pool: NodulePool, scan_index: 
         ]
         return list(map(Donor, usable["file"].map(Path), usable["texture"].map(float)))
 
-    table_path = config.cut_outs_table()
+    table_path = config.require_cut_outs_table()
     cut_outs = read_foreign_csv(table_path, ["file", "patient_id", "annotation_ids"])
     generator_patients = set(generated["patient_id"])
     patients: Collection[str]
