@@ -382,7 +382,8 @@ def test_native_inputs_are_refused_if_the_dicom_files_are_deleted(kind, schedule
     ids=["kept", "local files are never deleted", "nnU-Net doesn't run"],
 )
 def test_native_inputs_are_accepted_if_the_dicom_files_stay_or_are_not_needed(source, schedules):
-    study_with_native_inputs(source, schedules)
+    variants = study_with_native_inputs(source, schedules).config.train_nnunet.variants()
+    assert sum("native" in name for name in variants) == len(schedules)
 
 
 def test_without_its_environment_nothing_is_begun(tmp_path):

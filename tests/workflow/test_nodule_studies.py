@@ -5,6 +5,7 @@ Most share one results folder, so that the samples of a few patients are made on
 
 from pathlib import Path
 
+import numpy as np
 import pytest
 import yaml
 from chest_factory import NODULE_LPS_MM, write_chest
@@ -248,3 +249,6 @@ def test_few_nodules_gets_its_own_scans_and_nodules_and_runs_to_its_report(
         samples = open_shards([path])
         assert len(set(samples.patient_id)) == 1
         assert set(samples.columns["nodules_from"]) == {"all", "few", "generated"}
+        # The chests have no marked nodule of their own, so each box is that of a pasted one.
+        has_nodule = np.isfinite(samples.columns["nodules"]).any(axis=(1, 2))
+        assert set(samples.columns["nodules_from"][has_nodule]) == {"all", "few", "generated"}
