@@ -23,6 +23,7 @@ from quorum.core.tables import read_table
 from quorum.datasets.folder import FolderSource
 from quorum.datasets.folder.cases import Case
 from quorum.jobs.launch import SnakemakeCall
+from quorum.jobs.results_folder import claim_results
 from quorum.samples.shards import SampleSet
 
 SHAPE = (6, 20, 24)
@@ -196,6 +197,70 @@ def test_a_csv_gives_each_sample_its_image_patient_box_and_labels(from_csv):
     # The CSV's x0 y0 x1 y1 becomes z0 y0 x0 z1 y1 x1.
     assert samples.columns["boxes"][first, 0].tolist() == [0, 6, 5, 1, 10, 9]
     assert samples.table().loc[first, ["class", "sex", "age"]].tolist() == ["naevus", "f", 40]
+
+
+def listed_reasons(source: FolderSource) -> dict[str, str | None]:
+    """Return why each listed sample is dropped, or None, in the order of the listing."""
+    listed = source.list_samples({})
+    return {sample.sample_id: sample.dropped and sample.dropped.reason for sample in listed}
+
+
+def touch_files(root: Path, *names: str):
+    for name in names:
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).touch()
+
+
+def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path):
+    root = tmp_path / "data"
+    touch_files(root, "benign/p1.png", "benign/p2.png", "benign/p2_mask.png")
+    touch_files(root, "benign/p2_mask_1.png", "malignant/p3.png", "malignant/p4_mask.png")
+    # The name of this sample is that of the stray file p5.png.
+    touch_files(root, "malignant/p5.png.png")
+    touch_files(root, "benign/batch2/new.png", "malignant/old.BMP", "p5.png")
+    touch_files(root, ".cache/a.png", "benign/._p1.png", "__MACOSX/benign/p1.png", "notes.txt")
+    touch_files(root, "results/data/report/figure.png")
+    source = FolderSource(kind="folder", root=str(root), patient=r"p\d")
+    Path(".snakemake").mkdir()
+    claim_results(root / "results/data", source)
+
+    reasons = listed_reasons(source)
+    assert list(reasons.items())[-3:] == [
+        ("benign_batch2_new.png", "outside the layout"),
+        ("malignant_old.BMP", "unsupported format"),
+        ("p5.png_2", "outside the layout"),
+    ]
+    assert dict(list(reasons.items())[:-3]) == {
+        "p1": None,
+        "p2": "several masks",
+        "p3": None,
+        "p4_mask": "no image",
+        "p5.png": None,
+    }
+
+
+def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet):
+    image, mask = make_case(7)
+    write(nnunet / "imagesTr/case_7_0000.nii", image)
+    write(nnunet / "labelsTr/case_7.nii", mask)
+    made = make_folder_samples(nnunet)
+    assert len(made.table) == 6
+    assert made.samples.structures == ["liver", "tumour"]
+    strays = made.dropped[made.dropped["reason"] == "outside the layout"]
+    assert strays["sample_id"].tolist() == ["imagesTr_case_7_0000.nii", "labelsTr_case_7.nii"]
+    assert strays["detail"].str.contains("file_ending").all()
+
+
+def test_an_unreadable_series_is_counted_although_its_files_have_no_extension(tmp_path):
+    root = tmp_path / "data"
+    write_series(root / "a", z_values=[0, 1, 2])
+    touch_files(root, "b/IM0001", "viewer/README", "viewer/viewer.exe", "viewer/DICOMDIR")
+    for name in ("b/IM0001", "viewer/DICOMDIR"):
+        (root / name).write_bytes(bytes(128) + b"DICM" + bytes(64))
+    (root / "viewer/README").write_text("Start viewer.exe.\n" * 20)
+    (root / "viewer/viewer.exe").write_bytes(b"MZ" + bytes(300))
+    _, *others = listed_reasons(FolderSource(kind="folder", root=str(root))).items()
+    assert others == [("b_IM0001", "unreadable")]
 
 
 def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):

@@ -12,6 +12,7 @@ from quorum.core.logs import LOG
 from quorum.datasets.folder.cases import Case, FolderQuery, Structures, unnamed_structure
 from quorum.datasets.folder.layouts import Layout, classes, dicom, pairs, table
 from quorum.datasets.folder.names import unique_plain_names
+from quorum.datasets.folder.stray_files import stray_cases
 from quorum.images.image_files import read_image
 from quorum.samples.from_files import MAX_LABEL, are_labels
 from quorum.samples.sample import ListedSample
@@ -68,7 +69,8 @@ def _complete_cases(query: FolderQuery) -> tuple[Case, ...]:
     """Return a folder's cases, completed with what their layout couldn't tell.
 
     Names become unique and safe in paths. Where it isn't declared, a few files' values decide
-    whether the images are CT, and which structures the masks have.
+    whether the images are CT, and which structures the masks have. Images that the layout passed
+    over come last, as dropped cases; a CSV leaves out images on purpose.
     """
     layout = find_layout(query.root)
     cases = layout.list_cases(query)
@@ -85,6 +87,12 @@ def _complete_cases(query: FolderQuery) -> tuple[Case, ...]:
     mask_files = [path for case in undescribed for path in case.mask_files if path]
     if structures := _numbered_structures(mask_files):
         cases = [replace(case, structures=structures) for case in cases]
+
+    if layout is classes:
+        extra_masks = classes.find_extra_masks(query.root)
+        cases += stray_cases(query.root, cases, classes.STRAY_REMEDY, extra_masks)
+    elif layout is pairs:
+        cases += stray_cases(query.root, cases, pairs.STRAY_REMEDY)
     return tuple(cases)
 
 

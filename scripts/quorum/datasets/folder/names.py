@@ -47,6 +47,11 @@ def is_mask_name(stem: str) -> bool:
     return any(word.lower().startswith(_MASK_WORD_STARTS) for word in _ROLE_WORD.findall(stem))
 
 
+def is_hidden(relative_path: str) -> bool:
+    """Return whether a file is hidden, or lies in a hidden folder or in macOS's `__MACOSX`."""
+    return any(part.startswith(".") or part == "__MACOSX" for part in Path(relative_path).parts)
+
+
 def visible_folders(parent: Path) -> list[Path]:
     """Return the folders in a folder, sorted, without the hidden ones."""
     folders = (path for path in parent.iterdir() if path.is_dir())

@@ -19,13 +19,18 @@ from quorum.core.errors import check_name
 from quorum.core.paths import CONFIG
 from quorum.datasets import DETECTION_FIELDS
 from quorum.samples.fields import SampleField
-from quorum.samples.sample import ImageSize, ListedSample, Sample
+from quorum.samples.sample import DropReason, ImageSize, ListedSample, Sample
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
 
 Ball: TypeAlias = tuple[float, float, float, PositiveFloat]
 """x, y, z (LPS) and diameter [mm]."""
+
+_NOT_IN_ROOT = DropReason(
+    "not in source.root",
+    "it is in source.series_list; add its scan to the root, or correct source.lungs",
+)
 
 
 @dataclass(frozen=True)
@@ -78,25 +83,33 @@ class LidcScansConfig(SourceConfig):
         return collection and (self.series_list or collection)
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
-        """Return one sample per series.
+        """Return one sample per series. Those of `series_list` that `root` lacks are dropped.
 
         Raises:
             InputError: If there is no scan, or `known` or `unsure` name an unknown patient.
         """
         from quorum.datasets.collection.index import list_index
-        from quorum.datasets.lidc_scans.scans import list_scans
 
         if self.downloaded_collection:
             scans = list_index(tables[INDEX_TABLE])
-        else:
-            patterns = (self.lungs,) if isinstance(self.lungs, str) else self.lungs
-            scans = list_scans(self.require_root(), patterns, self._listed_patients())
-        self._check_patients_of_spots(scans)
-        return scans
+            self._check_patients_of_spots(scans)
+            return scans
+        scans = self._list_scans_in_root()
+        found_uids = {scan.sample_id for scan in scans}
+        absent = [
+            ListedSample(uid, patient_id, ScanRecipe(Path(uid)), dropped=_NOT_IN_ROOT)
+            for uid, patient_id in sorted(self._listed_patients().items())
+            if uid not in found_uids
+        ]
+        return scans + absent
 
     def list_shard(self) -> list[ListedSample]:
-        """Return a shard's scans. The patients of `known` and `unsure` may be in other shards."""
-        return self.replace(known={}, unsure={}).list_samples({})
+        """Return a shard's scans.
+
+        Listed series, and the patients of `known` and `unsure`, may be in other shards.
+        """
+        listed = self.replace(known={}, unsure={}).list_samples({})
+        return [sample for sample in listed if sample.dropped != _NOT_IN_ROOT]
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
         """Return a scan's lungs with their nodules; the coverage leaves out `unsure` spots."""
@@ -120,6 +133,15 @@ class LidcScansConfig(SourceConfig):
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return the fields of the nodules."""
         return DETECTION_FIELDS
+
+    def _list_scans_in_root(self) -> list[ListedSample]:
+        """Return the scans that match `lungs`; raises an InputError as `list_samples` does."""
+        from quorum.datasets.lidc_scans.scans import list_scans
+
+        patterns = (self.lungs,) if isinstance(self.lungs, str) else self.lungs
+        scans = list_scans(self.require_root(), patterns, self._listed_patients())
+        self._check_patients_of_spots(scans)
+        return scans
 
     def _check_patients_of_spots(self, scans: list[ListedSample]) -> None:
         """Raise an InputError if a patient of `known` or `unsure` is neither scanned nor listed."""

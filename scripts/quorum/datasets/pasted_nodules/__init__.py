@@ -112,7 +112,7 @@ class PastedNodulesConfig(LidcScansConfig):
             InputError: If there is no scan, or `known` or `unsure` name an unknown patient.
         """
         if not self.downloaded_collection:
-            return super().list_samples({})
+            return self._list_scans_in_root()
         scans = [
             ListedSample(uid, patient_id, ScanRecipe(Path(uid)), series_uids=(uid,))
             for uid, patient_id in sorted(self._listed_patients().items())

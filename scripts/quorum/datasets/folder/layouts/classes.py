@@ -24,6 +24,12 @@ from quorum.samples.sample import DropReason
 
 DESCRIPTION = "images with masks next to them (x.png, x_mask.png) in one folder, or one per class"
 
+STRAY_REMEDY = (
+    "put it directly into the folder of its class or patient, named like the others, "
+    "or list the images in a CSV"
+)
+"""What to do with an image that belongs to no case."""
+
 # ASSUME: an image is a mask if it has few different values, or hardly any between its lowest and
 # highest ones, as after JPEG compression (choice).
 _MAX_MASK_VALUES = 20
@@ -50,6 +56,15 @@ class _Folder:
         return {
             folder_name.sub("", image_stem(path)).strip(SEPARATORS): path
             for path in self.images.values()
+        }
+
+    def image_key_by_extra_mask(self) -> dict[str, str]:
+        """Return the image of each extra mask: a numbered one, such as x_mask_1.png for x.png."""
+        return {
+            key: image_key
+            for key in self.masks
+            if key not in self.images
+            and (image_key := _TRAILING_NUMBER.sub("", key)) in self.images
         }
 
 
@@ -80,6 +95,15 @@ def list_cases(query: FolderQuery) -> list[Case]:
     for folder in folders:
         cases += _image_cases(folder, query, are_stems_unique=are_stems_unique)
     return cases
+
+
+def find_extra_masks(root: Path) -> list[Path]:
+    """Return the masks that no case names, because their image is dropped for having several."""
+    return [
+        folder.masks[key]
+        for folder in _find_folders(root)
+        for key in folder.image_key_by_extra_mask()
+    ]
 
 
 def require_real_classes(cases: Sequence[Case]) -> None:
@@ -188,14 +212,8 @@ def _image_cases(folder: _Folder, query: FolderQuery, *, are_stems_unique: bool)
     cases' names, unless the images' stems are unique across all folders.
     """
     category = None if folder.path == query.root else folder.path.name
-    # An extra mask is a numbered one, such as x_mask_1.png for x.png. It gets no case of its own,
-    # and its image is dropped.
-    image_key_by_extra_mask = {
-        key: image_key
-        for key in folder.masks
-        if key not in folder.images
-        and (image_key := _TRAILING_NUMBER.sub("", key)) in folder.images
-    }
+    # An extra mask gets no case of its own, and its image is dropped.
+    image_key_by_extra_mask = folder.image_key_by_extra_mask()
     with_extra_masks = set(image_key_by_extra_mask.values())
 
     cases = []

@@ -13,7 +13,7 @@ from pydicom.dataset import Dataset
 
 from quorum.core.errors import InputError
 from quorum.datasets.folder.cases import Case, FolderQuery
-from quorum.datasets.folder.names import find_patient, visible_folders
+from quorum.datasets.folder.names import find_patient, is_hidden, visible_folders
 from quorum.datasets.folder.segments import (
     Segment,
     SegmentSelector,
@@ -24,6 +24,7 @@ from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_id
 from quorum.images.limits import BadFile
 from quorum.samples.sample import MAX_READERS, DataKind, DropReason
 from quorum.sources.local_files import UnusedFile, read_index, walk_files
+from quorum.sources.survey import DAMAGE_REASONS
 
 DESCRIPTION = "DICOM files: series (CT, MR, PT) with DICOM SEG or RTSTRUCT, or a folder per class"
 
@@ -284,7 +285,7 @@ def _case_of_2d_image(file: _FileRow, query: FolderQuery, *, is_by_class: bool) 
 
 
 def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> list[Case]:
-    """Return a dropped case for each .dcm file that couldn't be used.
+    """Return a dropped case for each DICOM file that couldn't be used.
 
     Files in the same folder as any of the `slice_paths` are left out: a damaged slice shows as a
     gap in its series instead.
@@ -293,7 +294,13 @@ def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> l
     return [
         Case(file.path, file.path, dropped=DropReason(file.reason, file.detail))
         for file in unused
-        if file.path.lower().endswith(".dcm")
-        and file.reason not in _HARMLESS_REASONS
-        and Path(file.path).parent not in series_folders
+        if _is_lost_image(file) and Path(file.path).parent not in series_folders
     ]
+
+
+def _is_lost_image(file: UnusedFile) -> bool:
+    """Return whether an unused file is missed: one named .dcm, or a damaged one of any name."""
+    if file.path.lower().endswith(".dcm"):
+        return file.reason not in _HARMLESS_REASONS
+    is_index = Path(file.path).name.upper() == "DICOMDIR"
+    return file.reason in DAMAGE_REASONS and not is_index and not is_hidden(file.path)

@@ -17,6 +17,12 @@ DESCRIPTION = (
     "folders of images and masks: images and masks (or labels), or nnU-Net's imagesTr, labelsTr"
 )
 
+STRAY_REMEDY = (
+    "put it directly into a folder of images or of masks, "
+    "in the format of dataset.json's file_ending if there is one"
+)
+"""What to do with an image that belongs to no case."""
+
 DATASET_JSON = "dataset.json"
 """nnU-Net's description of a data set, in version 1 or 2."""
 

@@ -1,0 +1,61 @@
+"""Image files that lie below a folder, but belong to none of its cases."""
+
+import os
+from collections.abc import Iterable, Sequence
+from pathlib import Path, PurePosixPath
+
+from quorum.datasets.folder.cases import Case
+from quorum.datasets.folder.names import is_hidden, unique_plain_names
+from quorum.images.image_files import SUFFIXES
+from quorum.samples.sample import DropReason
+from quorum.sources.local_files import walk_files
+
+_UNSUPPORTED_SUFFIXES = (".avif", ".bmp", ".heic", ".jp2", ".pgm", ".ppm", ".webp")
+# `quorum.jobs.results_folder` writes it into every results folder.
+_RESULTS_MARKER = "source.json"
+
+
+def stray_cases(
+    root: Path, cases: Sequence[Case], remedy: str, explained_files: Iterable[Path] = ()
+) -> list[Case]:
+    """Return a dropped case for each image file that no case names.
+
+    Args:
+        root: The folder.
+        cases: Its cases, with their final names. The new cases get other names.
+        remedy: What to do with an image that the folder's layout doesn't reach.
+        explained_files: Files that no case names, but that are counted with one already.
+    """
+    named_files = [path for case in cases for path in case.all_files()]
+    # Through links, a file can have several paths.
+    counted = {os.path.realpath(path) for path in (*named_files, *explained_files)}
+    # Bytes that aren't UTF-8 are replaced: the name of an unused file mustn't stop a run.
+    paths = [
+        os.fsencode(path).decode(errors="replace")
+        for path in _image_files(root)
+        if os.path.realpath(root / path) not in counted
+    ]
+    names = unique_plain_names([*(case.name for case in cases), *paths])[len(cases) :]
+    return [
+        Case(name, patient=name, dropped=_why_unused(path, remedy))
+        for name, path in zip(names, paths, strict=True)
+    ]
+
+
+def _image_files(root: Path) -> list[str]:
+    """Return the relative paths of all images, but for hidden ones and those in results folders."""
+    paths = [PurePosixPath(path) for path in walk_files(root) if not is_hidden(path)]
+    results_folders = {path.parent for path in paths if path.name == _RESULTS_MARKER}
+    results_folders.discard(PurePosixPath())
+    return sorted(
+        str(path)
+        for path in paths
+        if path.name.lower().endswith((*SUFFIXES, *_UNSUPPORTED_SUFFIXES))
+        and results_folders.isdisjoint(path.parents)
+    )
+
+
+def _why_unused(path: str, remedy: str) -> DropReason:
+    if path.lower().endswith(_UNSUPPORTED_SUFFIXES):
+        return DropReason("unsupported format", f"of {path}; convert it to PNG")
+    return DropReason("outside the layout", f"{path} belongs to no case; {remedy}")
