@@ -22,8 +22,10 @@ from quorum.jobs.estimate import (
     Estimate,
     StepTimes,
     count_jobs,
+    count_runs,
     estimate_run,
     measure_workload,
+    run_dry,
     seconds_per_item,
     work_per_step,
 )
@@ -32,6 +34,7 @@ from quorum.jobs.status import COSTS
 from quorum.samples.listing import write_listing
 from quorum.samples.sample import ListedSample
 from quorum.sources.disk_space import CUBE_MB
+from quorum.training import timing
 
 JOB_TABLE = """\
 Building DAG of jobs...
@@ -72,18 +75,33 @@ def load(*settings, study=None, data=None):
     return SnakemakeCall.build(flags, study=study, data=data).load_study()
 
 
-def test_jobs_are_counted_from_a_dry_run(dry_run):
-    dry_run(JOB_TABLE)
+def trainings(experiment: str, num_runs: int, prefix: str = "") -> str:
+    """Return what a dry run prints of an experiment's runs, before its table of jobs."""
+    return "".join(
+        f"rule {prefix}train_model:\n    jobid: {seed}\n"
+        f"    wildcards: experiment={experiment}, fold=0, seed={seed}\n\n"
+        for seed in range(num_runs)
+    )
+
+
+def test_jobs_are_counted_from_a_dry_run():
     expected = Counter(list_series=1, check_images=3, make_samples=3, train_model=5)
-    assert count_jobs(NO_FLAGS) == expected
-    dry_run("Nothing to be done\n")
-    assert count_jobs(NO_FLAGS) == Counter()
+    assert count_jobs(JOB_TABLE) == expected
+    assert count_jobs("Nothing to be done\n") == Counter()
+
+
+@pytest.mark.slow
+def test_the_runs_of_each_experiment_are_counted_in_a_real_dry_run():
+    settings = ["--config", "experiments=[ball, unet3d, vnet]", "run_folds=[0, 1]", "seeds=[0]"]
+    printed = run_dry(SnakemakeCall.build(settings))
+    assert count_runs(printed, "train_model") == Counter(unet3d=2, vnet=2)
+    assert count_jobs(printed)["train_model"] == 4
 
 
 def test_a_failed_dry_run_exits_with_only_its_error_line(dry_run):
     dry_run("Building DAG of jobs...\nerror: no such key\n", exit_status=1)
     with pytest.raises(SystemExit, match=r"^error: no such key$"):
-        count_jobs(NO_FLAGS)
+        run_dry(NO_FLAGS)
 
 
 def test_an_item_costs_the_most_that_was_measured():
@@ -115,7 +133,7 @@ def estimate_of(*settings) -> Estimate:
 
 
 def test_an_untimed_training_uses_the_step_time_from_the_table_of_costs(dry_run, monkeypatch):
-    dry_run(JOB_TABLE)
+    dry_run(trainings("unet3d", 5) + JOB_TABLE)
     monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes())
     step_s = seconds_per_item("train_model", read_table(COSTS, "costs"))
     run = estimate_of("experiments=[unet3d]", "train_model={max_steps: 700}")
@@ -123,7 +141,7 @@ def test_an_untimed_training_uses_the_step_time_from_the_table_of_costs(dry_run,
 
 
 def test_a_training_takes_its_timed_steps_and_baselines_dont_count(dry_run):
-    dry_run(JOB_TABLE)
+    dry_run(trainings("unet3d", 5) + JOB_TABLE)
     run = estimate_of("experiments=[ball, unet3d]", f"train_model={{{SMALL_TRAINING}}}")
     ((name, step_s),) = run.step_times.step_s.items()
     assert name == "unet3d"
@@ -131,10 +149,34 @@ def test_a_training_takes_its_timed_steps_and_baselines_dont_count(dry_run):
     assert "GPU hours        not known: all times here are those of CPUs" in run.lines()
 
 
+def test_only_the_runs_that_are_left_count_each_with_its_own_time(dry_run, monkeypatch):
+    """dynunet is finished. The slow vnet has three runs left, and the fast unet3d one."""
+    dry_run(trainings("vnet", 3) + trainings("unet3d", 1) + "Job stats:\ntrain_model 4\n")
+    step_s = {"dynunet": 100.0, "vnet": 10.0, "unet3d": 1.0}
+    monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes(step_s=step_s))
+    run = estimate_of("experiments=[dynunet, vnet, unet3d]", "train_model={max_steps: 3600}")
+    assert run.total_hours(num_nodes=1) == pytest.approx(3 * 10 + 1)
+    assert run.total_hours(num_nodes=100) == pytest.approx(10)
+
+
+@pytest.mark.parametrize(("max_steps", "num_threads"), [(400, 1), (4000, 2)])
+def test_steps_are_timed_with_the_threads_of_their_job(monkeypatch, max_steps, num_threads):
+    monkeypatch.setattr(timing, "time_experiment", lambda experiment, device, threads: threads)
+    study = load("experiments=[unet3d]", f"train_model={{max_steps: {max_steps}}}")
+    assert estimate.time_steps({"": study}).step_s == {"unet3d": num_threads}
+
+
+def test_a_cohort_that_isnt_listed_yet_is_of_unknown_size():
+    printed = "\n".join(Estimate(Counter(list_scans=1), {"list_scans": 5}, {}, 0).lines())
+    assert "GB + unknown" in printed
+    assert "unknown          downloading and reading the scans:" in printed
+
+
 def test_gpu_hours_are_only_given_if_every_training_was_timed_on_a_gpu(dry_run):
-    dry_run(JOB_TABLE)
     with simulated_gpu():
+        dry_run(trainings("unet3d", 5) + JOB_TABLE)
         timed = estimate_of("experiments=[unet3d]", f"train_model={{{SMALL_TRAINING}}}")
+        dry_run(trainings("rating", 5) + JOB_TABLE)
         untimed = estimate_of("experiments=[rating]")
     # `JOB_TABLE` has 5 trainings, and `SMALL_TRAINING` 1000 steps.
     hours = 5 * 1000 * timed.step_times.step_s["unet3d"] / 3600
@@ -189,16 +231,18 @@ def test_a_needed_studys_downloads_disk_and_training_count(dry_run, monkeypatch)
     """from_pretrained needs pretrained (90 GB), which needs pretrained_lungs (55 GB)."""
     monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes())
 
-    def estimate_for(study: str, prefix: str, num_shards: int) -> Estimate:
-        dry_run(f"Job stats:\n{prefix}download_images {num_shards}\n{prefix}train_model 3\n")
+    def estimate_for(study: str, prefix: str, num_shards: int, experiment: str) -> Estimate:
+        table = f"Job stats:\n{prefix}download_images {num_shards}\n{prefix}train_model 3\n"
+        dry_run(trainings(experiment, 3, prefix) + table)
         return estimate_run(SnakemakeCall.build([], study=study), COSTS, line_mbit=100)
 
     for study, prefix, num_shards, size_gb in [
         ("pretrained", "needed_", 32, 90),
         ("pretrained_lungs", "needed_needed_", 16, 55),
     ]:
-        alone = estimate_for(study, "", num_shards)
-        needed = estimate_for("from_pretrained", prefix, num_shards)
+        experiment = load(study=study).config.experiment_names()[0]
+        alone = estimate_for(study, "", num_shards, experiment)
+        needed = estimate_for("from_pretrained", prefix, num_shards, experiment)
         assert needed.download_gb == pytest.approx(size_gb, rel=0.03)
         assert needed.peak_disk_gb == alone.peak_disk_gb
         assert needed.total_hours(num_nodes=100) == alone.total_hours(num_nodes=100)
@@ -207,12 +251,14 @@ def test_a_needed_studys_downloads_disk_and_training_count(dry_run, monkeypatch)
 
 def test_a_training_waits_for_the_one_that_it_starts_from(dry_run, monkeypatch):
     """The study doesn't list the encoder, which is trained all the same."""
-    dry_run("Job stats:\ntrain_model 19\n")
     settings = ["--config", "experiments=[few_ratings]"]
     call = SnakemakeCall.build(settings, study="ladder")
     study = call.load_study()
     encoders = ["encoder_autoencoder", "encoder_contrastive"]
-    one_second_each = dict.fromkeys([*study.config.experiment_names(), *encoders], 1.0)
+    names = [*study.config.experiment_names(), *encoders]
+    runs = "".join(trainings(name, 1) for name in names)
+    dry_run(f"{runs}Job stats:\ntrain_model {len(names)}\n")
+    one_second_each = dict.fromkeys(names, 1.0)
     monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes(step_s=one_second_each))
     encoder_steps = max(study.experiment(name).settings.max_steps for name in encoders)
     hours = estimate_run(call, COSTS, line_mbit=100).total_hours(num_nodes=100)
@@ -292,7 +338,7 @@ def test_the_plan_for_whole_scans_adds_the_download_time_to_the_scoring_time(cap
 
 def test_rules_without_a_measurement_are_named(tmp_path, capsys, dry_run):
     # The run gets a job of train_nnunet, for which the costs below have no row.
-    dry_run(JOB_TABLE.replace("list_series ", "train_nnunet"))
+    dry_run(trainings("rating", 5) + JOB_TABLE.replace("list_series ", "train_nnunet"))
     rows = [
         {"rule": "train_model", "item": "step", "data_kind": "phantom"},
         {"rule": "make_samples"},

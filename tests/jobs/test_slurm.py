@@ -61,7 +61,8 @@ def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
     assert SnakemakeCall.build(profile_flags).flags == tuple(profile_flags)
 
 
-def test_weights_are_fetched_before_a_training_is_submitted(tmp_path, monkeypatch):
+@pytest.mark.parametrize("trained", ["unet3d", "vnet"], ids=["listed", "not listed"])
+def test_weights_are_fetched_before_a_training_is_submitted(tmp_path, monkeypatch, trained):
     url = "https://example.org/weights.pth"
     content = b"weights"
     sha256 = hashlib.sha256(content).hexdigest()
@@ -81,7 +82,10 @@ def test_weights_are_fetched_before_a_training_is_submitted(tmp_path, monkeypatc
     fetch_weights(workflow, study)
     assert not requested, "nothing is to be trained"
 
-    training = types.SimpleNamespace(rule=types.SimpleNamespace(name="train_model"))
+    training = types.SimpleNamespace(
+        rule=types.SimpleNamespace(name="train_model"),
+        wildcards=types.SimpleNamespace(experiment=trained),
+    )
     workflow.dag.needrun_jobs = lambda: [training]
     fetch_weights(workflow, study)
     assert requested == [url]

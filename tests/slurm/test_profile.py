@@ -13,7 +13,7 @@ from workflow_copy import ROOT, quorum, snakemake
 
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
-from quorum.jobs.estimate import count_jobs
+from quorum.jobs.estimate import count_jobs, run_dry
 from quorum.jobs.launch import SnakemakeCall
 
 
@@ -38,7 +38,8 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):
     monkeypatch.chdir(project)
     config = "source={kind: local, root: " + str(tmp_path) + "}"
     flags = ["--workflow-profile", PROFILE, "--configfile", "config/lidc.yaml", "--config"]
-    counts = count_jobs(SnakemakeCall.build([*flags, config, "experiments=[unet3d]", "seeds=[0]"]))
+    call = SnakemakeCall.build([*flags, config, "experiments=[unet3d]", "seeds=[0]"])
+    counts = count_jobs(run_dry(call))
     assert counts["make_samples"] == 32
     assert counts["train_model"] == 5
     grouped = set(load_yaml(ROOT / PROFILE / "config.yaml")["groups"])
@@ -214,7 +215,7 @@ def test_every_rule_of_the_default_run_was_measured(project, monkeypatch):
     """Otherwise, `make plan` wouldn't know its time."""
     monkeypatch.chdir(project)
     measured = read_table(ROOT / "workflow" / "profiles" / "costs.csv", "costs")
-    assert set(count_jobs(SnakemakeCall(flags=()))) <= set(measured["rule"])
+    assert set(count_jobs(run_dry(SnakemakeCall(flags=())))) <= set(measured["rule"])
 
 
 @pytest.mark.slow

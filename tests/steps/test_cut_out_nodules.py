@@ -10,6 +10,7 @@ from quorum.core.tables import read_table
 from quorum.datasets.pasted_nodules.donors import Donor
 from quorum.datasets.pasted_nodules.patches import make_patch
 from quorum.images.image_files import read_image
+from quorum.jobs.console import outcome_lines
 from quorum.samples.shards import open_shards
 from quorum.steps.cut_out_nodules import cut_out_nodules
 
@@ -49,10 +50,16 @@ def test_a_cut_out_keeps_its_volume_when_it_is_pasted(tmp_path, cubes):
 def test_a_nodule_that_its_cube_cuts_off_is_left_out_and_counted(tmp_path, caplog):
     caplog.set_level("INFO", "quorum")
     shard = make_shard(tmp_path / "shard00.h5", num_nodules=2, shape=(16, 40, 40), radii_mm=[3, 12])
-    cut_out_nodules(shards=[shard], out_volumes=tmp_path / "volumes")
-    table = read_table(tmp_path / "volumes/volumes.csv", "cut_outs")
+    folder = tmp_path / "cut_out_nodules" / "volumes"
+    cut_out_nodules(shards=[shard], out_volumes=folder)
+    table = read_table(folder / "volumes.csv", "cut_outs")
     assert table["sample_id"].tolist() == [open_shards([shard]).sample_id[0]]
     assert "reaches its cube's border" in caplog.text
+    dropped = folder / "dropped.csv"
+    left_out = read_table(dropped, "dropped_samples")["sample_id"].tolist()
+    assert left_out == [open_shards([shard]).sample_id[1]]
+    line = f"nodules that weren't cut out for pasting: 1; see {dropped}"
+    assert outcome_lines(tmp_path) == [line]
 
 
 def test_other_samples_than_nodules_are_refused(tmp_path):

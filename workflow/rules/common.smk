@@ -238,15 +238,7 @@ def plugin_modules(registry):
 
 
 def num_threads(wildcards):
-    """Return the number of threads for an experiment's jobs.
-
-    Baselines and tiny images gain little from a second thread. Short runs (of a sweep, or few steps
-    on cubes) finish sooner if more of them run at once, with one thread each.
-    """
-    experiment = STUDY.experiment(wildcards.experiment)
-    is_light = experiment.settings.method != "network" or SOURCE.is_tiny
-    is_short = experiment.is_sweep_point or (IS_CUT_OUT and experiment.settings.max_steps <= 400)
-    return 1 if is_light or is_short else 2
+    return STUDY.num_threads(wildcards.experiment)
 
 
 # ---- What a run needs ----

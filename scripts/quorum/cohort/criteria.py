@@ -8,7 +8,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.cohort.split import fold_name
-from quorum.config.cohort import CohortConfig
+from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, CohortConfig
 from quorum.core.errors import check_name
 from quorum.core.files import sha256_text
 from quorum.datasets.lidc.marks import z_by_series
@@ -88,8 +88,8 @@ def select_cohort(
     if files is not None:
         is_local = cohort.nodules["series_uid"].isin(files["series_uid"])
         note = "dropped: series not among the local files"
-        cohort.keep("series among the local files", is_local, note)
-        cohort.keep("centre inside a local volume", inside_volumes(cohort.nodules, files, slices))
+        cohort.keep(IS_LOCAL_SERIES, is_local, note)
+        cohort.keep(INSIDE_LOCAL_VOLUME, inside_volumes(cohort.nodules, files, slices))
     if config.num_patients:
         shuffled = shuffle_patients(cohort.nodules["patient_id"], config.seed)
         drawn = shuffled[: config.num_patients]

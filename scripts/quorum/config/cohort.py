@@ -18,6 +18,10 @@ from quorum.core.settings import Settings, unique
 
 LidcPatientId = Annotated[str, StringConstraints(pattern="^LIDC-IDRI-[0-9]{4}$")]
 
+# The criteria in the table `attrition` that a local copy adds to those of `CohortConfig`.
+IS_LOCAL_SERIES = "series among the local files"
+INSIDE_LOCAL_VOLUME = "centre inside a local volume"
+
 
 class AnnotationsConfig(Settings):
     """Where the readers' contours come from."""

@@ -11,6 +11,7 @@ from pathlib import Path
 from rich.live import Live
 from rich.text import Text
 
+from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.jobs.study import Study
 
@@ -93,7 +94,7 @@ def other_study_lines(study: Study, folder: Path) -> list[str]:
             lines.append(f"the paper {name} is not run: {reason}")
         if each is not study:
             results = each.config.results
-            lines += [f"{results}: {line}" for line in _case_lines(folder / results)]
+            lines += [f"{results}: {line}" for line in _data_lines(folder / results)]
     return lines
 
 
@@ -102,7 +103,7 @@ def outcome_lines(results: Path) -> list[str]:
 
     If the study can get a verdict on the test set, the last line gives it, or says how to get it.
     """
-    lines = _case_lines(results) + _cohort_lines(results)
+    lines = _data_lines(results) + _cohort_lines(results)
     report = results / "write_report" / "index.html"
     if report.is_file():
         lines.append(f"report: {report.resolve()}")
@@ -157,6 +158,34 @@ def without_preamble(output: str) -> str:
     return output.rpartition("Building DAG of jobs...\n")[2]
 
 
+def _data_lines(results: Path) -> list[str]:
+    """Return what a study used of its data, and what it left out."""
+    return _missing_nodule_lines(results) + _case_lines(results) + _cut_out_lines(results)
+
+
+def _missing_nodule_lines(results: Path) -> list[str]:
+    """Return a line if a local copy of LIDC-IDRI lacks nodules that the study would select."""
+    attrition = results / "select_nodules" / "attrition.csv"
+    if not attrition.is_file():
+        return []
+    num_missing = sum(
+        int(row["num_dropped"])
+        for row in _read_rows(attrition)
+        if row["criterion"] in (IS_LOCAL_SERIES, INSIDE_LOCAL_VOLUME)
+    )
+    if not num_missing:
+        return []
+    return [f"source.root lacks the images of {num_missing} nodules: see {attrition}"]
+
+
+def _cut_out_lines(results: Path) -> list[str]:
+    """Return a line if the rule cut_out_nodules has left out nodules."""
+    dropped = results / "cut_out_nodules" / "volumes" / "dropped.csv"
+    if dropped.is_file() and (rows := _read_rows(dropped)):
+        return [f"nodules that weren't cut out for pasting: {len(rows)}; see {dropped}"]
+    return []
+
+
 def _case_lines(results: Path) -> list[str]:
     """Return the lines that tell how many cases were used, left out, repaired or renamed.
 
@@ -178,7 +207,7 @@ def _case_lines(results: Path) -> list[str]:
     if total_dropped:
         tables = ", ".join(str(path) for path, count in num_dropped.items() if count)
         line += f"; {total_dropped} left out: see {tables}"
-    lines = [line]
+    lines = [line, *_unlabelled_lines(samples)]
     if num_repaired := sum(1 for sample in samples if sample.get("repairs")):
         others = " and the tables beside it" if len(samples_tables) > 1 else ""
         table = f"{samples_tables[0]}{others}"
@@ -189,19 +218,34 @@ def _case_lines(results: Path) -> list[str]:
     return lines
 
 
+def _unlabelled_lines(samples: list[dict[str, str]]) -> list[str]:
+    """Return how many rows of the table `samples` lack a mask or a class, if others have one."""
+    num_without = {
+        "mask": sum(sample.get("num_readers") == "0" for sample in samples),
+        "class": sum(not sample.get("class") for sample in samples),
+    }
+    return [
+        f"without a {label}: {count}; a task that needs one leaves these out"
+        for label, count in num_without.items()
+        if 0 < count < len(samples)
+    ]
+
+
 def _cohort_lines(results: Path) -> list[str]:
     """Return how many of a cohort's series were read, and where its tables and worklist are."""
     scans = results / "collect_scans" / "scans.csv"
     page = results / "write_worklist" / "page" / "index.html"
-    if not (scans.is_file() and page.is_file()):
+    if not scans.is_file():
         return []
     statuses = Counter(row["status"] for row in _read_rows(scans))
     counts = ", ".join(f"{count} {status}" for status, count in statuses.most_common())
-    return [
+    lines = [
         f"{statuses.total()} series: {counts}",
         f"scans.csv, findings.csv and timelines.csv: {scans.parent.resolve()}",
-        f"worklist: {page.resolve()}",
     ]
+    if page.is_file():
+        lines.append(f"worklist: {page.resolve()}")
+    return lines
 
 
 def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
@@ -213,13 +257,14 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     assignment = results / "plan_shards" / "shards.csv"
     shards = [row["shard"] for row in _read_rows(assignment)] if assignment.is_file() else []
     samples_tables = [results / "make_samples" / f"{shard}.samples.csv" for shard in shards]
-    dropped_tables = [results / "make_samples" / f"{shard}.dropped.csv" for shard in shards]
+    dropped_tables = [results / "list_samples" / "dropped.csv"]
+    dropped_tables += [results / "make_samples" / f"{shard}.dropped.csv" for shard in shards]
     joined = results / "check_samples" / "samples.csv"
-    shard_times_s = (path.stat().st_mtime for path in samples_tables if path.is_file())
-    newest_shard_s = max(shard_times_s, default=0)
-    if joined.is_file() and joined.stat().st_mtime >= newest_shard_s:
+    parts = [*samples_tables, *dropped_tables]
+    newest_part_s = max((path.stat().st_mtime for path in parts if path.is_file()), default=0)
+    if joined.is_file() and joined.stat().st_mtime >= newest_part_s:
         return [joined], [joined.with_name("dropped.csv")]
-    return samples_tables, [results / "list_samples" / "dropped.csv", *dropped_tables]
+    return samples_tables, dropped_tables
 
 
 def _verdict_lines(results: Path) -> list[str]:

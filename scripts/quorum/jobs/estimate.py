@@ -139,8 +139,12 @@ class Estimate:
     def lines(self) -> list[str]:
         """Return the estimate as text. A total that lacks a part says so."""
         unknown = sorted(rule for rule in self.num_jobs if not self.mean_job_s[rule])
+        # A dry run can't show a cohort's other jobs before its scans are listed.
+        is_unlisted = "list_scans" in self.num_jobs
+        if is_unlisted:
+            unknown.append("downloading and reading the scans")
         time_suffix = " + unknown" if unknown else ""
-        disk_suffix = " + unknown" if self._rules_like(*_UNSIZED_DOWNLOADS) else ""
+        disk_suffix = " + unknown" if is_unlisted or self._rules_like(*_UNSIZED_DOWNLOADS) else ""
 
         lines = self._rule_lines() + self.step_times.lines() + self._hours_lines(time_suffix)
         lines.append(f"peak disk        {self.peak_disk_gb:.1f} GB{disk_suffix}")
@@ -208,7 +212,8 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
         InputError: If a setting is wrong.
     """
     studies = call.load_study().by_rule_prefix()
-    num_jobs = count_jobs(call)
+    dry_run = run_dry(call)
+    num_jobs = count_jobs(dry_run)
     jobs_by_prefix = _split_by_study(num_jobs, studies)
     costs = read_table(costs_table, "costs")
     with contextlib.chdir(call.folder):
@@ -237,9 +242,15 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
     longest_chain_s = {}
     default_step_s = seconds_per_item("train_model", costs)
     for prefix, study in training_studies.items():
-        training_s = _training_times(study, prefix, step_times, default_step_s)
-        mean_job_s[f"{prefix}train_model"] = sum(training_s.values()) / max(1, len(training_s))
-        longest_chain_s[f"{prefix}train_model"] = _longest_chain_s(study, training_s)
+        rule = f"{prefix}train_model"
+        num_runs = count_runs(dry_run, rule)
+        training_s = {
+            name: _training_time_s(study.experiment(name), prefix, step_times, default_step_s)
+            for name in num_runs
+        }
+        total_s = sum(count * training_s[name] for name, count in num_runs.items())
+        mean_job_s[rule] = total_s / max(1, num_runs.total())
+        longest_chain_s[rule] = _longest_chain_s(study, training_s)
 
     return Estimate(
         num_jobs=num_jobs,
@@ -269,24 +280,37 @@ def time_steps(studies: Mapping[str, Study]) -> StepTimes:
             if reason := why_untimed(experiment.settings, study.config.make_samples):
                 reasons[prefix + experiment.name] = reason
             else:
-                step_s[prefix + experiment.name] = time_experiment(experiment, device)
+                max_threads = study.num_threads(experiment.name)
+                step_s[prefix + experiment.name] = time_experiment(experiment, device, max_threads)
     return StepTimes(device.type, step_s, reasons)
 
 
-def count_jobs(call: SnakemakeCall) -> Counter[str]:
-    """Return the number of jobs of each rule in a dry run; exit with its error if it fails."""
-    argv = [*SNAKEMAKE, "--quiet", "rules", "--dry-run", *call.flags]
+def run_dry(call: SnakemakeCall) -> str:
+    """Return what Snakemake prints in a dry run; exit with its error if it fails."""
+    argv = [*SNAKEMAKE, "--dry-run", *call.flags]
     dry_run = subprocess.run(argv, capture_output=True, text=True, check=False)
     output = dry_run.stdout + dry_run.stderr
     if dry_run.returncode:
         last_line = output.strip().splitlines()[-1]
         raise SystemExit(f"error: {last_line.removeprefix('error: ')}")
-    table = output.rpartition("Job stats:")[2]
+    return output
+
+
+def count_jobs(dry_run: str) -> Counter[str]:
+    """Return the number of jobs of each rule, from what a dry run printed."""
+    table = dry_run.rpartition("Job stats:")[2]
     num_jobs: Counter[str] = Counter()
     for rule, count in re.findall(r"^(\w+) +(\d+)$", table, re.MULTILINE):
         if rule not in ("total", "all"):
             num_jobs[rule] = int(count)
     return num_jobs
+
+
+def count_runs(dry_run: str, rule: str) -> Counter[str]:
+    """Return the number of a rule's jobs by experiment, from what a dry run printed."""
+    # A job is printed as its rule's name, and then a line each for its files, wildcards and so on.
+    job = rf"^ *(?:local)?rule {rule}:\n(?:.+\n)*? +wildcards: experiment=(\S+), "
+    return Counter(re.findall(job, dry_run, re.MULTILINE))
 
 
 def seconds_per_item(rule: str, costs: pd.DataFrame) -> float:
@@ -405,20 +429,17 @@ def _chain_of(study: Study, name: str) -> list[str]:
     return chain
 
 
-def _training_times(
-    study: Study, prefix: str, step_times: StepTimes, default_step_s: float
-) -> dict[str, float]:
-    """Return how long a run of each experiment with a network trains [s].
+def _training_time_s(
+    experiment: Experiment, prefix: str, step_times: StepTimes, default_step_s: float
+) -> float:
+    """Return how long one run of an experiment trains [s].
 
     A step that wasn't timed takes `default_step_s`, the default study's, scaled by its work.
     """
     default_work = work_per_step(StudyConfig().train_model)
-    times_s = {}
-    for experiment in _network_experiments(study):
-        scaled_step_s = default_step_s * work_per_step(experiment.settings) / default_work
-        step_s = step_times.step_s.get(prefix + experiment.name, scaled_step_s)
-        times_s[experiment.name] = experiment.settings.max_steps * step_s
-    return times_s
+    scaled_step_s = default_step_s * work_per_step(experiment.settings) / default_work
+    step_s = step_times.step_s.get(prefix + experiment.name, scaled_step_s)
+    return experiment.settings.max_steps * step_s
 
 
 def _longest_chain_s(study: Study, training_s: Mapping[str, float]) -> float:
@@ -452,7 +473,7 @@ def _list_samples(study: Study, collection: IdcCollection | None) -> list[Listed
         return _placeholders(num_scans * source.samples_per_scan, num_scans)
     if source.listing_tables:
         return []
-    return source.list_samples({})
+    return [sample for sample in source.list_samples({}) if not sample.dropped]
 
 
 def _lidc_placeholders(study: Study) -> list[ListedSample]:

@@ -121,16 +121,21 @@ def fetch_weights(workflow: "Workflow", study: Study) -> None:
     """
     if workflow.executor_plugin.name != "slurm":
         return
-    if not any(job.rule.name.endswith("train_model") for job in workflow.dag.needrun_jobs()):
-        return
-    for each in study.with_needed_studies():
-        for experiment in each.experiments():
-            start_from = experiment.settings.start_from
-            if start_from.weights and start_from.weights.startswith(("http://", "https://")):
-                # Imported here, because torch takes seconds.
-                from quorum.training.transfer import find_file
+    study_by_rule = {
+        f"{prefix}train_model": each for prefix, each in study.by_rule_prefix().items()
+    }
+    # A run may also train experiments that its study doesn't list, such as those it starts from.
+    starts = [
+        study_by_rule[job.rule.name].experiment(job.wildcards.experiment).settings.start_from
+        for job in workflow.dag.needrun_jobs()
+        if job.rule.name in study_by_rule
+    ]
+    for weights, sha256 in dict.fromkeys((start.weights, start.sha256) for start in starts):
+        if weights and weights.startswith(("http://", "https://")):
+            # Imported here, because torch takes seconds.
+            from quorum.training.transfer import find_file
 
-                find_file(start_from.weights, start_from.sha256)
+            find_file(weights, sha256)
 
 
 def _remove_leftover_images(study: Study) -> None:

@@ -21,6 +21,7 @@ DEFAULT_CONFIG = CONFIG / "config.yaml"
 ANALYSIS_PLAN = "config/analysis_plan.yaml"
 
 _MAX_CHAIN_OF_STUDIES = 8
+_FEW_STEPS = 400
 
 
 class MissingFilesError(InputError):
@@ -113,6 +114,18 @@ class Study:
             for prefix, each in study.by_rule_prefix().items():
                 studies[f"{name}_{prefix}"] = each
         return studies
+
+    def num_threads(self, name: str) -> int:
+        """Return the number of threads for an experiment's jobs.
+
+        Baselines and tiny images gain little from a second thread. Short runs (of a sweep, or few
+        steps on cubes) finish sooner if more of them run at once, with one thread each.
+        """
+        experiment = self.experiment(name)
+        is_light = experiment.settings.method != "network" or self.config.source.is_tiny
+        is_on_cubes = self.config.make_samples.shape_vox is not None
+        has_few_steps = is_on_cubes and experiment.settings.max_steps <= _FEW_STEPS
+        return 1 if is_light or has_few_steps or experiment.is_sweep_point else 2
 
     def final_models(self) -> list[str]:
         """Return the paths of the final models, which are trained on all folds.

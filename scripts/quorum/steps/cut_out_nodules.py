@@ -17,6 +17,7 @@ from quorum.samples.shards import SampleSet, open_shards
 
 # Pasting needs some lung around a nodule, to tell how much denser the nodule is.
 _MARGIN_MM = 6.0
+_CUT_OFF = "reaches its cube's border"
 
 
 @step
@@ -30,7 +31,8 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
     Args:
         shards: HDF5 files of make_samples, with cubes around LIDC-IDRI's nodules.
         out_volumes: Folder to write, for the setting `source.cut_outs`: images/*.nii.gz (int16,
-            HU), masks/*.nii.gz (uint8, 0 or 1), and volumes.csv, the table `cut_outs`.
+            HU), masks/*.nii.gz (uint8, 0 or 1), volumes.csv, the table `cut_outs`, and
+            dropped.csv, the table `dropped_samples`.
 
     Raises:
         InputError: If the samples aren't LIDC-IDRI's nodules.
@@ -45,10 +47,17 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
     with write_whole_folder(out_volumes) as folder:
         (folder / "images").mkdir()
         (folder / "masks").mkdir()
-        indices = progress(range(len(cubes)), "nodules")
-        rows = [_write_nodule(cubes, index, folder) for index in indices if _fits(cubes, index)]
+        rows = []
+        dropped_rows = []
+        for index in progress(range(len(cubes)), "nodules"):
+            if _fits(cubes, index):
+                rows.append(_write_nodule(cubes, index, folder))
+            else:
+                ids = {"sample_id": cubes.sample_id[index], "patient_id": cubes.patient_id[index]}
+                dropped_rows.append(ids | {"reason": _CUT_OFF})
         write_table(rows, folder / "volumes.csv", "cut_outs")
-    dropped = {"reaches its cube's border": len(cubes) - len(rows)}
+        write_table(dropped_rows, folder / "dropped.csv", "dropped_samples")
+    dropped = {_CUT_OFF: len(dropped_rows)}
     log_counts("nodules", came_in=len(cubes), dropped=dropped, went_out=len(rows))
 
 

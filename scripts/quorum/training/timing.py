@@ -14,8 +14,6 @@ from quorum.training.trial_steps import median_step_s
 
 # Few, because a step of a large network takes seconds on a CPU.
 _NUM_TIMED_STEPS = 3
-# The most that the rule train_model asks for.
-_MAX_THREADS = 2
 _NUM_READERS = 4
 _NUM_RATINGS = 9
 
@@ -31,10 +29,11 @@ def why_untimed(settings: TrainingConfig, samples: SamplesConfig) -> str | None:
     return None
 
 
-def time_experiment(experiment: Experiment, device: torch.device) -> float:
+def time_experiment(experiment: Experiment, device: torch.device, max_threads: int) -> float:
     """Return how long a training step of an experiment takes on a made-up sample [s].
 
     The time includes the augmentation. The network has random weights, and isn't compiled.
+    `max_threads` is what the experiment's jobs get.
 
     Raises:
         InputError: If the experiment's settings contradict each other.
@@ -47,7 +46,7 @@ def time_experiment(experiment: Experiment, device: torch.device) -> float:
     store = _blank_nodule(settings.crop_vox)
     trainer = Trainer(settings.task.create(run), Stores(store, store), ProcessGroup(device))
     num_threads = torch.get_num_threads()
-    torch.set_num_threads(min(num_threads, _MAX_THREADS))
+    torch.set_num_threads(min(num_threads, max_threads))
     try:
         return median_step_s(trainer, _NUM_TIMED_STEPS)
     finally:

@@ -1,5 +1,5 @@
 table: dropped_samples
-made_by: make_samples or check_samples
+made_by: make_samples, check_samples or cut_out_nodules
 meaning: one row per dropped sample of a data set, with the reason
 columns:
   - sample_id

@@ -1,0 +1,56 @@
+"""The last lines of a run name all that was left out, whatever its target."""
+
+import os
+from pathlib import Path
+
+from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
+from quorum.jobs.console import outcome_lines
+
+
+def write_csv(path: Path, *lines: str) -> Path:
+    path.parent.mkdir(exist_ok=True)
+    path.write_text("".join(f"{line}\n" for line in lines))
+    return path
+
+
+def test_nodules_that_a_local_copy_lacks_are_counted_but_not_those_of_other_criteria(tmp_path):
+    path = tmp_path / "select_nodules" / "attrition.csv"
+    by_choice = ["criterion,num_dropped", "marked by four readers,1740"]
+    write_csv(path, *by_choice, f"{IS_LOCAL_SERIES},0")
+    assert outcome_lines(tmp_path) == []
+    write_csv(path, *by_choice, f"{IS_LOCAL_SERIES},440", f"{INSIDE_LOCAL_VOLUME},7")
+    assert outcome_lines(tmp_path) == [f"source.root lacks the images of 447 nodules: see {path}"]
+
+
+def test_a_case_that_was_dropped_since_the_last_full_run_is_counted(tmp_path):
+    """A new image without a mask changes no shard, so only the listing is newer."""
+    earlier = [
+        write_csv(tmp_path / "plan_shards" / "shards.csv", "shard", "shard00"),
+        write_csv(tmp_path / "make_samples" / "shard00.samples.csv", "sample_id", "a", "b"),
+        write_csv(tmp_path / "check_samples" / "samples.csv", "sample_id", "a", "b"),
+        write_csv(tmp_path / "check_samples" / "dropped.csv", "sample_id"),
+    ]
+    for path in earlier:
+        os.utime(path, (100, 100))
+    dropped = write_csv(tmp_path / "list_samples" / "dropped.csv", "sample_id", "c")
+    assert outcome_lines(tmp_path) == [f"2 of 3 cases used; 1 left out: see {dropped}"]
+
+
+def test_cases_without_a_label_are_counted_if_others_have_one(tmp_path):
+    path = tmp_path / "check_samples" / "samples.csv"
+    header = "sample_id,class,num_readers"
+    write_csv(path, header, "a,,1", "b,,2")
+    assert outcome_lines(tmp_path) == ["2 of 2 cases used"]
+    write_csv(path, header, "a,ill,1", "b,,0", "c,,1")
+    assert outcome_lines(tmp_path) == [
+        "3 of 3 cases used",
+        "without a mask: 1; a task that needs one leaves these out",
+        "without a class: 2; a task that needs one leaves these out",
+    ]
+
+
+def test_a_cohorts_unusable_series_are_counted_without_its_worklist(tmp_path):
+    write_csv(tmp_path / "collect_scans" / "scans.csv", "status", "read", "read", "unusable")
+    lines = outcome_lines(tmp_path)
+    assert lines[0] == "3 series: 2 read, 1 unusable"
+    assert not any(line.startswith("worklist") for line in lines)
