@@ -86,18 +86,6 @@ def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     )
 
 
-def test_a_rule_that_is_slower_than_was_measured_sets_the_time_left(tmp_path):
-    """The download is done. Of ten predictions, two have taken 1000 s together."""
-    (tmp_path / "predict.log").touch()
-    append(tmp_path, run_started(os.getpid()), JobsCounted(num_jobs={"download": 1, "predict": 10}))
-    for job_id, rule in enumerate(["download", "predict", "predict", "predict"]):
-        started = JobStarted(time_s=0, job_id=job_id, rule=rule, wildcards="", log="predict.log")
-        append(tmp_path, started)
-    append(tmp_path, *(JobEnded(job_id=job_id, state="done") for job_id in range(3)))
-    run = read(tmp_path, download=1000, predict=1)
-    assert run.seconds_left(now_s=1000) == pytest.approx(8 * 1000 / 2)
-
-
 @pytest.mark.parametrize("is_retry", [False, True])
 def test_a_job_in_a_clusters_queue_is_waiting_and_has_done_no_work(folder, is_retry):
     """It was submitted at second 90. It has no log yet, or that of its last attempt."""

@@ -211,12 +211,12 @@ def touch_files(root: Path, *names: str):
         (root / name).touch()
 
 
-def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path):
+def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path, caplog):
+    caplog.set_level("INFO", "quorum")
     root = tmp_path / "data"
     touch_files(root, "benign/p1.png", "benign/p2.png", "benign/p2_mask.png")
     touch_files(root, "benign/p2_mask_1.png", "malignant/p3.png", "malignant/p4_mask.png")
-    # The name of this sample is that of the stray file p5.png.
-    touch_files(root, "malignant/p5.png.png")
+    touch_files(root, "malignant/p5.png")
     touch_files(root, "benign/batch2/new.png", "malignant/old.BMP", "p5.png")
     touch_files(root, ".cache/a.png", "benign/._p1.png", "__MACOSX/benign/p1.png", "notes.txt")
     touch_files(root, "results/data/report/figure.png")
@@ -226,17 +226,18 @@ def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path):
 
     reasons = listed_reasons(source)
     assert list(reasons.items())[-3:] == [
-        ("benign_batch2_new.png", "outside the layout"),
-        ("malignant_old.BMP", "unsupported format"),
-        ("p5.png_2", "outside the layout"),
+        ("stray_file_1", "outside the layout"),
+        ("stray_file_2", "unsupported format"),
+        ("stray_file_3", "outside the layout"),
     ]
     assert dict(list(reasons.items())[:-3]) == {
         "p1": None,
         "p2": "several masks",
         "p3": None,
         "p4_mask": "no image",
-        "p5.png": None,
+        "p5": None,
     }
+    assert "image files of no case: 1, such as 'benign/batch2/new.png'" in caplog.text
 
 
 def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet):
@@ -247,7 +248,8 @@ def test_a_pair_with_another_ending_than_dataset_json_declares_is_counted(nnunet
     assert len(made.table) == 6
     assert made.samples.structures == ["liver", "tumour"]
     strays = made.dropped[made.dropped["reason"] == "outside the layout"]
-    assert strays["sample_id"].tolist() == ["imagesTr_case_7_0000.nii", "labelsTr_case_7.nii"]
+    assert strays["sample_id"].tolist() == ["stray_file_1", "stray_file_2"]
+    assert "case_7" not in strays.to_csv(), "a stray file's name may be a patient's"
     assert strays["detail"].str.contains("file_ending").all()
 
 
@@ -259,6 +261,7 @@ def test_an_unreadable_series_is_counted_although_its_files_have_no_extension(tm
         (root / name).write_bytes(bytes(128) + b"DICM" + bytes(64))
     (root / "viewer/README").write_text("Start viewer.exe.\n" * 20)
     (root / "viewer/viewer.exe").write_bytes(b"MZ" + bytes(300))
+    (root / "viewer/link").symlink_to("nowhere")
     _, *others = listed_reasons(FolderSource(kind="folder", root=str(root))).items()
     assert others == [("b_IM0001", "unreadable")]
 

@@ -93,7 +93,7 @@ def test_jobs_are_counted_from_a_dry_run():
 @pytest.mark.slow
 def test_the_runs_of_each_experiment_are_counted_in_a_real_dry_run():
     settings = ["--config", "experiments=[ball, unet3d, vnet]", "run_folds=[0, 1]", "seeds=[0]"]
-    printed = run_dry(SnakemakeCall.build(settings))
+    printed = run_dry(SnakemakeCall.build([*settings, "--quiet", "rules"]))
     assert count_runs(printed, "train_model") == Counter(unet3d=2, vnet=2)
     assert count_jobs(printed)["train_model"] == 4
 

@@ -164,7 +164,7 @@ def _data_lines(results: Path) -> list[str]:
 
 
 def _missing_nodule_lines(results: Path) -> list[str]:
-    """Return a line if a local copy of LIDC-IDRI lacks nodules that the study would select."""
+    """Return a line if a local copy of LIDC-IDRI lacks nodules that meet the study's criteria."""
     attrition = results / "select_nodules" / "attrition.csv"
     if not attrition.is_file():
         return []

@@ -287,7 +287,9 @@ def time_steps(studies: Mapping[str, Study]) -> StepTimes:
 
 def run_dry(call: SnakemakeCall) -> str:
     """Return what Snakemake prints in a dry run; exit with its error if it fails."""
-    argv = [*SNAKEMAKE, "--dry-run", *call.flags]
+    # Of several --quiet, the last counts. The user's or a profile's could hide the jobs.
+    end = call.flags.index("--") if "--" in call.flags else len(call.flags)
+    argv = [*SNAKEMAKE, "--dry-run", *call.flags[:end], "--quiet=reason", *call.flags[end:]]
     dry_run = subprocess.run(argv, capture_output=True, text=True, check=False)
     output = dry_run.stdout + dry_run.stderr
     if dry_run.returncode:

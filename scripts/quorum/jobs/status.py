@@ -30,8 +30,6 @@ COSTS = WORKFLOW / "profiles" / "costs.csv"
 # The pace is known after this much measured work [s], or after this share of a short run.
 _PACE_AFTER_S = 60.0
 _PACE_AFTER_SHARE = 0.05
-# A single rule's pace is known after this many of its jobs.
-_PACE_AFTER_JOBS = 2
 # A job that takes longer than was measured counts as this far done.
 _MAX_SHARE_DONE = 0.9
 _LOG_TAIL_BYTES = 4000
@@ -144,8 +142,8 @@ class RunStatus:
         """Estimate the time until the run ends [s]; None while too little is done to know.
 
         A job's work is its rule's mean time in the table `costs`. The estimate assumes that the
-        remaining work goes at the same pace as the work so far. If one rule needs longer at its own
-        pace, or a running job's log announces a longer time, that is returned instead.
+        remaining work goes at the same pace as the work so far. If a running job's log announces a
+        longer time, that is returned instead.
         """
         running = self.running_jobs()
         done_work_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
@@ -164,8 +162,7 @@ class RunStatus:
         at_this_pace_s = elapsed_s * remaining_work_s / done_work_s
         matches = [_TIME_LEFT.search(job.last_log_line()) for job in running]
         reported_s = [float(match[1]) for match in matches if match]
-        by_rule_s = [self._seconds_left_of(rule, now_s) for rule in {job.rule for job in running}]
-        return max([at_this_pace_s, *by_rule_s, *reported_s])
+        return max([at_this_pace_s, *reported_s])
 
     def progress_line(self, now_s: float) -> str:
         """Return a line such as "12 of 44 steps done, about 3 min left"."""
@@ -183,15 +180,6 @@ class RunStatus:
             if last_line := job.last_log_line():
                 lines.append(f"    {last_line}")
         return lines
-
-    def _seconds_left_of(self, rule: str, now_s: float) -> float:
-        """Return how long a rule's other jobs take at its pace so far [s]; 0 if that is unknown."""
-        jobs = [job for job in self.jobs.values() if job.rule == rule]
-        num_done = sum(job.state == "done" for job in jobs)
-        if num_done < _PACE_AFTER_JOBS:
-            return 0.0
-        elapsed_s = now_s - min(job.started_s for job in jobs)
-        return elapsed_s * (self.num_jobs_by_rule.get(rule, 0) - num_done) / num_done
 
     def _work_s(self, rule: str) -> float:
         """Return a job's measured time; for a rule that wasn't measured, the mean of the others."""

@@ -1,9 +1,11 @@
 """Image files that lie below a folder, but belong to none of its cases."""
 
 import os
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from pathlib import Path, PurePosixPath
 
+from quorum.core.logs import LOG
 from quorum.datasets.folder.cases import Case
 from quorum.datasets.folder.names import is_hidden, unique_plain_names
 from quorum.images.image_files import SUFFIXES
@@ -20,6 +22,9 @@ def stray_cases(
 ) -> list[Case]:
     """Return a dropped case for each image file that no case names.
 
+    Such a file may be an original with a patient's name in its path, and the report lists dropped
+    cases. So only the log has paths.
+
     Args:
         root: The folder.
         cases: Its cases, with their final names. The new cases get other names.
@@ -29,13 +34,10 @@ def stray_cases(
     named_files = [path for case in cases for path in case.all_files()]
     # Through links, a file can have several paths.
     counted = {os.path.realpath(path) for path in (*named_files, *explained_files)}
-    # Bytes that aren't UTF-8 are replaced: the name of an unused file mustn't stop a run.
-    paths = [
-        os.fsencode(path).decode(errors="replace")
-        for path in _image_files(root)
-        if os.path.realpath(root / path) not in counted
-    ]
-    names = unique_plain_names([*(case.name for case in cases), *paths])[len(cases) :]
+    paths = [path for path in _image_files(root) if os.path.realpath(root / path) not in counted]
+    _log_folders(paths)
+    neutral_names = [f"stray_file_{number}" for number in range(1, len(paths) + 1)]
+    names = unique_plain_names([*(case.name for case in cases), *neutral_names])[len(cases) :]
     return [
         Case(name, patient=name, dropped=_why_unused(path, remedy))
         for name, path in zip(names, paths, strict=True)
@@ -55,7 +57,17 @@ def _image_files(root: Path) -> list[str]:
     )
 
 
+def _log_folders(paths: Sequence[str]) -> None:
+    """Log a line for each folder that has any of these files."""
+    paths_by_folder = defaultdict(list)
+    for path in paths:
+        paths_by_folder[PurePosixPath(path).parent].append(path)
+    for in_folder in paths_by_folder.values():
+        LOG.info("image files of no case: %d, such as %r", len(in_folder), in_folder[0])
+
+
 def _why_unused(path: str, remedy: str) -> DropReason:
+    where = "the log of list_samples names its folder"
     if path.lower().endswith(_UNSUPPORTED_SUFFIXES):
-        return DropReason("unsupported format", f"of {path}; convert it to PNG")
-    return DropReason("outside the layout", f"{path} belongs to no case; {remedy}")
+        return DropReason("unsupported format", f"{where}; convert it to PNG")
+    return DropReason("outside the layout", f"{where}; {remedy}")

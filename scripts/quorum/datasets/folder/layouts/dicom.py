@@ -1,6 +1,7 @@
 """DICOM files in any folders: series with their SEG or RTSTRUCT files, or a folder per class."""
 
 import functools
+import os
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -110,7 +111,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
     no_series = DropReason("no image", "a mask refers to this series, which isn't there")
     # The loop over the series has popped their segments, so those that are left have no images.
     cases += [Case(uid, uid, dropped=no_series) for uid in sorted(segments_by_series)]
-    cases += _unreadable_cases(index.unused, index.images.loc[is_slice, "path"])
+    cases += _unreadable_cases(query.root, index.unused, index.images.loc[is_slice, "path"])
     return cases
 
 
@@ -284,7 +285,9 @@ def _case_of_2d_image(file: _FileRow, query: FolderQuery, *, is_by_class: bool) 
     return replace(case, images=(str(query.root / file.path),), dropped=dropped)
 
 
-def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> list[Case]:
+def _unreadable_cases(
+    root: Path, unused: Sequence[UnusedFile], slice_paths: pd.Series
+) -> list[Case]:
     """Return a dropped case for each DICOM file that couldn't be used.
 
     Files in the same folder as any of the `slice_paths` are left out: a damaged slice shows as a
@@ -294,13 +297,15 @@ def _unreadable_cases(unused: Sequence[UnusedFile], slice_paths: pd.Series) -> l
     return [
         Case(file.path, file.path, dropped=DropReason(file.reason, file.detail))
         for file in unused
-        if _is_lost_image(file) and Path(file.path).parent not in series_folders
+        if _is_lost_image(root, file) and Path(file.path).parent not in series_folders
     ]
 
 
-def _is_lost_image(file: UnusedFile) -> bool:
+def _is_lost_image(root: Path, file: UnusedFile) -> bool:
     """Return whether an unused file is missed: one named .dcm, or a damaged one of any name."""
     if file.path.lower().endswith(".dcm"):
         return file.reason not in _HARMLESS_REASONS
-    is_index = Path(file.path).name.upper() == "DICOMDIR"
-    return file.reason in DAMAGE_REASONS and not is_index and not is_hidden(file.path)
+    path = root / file.path
+    # Folders that can't be opened, and links to nothing, are "unreadable" too.
+    may_be_image = os.path.isfile(path) and path.name.upper() != "DICOMDIR"
+    return file.reason in DAMAGE_REASONS and may_be_image and not is_hidden(file.path)
