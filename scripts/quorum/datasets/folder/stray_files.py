@@ -31,7 +31,7 @@ def stray_cases(
         remedy: What to do with an image that the folder's layout doesn't reach.
         explained_files: Files that no case names, but that are counted with one already.
     """
-    named_files = [path for case in cases for path in case.all_files()]
+    named_files = [Path(path) for case in cases for path in case.all_files()]
     # Through links, a file can have several paths.
     counted = {os.path.realpath(path) for path in (*named_files, *explained_files)}
     paths = [path for path in _image_files(root) if os.path.realpath(root / path) not in counted]
