@@ -6,6 +6,7 @@ All images here are synthetic.
 import json
 import os
 import shutil
+import sys
 from pathlib import Path
 from typing import NamedTuple
 
@@ -264,6 +265,15 @@ def test_an_unreadable_series_is_counted_although_its_files_have_no_extension(tm
     (root / "viewer/link").symlink_to("nowhere")
     _, *others = listed_reasons(FolderSource(kind="folder", root=str(root))).items()
     assert others == [("b_IM0001", "unreadable")]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems refuse such a name")
+def test_a_damaged_file_whose_name_isnt_utf8_is_counted(tmp_path):
+    root = tmp_path / "data"
+    write_series(root / "a", z_values=[0, 1, 2])
+    (root / os.fsdecode(b"M\xfcller")).write_bytes(bytes(128) + b"DICM" + bytes(64))
+    _, *others = listed_reasons(FolderSource(kind="folder", root=str(root))).values()
+    assert others == ["unreadable"]
 
 
 def test_dicom_series_come_with_their_seg_or_rtstruct(tmp_path):

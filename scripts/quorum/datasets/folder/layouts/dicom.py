@@ -294,11 +294,13 @@ def _unreadable_cases(
     gap in its series instead.
     """
     series_folders = {Path(path).parent for path in slice_paths}
-    return [
-        Case(file.path, file.path, dropped=DropReason(file.reason, file.detail))
-        for file in unused
-        if _is_lost_image(root, file) and Path(file.path).parent not in series_folders
-    ]
+    cases = []
+    for file in unused:
+        if _is_lost_image(root, file) and Path(file.path).parent not in series_folders:
+            # An unused file's name mustn't stop a run, even if it isn't UTF-8.
+            name = os.fsencode(file.path).decode(errors="replace")
+            cases.append(Case(name, name, dropped=DropReason(file.reason, file.detail)))
+    return cases
 
 
 def _is_lost_image(root: Path, file: UnusedFile) -> bool:
