@@ -66,6 +66,17 @@ def test_the_status_lists_running_waiting_and_failed_jobs(folder):
     ]
 
 
+def test_jobs_that_are_done_still_count_if_a_checkpoint_leaves_nothing_to_do(tmp_path):
+    append(
+        tmp_path,
+        JobsCounted(num_jobs={"plan_shards": 1, "make_samples": 2, "all": 1}),
+        JobStarted(time_s=0, job_id=1, rule="plan_shards", wildcards="", log=""),
+        JobEnded(job_id=1, state="done"),
+        JobsCounted(num_jobs={"all": 1}),
+    )
+    assert read(tmp_path).num_jobs_by_rule == {"plan_shards": 1, "all": 1}
+
+
 def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
     """The run has 1 job of list_series (done), 2 of make_samples, and 2 of train_model.
 

@@ -19,6 +19,7 @@ from workflow_copy import (
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.study import Study
+from quorum.samples.shards import open_shards
 
 SHAPE = (8, 40, 36)
 # The widths of the two readers' masks. Bob's lies inside Ann's.
@@ -117,6 +118,14 @@ def notices(results, output: str) -> set[str]:
     return {topic for topic in is_told if is_told[topic]}
 
 
+def count_segmented_voxels(shards) -> int:
+    """Return how many voxels of all samples any reader has segmented."""
+    samples = open_shards(shards)
+    num_voxels = sum(np.count_nonzero(samples.readers(index)) for index in range(len(samples)))
+    samples.close()
+    return num_voxels
+
+
 def dice_between_readers(results) -> list[float]:
     """Return the Dice of the first two readers, for each case of fold 0 that has two."""
     scores = read_table(results / "score_predictions/unet3d/fold0_seed0.csv", "scores")
@@ -184,6 +193,22 @@ def test_png_files_in_a_folder_per_class_run_to_the_report(project, tmp_path):
     assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
     assert notices(results, output) == set()
     assert dice_between_readers(results) == [], "there is only one reader"
+
+
+@pytest.mark.slow
+def test_a_corrected_mask_remakes_its_own_shard_and_no_other(project, tmp_path):
+    table_of_two_readers(tmp_path / "mine")
+    train_briefly(project, tmp_path / "mine", "samples")
+    shards = sorted((project / RESULTS / "make_samples").glob("*.h5"))
+    times_before = [shard.stat().st_mtime_ns for shard in shards]
+    voxels_before = count_segmented_voxels(shards)
+
+    _, wider_mask = make_case(0, width=ANN_WIDTH_VOX + 4)
+    write(tmp_path / "mine" / "0_ann.nii.gz", wider_mask)
+    train_briefly(project, tmp_path / "mine", "samples")
+    times_after = [shard.stat().st_mtime_ns for shard in shards]
+    assert sorted(np.not_equal(times_before, times_after)) == [False, True]
+    assert count_segmented_voxels(shards) > voxels_before
 
 
 @pytest.mark.slow

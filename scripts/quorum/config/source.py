@@ -195,6 +195,15 @@ class SourceConfig(Settings):
         """
         raise NotImplementedError
 
+    def editable_files(self, listed: "ListedSample") -> list[Path]:
+        """Return the files that a sample is made from, if users may correct or replace them.
+
+        If their content changes, the sample's shard is made again. They must lie in the
+        `watched_folders`, and are read in full whenever the samples are listed. A published data
+        set has none.
+        """
+        return []
+
     def measure(self, listed: "ListedSample") -> "ImageSize":
         """Return an image's size and spacing, from its header if possible.
 

@@ -6,6 +6,7 @@ SimpleITK reads them, and nibabel the voxels of NIfTI files.
 import gzip
 import io
 import math
+import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
 
 _NIFTI_SUFFIXES = (".nii.gz", ".nii")
 SUFFIXES = (".mhd", ".mha", *_NIFTI_SUFFIXES, ".nrrd")
+_TEXT_HEADER_SUFFIXES = (".mhd", ".mha", ".nrrd")
 
 # Four channels of 1,000 slices of 512 x 512.
 MAX_VALUES = 1 << 30
@@ -253,14 +255,37 @@ def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
     return ImageHeader(num_channels, geometry)
 
 
+def detached_data_files(path: Path) -> list[Path]:
+    """Return the files beside a .mhd, .mha or .nrrd header that it names for its voxels.
+
+    There are none for a file of another format, or one that can't be read.
+    """
+    if not (path.name.lower().endswith(_TEXT_HEADER_SUFFIXES) and path.is_file()):
+        return []
+    try:
+        names = _DATA_FILE_LINE.findall(_read_text_header(path))
+    except BadFile:
+        return []
+    return [path.parent / name for name in names if _is_beside(name, path)]
+
+
+def _read_text_header(path: Path) -> str:
+    with unreadable(), open(path, "rb") as stream:
+        return stream.read(_MAX_HEADER_BYTES).decode("latin-1").replace("\r", "")
+
+
+def _is_beside(name: str, path: Path) -> bool:
+    """Return whether `name` is that of a file in the same folder as `path`."""
+    return Path(name).name == name and os.path.isfile(path.parent / name)
+
+
 def _check_data_file(path: Path) -> None:
     """Raise BadFile unless a .mhd, .mha or .nrrd header keeps its voxels in a safe place.
 
     That is the file itself (`LOCAL`, or an attached NRRD), or one file in the same folder.
     Otherwise an untrusted header could make ITK read any file.
     """
-    with unreadable(), open(path, "rb") as stream:
-        header = stream.read(_MAX_HEADER_BYTES).decode("latin-1").replace("\r", "")
+    header = _read_text_header(path)
     names = _DATA_FILE_LINE.findall(header)
     is_attached_nrrd = header.startswith("NRRD") and "\n\n" in header
     if not names and not is_attached_nrrd:
@@ -270,8 +295,7 @@ def _check_data_file(path: Path) -> None:
     if len(_DATA_FILE_KEY.findall(header)) != len(names) or len(names) > 1:
         raise BadFile("unreadable", "its header names the file of its voxels more than once")
     for name in names:
-        is_beside = Path(name).name == name and (path.parent / name).is_file()
-        if name.upper() != "LOCAL" and not is_beside:
+        if name.upper() != "LOCAL" and not _is_beside(name, path):
             raise BadFile("unreadable", f"its header names {name[:80]!r}, not a file next to it")
 
 

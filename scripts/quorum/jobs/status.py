@@ -197,7 +197,9 @@ class RunStatus:
                 self.descriptions = event.descriptions
                 self.warning = event.warning
             case JobsCounted():
-                self.num_jobs_by_rule = event.num_jobs
+                # If a checkpoint shows that nothing is left to do, Snakemake forgets the jobs done.
+                started = Counter(job.rule for job in self.jobs.values())
+                self.num_jobs_by_rule = Counter(event.num_jobs) | started
             case JobStarted():
                 log = self.folder / event.log
                 self.jobs[event.job_id] = Job(event.rule, event.wildcards, log, event.time_s)

@@ -101,6 +101,8 @@ class ListedSample:
 
     A scan may then turn into several samples, which are named by `nodule_id`.
     """
+    files_digest: str | None = None
+    """A digest of the content of its `editable_files`, which the rule list_samples adds."""
 
     def recipe_as(self, recipe_type: type[_Recipe]) -> _Recipe:
         """Return the recipe as the class that the data set listed it with."""

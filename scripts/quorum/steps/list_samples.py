@@ -1,8 +1,10 @@
 """The step of the rule list_samples."""
 
+import functools
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -10,6 +12,7 @@ from quorum.config.samples import SamplesConfig
 from quorum.config.source import DATASETS, INDEX_TABLE, SourceConfig
 from quorum.core.command_line import json_flag
 from quorum.core.errors import Dropped, InputError
+from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
@@ -21,6 +24,7 @@ from quorum.samples.pseudonyms import dropped_row, project_key, pseudonymize
 from quorum.samples.sample import ImageSize, ListedSample
 
 _MAX_NAMED = 3
+_UNREADABLE = "unreadable"
 
 
 @step
@@ -37,9 +41,10 @@ def list_samples(
 ) -> None:
     """List the samples of any data set, with all that is needed to make them.
 
-    After this step, all data sets look alike. No image is read, only its header if the voxel size
-    is to be chosen; that choice follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
-    The patients of your own DICOM files have pseudonyms from here on.
+    After this step, all data sets look alike. No image is decoded, only its header if the voxel
+    size is to be chosen; that follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    The patients of your own DICOM files have pseudonyms from here on. Your own files get a digest,
+    so that a corrected mask changes the list, and its shard is made again.
 
     Args:
         tables: The data set's `listing_tables` in their order, or the index of a public collection.
@@ -49,7 +54,7 @@ def list_samples(
         out_names: Table `names` to write, which says whose each pseudonym is.
         source: The configuration's block `source`.
         config: The samples' voxel size.
-        threads: Number of headers to read at a time.
+        threads: Number of files to read at a time.
 
     Raises:
         InputError: If the data set's ids aren't unique, or none of its samples can be used.
@@ -89,7 +94,7 @@ def list_samples(
         spacing = ChosenSpacing(config.spacing_mm, "set in the configuration")
     description = describe_data_set(source, spacing.spacing_mm, spacing.reason)
 
-    write_listing(usable, out_samples)
+    write_listing(_with_files_digests(usable, source, threads), out_samples)
     write_table(dropped_rows, out_dropped, "dropped_samples")
     write_table(name_rows, out_names, "names")
     write_description(description, out_description)
@@ -107,6 +112,30 @@ def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) ->
             "at least one sample, each with a unique id and a patient id",
             "correct the source, or the data set's plugin",
         )
+
+
+def _with_files_digests(
+    listed: Sequence[ListedSample], source: SourceConfig, threads: int
+) -> list[ListedSample]:
+    """Return the samples, each with its `files_digest` if it has editable files."""
+    # Samples can share files.
+    digest_of = functools.cache(_content_digest)
+
+    def with_digest(sample: ListedSample) -> ListedSample:
+        digests = [digest_of(path) for path in source.editable_files(sample)]
+        return replace(sample, files_digest=sha256_text(" ".join(digests))) if digests else sample
+
+    with ThreadPoolExecutor(threads) as pool:
+        return list(progress(pool.map(with_digest, listed), "digests", len(listed)))
+
+
+def _content_digest(path: Path) -> str:
+    """Return a file's SHA-256, or a placeholder if it can't be read: make_samples will say why."""
+    try:
+        # A pipe or a device would never end.
+        return sha256_file(path) if path.is_file() else _UNREADABLE
+    except OSError:
+        return _UNREADABLE
 
 
 def _measure_all(

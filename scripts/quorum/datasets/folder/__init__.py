@@ -84,6 +84,12 @@ class FolderSource(CaseSource):
 
         return list_folder(self._query())
 
+    def editable_files(self, listed: ListedSample) -> list[Path]:
+        """Return the files of a sample's images and masks."""
+        from quorum.datasets.folder.cases import Case
+
+        return listed.recipe_as(Case).files_on_disk(self.require_root())
+
     def structure_names(self) -> tuple[str, ...]:
         """Return the names of the segmented structures."""
         from quorum.datasets.folder.listing import typical_case

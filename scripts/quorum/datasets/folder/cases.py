@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from quorum.images.dicom_masks import MaskSource
+from quorum.images.volume_files import detached_data_files
 from quorum.samples.fields import BOXES, CT_IMAGE, TEXT, SampleField
 from quorum.samples.sample import UNNAMED_STRUCTURE, DataKind, DropReason, ListedSample
 
@@ -77,6 +78,14 @@ class Case:
         mask_files = [path for path in self.mask_files if path]
         mask_files += [str(mask.path) for mask in self.series_masks]
         return [*chain.from_iterable(self.series_files), *self.images, *mask_files]
+
+    def files_on_disk(self, root: Path) -> list[Path]:
+        """Return the files that its images and masks are read from; `root` is that of series."""
+        if self.is_series:
+            slices = [root / path for path in chain.from_iterable(self.series_files)]
+            return [*slices, *(Path(mask.path) for mask in self.series_masks)]
+        headers = [Path(path) for path in (*self.images, *self.mask_files) if path]
+        return [*headers, *chain.from_iterable(map(detached_data_files, headers))]
 
     def fields(self) -> tuple[SampleField, ...]:
         """Return the fields of a sample like this one."""

@@ -5,6 +5,7 @@ patient are only pasted into one scan, so patients in different parts of the spl
 lungs nor nodules.
 """
 
+import os
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -25,6 +26,9 @@ if TYPE_CHECKING:
 
 NodulePool: TypeAlias = Literal["all", "few", "generated"]
 """Which nodules a copy gets; see `PastedNodulesConfig.generated`."""
+
+# What is read of a folder of nodules.
+_NODULE_FILES = ("volumes.csv", "images/*", "masks/*")
 
 
 @dataclass(frozen=True)
@@ -88,8 +92,18 @@ class PastedNodulesConfig(LidcScansConfig):
 
     def watched_folders(self) -> list[Path]:
         """Return the root, and the folders of the nodules, which a needed study may make."""
-        nodule_folders = [Path(folder) for folder in (self.cut_outs, self.generated) if folder]
-        return super().watched_folders() + nodule_folders
+        return super().watched_folders() + self._nodule_folders()
+
+    def editable_files(self, listed: ListedSample) -> list[Path]:
+        """Return the tables, images and masks of all nodules for a copy; none for a scan itself."""
+        if not listed.recipe_as(CopyRecipe).is_copy:
+            return []
+        return [
+            path
+            for folder in self._nodule_folders()
+            for pattern in _NODULE_FILES
+            for path in sorted(folder.glob(pattern))
+        ]
 
     def require_cut_outs_table(self) -> Path:
         """Return the path of the table that lists the nodules to paste.
@@ -158,6 +172,11 @@ class PastedNodulesConfig(LidcScansConfig):
             ),
             SampleField("only_trained", "uint8", (), "", "1: never scored"),
         )
+
+    def _nodule_folders(self) -> list[Path]:
+        """Return `cut_outs` and `generated`, if they are set. They needn't exist yet."""
+        folders = [folder for folder in (self.cut_outs, self.generated) if folder]
+        return [Path(os.path.expandvars(folder)).expanduser() for folder in folders]
 
     def _recipes(self, path: Path, index: int) -> dict[str, CopyRecipe]:
         """Return the recipes of one scan's samples, by the suffix of their ids.
