@@ -7,7 +7,10 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+import torch
 from workflow_copy import planned_jobs, tiny
+
+from quorum.training.model_files import load_model
 
 SHARDS = ("shard00", "shard01")
 TRAININGS = {"fit_baseline:ball", "train_model:unet3d"}
@@ -148,6 +151,22 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
     add_a_constant(tiny_copy / "scripts/quorum/steps" / f"{script}.py")
     assert dry_run(tiny_copy) == jobs
+
+
+@pytest.mark.slow
+def test_replaced_starting_weights_rerun_the_training(tiny_copy):
+    model = "results/train_model/unet3d/fold0_seed0/model.pt"
+    start = tiny_copy / "start.pt"
+    torch.save(load_model(tiny_copy / model).weights, start)
+    flags = (model, "--config", "train_model={start_from: {weights: start.pt}}")
+    result = tiny(tiny_copy, *flags)
+    assert result.returncode == 0, result.stdout[-4000:]
+    start.touch()
+    assert dry_run(tiny_copy, *flags) == set()
+
+    # The model has been trained further since, so these are other weights.
+    torch.save(load_model(tiny_copy / model).weights, start)
+    assert dry_run(tiny_copy, *flags) == {"train_model:unet3d"}
 
 
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):

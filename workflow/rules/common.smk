@@ -1,5 +1,6 @@
 # The constants and input functions that the rules share. No other file of rules defines functions.
 import functools
+import os
 import re
 
 from quorum.config.experiment import experiment_paths
@@ -261,6 +262,17 @@ def starting_model(wildcards):
     if experiment is None:
         return []
     return f"<results>/train_model/{experiment}/fold{wildcards.fold}_seed{wildcards.seed}/model.pt"
+
+
+@functools.cache
+def digest_of_own_weights(experiment):
+    """Return the SHA-256 of the user's file that an experiment starts from, or None.
+
+    A missing file is reported by the script of train_model. The needed study's files are inputs.
+    """
+    weights = settings_of(experiment).start_from.weights
+    is_own_file = weights and os.path.isfile(weights) and not is_from_needed_study(weights)
+    return sha256_file(weights) if is_own_file else None
 
 
 def models_of(wildcards):

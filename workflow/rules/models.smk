@@ -65,6 +65,7 @@ rule train_model:
     params:
         script=script("train_model"),
         code=step_code("train_model"),
+        weights=lambda wildcards: digest_of_own_weights(wildcards.experiment),
         optional=optional_inputs("slices", "start"),
         plugins=plugins_code,
         python=python,
