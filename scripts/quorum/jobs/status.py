@@ -199,6 +199,7 @@ class RunStatus:
             case JobsCounted():
                 # If a checkpoint shows that nothing is left to do, Snakemake forgets the jobs done.
                 started = Counter(job.rule for job in self.jobs.values())
+                # The union has the larger count of each rule.
                 self.num_jobs_by_rule = Counter(event.num_jobs) | started
             case JobStarted():
                 log = self.folder / event.log

@@ -41,10 +41,10 @@ def list_samples(
 ) -> None:
     """List the samples of any data set, with all that is needed to make them.
 
-    After this step, all data sets look alike. No image is decoded, only its header if the voxel
-    size is to be chosen; that follows nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
-    The patients of your own DICOM files have pseudonyms from here on. Your own files get a digest,
-    so that a corrected mask changes the list, and its shard is made again.
+    After this step, all data sets look alike. No image is decoded. Unless it is set, the voxel size
+    is chosen from the headers, as in nnU-Net (Isensee 2021, doi 10.1038/s41592-020-01008-z).
+    The patients of your own DICOM files have pseudonyms from here on. Your own files are read in
+    full for a digest, so that a corrected mask changes the list, and its shard is made again.
 
     Args:
         tables: The data set's `listing_tables` in their order, or the index of a public collection.
@@ -122,8 +122,11 @@ def _with_files_digests(
     digest_of = functools.cache(_content_digest)
 
     def with_digest(sample: ListedSample) -> ListedSample:
-        digests = [digest_of(path) for path in source.editable_files(sample)]
-        return replace(sample, files_digest=sha256_text(" ".join(digests))) if digests else sample
+        paths = source.editable_files(sample)
+        if not paths:
+            return sample
+        digests = " ".join(digest_of(path) for path in paths)
+        return replace(sample, files_digest=sha256_text(digests))
 
     with ThreadPoolExecutor(threads) as pool:
         return list(progress(pool.map(with_digest, listed), "digests", len(listed)))

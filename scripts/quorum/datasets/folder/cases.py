@@ -80,12 +80,16 @@ class Case:
         return [*chain.from_iterable(self.series_files), *self.images, *mask_files]
 
     def files_on_disk(self, root: Path) -> list[Path]:
-        """Return the files that its images and masks are read from; `root` is that of series."""
+        """Return the files that its images and masks are read from.
+
+        `root` is the folder that `series_files` are relative to.
+        """
         if self.is_series:
             slices = [root / path for path in chain.from_iterable(self.series_files)]
             return [*slices, *(Path(mask.path) for mask in self.series_masks)]
-        headers = [Path(path) for path in (*self.images, *self.mask_files) if path]
-        return [*headers, *chain.from_iterable(map(detached_data_files, headers))]
+        paths = [Path(path) for path in (*self.images, *self.mask_files) if path]
+        data_files = [data_file for path in paths for data_file in detached_data_files(path)]
+        return paths + data_files
 
     def fields(self) -> tuple[SampleField, ...]:
         """Return the fields of a sample like this one."""
