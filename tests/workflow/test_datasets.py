@@ -13,6 +13,7 @@ from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
+    ROOT,
     assert_trained_on_gpu,
     change,
     failed_logs,
@@ -148,6 +149,14 @@ def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(proje
     # The final model has the number of the fold after the last.
     assert (results / "train_model/large_detection/fold2_seed0/model.pt").is_file()
     assert "detector (experiment large_detection)" in report_text(results)
+
+
+@pytest.mark.parametrize("key", ["known", "unsure"])
+def test_both_studies_of_the_pretrained_detector_list_the_same_spots(key):
+    """A tumour that only one of them lists would be learned as background in the other."""
+    downloaded = load_yaml(ROOT / "config/pretrained_lungs.yaml")
+    local = load_yaml(ROOT / "config/pasted_nodules.yaml")
+    assert downloaded["source"][key] == local["source"][key]
 
 
 @pytest.mark.slow
