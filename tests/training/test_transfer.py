@@ -19,6 +19,8 @@ from quorum.training.checkpoints import load_newest
 from quorum.training.model_files import load_model
 from quorum.training.transfer import load_pretrained
 
+ZIP_DIRECTORY_SIGNATURE = b"PK\x01\x02"
+
 
 def starting_from(weights, sha256=None):
     return tiny_settings(start_from={"weights": str(weights), "sha256": sha256})
@@ -118,6 +120,15 @@ def test_an_unreadable_a_missing_and_a_too_large_file_are_refused(tmp_path, monk
     monkeypatch.setattr(transfer, "MAX_FILE_BYTES", 5)
     with pytest.raises(InputError, match=r"wrong size \(10 bytes\)"):
         load_pretrained(network, starting_from(path))
+
+
+def test_weights_whose_archive_is_damaged_are_refused(tmp_path):
+    """A file of `torch.save` is a zip archive. Its end still says so, but its directory is lost."""
+    path = tmp_path / "weights.pt"
+    torch.save({"weight": torch.zeros(3)}, path)
+    path.write_bytes(path.read_bytes().replace(ZIP_DIRECTORY_SIGNATURE, b"lost"))
+    with pytest.raises(InputError, match=r"weights\.pt can't be read"):
+        transfer.find_file(str(path), sha256=None)
 
 
 def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(cohort, tmp_path):

@@ -12,6 +12,8 @@ from workflow_copy import planned_jobs, tiny
 
 from quorum.training.model_files import load_model
 
+# Reading its first byte fails even for root, whom permissions don't stop.
+UNREADABLE_FILE = Path("/proc/self/mem")
 SHARDS = ("shard00", "shard01")
 TRAININGS = {"fit_baseline:ball", "train_model:unet3d"}
 SCORES = {"score_predictions:ball", "score_predictions:unet3d"}
@@ -167,6 +169,14 @@ def test_replaced_starting_weights_rerun_the_training(tiny_copy):
     # The model has been trained further since, so these are other weights.
     torch.save(load_model(tiny_copy / model).weights, start)
     assert dry_run(tiny_copy, *flags) == {"train_model:unet3d"}
+
+
+@pytest.mark.skipif(not UNREADABLE_FILE.exists(), reason="needs Linux")
+def test_unreadable_starting_weights_are_left_for_the_training_to_report(tiny_copy):
+    model = "results/train_model/unet3d/fold0_seed0/model.pt"
+    (tiny_copy / "start.pt").symlink_to(UNREADABLE_FILE)
+    flags = (model, "--config", "train_model={start_from: {weights: start.pt}}")
+    assert "train_model:unet3d" in dry_run(tiny_copy, *flags)
 
 
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):

@@ -268,11 +268,17 @@ def starting_model(wildcards):
 def digest_of_own_weights(experiment):
     """Return the SHA-256 of the user's file that an experiment starts from, or None.
 
-    A missing file is reported by the script of train_model. The needed study's files are inputs.
+    A missing or unreadable file is reported by the script of train_model. The needed study's files
+    are inputs.
     """
     weights = settings_of(experiment).start_from.weights
     is_own_file = weights and os.path.isfile(weights) and not is_from_needed_study(weights)
-    return sha256_file(weights) if is_own_file else None
+    if not is_own_file:
+        return None
+    try:
+        return sha256_file(weights)
+    except OSError:
+        return None
 
 
 def models_of(wildcards):

@@ -198,7 +198,7 @@ def find_file(origin: str, sha256: str | None) -> Path:
     """Return the checked file of a path, a URL, or `package:<name>/<path in it>`.
 
     Raises:
-        InputError: If it is missing, too large when unpacked, or has another digest.
+        InputError: If it is missing, unreadable, too large when unpacked, or has another digest.
     """
     if origin.startswith(("http://", "https://")):
         path = _download(origin, sha256)
@@ -322,16 +322,20 @@ def _file_in_package(package_and_path: str) -> Path:
 
 
 def _check_file(path: Path, sha256: str | None, origin: str) -> None:
-    """Raise an `InputError` if a file is missing, empty or too large, or has another SHA-256."""
-    size = _unpacked_size(path)
+    """Raise an `InputError` if a file is missing, unreadable, of a wrong size, or another one."""
+    errors = (OSError, zipfile.BadZipFile)
+    with reading(origin, "a file of weights", "correct start_from.weights", errors):
+        size = _unpacked_size(path)
+        actual_sha256 = sha256_file(path) if sha256 and size else None
     if not 0 < size <= MAX_FILE_BYTES:
         raise InputError(
             f"{origin} is missing or has a wrong size ({size} bytes)",
             f"a file of weights with at most {MAX_FILE_BYTES} bytes",
             "correct start_from.weights",
         )
-    if sha256 and (actual := sha256_file(path)) != sha256:
-        raise InputError(f"{origin} has the SHA-256 {actual}", sha256, "download the file again")
+    if sha256 and actual_sha256 != sha256:
+        what = f"{origin} has the SHA-256 {actual_sha256}"
+        raise InputError(what, sha256, "download the file again")
 
 
 def _unpacked_size(path: Path) -> int:
