@@ -8,7 +8,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 import torch
-from workflow_copy import planned_jobs, tiny
+from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.training.model_files import load_model
 
@@ -172,11 +172,13 @@ def test_replaced_starting_weights_rerun_the_training(tiny_copy):
 
 
 @pytest.mark.skipif(not UNREADABLE_FILE.exists(), reason="needs Linux")
-def test_unreadable_starting_weights_are_left_for_the_training_to_report(tiny_copy):
+def test_unreadable_starting_weights_are_reported_by_the_training(tiny_copy):
     model = "results/train_model/unet3d/fold0_seed0/model.pt"
     (tiny_copy / "start.pt").symlink_to(UNREADABLE_FILE)
     flags = (model, "--config", "train_model={start_from: {weights: start.pt}}")
-    assert "train_model:unet3d" in dry_run(tiny_copy, *flags)
+    result = tiny(tiny_copy, *flags)
+    assert result.returncode != 0
+    assert "to fix it, correct start_from.weights" in failed_logs(tiny_copy)
 
 
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):

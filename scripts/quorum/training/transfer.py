@@ -322,20 +322,32 @@ def _file_in_package(package_and_path: str) -> Path:
 
 
 def _check_file(path: Path, sha256: str | None, origin: str) -> None:
-    """Raise an `InputError` if a file is missing, unreadable, of a wrong size, or another one."""
+    """Raise an `InputError` unless a file is readable, of a plausible size, and has this SHA-256.
+
+    `origin` is the file's name in the message.
+    """
     errors = (OSError, zipfile.BadZipFile)
     with reading(origin, "a file of weights", "correct start_from.weights", errors):
-        size = _unpacked_size(path)
-        actual_sha256 = sha256_file(path) if sha256 and size else None
+        # The size comes first, so that a huge file is never read.
+        _check_size(path, origin)
+        if sha256:
+            _check_sha256(path, sha256, origin)
+
+
+def _check_size(path: Path, origin: str) -> None:
+    size = _unpacked_size(path)
     if not 0 < size <= MAX_FILE_BYTES:
         raise InputError(
             f"{origin} is missing or has a wrong size ({size} bytes)",
             f"a file of weights with at most {MAX_FILE_BYTES} bytes",
             "correct start_from.weights",
         )
-    if sha256 and actual_sha256 != sha256:
-        what = f"{origin} has the SHA-256 {actual_sha256}"
-        raise InputError(what, sha256, "download the file again")
+
+
+def _check_sha256(path: Path, expected: str, origin: str) -> None:
+    actual = sha256_file(path)
+    if actual != expected:
+        raise InputError(f"{origin} has the SHA-256 {actual}", expected, "download the file again")
 
 
 def _unpacked_size(path: Path) -> int:
