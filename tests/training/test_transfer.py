@@ -131,6 +131,12 @@ def test_weights_whose_archive_is_damaged_are_refused(tmp_path):
         transfer.find_file(str(path), sha256=None)
 
 
+def test_a_tensor_named_weights_is_not_taken_for_a_state_dict(tmp_path):
+    path = tmp_path / "weights.pt"
+    torch.save({"weights": torch.zeros(3), "bias": torch.zeros(1)}, path)
+    assert set(transfer.read_weights(path)) == {"weights", "bias"}
+
+
 def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(cohort, tmp_path):
     start_from = {"weights": "pretrained", "frozen_steps": 1}
     experiment = cohort.write_experiment(start_from=start_from, max_steps=1, ema_decay=0.0)

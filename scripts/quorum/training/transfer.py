@@ -212,14 +212,22 @@ def find_file(origin: str, sha256: str | None) -> Path:
 
 def read_weights(path: Path) -> Weights:
     """Return the tensors of a state dict, of a checkpoint that holds one, or of a `model.pt`."""
-    content = _load_file(path)
-    state_dict = content.get("state_dict", content.get("weights", content))
+    state_dict = _state_dict_in(_load_file(path))
     # DataParallel prefixes all names.
     return {
         name.removeprefix("module."): value
         for name, value in state_dict.items()
         if isinstance(value, Tensor)
     }
+
+
+def _state_dict_in(content: dict[str, Any]) -> dict[str, Any]:
+    """Return the state dict of a checkpoint or a `model.pt`; any other content is one itself."""
+    for key in ("state_dict", "weights"):
+        nested = content.get(key)
+        if isinstance(nested, dict):
+            return nested
+    return content
 
 
 def _fitting_weights(
