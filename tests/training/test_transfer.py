@@ -177,3 +177,9 @@ def test_frozen_features_stay_unchanged_and_the_run_resumes_exactly(cohort, tmp_
     assert not changed & set(transfer.backbone_names(before)), "two steps with frozen features"
     cohort.train(second, ended, start=start)
     assert_same_run(calm, ended)
+
+
+@pytest.mark.parametrize("package", ["not_installed", "not_installed.weights", ""])
+def test_weights_in_a_missing_package_are_refused(package):
+    with pytest.raises(InputError, match="isn't installed"):
+        transfer.find_file(f"package:{package}/weights.pt", sha256=None)

@@ -319,7 +319,11 @@ def _file_in_package(package_and_path: str) -> Path:
         InputError: If the package isn't installed.
     """
     package, _, inner_path = package_and_path.partition("/")
-    spec = importlib.util.find_spec(package)
+    try:
+        spec = importlib.util.find_spec(package)
+    except (ImportError, ValueError):
+        # It raises for an empty name, and for a name such as `a.b` if `a` is missing.
+        spec = None
     if spec is None or spec.origin is None:
         raise InputError(
             f"the package {package} isn't installed",
