@@ -81,7 +81,7 @@ def write_cases(root: Path, num_cases: int):
         squared_distance = (((voxels - center) / shape) ** 2).sum(axis=-1)
         is_organ = squared_distance < 0.06
         is_tumour = squared_distance < 0.01
-        # The tumour lies in the organ, so the labels are 1 for the organ and 2 for the tumour.
+        # The tumour is in the organ, so the labels are 1 for the organ and 2 for the tumour.
         mask = is_organ.astype(np.uint8) + is_tumour
         image = (rng.normal(-50, 25, SHAPE) + 90 * mask).astype(np.int16)
         write_volume(root / "imagesTr" / f"case{number:03d}_0000.nii.gz", image)

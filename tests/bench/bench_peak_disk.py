@@ -16,7 +16,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
 
-import stand_ins  # noqa: E402
+import fake_series  # noqa: E402
 from annotation_factory import real_tables  # noqa: E402
 from s3_server import s3_server  # noqa: E402
 from workflow_copy import copy_project, quorum  # noqa: E402
@@ -88,11 +88,11 @@ def main():
         for path in results.glob("plan_shards/shard[0-9]*.parquet"):
             uids.update(sample.series_uids[0] for sample in read_listing(path))
         series = read_table(tables["series"], "series")
-        folders = stand_ins.write_slabs(
+        folders = fake_series.write_slabs(
             folder / "drawn", series[series["series_uid"].isin(uids)], tables
         )
-        stand_ins.write_index(folder / "index.parquet", folders)
-        stand_ins.move_to_server(endpoint, folders)
+        fake_series.write_index(folder / "index.parquet", folders)
+        fake_series.move_to_server(endpoint, folders)
 
         # Plan again, with the index of these series, and estimate the disk space.
         index = f'"{folder / "index.parquet"}"'

@@ -386,7 +386,7 @@ def test_dicom_files_are_saved_with_a_valid_segmentation(page, tmp_path):
 
 @pytest.mark.slow
 def test_in_the_report_a_finding_is_removed_segmented_again_and_restored(report, python_results):
-    """The first finding lies in the middle of the canvas, where each way of adding segments it."""
+    """The first finding is in the middle of the canvas, where each way of adding segments it."""
     original = listed_findings(report)
     assert_same_findings(original, python_results / "details.csv")
     canvas = report.locator("#scan")

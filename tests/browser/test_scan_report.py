@@ -84,7 +84,7 @@ def test_the_list_keeps_the_category_and_the_risk_of_the_table(opened, results):
     (row,) = read_table(results / "details.csv", "scan_findings").to_dict("records")
     assert "growing" in row["lung_rads_rule"]
     assert listed["lung_rads_rule"] == row["lung_rads_rule"]
-    # The rating model is unsure whether a ball of such coarse voxels is spiculated.
+    # The rating model is uncertain whether a ball of such coarse voxels is spiculated.
     assert row["brock_unknown"] == ["family_history", "spiculation"]
     assert f"{100 * row['brock_risk_high']:.1f} %" in opened.inner_text("#details")
 

@@ -15,12 +15,12 @@ def read_scan(monkeypatch) -> mock.Mock:
     """A substitute for the reading, in a cohort of one patient with one scan."""
     scans = mock.create_autospec(report._CohortScans)
     scans.return_value.settings_of.return_value = CohortReadingConfig()
-    stand_in = mock.create_autospec(report.read_scan)
+    mocked = mock.create_autospec(report.read_scan)
     monkeypatch.setattr(report, "_find_patient", lambda *_: ("P1", "patient"))
     monkeypatch.setattr(report, "_read_series_until", lambda *_: ["1.2.3"])
     monkeypatch.setattr(report, "_CohortScans", scans)
-    monkeypatch.setattr(report, "read_scan", stand_in)
-    return stand_in
+    monkeypatch.setattr(report, "read_scan", mocked)
+    return mocked
 
 
 @pytest.mark.parametrize(

@@ -55,7 +55,7 @@ def assert_center_is_the_nodules(center, direction):
     """Check that a centre in LPS [mm] is at the pixel and slice where the readers drew."""
     sign_x, sign_y = direction
     # Back to pixels of 0.5 mm. Half of the readers drew around COLUMN and half around COLUMN + 1,
-    # so the centre may lie anywhere between the two.
+    # so the centre may be anywhere between the two.
     column = (center[0] - ORIGIN[0]) / (0.5 * sign_x)
     row = (center[1] - ORIGIN[1]) / (0.5 * sign_y)
     assert (row, center[2]) == pytest.approx((ROW, Z_MM))

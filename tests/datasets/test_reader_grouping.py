@@ -181,7 +181,7 @@ def blocks(shapes) -> list:
 
 
 def assert_no_mark_is_lost(groups, marks):
-    """Check that each mark is in exactly one nodule, or was set aside as drawn twice."""
+    """Check that each mark is in exactly one nodule, or was excluded as drawn twice."""
     pieces = [piece for nodule in groups.nodules for name in nodule for piece in pieces_of(name)]
     twice = [d.annotation_ids[1] for d in groups.decisions if d.decision == "drawn_twice"]
     assert sorted(pieces + twice) == sorted(mark.annotation_id for mark in marks)

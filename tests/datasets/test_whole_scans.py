@@ -149,10 +149,10 @@ def test_a_table_of_nodules_that_lists_a_missing_scan_is_refused(tmp_path):
         listed_nodules(tmp_path / "a.nii.gz", GRID)
 
 
-def assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm):
-    """Check a scan that was read with the spot declared unsure against a copy read without."""
+def assert_ignore_region_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm):
+    """Check a scan that was read with the spot as an ignore region against a copy read without."""
     assert copy.coverage[voxel_at(scan, spot_lps_mm)]
-    assert not scan.coverage[voxel_at(scan, spot_lps_mm)], "an unsure spot isn't learned"
+    assert not scan.coverage[voxel_at(scan, spot_lps_mm)], "an ignore region isn't learned"
     assert len(scan.labels["nodules"]) == 1, "only the scan's own nodule"
 
 
@@ -177,18 +177,18 @@ def test_real_nodules_are_pasted_into_real_lungs(real_data):
     source = pasted_nodules(real_data, lungs="lidc-dicom/*")
     listed_scan, listed_copy, *_ = source.list_samples({})
     spot_lps_mm = (-70, 20, -150)
-    unsure = {listed_scan.patient_id: [[*spot_lps_mm, SPOT_DIAMETER_MM]]}
+    ignore_regions = {listed_scan.patient_id: [[*spot_lps_mm, SPOT_DIAMETER_MM]]}
     copy = read(source, listed_copy)
-    scan = read(source.replace(unsure=unsure), listed_scan)
+    scan = read(source.replace(ignore_regions=ignore_regions), listed_scan)
 
     assert source.measure(listed_copy) == (copy.shape_vox, copy.spacing_mm)
     assert 3e6 < copy.readers.sum() * VOXEL_MM3 < 6e6, "the lungs hold 3 to 6 litres"
     assert_pasted_nodules_are_in_their_boxes(scan, copy, source.num_nodules)
     assert_own_nodule_is_uncovered_in_the_copy(scan, copy)
-    assert_unsure_spot_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm)
+    assert_ignore_region_is_uncovered_and_no_nodule(scan, copy, spot_lps_mm)
 
 
-@pytest.mark.parametrize("key", ["known", "unsure"])
+@pytest.mark.parametrize("key", ["known", "ignore_regions"])
 def test_spots_of_a_mistyped_patient_are_refused(tmp_path, key):
     (tmp_path / "patient1").mkdir()
     spots = {"patinet1": [[0, 0, 0, SPOT_DIAMETER_MM]]}

@@ -183,7 +183,7 @@ def cohort_shards_gb():
 
 
 def test_the_cohort_of_71_gb_streams_through_20_gb_of_disk(cohort_shards_gb):
-    """The 897 nodules with four readers lie in 32 shards, so each has about 28."""
+    """The 897 nodules with four readers are in 32 shards, so each has about 28."""
     assert sum(cohort_shards_gb) == pytest.approx(71.1, abs=0.1)
     estimate = estimate_disk(shard_table(cohort_shards_gb, num_nodules=28), concurrent=2)
     assert estimate.peak_gb == pytest.approx(7.3, abs=0.1)

@@ -15,11 +15,11 @@ import time
 from pathlib import Path
 from typing import NamedTuple
 
+import fake_series
 import h5py
 import numpy as np
 import psutil
 import pytest
-import stand_ins
 from annotation_factory import real_tables
 from s3_server import s3_server
 from workflow_copy import copy_project, environment_of
@@ -52,11 +52,11 @@ def finished(tmp_path_factory):
     tables = real_tables()
     series = read_table(tables["series"], "series")
     series = series[series["patient_id"].isin(PATIENTS)]
-    folders = stand_ins.write_slabs(folder / "drawn", series, tables)
-    stand_ins.write_index(folder / "index.parquet", folders)
+    folders = fake_series.write_slabs(folder / "drawn", series, tables)
+    fake_series.write_index(folder / "index.parquet", folders)
     project = copy_project(folder / "project")
     with s3_server(5791) as endpoint:
-        stand_ins.move_to_server(endpoint, folders)
+        fake_series.move_to_server(endpoint, folders)
         text = CONFIG.format(endpoint=endpoint, index=folder / "index.parquet", patients=PATIENTS)
         (project / "config" / "three.yaml").write_text(text)
         finish(project, ["results/plan_shards/shards.csv"])

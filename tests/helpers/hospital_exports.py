@@ -699,7 +699,7 @@ def mirrored_qform_with_the_higher_code(folder):
     return save(image, folder)
 
 
-@read("the spine seems to lie in front", is_geometry_true=False)
+@read("the spine seems to be in front", is_geometry_true=False)
 def lps_taken_for_ras(folder):
     return save(nifti(affine=_LPS_TO_RAS @ true_affine()), folder)
 

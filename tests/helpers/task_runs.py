@@ -36,8 +36,8 @@ EXPERIMENTS = {
     "rating": "rating",
     "rating_features": "encoder_masked",
     "features": "images_masked",
-    "generation": "painted_nodules",
-    "adversarial": "painted_nodules_gan",
+    "generation": "synthetic_nodules",
+    "adversarial": "synthetic_nodules_gan",
     "detection": "centre_map",
     "restoration": "restored",
 }

@@ -30,7 +30,7 @@ def polygon(points, z_mm=0.0, is_inclusion=True) -> Contour:
 
 
 def single_mask(*arguments):
-    """Return the `slice_masks` of contours that all lie in one slice: (rows, columns)."""
+    """Return the `slice_masks` of contours that all are in one slice: (rows, columns)."""
     (mask,) = slice_masks(*arguments).values()
     return mask
 

@@ -25,9 +25,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+import fake_series
 import numpy as np
 import psutil
-import stand_ins
 import yaml
 from s3_server import s3_server
 from simulated_series import AnnotatedSeries, write_simulated_series
@@ -240,14 +240,14 @@ def rehearse(folder: Path, num_patients: int | None) -> dict[str, bool]:
     rehearsal = Rehearsal(project, install_conda_python(folder / "conda"), settings)
     cohort = simulate_cohort(list_annotated_series(rehearsal), folder / "series")
     index = folder / "index.parquet"
-    stand_ins.write_index(index, cohort.folders)
+    fake_series.write_index(index, cohort.folders)
 
     flags = ["--workflow-profile", PROFILE, *QUICK, *WITHOUT_ACCOUNTING]
     with (
         s3_server(free_port()) as endpoint,
         start_cluster(folder / MARK, NUM_NODES, is_offline=True) as cluster,
     ):
-        stand_ins.move_to_server(endpoint, cohort.folders)
+        fake_series.move_to_server(endpoint, cohort.folders)
         source = {"endpoint": endpoint, "index": str(index), "disk_budget_gb": cohort.budget_gb}
         rehearsal.settings = settings | {"source": source}
         checks = probe_node(rehearsal, endpoint)

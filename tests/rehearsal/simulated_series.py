@@ -10,7 +10,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 from dicom_factory import ct_dataset
-from stand_ins import ROOT_UID, SLICE_SIDE
+from fake_series import ROOT_UID, SLICE_SIDE
 
 from quorum.images.contours import Contour, annotation_mask, contour_box
 

@@ -139,7 +139,7 @@ def read_gpu_rules() -> set[str]:
 
 def test_the_slurm_profile_gives_a_gpu_to_each_rule_that_can_use_one():
     gpu_rules = read_gpu_rules()
-    assert {"train_model", "train_paper_network", "paint_nodules"} <= gpu_rules
+    assert {"train_model", "train_paper_network", "generate_nodules"} <= gpu_rules
     by_rule = resources_in_profile("slurm")
     assert {rule for rule, asked in by_rule.items() if asked["gpu"] == 1} >= gpu_rules
     assert all(rule.endswith(tuple(gpu_rules)) for rule in by_rule)

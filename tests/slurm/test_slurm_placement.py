@@ -2,8 +2,8 @@
 
 import time
 
+import fake_series
 import pytest
-import stand_ins
 from annotation_factory import real_tables
 from s3_server import s3_server
 from slurm_runs import (
@@ -63,17 +63,17 @@ def test_shards_are_downloaded_one_at_a_time_on_the_head_node_or_a_transfer_node
     """While a run gets its images from a local bucket, the shards on the disk are counted."""
     tables = real_tables()
     series = read_table(tables["series"], "series")
-    folders = stand_ins.write_slabs(
+    folders = fake_series.write_slabs(
         tmp_path / "drawn", series[series["patient_id"].isin(PATIENTS)], tables
     )
     index = tmp_path / "index.parquet"
-    stand_ins.write_index(index, folders)
+    fake_series.write_index(index, folders)
     project = copy_project(tmp_path / "project")
     (tmp_path / "sitecustomize.py").write_text(NO_NETWORK.format(port=PORT))
 
     shard_counts = set()
     with s3_server(PORT) as endpoint:
-        stand_ins.move_to_server(endpoint, folders)
+        fake_series.move_to_server(endpoint, folders)
         config = CONFIG.format(endpoint=endpoint, index=index, patients=PATIENTS)
         (project / "config" / "tiny.yaml").write_text(config)
         assert tiny(project, "results/plan_shards/shards.csv").returncode == 0

@@ -229,7 +229,7 @@ def test_a_gap_inside_a_nodule_leaves_that_nodule_out_and_keeps_the_others(tmp_p
     assert "1 of 2 nodules lie outside the slices" in result.reason
 
 
-def test_a_series_whose_only_nodule_lies_in_a_gap_is_excluded(tmp_path):
+def test_a_series_whose_only_nodule_is_in_a_gap_is_excluded(tmp_path):
     z_values = [z for z in EVEN_Z_MM if z not in (20.0, 22.0)]
     result, slices = check(tmp_path, z_values, [listed_nodule("cut", 16.0, 26.0)])
     assert (result.decision, result.uncovered_nodules, len(slices)) == ("excluded", ["cut"], 0)
@@ -464,7 +464,7 @@ def test_a_box_that_exceeds_the_slice_is_refused(tmp_path):
         read_slices_hu(rows, row_range=(0, ROWS + 1), column_range=(0, 2), root=tmp_path)
 
 
-def test_padding_is_what_lies_in_the_declared_range_or_below_the_hu_limit(tmp_path):
+def test_padding_is_what_is_in_the_declared_range_or_below_the_hu_limit(tmp_path):
     pixels = stored_values()
     pixels[0, :4] = [-2000, -1950, -1900, -1600]
     paths = write_series(tmp_path, [0.0], pixels=[pixels], RescaleIntercept=500)

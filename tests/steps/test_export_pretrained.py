@@ -28,7 +28,7 @@ def study_tables():
     }
     auroc = suspicion | {"value": 0.9, "low": 0.8, "high": 0.95}
     rows = {
-        "masses_scores": [{"painted_dice": 0.9, "num_false_masses": count} for count in (0, 1)],
+        "masses_scores": [{"synthetic_dice": 0.9, "num_false_masses": count} for count in (0, 1)],
         "fifth_reader": [interval | overall],
         "by_group": [interval | group],
         "rating_summary": [auroc, auroc | {"subject": "diameter", "value": 0.85}],

@@ -205,7 +205,7 @@ def sampled(cohort):
     ]
 
 
-def test_sampled_masks_lie_in_the_crop_of_the_first_click(sampled):
+def test_sampled_masks_are_in_the_crop_of_the_first_click(sampled):
     predictions, _ = sampled
     assert len(predictions.sample_id) == 4  # fold 0 has two patients of two nodules each
     for sample_id in predictions.sample_id:

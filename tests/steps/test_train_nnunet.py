@@ -42,7 +42,7 @@ from quorum.steps.train_nnunet import train_nnunet
 
 NNUNET_PYTHON = PROJECT / ".venv-nnunet" / "bin" / "python"
 # Replaces nnunet_job.py: predicts where the image is bright.
-STAND_IN = """#!{python}
+FAKE_NNUNET = """#!{python}
 import json, sys
 from pathlib import Path
 import numpy as np
@@ -88,16 +88,16 @@ def nnunet():
 
 
 @pytest.fixture
-def stand_in(tmp_path):
+def fake_nnunet(tmp_path):
     """A program instead of nnU-Net's Python, and the file where it stores its job."""
-    return write_stand_in(tmp_path, threshold=-400, num_structures=1)
+    return write_fake_nnunet(tmp_path, threshold=-400, num_structures=1)
 
 
-def write_stand_in(folder, **behaviour):
-    """Write `STAND_IN` as a program; return its path, and the file in which it logs its job."""
+def write_fake_nnunet(folder, **behaviour):
+    """Write `FAKE_NNUNET` as a program; return its path, and the file in which it logs its job."""
     program = folder / "python"
     seen = folder / "seen.json"
-    program.write_text(STAND_IN.format(python=sys.executable, seen=str(seen), **behaviour))
+    program.write_text(FAKE_NNUNET.format(python=sys.executable, seen=str(seen), **behaviour))
     program.chmod(program.stat().st_mode | stat.S_IXUSR)
     return program, seen
 
@@ -174,7 +174,7 @@ def test_voxels_without_data_inside_an_image_are_to_be_ignored():
 
 
 def test_nnunet_predicts_with_as_much_of_the_cube_as_keeps_the_click_in_the_middle(
-    tmp_path, stand_in, monkeypatch
+    tmp_path, fake_nnunet, monkeypatch
 ):
     shapes = []
 
@@ -184,7 +184,7 @@ def test_nnunet_predicts_with_as_much_of_the_cube_as_keeps_the_click_in_the_midd
         return run_job(python, folder, training, images, **options)
 
     monkeypatch.setattr("quorum.steps.train_nnunet.run_job", note_shapes)
-    program, _ = stand_in
+    program, _ = fake_nnunet
     train_nnunet(**arguments_of(make_cohort(tmp_path), program))
     with open_predictions(tmp_path / "p.h5") as file:
         boxes = file["inside_crop"][:].reshape(-1, 2, 3)
@@ -194,9 +194,11 @@ def test_nnunet_predicts_with_as_much_of_the_cube_as_keeps_the_click_in_the_midd
     np.testing.assert_array_equal(shapes, cube_vox - 2 * off_center_vox)
 
 
-def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(tmp_path, stand_in):
+def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(
+    tmp_path, fake_nnunet
+):
     cohort = make_cohort(tmp_path)
-    program, seen = stand_in
+    program, seen = fake_nnunet
     train_nnunet(**arguments_of(cohort, program))
     job = json.loads(seen.read_text())
     # The job has the settings of `arguments_of`.
@@ -209,7 +211,7 @@ def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(t
         assert_no_sample_is_in_two_parts(job["split"], set(file["sample_id"].asstr()))
     record = json.loads((tmp_path / "record.json").read_text())
     assert record["is_small_budget"] is True
-    assert record["num_parameters"] == 7, "as `STAND_IN` reports"
+    assert record["num_parameters"] == 7, "as `FAKE_NNUNET` reports"
     assert not list((tmp_path / "work").iterdir())
 
 
@@ -235,7 +237,7 @@ def assert_no_sample_is_in_two_parts(split, predicted: set[str]):
 def test_each_structure_of_a_whole_image_gets_its_prediction(tmp_path):
     cohort = make_images(tmp_path)
     # The background has 100, and the structures 160 or more.
-    program, seen = write_stand_in(tmp_path, threshold=130, num_structures=2)
+    program, seen = write_fake_nnunet(tmp_path, threshold=130, num_structures=2)
     train_nnunet(**arguments_of(cohort, program) | {"crop_vox": None})
     is_bright = open_shards(cohort.shards).image(0)[0] > 130
     with open_predictions(tmp_path / "p.h5") as file:
@@ -297,9 +299,9 @@ def test_native_inputs_are_the_series_own_voxels(tmp_path, direction, consensus)
     assert example.masks.sum() == 7 * 15 * 11
 
 
-def test_a_prediction_from_native_inputs_lies_on_the_cubes_grid(tmp_path, stand_in):
+def test_a_prediction_from_native_inputs_lies_on_the_cubes_grid(tmp_path, fake_nnunet):
     arguments = native_cohort(tmp_path)
-    program, seen = stand_in
+    program, seen = fake_nnunet
     train_nnunet(**arguments, python=program)
     job = json.loads(seen.read_text())
     assert job["spacings_mm"] == [[2.0, 0.5, 0.5]]
@@ -336,8 +338,8 @@ def test_a_crop_thinner_than_a_slice_still_holds_one():
     assert crop.geometry.axes[0].centers_mm.tolist() == [10.0]
 
 
-def test_native_inputs_without_their_tables_or_images_are_refused(tmp_path, stand_in):
-    program, _ = stand_in
+def test_native_inputs_without_their_tables_or_images_are_refused(tmp_path, fake_nnunet):
+    program, _ = fake_nnunet
     arguments = native_cohort(tmp_path) | {"python": program}
     with pytest.raises(InputError, match="without --slices and --contours"):
         train_nnunet(**arguments | {"slices": None, "contours": None})
@@ -397,9 +399,9 @@ def test_without_its_environment_nothing_is_begun(tmp_path):
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel's own way to end a child")
 @pytest.mark.slow
-def test_nnunet_ends_with_the_job_that_started_it(tmp_path, stand_in):
+def test_nnunet_ends_with_the_job_that_started_it(tmp_path, fake_nnunet):
     cohort = make_cohort(tmp_path)
-    program, seen = stand_in
+    program, seen = fake_nnunet
     # This program passes the check of its environment, writes its process id, and then waits.
     program.write_text(
         f'#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\necho $$ > {seen}\nexec sleep 100\n'
@@ -430,9 +432,9 @@ def wait_until(condition, limit_s: float = 60):
         time.sleep(0.1)
 
 
-def test_when_nnunet_fails_nothing_is_written(tmp_path, stand_in):
+def test_when_nnunet_fails_nothing_is_written(tmp_path, fake_nnunet):
     cohort = make_cohort(tmp_path)
-    program, _ = stand_in
+    program, _ = fake_nnunet
     # This program passes the check of its environment, and then fails.
     program.write_text('#!/bin/sh\n[ "$1" = -c ] && exec echo cpu 0\nexit 3\n')
     with pytest.raises(InputError, match="exited with status 3"):

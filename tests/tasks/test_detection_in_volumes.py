@@ -22,7 +22,7 @@ SPACING_MM = (2.0, 2.0, 2.0)
 
 @pytest.mark.slow
 def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, monkeypatch):
-    """One of the five best candidates lies in the largest nodule. A box is z0 y0 x0 z1 y1 x1."""
+    """One of the five best candidates is in the largest nodule. A box is z0 y0 x0 z1 y1 x1."""
     source = DATASETS.parse({"kind": "phantom_lungs", "num_scans": 1, "num_nodules": 4})
     phantom = source.read_sample(source.list_samples({})[0], ReadContext())
     write_volume(tmp_path / "scan.nii.gz", phantom.image[0], phantom.geometry, "PHANTOM")

@@ -1,4 +1,4 @@
-"""The task masses: what is painted, what is learned from, and what counts as a mass."""
+"""The task masses: what is synthesized, what is learned from, and what counts as a mass."""
 
 from types import SimpleNamespace
 
@@ -12,7 +12,7 @@ from task_runs import SHORT, ScanShards, make_scans, train_resume_score, trainer
 from quorum.core.errors import InputError
 from quorum.core.tables import check_table
 from quorum.screening.candidates.mass_components import mass_components
-from quorum.tasks.masses.painting import Canvas, make_canvas, paint_crop
+from quorum.tasks.masses.synthesis import Background, make_background, synthesize_crop
 from quorum.training.step_sequence import Steps
 from quorum.training.store import StreamedStore
 
@@ -24,39 +24,41 @@ SETTINGS = {
 }
 
 
-def lung_beside_a_wall() -> Canvas:
+def lung_beside_a_wall() -> Background:
     """Return a cube of 16 cm whose lower half along x is lung, and the other soft tissue."""
     image_hu = np.full((80, 80, 80), 40, np.int16)
     image_hu[..., :40] = -850
-    return make_canvas(image_hu, image_hu < 0, is_known=np.ones(image_hu.shape, bool))
+    return make_background(image_hu, image_hu < 0, is_known=np.ones(image_hu.shape, bool))
 
 
-def painted_arrays(steps: Steps, number: int) -> dict[str, torch.Tensor]:
-    """Return the arrays of the crops that are painted for a step's only batch."""
+def synthetic_arrays(steps: Steps, number: int) -> dict[str, torch.Tensor]:
+    """Return the arrays of the crops that are synthesized for a step's only batch."""
     ((crops, _draw),) = steps[number].draws
     return crops.arrays
 
 
 def test_masses_are_soft_tissue_and_some_crops_have_none():
-    canvas = lung_beside_a_wall()
-    paintings = [
-        paint_crop(canvas, crop_vox=(24, 24, 24), spacing_mm=4.0, rng=np.random.default_rng(seed))
+    background = lung_beside_a_wall()
+    examples = [
+        synthesize_crop(
+            background, crop_vox=(24, 24, 24), spacing_mm=4.0, rng=np.random.default_rng(seed)
+        )
         for seed in range(20)
     ]
-    in_masses_hu = torch.cat([each.image_hu[each.mass_share > 0.99] for each in paintings])
+    in_masses_hu = torch.cat([each.image_hu[each.mass_share > 0.99] for each in examples])
     assert -60 < in_masses_hu.median() < 110
-    num_without_mass = sum(not painting.mass_share.any() for painting in paintings)
-    assert 0 < num_without_mass < len(paintings)
+    num_without_mass = sum(not example.mass_share.any() for example in examples)
+    assert 0 < num_without_mass < len(examples)
 
 
-def test_nothing_can_be_painted_into_the_wall():
-    # The canvas has half the resolution, so the wall begins at 20. Its first voxel is a margin.
+def test_nothing_can_be_placed_in_the_wall():
+    # The background has half the resolution, so the wall begins at 20. Its first voxel is a margin.
     assert not lung_beside_a_wall().lung_share[..., 21:].any()
 
 
-def test_each_step_paints_anew_and_the_same_step_paints_the_same():
+def test_each_step_has_new_masses_that_depend_only_on_its_number():
     steps = Steps(tiny_task(**SETTINGS), make_scans(1), seed=0)
-    first, again, second = (painted_arrays(steps, number) for number in (0, 0, 1))
+    first, again, second = (synthetic_arrays(steps, number) for number in (0, 0, 1))
     for name in ("image_hu", "mass_share"):
         assert torch.equal(first[name], again[name]), name
         assert not torch.equal(first[name], second[name]), name
@@ -65,7 +67,7 @@ def test_each_step_paints_anew_and_the_same_step_paints_the_same():
 def test_a_scans_own_nodule_is_left_out_of_the_loss():
     """The scan has one nodule, and the loss only counts the voxels that are `is_known`."""
     steps = Steps(tiny_task(**SETTINGS), make_scans(1), seed=0)
-    assert not painted_arrays(steps, number=0)["is_known"].all()
+    assert not synthetic_arrays(steps, number=0)["is_known"].all()
 
 
 def test_scans_with_a_tumour_or_with_pasted_nodules_are_not_learned_from():
@@ -81,7 +83,7 @@ def test_scans_with_a_tumour_or_with_pasted_nodules_are_not_learned_from():
     )
     task = tiny_task(**SETTINGS)
     assert task.select(samples, [0, 1, 2, 3], "fold0") == [3, 0], "none and small, sorted by id"
-    with pytest.raises(InputError, match="fold0 has no scan to paint masses into"):
+    with pytest.raises(InputError, match="fold0 has no scan that can serve as a background"):
         task.select(samples, [1, 2], "fold0")
 
 
@@ -98,14 +100,14 @@ def test_a_mass_is_large_and_in_a_lung_even_if_it_cuts_the_lung_in_two():
 
 
 @pytest.mark.slow
-def test_a_network_learns_painted_masses_and_its_table_says_so():
+def test_a_network_learns_synthetic_masses_and_its_table_says_so():
     task = tiny_task(**SETTINGS, max_steps=60, optimizer={"learning_rate": 0.02})
     store = make_scans(2)
     trainer = trainer_on("cpu", task, store)
     trainer.fit()
     with torch.inference_mode():
         scores = task.score(trainer.average.module.eval(), store, task.calibration_type()())
-    assert scores["painted_dice"].min() > 0.8
+    assert scores["synthetic_dice"].min() > 0.8
     assert scores["num_false_masses"].tolist() == [0, 0]
     scores = scores.assign(experiment="x", fold=0, seed=0, data_kind="scan", patient_id="p")
     for name, table in task.summarize(scores, resamples=0, seed=0).items():

@@ -108,7 +108,7 @@ def test_slices_only_change_within_their_plane(shape_vox, spacing_mm):
     assert (draw.affine[:, 1, 2] != 0).all()
     assert (draw.blur_sigma_vox > 0).tolist() == [[False, True, True]] * NUM_CROPS
     assert (draw.resolution < 1).tolist() == [[False, True, True]] * NUM_CROPS
-    # The middle pixel of every slice still lies in the sample.
+    # The middle pixel of every slice still is in the sample.
     assert crop_batch(store, draw, shape_vox, tiny_settings()).is_valid[..., 8, 8].all()
 
 

@@ -152,7 +152,7 @@ def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(proje
     assert "detector (experiment large_detection)" in report_text(results)
 
 
-@pytest.mark.parametrize("key", ["known", "unsure"])
+@pytest.mark.parametrize("key", ["known", "ignore_regions"])
 def test_both_studies_on_whole_lungs_list_the_same_spots(key):
     """A tumour that only one of them lists would be learned as background in the other."""
     masses = load_yaml(ROOT / "config/studies/pretrained_lungs.yaml")["source"][key]
@@ -173,7 +173,7 @@ def test_pretrained_lungs_downloads_only_its_listed_series_and_runs_to_its_repor
     settings = load_yaml(config)
     del settings["needs"]
     settings["source"]["known"] = {patient: [CHEST_NODULE] for patient in listed}
-    settings["source"]["unsure"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
+    settings["source"]["ignore_regions"] = {"P0": [[85, 120, 100, 6]]}  # in the other lung
     config.write_text(yaml.safe_dump(settings))
     change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 1}})
     for name in settings["experiments"]:

@@ -67,12 +67,12 @@ FEWER_EXPERIMENTS = {
     "lidc": ["unet"],
     "lidc_first": ["unet"],
     "networks": ["coverage_threshold", "unet_coverage", "position_unet"],
-    "painted_nodules": ["painted_nodules_gan", "painted_nodules"],
+    "synthetic_nodules": ["synthetic_nodules_gan", "synthetic_nodules"],
     "recipe2021": ["recipe2021"],
     "suspicion": ["suspicion", "suspicion_imagenet"],
 }
 # Whether a study's samples fit on its simulated GPU, or have to be streamed to it.
-IN_MEMORY = ("networks", "ladder", "prototypes", "painted_nodules", "lidc_first")
+IN_MEMORY = ("networks", "ladder", "prototypes", "synthetic_nodules", "lidc_first")
 STREAMED = ("augmentations", "rating", "suspicion", "recipe2021")
 # Patients in config/pretrained_series.csv without a tumour. Simulated chests pose as their scans.
 LUNG_PATIENTS = ("C3N-00247", "LCTSC-Test-S1-102")
@@ -175,9 +175,9 @@ def pasting_project(shared_project, real_data) -> Path:
     known = {patient: [[*NODULE_LPS_MM, 18]] for patient in LUNG_PATIENTS}
     one_copy = {"copies": 1, "num_nodules": 4}
     cut_outs = {"kind": "local", "root": "data/pasting", "volumes": "lidc-vois/volumes.csv"}
-    made_by_painted_nodules = {
+    made_by_synthetic_nodules = {
         "cut_outs": f"{RESULTS}/cut_out_nodules/volumes",
-        "generated": f"{RESULTS}/paint_nodules/painted_few/fold0_seed0",
+        "generated": f"{RESULTS}/generate_nodules/synthetic_few/fold0_seed0",
     }
     changes_by_study = {
         "pretrained_lungs": {
@@ -195,12 +195,14 @@ def pasting_project(shared_project, real_data) -> Path:
             "needs": {"local": "config/studies/pretrained.yaml"},
             "run_folds": [0],
         },
-        "few_nodules": {"source": one_copy | made_by_painted_nodules},
+        "few_nodules": {"source": one_copy | made_by_synthetic_nodules},
     }
     for name, changes in changes_by_study.items():
         change(study_file(shared_project, name), QUICK | TWO_FOLDS | changes)
-    painted_nodules = short_study("painted_nodules", real_data) | {"experiments": ["painted_few"]}
-    study_file(shared_project, "painted_nodules").write_text(yaml.safe_dump(painted_nodules))
+    synthetic_nodules = short_study("synthetic_nodules", real_data) | {
+        "experiments": ["synthetic_few"]
+    }
+    study_file(shared_project, "synthetic_nodules").write_text(yaml.safe_dump(synthetic_nodules))
     # The detector's study needs NODE21's cubes, so the shipped detector stays.
     lungs = study_file(shared_project, "pretrained_lungs")
     lungs.write_text(yaml.safe_dump(load_yaml(lungs) | {"needs": {}}))

@@ -1,6 +1,6 @@
 """MkDocs hooks that let the pages link to any file of the repository.
 
-Such links work where the repository is browsed. For the site, the documents that lie beside their
+Such links work where the repository is browsed. For the site, the documents that are next to their
 code become pages too, and a link to any other file becomes plain text.
 """
 

@@ -96,7 +96,7 @@ def config_schema() -> JsonSchema:
     training = definitions[TrainingConfig.__name__]["properties"]
     # The field `auto` is internal: it records which of `AUTO_KEYS` a user set to "auto".
     del training["auto"]
-    # Allow "auto" as the value of these settings. A dotted key lies in a nested block, and a key of
+    # Allow "auto" as the value of these settings. A dotted key is in a nested block, and a key of
     # the block `network` can belong to any network.
     for key in AUTO_KEYS:
         block, _, name = key.rpartition(".")

@@ -1,4 +1,4 @@
-# The pretrained network for masses: voxels of 4 mm, and crops of 16 cm with freshly painted masses.
+# The pretrained network for masses: voxels of 4 mm, and crops of 16 cm with synthetic masses.
 task: {name: masses}
 network: {name: compact_unet}
 crop_vox: [40, 40, 40]

@@ -296,7 +296,7 @@ def ellipsoid_dice(
     num_reached = np.searchsorted(thresholds_hu, case.image[case.coverage], side="right")
 
     def count_in_masks(selection: BoolArray | slice) -> IntArray:
-        """Return how many of some covered voxels lie in each mask: (factor, threshold)."""
+        """Return how many of some covered voxels are in each mask: (factor, threshold)."""
         histogram = np.zeros((len(FACTORS) + 1, len(thresholds_hu) + 1), int)
         np.add.at(histogram, (first_factor[selection], num_reached[selection]), 1)
         # Ellipsoid f holds the voxels of rows 0 to f. The last row is beyond all ellipsoids.

@@ -89,7 +89,7 @@ def _read_series_until(results: Path, patient_id: str, last_uid: str) -> list[st
     """Return the UIDs of a patient's series that were read, the oldest first.
 
     The list ends with `last_uid`, or else with the latest series. If several may be the latest, it
-    is the one with the most urgent finding. Series of unknown order are left out.
+    is the one with the most urgent finding. Series of unknown order are skipped.
     """
     folder = results / "collect_scans"
     scans = read_table(folder / "scans.csv", "cohort_scans")

@@ -88,7 +88,7 @@ def is_archive(path: Path) -> bool:
 
 
 def locate(folder: Path, name: str) -> LocatedFile:
-    """Return where a file lies on the disk, after unpacking the archives on the way to it.
+    """Return where a file is on the disk, after unpacking the archives on the way to it.
 
     `name` is relative to `folder`, and may lead through archives, as in `a.zip/CT/1.dcm`.
 

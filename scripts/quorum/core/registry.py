@@ -26,7 +26,7 @@ class Registry(Generic[Plugin]):
     """All plugins of one kind.
 
     A plugin is a class decorated with `register`. Its name is that of its module or package, which
-    lies in the folder `subpackage` of Quorum or of an extension. To add a plugin, add a file.
+    is in the folder `subpackage` of Quorum or of an extension. To add a plugin, add a file.
 
     Looking up a name imports only that module. Every dry run does so, and importing torch takes
     seconds: a plugin imports what is slow inside its methods. Modules whose names start with `_`

@@ -1,6 +1,6 @@
 """Read and write tables. Their columns and types are checked against a schema each time.
 
-Beside a CSV file lies `<name>.csv-metadata.json` (named as in W3C's "CSV on the Web"), with the
+Next to a CSV file is `<name>.csv-metadata.json` (named as in W3C's "CSV on the Web"), with the
 columns' units and the table's provenance. A Parquet file holds the same in its own metadata.
 """
 

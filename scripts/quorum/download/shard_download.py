@@ -125,7 +125,7 @@ def check_disk(
         concurrent_shards: How many shards may have their images on the disk at a time.
         budget_gb: The most that the run may take; None for all free space.
     """
-    # A finished shard's folder lies beside its table `files`, and has the shard's name.
+    # A finished shard's folder is next to its table `files`, and has the shard's name.
     image_folders = [paths.partial, *(paths.files.with_name(name) for name in shards["shard"])]
     estimate = estimate_disk(
         shards,

@@ -41,7 +41,7 @@ class BenchmarkTest(Settings):
 
 
 class BenchmarkFile(Settings):
-    """A file in config/benchmarks. Its table `benchmark_nodules` lies beside it."""
+    """A file in config/benchmarks. Its table `benchmark_nodules` is next to it."""
 
     nodules_sha256: str = Field(pattern="^[0-9a-f]{64}$")
     """The `nodules_digest` of that table. Another split is another benchmark."""

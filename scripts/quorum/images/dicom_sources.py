@@ -137,7 +137,7 @@ def scan_headers(scan: Scan) -> list[Dataset]:
     for row in scan.rows.itertuples():
         header = _slice_header(common, row.sop_instance_uid, row.position_lps_mm)
         if pd.notna(row.frame_index):
-            _stand_in_for_frame(header, frame_number=int(row.frame_index) + 1)
+            _make_single_slice(header, frame_number=int(row.frame_index) + 1)
         headers.append(header)
     return headers
 
@@ -195,7 +195,7 @@ def on_stored_slice(masks: Array, geometry: Geometry, header: Dataset) -> Array:
 
     Args:
         masks: (subjects, z, y, x). Floats are probabilities, and stay floats.
-        geometry: Where the masks lie in the patient.
+        geometry: Where the masks are in the patient.
         header: The slice's header, with its position, orientation and size.
 
     Returns:
@@ -314,7 +314,7 @@ def _copy_of(header: Dataset) -> Dataset:
     return duplicate
 
 
-def _stand_in_for_frame(header: Dataset, frame_number: int) -> None:
+def _make_single_slice(header: Dataset, frame_number: int) -> None:
     """Turn a multi-frame file's header, in place, into that of a made-up single slice.
 
     Its `SourceImageSequence` names the real file and the frame.

@@ -1,4 +1,4 @@
-"""Masks on their way out: who made them, where they lie in their series, and their sizes."""
+"""Masks on their way out: who made them, where they are in their series, and their sizes."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

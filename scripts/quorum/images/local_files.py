@@ -89,7 +89,7 @@ class UnusedFile(NamedTuple):
 
 
 class FileIndex(NamedTuple):
-    """The table `files` of a folder, and what else lies in it."""
+    """The table `files` of a folder, and what else is in it."""
 
     files: pd.DataFrame
     unused: list[UnusedFile]

@@ -28,7 +28,7 @@ MASK_RULE = (
     "at least 1; equal values by distance to the mask's centroid, then by index"
 )
 COVERAGE_RULE = (
-    "a voxel is covered when its centre lies in a slice (half the spacing to both sides), in a "
+    "a voxel is covered when its centre is in a slice (half the spacing to both sides), in a "
     "pixel (half a pixel to both sides), and that pixel is not padding"
 )
 

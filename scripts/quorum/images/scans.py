@@ -395,7 +395,7 @@ def _slabs(shape: Sequence[int], slab_vox: int) -> list[Box]:
 
 
 def _flip_box(box: Box, flips: Sequence[bool], shape: Sequence[int]) -> Box:
-    """Return where a box lies in the array with these axes reversed."""
+    """Return where a box is in the array with these axes reversed."""
     return [
         (length - stop, length - start) if is_flipped else (start, stop)
         for (start, stop), is_flipped, length in zip(box, flips, shape, strict=True)

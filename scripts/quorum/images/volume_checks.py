@@ -92,7 +92,7 @@ def check_volumes(
     notes = []
     if faults:
         listed_faults = "; ".join(faults)[:_MAX_NOTE_LENGTH]
-        notes.append(f"{len(faults)} of {len(files)} volumes left out: {listed_faults}")
+        notes.append(f"{len(faults)} of {len(files)} volumes skipped: {listed_faults}")
     if uncovered:
         notes.append(f"{len(uncovered)} of {len(nodules)} nodules are in no volume")
     decision: Decision = "repaired" if notes else "accepted"

@@ -107,7 +107,7 @@ def _set_job_environment() -> None:
     # Jobs use the Python that runs Snakemake, even if its environment isn't activated. The
     # environment of `--sdm conda` still comes first.
     _prepend_to("PATH", Path(sys.executable).parent)
-    # An extension's scripts lie apart from the packages that they import.
+    # An extension's scripts are apart from the packages that they import.
     for extension in find_extensions():
         extension.make_importable()
         _prepend_to("PYTHONPATH", extension.folder)

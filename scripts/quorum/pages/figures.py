@@ -110,7 +110,7 @@ class Figure:
 
     def standalone(self, data_kind: str) -> str:
         """Return an SVG file for assets/figures, with a warning if the images aren't real."""
-        # The file lies two folders below the pages that its links point to.
+        # The file is two folders below the pages that its links point to.
         body = str(self.body).replace('<a href="', '<a href="../../')
         svg = render_fragment(
             "figure.svg.j2",

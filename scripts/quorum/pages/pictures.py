@@ -256,7 +256,7 @@ def mosaic(
 
 def _cut_square(plane: Array, first_row: int, first_column: int, side: int) -> Array:
     """Return a square of a plane (rows, columns, ...), padded with zeros."""
-    # Where the plane's origin lies in the square. A colour axis, if any, isn't shifted.
+    # Where the plane's origin is in the square. A colour axis, if any, isn't shifted.
     start = (-first_row, -first_column, 0)[: plane.ndim]
     return paste(plane, start, (side, side, *plane.shape[2:]))
 

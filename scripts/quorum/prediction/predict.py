@@ -241,8 +241,8 @@ class _Baseline:
             masks.append(apply_baseline(self._model.settings.method, self._model.numbers, case))
         probabilities = np.stack(masks).astype(np.float32)
         boxes = np.tile(_whole_box(self._samples), (len(clicks), 1))
-        stand_in_images = np.zeros_like(probabilities)
-        return _ClickOutputs(boxes, probabilities, images=stand_in_images)
+        blank_images = np.zeros_like(probabilities)
+        return _ClickOutputs(boxes, probabilities, images=blank_images)
 
 
 def _whole_box(samples: SampleSet) -> IntArray:

@@ -12,7 +12,7 @@ A section is a class in a module of `report/sections`, of Quorum or of an extens
             return Content(tables=[self.table("boxes", self.tables["box_scores"])])
 
 The caption and headings of its tables are in `tables.yaml`. For running text, add a template
-`sections/<module>.html.j2` that extends `section.html.j2`. Both lie in one of the
+`sections/<module>.html.j2` that extends `section.html.j2`. Both are in one of the
 `quorum.report.report_template_folders`.
 """
 

@@ -36,7 +36,7 @@ def read_listing(path: Path) -> list[ListedSample]:
 
 
 def places_by_series(samples: Iterable[ListedSample]) -> dict[str, pd.DataFrame | None]:
-    """Return where the samples lie in each series that they need, sorted by the series' UIDs.
+    """Return where the samples are in each series that they need, sorted by the series' UIDs.
 
     Returns:
         For each series a table with `sample_id` and the fields of `Place`, or None if none of

@@ -44,7 +44,7 @@ class ImageSize(NamedTuple):
 
 
 class Place(NamedTuple):
-    """Where a sample lies in its series. Rows and columns are those of the series' slices."""
+    """Where a sample is in its series. Rows and columns are those of the series' slices."""
 
     center_z_mm: float
     min_z_mm: float
@@ -78,7 +78,7 @@ class ListedSample:
     mask_uids: tuple[str, ...] = ()
     """The series of DICOM SEG or RTSTRUCT to download with them."""
     place: Place | None = None
-    """Where it lies in its first series; None if it is all of it."""
+    """Where it is in its first series; None if it is all of it."""
     covariates: Mapping[str, Covariate] = field(default_factory=dict)
     """Other values, to compare subgroups by or to form sites."""
     dropped: DropReason | None = None

@@ -68,7 +68,7 @@ def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
 class SampleSet:
     """The samples of several shards as one sequence. Arrays are read one sample at a time.
 
-    All samples have the size of the largest, `shape_vox`. A smaller one lies in the middle: around
+    All samples have the size of the largest, `shape_vox`. A smaller one is in the middle: around
     it, the image repeats its edge, and all other arrays are 0. Boxes and origins are converted to
     match.
 
@@ -127,7 +127,7 @@ class SampleSet:
         }
         self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
 
-        # Each sample's shard, its row in that, and where its own array lies in the common size.
+        # Each sample's shard, its row in that, and where its own array is in the common size.
         counts = [header.num_samples for header in headers]
         self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
         self._rows = np.concatenate([np.arange(count) for count in counts])
@@ -263,7 +263,7 @@ class SampleSet:
         return self._staple_tables[index]
 
     def geometry(self, index: int) -> Geometry:
-        """Return where a sample's arrays lie in the patient."""
+        """Return where a sample's arrays are in the patient."""
         direction = self.direction[index].reshape(3, 3)
         origin_lps_mm = self.origin_lps_mm[index]
         return Geometry.regular(self.shape_vox, self.spacing_zyx_mm, origin_lps_mm, direction)

@@ -214,7 +214,7 @@ class SourceConfig(Settings):
     def editable_files(self, listed: "ListedSample") -> list[Path]:
         """Return the files that a sample is made from, if users may correct or replace them.
 
-        If their content changes, the sample's shard is made again. They must lie in the
+        If their content changes, the sample's shard is made again. They must be in the
         `watched_folders`, and are read in full whenever the samples are listed. A published data
         set has none.
         """

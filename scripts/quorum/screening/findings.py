@@ -46,7 +46,7 @@ class Finding:
     region: str
     """The name of the region in which it was segmented."""
     candidates: tuple[str, ...] = ()
-    """The regions of all candidates that lie in it."""
+    """The regions of all candidates that are in it."""
     segmentation: NoduleMask | None
     """Its masks and measurements; None if no whole nodule could be segmented at a candidate."""
     is_indeterminate: bool = False
@@ -115,7 +115,7 @@ class Finding:
         }
 
     def contains(self, point_lps_mm: Point) -> bool:
-        """Return whether a point lies in its mask."""
+        """Return whether a point is in its mask."""
         if self.segmentation is None:
             return False
         mask = self.segmentation.mask

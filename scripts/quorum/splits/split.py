@@ -164,7 +164,7 @@ def run_samples(
     train = usable(parts.train, train)
 
     if not has_validation:
-        # No fold is set aside, so training samples validate: those of `parts.validate`, or any
+        # No fold is held out, so training samples validate: those of `parts.validate`, or any
         # if none of these is trained on.
         trained = set(train)
         trained_in_validation_fold = [k for k in validate if k in trained]

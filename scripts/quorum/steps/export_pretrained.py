@@ -25,7 +25,7 @@ from quorum.splits.seen_patients import patient_digest
 from quorum.tasks.detection.calibration import fit_calibration
 from quorum.tasks.detection.froc import Luna16Tables, match_candidates
 from quorum.tasks.detection.measures import as_luna16, of_first_run
-from quorum.tasks.masses.task import is_paintable
+from quorum.tasks.masses.task import is_usable_background
 from quorum.training.model_files import TrainedModel, load_model
 
 
@@ -81,7 +81,9 @@ class _Results:
         samples = open_shards(sorted((self.folder / "make_samples").glob("*.h5")))
         patient_ids = pd.Series(samples.patient_id, name="patient_id")
         if self.task == "masses":
-            patient_ids = patient_ids[[is_paintable(samples, row) for row in range(len(samples))]]
+            patient_ids = patient_ids[
+                [is_usable_background(samples, row) for row in range(len(samples))]
+            ]
         counts = patient_ids.value_counts().sort_index()
         return counts.reset_index(name="num_samples").assign(part=self.task)
 

@@ -112,7 +112,7 @@ def _count_seen(
 
 
 def _patients_of_study(model: Path) -> list[str]:
-    """Return the patients of the study in whose results a model lies; none if it lies elsewhere."""
+    """Return the patients of the study in whose results a model is; none if it is elsewhere."""
     for folder in model.resolve().parents:
         splits = folder.parent / "split_patients" / "splits.csv"
         if folder.name == "train_model" and splits.is_file():

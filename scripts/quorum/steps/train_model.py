@@ -74,7 +74,7 @@ def train_model(
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches.
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
-        resume: A folder of this run's checkpoints that lies elsewhere.
+        resume: A folder of this run's checkpoints that is elsewhere.
         find_batch_size: Only log the largest batch that fits into memory, and write nothing.
         hardware: What the job may use.
 

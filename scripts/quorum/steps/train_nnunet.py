@@ -179,7 +179,7 @@ class _Crop(NamedTuple):
     """z0 y0 x0 z1 y1 x1, half-open."""
 
     def geometry_in(self, sample: Geometry) -> Geometry:
-        """Return the part of a sample's grid that lies in the box z0 y0 x0 z1 y1 x1."""
+        """Return the part of a sample's grid that is in the box z0 y0 x0 z1 y1 x1."""
         return sample.part(list(zip(self.box[:3], self.box[3:], strict=True)))
 
     def with_context(self, shape_vox: tuple[int, int, int]) -> "_Crop":

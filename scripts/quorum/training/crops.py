@@ -182,7 +182,7 @@ class _Cropper:
         self._rows = draw.sample.to(device)
 
     def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
-        """Return where voxels lie in a flattened stored volume: int32 (batch, z, y, x).
+        """Return where voxels are in a flattened stored volume: int32 (batch, z, y, x).
 
         Args:
             coordinates: Within the crops, along z, y and x; the three broadcast to that shape.

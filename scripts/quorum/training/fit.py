@@ -66,7 +66,7 @@ class RunFolders:
     checkpoints: Path | None = None
     """The folder below which it keeps its checkpoints, and looks for them when it starts."""
     resume: Path | None = None
-    """A folder of this very run's checkpoints that lies elsewhere."""
+    """A folder of this very run's checkpoints that is elsewhere."""
     tensorboard: Path | None = None
     """The folder for its curves."""
 

@@ -34,7 +34,7 @@ from quorum.screening.settings import ReadingConfig
 
 THIN = Reconstruction(slice_thickness_mm=1, pixel_mm=0.7, kernel="sharp")
 THICK = THIN.replace(slice_thickness_mm=5)
-# The nodule of LIDC-IDRI-0001, which lies in slice 90 of 133.
+# The nodule of LIDC-IDRI-0001, which is in slice 90 of 133.
 NODULE_LPS_MM = (56.5, 86.2, -115.5)
 NODULE_RADIUS_MM = 14
 

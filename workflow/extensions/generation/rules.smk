@@ -1,17 +1,17 @@
 from quorum_generation.tasks.generation import NoduleGeneratorConfig
 
 
-rule paint_nodules:
+rule generate_nodules:
     """Generate volumes of nodules that no patient had, for the data set pasted_nodules."""
     input:
         model="<results>/train_model/{experiment}/{run}/model.pt",
         shards=SHARD_FILES,
     output:
-        volumes=directory("<results>/paint_nodules/{experiment}/{run}"),
+        volumes=directory("<results>/generate_nodules/{experiment}/{run}"),
     log:
-        "<logs>/paint_nodules/{experiment}/{run}.log",
+        "<logs>/generate_nodules/{experiment}/{run}.log",
     benchmark:
-        "<benchmarks>/paint_nodules/{experiment}/{run}.tsv"
+        "<benchmarks>/generate_nodules/{experiment}/{run}.tsv"
     wildcard_constraints:
         run=r"fold\d+_seed\d+",
     conda:
@@ -23,8 +23,8 @@ rule paint_nodules:
         gpu=0,
         gpu_jobs=1,
     params:
-        script=script("paint_nodules", Path(workflow.snakefile).parent),
-        code=module_code("quorum_generation.steps.paint_nodules"),
+        script=script("generate_nodules", Path(workflow.snakefile).parent),
+        code=module_code("quorum_generation.steps.generate_nodules"),
         plugins=RUNS.plugins_code,
         python=python,
     shell:
@@ -39,4 +39,4 @@ rule paint_nodules:
 GENERATORS = [
     name for name in EXPERIMENTS if isinstance(RUNS.settings_of(name).task, NoduleGeneratorConfig)
 ]
-REPORT_TABLES += RUNS.all_runs("<results>/paint_nodules/{run}", GENERATORS)
+REPORT_TABLES += RUNS.all_runs("<results>/generate_nodules/{run}", GENERATORS)

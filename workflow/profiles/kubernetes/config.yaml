@@ -51,7 +51,7 @@ set-resources:
   infer_membership:
     gpu_manufacturer: nvidia
     # gpu: 1
-  paint_nodules:
+  generate_nodules:
     gpu_manufacturer: nvidia
     # gpu: 1
   search_skips:
@@ -60,7 +60,7 @@ set-resources:
   needed_train_model: *training
   needed_predict_samples: *prediction
   needed_score_experiment: *prediction
-  needed_paint_nodules: *prediction
+  needed_generate_nodules: *prediction
   needed_needed_train_model: *training
   needed_needed_score_experiment: *prediction
   needed_needed_needed_train_model: *training

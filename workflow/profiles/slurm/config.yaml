@@ -45,13 +45,13 @@ set-resources:
   train_paper_network: *one_gpu
   # The extensions' rules.
   infer_membership: *one_gpu
-  paint_nodules: *one_gpu
+  generate_nodules: *one_gpu
   search_skips: *one_gpu
   # The rules of included studies have a prefix: `needed_`, or the name of the paper.
   needed_train_model: *training
   needed_predict_samples: *one_gpu
   needed_score_experiment: *one_gpu
-  needed_paint_nodules: *one_gpu
+  needed_generate_nodules: *one_gpu
   needed_needed_train_model: *training
   needed_needed_score_experiment: *one_gpu
   needed_needed_needed_train_model: *training

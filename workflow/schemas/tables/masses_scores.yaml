@@ -8,5 +8,5 @@ columns:
   - data_kind
   - fold
   - seed
-  - {name: painted_dice, dtype: number, unit: null, nullable: false, meaning: "Dice with masses that were painted into crops of the scan; it says little about real tumours"}
+  - {name: synthetic_dice, dtype: number, unit: null, nullable: false, meaning: "Dice with synthetic masses in crops of the scan; it says little about real tumours"}
   - {name: num_false_masses, dtype: integer, unit: null, nullable: false, meaning: "masses found in the scan as it is, except at its known nodules"}

@@ -5,7 +5,7 @@ columns:
   - {name: rank, dtype: integer, unit: null, nullable: false, meaning: "number of the finding, from 1"}
   - {name: kind, dtype: string, unit: null, nullable: false, meaning: "nodule; mass, above 30 mm; or indeterminate opacity, which only the network for masses could segment: tumour, consolidation, collapsed lung or fluid"}
   - {name: region, dtype: string, unit: null, nullable: false, meaning: "candidate1, .. (of the detector), mass1, .. (of the network for masses), point1, .. (a click), box1, .., or scan: also the name of its files"}
-  - {name: candidates, dtype: strings, unit: null, nullable: true, meaning: "all candidates of the detector that lie in it; missing for a user's clicks and boxes"}
+  - {name: candidates, dtype: strings, unit: null, nullable: true, meaning: "all candidates of the detector that are in it; missing for a user's clicks and boxes"}
   - {name: is_segmented, dtype: boolean, unit: null, nullable: false, meaning: "whether a whole nodule could be segmented at the candidate; otherwise only its place is known"}
   - {name: probability, dtype: number, unit: null, nullable: true, meaning: "the highest probability of its candidates; that of a mass is the mean in its mask, and isn't calibrated; missing for a user's clicks and boxes"}
   - {name: mask_probability, dtype: number, unit: null, nullable: true, meaning: mean probability of the segmented voxels}

@@ -28,7 +28,7 @@ LUNA16_FILES = "fetch_paper_files/zhu2018"
 class CubesAndLungsConfig(LidcScansConfig):
     """NODE21's cubes around LUNA16's nodules, and the whole scans of `series_list`.
 
-    Scans that aren't in LUNA16 are never scored. Training ignores their `known` and `unsure` spots.
+    Scans outside LUNA16 are never scored. Training ignores their `known` and `ignore_regions`.
     """
 
     title = "LUNA16's nodules in cubes, and whole CT scans"
@@ -63,7 +63,10 @@ class CubesAndLungsConfig(LidcScansConfig):
         reference = read_reference(tables["luna16"])
         scans = []
         for scan in self.list_scans():
-            spots = [*self.known.get(scan.patient_id, ()), *self.unsure.get(scan.patient_id, ())]
+            spots = [
+                *self.known.get(scan.patient_id, ()),
+                *self.ignore_regions.get(scan.patient_id, ()),
+            ]
             scans.append(with_marks(scan, reference, spots))
         folder = expand_path(self.cubes, "source.cubes") if self.cubes else tables[DOWNLOADED_FILES]
         return scans + list_cubes(folder, reference, tables["nodules"])

@@ -1,4 +1,4 @@
-"""Definitions of "a nodule" that may lie behind the published counts for LIDC-IDRI."""
+"""Definitions of "a nodule" that may explain the published counts for LIDC-IDRI."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple, TypeAlias

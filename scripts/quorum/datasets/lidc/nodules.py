@@ -83,7 +83,7 @@ class Nodule(NodulePlace):
 
     @property
     def place(self) -> Place:
-        """Where it lies in its series."""
+        """Where it is in its series."""
         return Place(
             center_z_mm=self.center_z_mm,
             min_z_mm=self.min_z_mm,

@@ -19,7 +19,7 @@ from quorum.datasets.lidc.nodule_table import Grouping
 from quorum.datasets.lidc.reader_grouping import Action, Override, group_readers
 from quorum.images.contours import pieces_of
 
-# ASSUME: a point belongs to a nodule if it lies in the bounding box of its contours, extended by
+# ASSUME: a point belongs to a nodule if it is in the bounding box of its contours, extended by
 # 3 mm, the size below which LIDC's readers only set a point (Armato 2011, doi 10.1118/1.3528204)
 _POINT_REACH_MM = 3.0
 # ASSUME: a merged annotation has the ratings of its largest piece, the sum of the volumes and the

@@ -71,7 +71,7 @@ class LidcScansConfig(SourceConfig):
     """
     known: dict[str, tuple[Ball, ...]] = Field(default_factory=dict)
     """The nodules of scans that come without any, by patient: x, y, z (LPS) and diameter [mm]."""
-    unsure: dict[str, tuple[Ball, ...]] = Field(default_factory=dict)
+    ignore_regions: dict[str, tuple[Ball, ...]] = Field(default_factory=dict)
     """Possible nodules, like `known`. Training ignores them; a detection there is false."""
     spacing_mm: PositiveFloat = 2.0
     """Edge length of the voxels that scans are read with [mm]. Set it to that of the samples."""
@@ -86,7 +86,7 @@ class LidcScansConfig(SourceConfig):
         """Return one sample per series. Those of `series_list` that `root` lacks are dropped.
 
         Raises:
-            InputError: If there is no scan, or `known` or `unsure` name an unknown patient.
+            InputError: If there is no scan, or `known` or `ignore_regions` name an unknown patient.
         """
         from quorum.datasets.collection.index import list_index
 
@@ -107,7 +107,7 @@ class LidcScansConfig(SourceConfig):
         """Return the scans in `root`, or else those of `series_list`, which needn't be there yet.
 
         Raises:
-            InputError: If there is no scan, or `known` or `unsure` name an unknown patient.
+            InputError: If there is no scan, or `known` or `ignore_regions` name an unknown patient.
         """
         if not self.downloaded_collection:
             return self._list_scans_in_root()
@@ -121,19 +121,19 @@ class LidcScansConfig(SourceConfig):
     def list_shard(self) -> list[ListedSample]:
         """Return a shard's scans.
 
-        Listed series, and the patients of `known` and `unsure`, may be in other shards.
+        Listed series, and the patients of `known` and `ignore_regions`, may be in other shards.
         """
-        listed = self.replace(known={}, unsure={}).list_samples({})
+        listed = self.replace(known={}, ignore_regions={}).list_samples({})
         return [sample for sample in listed if sample.dropped != _NOT_IN_ROOT]
 
     def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
-        """Return a scan's lungs with their nodules; the coverage leaves out `unsure` spots."""
+        """Return a scan's lungs with their nodules; the coverage excludes `ignore_regions`."""
         from quorum.datasets.lidc_scans.scans import read_lung_scan
 
         scan = read_lung_scan(listed.recipe_as(ScanRecipe).path, context.images, self.spacing_mm)
         scan = scan.with_nodules(self.known.get(listed.patient_id, ()))
-        is_sure = scan.away_from(self.unsure.get(listed.patient_id, ()))
-        return replace(scan, coverage=scan.coverage & is_sure).as_sample(listed)
+        is_labelled = scan.away_from(self.ignore_regions.get(listed.patient_id, ()))
+        return replace(scan, coverage=scan.coverage & is_labelled).as_sample(listed)
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return the size of a scan's lungs."""
@@ -159,11 +159,13 @@ class LidcScansConfig(SourceConfig):
         return scans
 
     def _check_patients_of_spots(self, scans: list[ListedSample]) -> None:
-        """Raise an InputError if a patient of `known` or `unsure` is neither scanned nor listed."""
+        """Raise an InputError if `known` or `ignore_regions` name an unknown patient."""
         scanned = {scan.patient_id for scan in scans}
         patient_ids = sorted(scanned.union(self._listed_patients().values()))
-        for patient_id in self.known | self.unsure:
-            check_name(patient_id, patient_ids, "patient", "edit source.known or source.unsure")
+        for patient_id in self.known | self.ignore_regions:
+            check_name(
+                patient_id, patient_ids, "patient", "edit source.known or source.ignore_regions"
+            )
 
     def _listed_patients(self) -> dict[str, str]:
         """Return the patient of each series in `series_list`."""

@@ -69,7 +69,7 @@ def read_scan(recipe: Luna16Recipe) -> LungScan:
 
 
 def _other_nodules(excluded: FloatArray, reference: FloatArray) -> FloatArray:
-    """Return the excluded findings that have a size and lie in no nodule of the reference.
+    """Return the excluded findings that have a size and are in no nodule of the reference.
 
     Both arguments and the result are as `balls_of` returns them.
     """

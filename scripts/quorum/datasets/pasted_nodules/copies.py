@@ -27,15 +27,17 @@ def make_sample(config: PastedNodulesConfig, listed: ListedSample, images: ScanI
     recipe = listed.recipe_as(CopyRecipe)
     scan = read_lung_scan(recipe.path, images)
     scan = scan.with_nodules(config.known.get(listed.patient_id, ()))
-    is_sure = scan.away_from(config.unsure.get(listed.patient_id, ()))
+    is_labelled = scan.away_from(config.ignore_regions.get(listed.patient_id, ()))
 
     rng = seeded_rng(config.seed, listed.sample_id)
     if recipe.is_copy:
         patches = [make_patch(donor, rng) for donor in choose_donors(config, recipe, rng)]
         aerated_lungs = _aerated_lungs(recipe.path, images)
-        scan = _copy_with_nodules(scan, patches, rng, aerated_lungs=aerated_lungs, is_sure=is_sure)
+        scan = _copy_with_nodules(
+            scan, patches, rng, aerated_lungs=aerated_lungs, is_labelled=is_labelled
+        )
     else:
-        scan = replace(scan, coverage=scan.coverage & is_sure)
+        scan = replace(scan, coverage=scan.coverage & is_labelled)
 
     sample = replace(scan, image_hu=np.rint(scan.image_hu).astype(np.int16)).as_sample(listed)
     labels = {
@@ -52,11 +54,11 @@ def _copy_with_nodules(
     rng: np.random.Generator,
     *,
     aerated_lungs: BoolArray,
-    is_sure: BoolArray,
+    is_labelled: BoolArray,
 ) -> LungScan:
     """Return a scan with pasted nodules, and otherwise unchanged. Its own nodules are ignored.
 
-    Both masks are (z, y, x). `is_sure` is False around the `unsure` spots, which are ignored too.
+    Both masks are (z, y, x). `is_labelled` is False in the `ignore_regions`.
     """
     image_hu = scan.image_hu.astype(np.float32)
     is_free = scan.coverage & ~scan.nodules.surroundings(image_hu.shape)
@@ -65,7 +67,7 @@ def _copy_with_nodules(
     # makes them neither targets nor false positives.
     ignored = scan.nodules._replace(marked_by=np.zeros_like(scan.nodules.marked_by))
     return replace(
-        scan, image_hu=image_hu, coverage=is_free & is_sure, nodules=pasted.followed_by(ignored)
+        scan, image_hu=image_hu, coverage=is_free & is_labelled, nodules=pasted.followed_by(ignored)
     )
 
 

@@ -32,7 +32,7 @@ WALL_CONTACT_MM = 1.2
 _WALL_CLEARANCE_MM = 4.0
 
 # ASSUME: attenuation by texture rating 1 (ground glass) to 5 (solid): shell and core [HU]
-# (LIDC's scale; ground glass is about -650 to -450 HU, solid tissue 0 to 60 HU)
+# (LIDC's scale; ground glass is about -650 to -450 HU, soft tissue 0 to 60 HU)
 _SHELL_HU = {1: (-640, -540), 2: (-560, -430), 3: (-480, -330), 4: (-90, 0), 5: (15, 55)}
 _CORE_HU = {1: (-640, -540), 2: (-480, -330), 3: (-40, 30), 4: (10, 40), 5: (15, 55)}
 _GRAIN_SIGMA_MM = 1.2
@@ -139,7 +139,7 @@ def place_site(latent: Latent, slab: Slab, chest: Chest, rng: np.random.Generato
 
     towards_wall = wall_normal(chest, center_mm)
     voxel_nearest_wall_mm = points_mm[(offsets_mm @ towards_wall).argmax()]
-    # A point on the nodule's surface, not on the wall. The gap is positive if it lies in the lung.
+    # A point on the nodule's surface, not on the wall. The gap is positive if it is in the lung.
     tip_mm = voxel_nearest_wall_mm + towards_wall * half_voxel_mm
     gap_mm = -float(lung_with_sites(chest, *tip_mm))
     wall_draw, vessel_draw = rng.random(2)

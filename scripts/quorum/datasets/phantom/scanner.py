@@ -65,8 +65,8 @@ def render_slices(
     for index in range(len(image)):
         slice_surfaces = Surfaces(*(interpolate_nodes(nodes[index], step) for nodes in surfaces))
         lung_hu = plain_lung_hu + _LUNG_TEXTURE_HU * interpolate_nodes(window_texture[index], step)
-        plane = _paint_tissues(slice_surfaces, lung_hu, vessel_share[index])
-        _paint_nodules(plane, first_slice + index, bodies, corner)
+        plane = _render_tissues(slice_surfaces, lung_hu, vessel_share[index])
+        _render_nodules(plane, first_slice + index, bodies, corner)
         image[index] = ndimage.gaussian_filter(plane, sigma_px, mode="nearest", truncate=3)
     return image
 
@@ -137,7 +137,9 @@ def to_pixels(image_hu: FloatArray) -> NDArray[np.int16]:
     return pixels
 
 
-def _paint_tissues(surfaces: Surfaces, lung_hu: FloatArray, vessel_share: FloatArray) -> FloatArray:
+def _render_tissues(
+    surfaces: Surfaces, lung_hu: FloatArray, vessel_share: FloatArray
+) -> FloatArray:
     """Return one slice of the body without nodules [HU]. Each tissue covers the earlier ones.
 
     All arrays are (rows, columns). `vessel_share` is the part of each pixel that vessels fill.
@@ -154,7 +156,7 @@ def _paint_tissues(surfaces: Surfaces, lung_hu: FloatArray, vessel_share: FloatA
     return plane.astype(np.float32)
 
 
-def _paint_nodules(
+def _render_nodules(
     plane: FloatArray, slice_index: int, bodies: Sequence[Body], corner: tuple[int, int]
 ) -> None:
     """Insert the nodules, in place, into a slice that begins at the row and column `corner`.

@@ -1,4 +1,4 @@
-"""The slices that the phantom scanner renders, and where their pixels lie in the patient."""
+"""The slices that the phantom scanner renders, and where their pixels are in the patient."""
 
 from dataclasses import dataclass
 

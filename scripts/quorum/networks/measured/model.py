@@ -12,7 +12,7 @@ _NUM_ZONES = 3
 # Each zone's density is described by its shares above this many levels.
 _NUM_LEVELS = 12
 _HIGHEST_LEVEL = 0.8
-# A pixel outside the mask lies in a bay if more than this share of its neighbourhood is inside; a
+# A pixel outside the mask is in a bay if more than this share of its neighbourhood is inside; a
 # pixel inside lies on a spike if less than that share is.
 _BAY_SHARE = 0.4
 _SPIKE_SHARE = 0.6

@@ -26,7 +26,7 @@ class Component(NamedTuple):
 
 
 def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> list[Component]:
-    """Return the parts of a map that are large enough for a mass, and lie in the lungs.
+    """Return the parts of a map that are large enough for a mass, and are in the lungs.
 
     Args:
         probability: The network's map, (z, y, x).

@@ -34,7 +34,7 @@ _LOWEST_HU = -1000
 _HIGHEST_HU = 200
 _SHIFT_SPACING_MM = 8.0
 _MIN_OVERLAP = 0.4
-"""The share of the smaller image that must lie in the other."""
+"""The share of the smaller image that must be in the other."""
 # ASSUME: the lungs move smoothly: coarse steps first, each field smoothed over 1.5 voxels (choice;
 # the test warps a real scan by up to 20 mm).
 _ITERATIONS_BY_SPACING_MM = {8.0: 60, 4.0: 15}

@@ -140,7 +140,7 @@ class _FindingCollector:
             self.findings.append(self._finding(region, nodule.measurements.center_lps_mm, nodule))
 
     def add_candidate(self, region: Region, mass: Mass | None) -> None:
-        """Add a network's candidate: to the finding that it lies in, or else as a new one.
+        """Add a network's candidate: to the finding that it is in, or else as a new one.
 
         If no whole nodule is segmented at it, the new finding has only its place. A `mass` keeps
         its own, coarser mask, unless the nodule segmented at its centre has about its volume.

@@ -301,7 +301,7 @@ export const SUSPICIOUS_OUTPUT_INDEX: number;
 /** By ascending rating of texture; the last one has no upper limit. */
 export const TEXTURES: { name: string; ratingBelow: number }[];
 
-/** A value that a fact must equal, or the range [from, below] that it must lie in. */
+/** A value that a fact must equal, or the range [from, below] that it must be in. */
 export type Condition = string | number | boolean | [number, number];
 
 export interface GuidelineRule {

@@ -74,7 +74,7 @@ function isConvex(a, b, c) {
 }
 
 /**
- * Return the x at which an edge meets a row: none, one, or both of its ends if it lies in the row.
+ * Return the x at which an edge meets a row: none, one, or both of its ends if it is in the row.
  * @param {Pixel} from
  * @param {Pixel} to
  * @param {number} y

@@ -67,7 +67,7 @@ function outsideAorta(components, { image }) {
 }
 
 /**
- * Return a mask of each component that is large enough and lies in the lungs, the largest first.
+ * Return a mask of each component that is large enough and is in the lungs, the largest first.
  * @param {Uint8Array} isMass On the grid of the lungs' image, as are the results.
  * @param {LungCrop} lungs
  */

@@ -22,7 +22,7 @@ const MASK_LEVELS = 1e5;
  * @property {number} first The source voxel of the first weight.
  * @property {Float64Array} weights Of consecutive source voxels; their sum is 1.
  * @property {number} nearest The nearest source voxel.
- * @property {boolean} isInside Whether the target voxel's centre lies in the source.
+ * @property {boolean} isInside Whether the target voxel's centre is in the source.
  */
 
 /**

@@ -41,7 +41,7 @@ import { interpolate, resampleImage, resampleMask } from "./resampling.js";
  * What was found at a candidate.
  * @typedef {object} Detection
  * @property {Lps} centerLpsMm The candidate's.
- * @property {number} probability The highest of the candidates that lie in it.
+ * @property {number} probability The highest of the candidates that are in it.
  * @property {Nodule | null} nodule Null if no whole nodule could be segmented there.
  * @property {boolean} isIndeterminate Whether only the network for masses could segment it.
  */

@@ -33,14 +33,14 @@ export function rankSeries(allSeries) {
     series.info.seriesUid,
   ]);
   const ofBest = drawbacksOf(best, mostLungMl);
-  const passedOver = others.map((series) => {
+  const skipped = others.map((series) => {
     const deciding = drawbacksOf(series, mostLungMl).find(
       ({ amount }, i) => amount !== ofBest[i].amount,
     );
     return { ...series, reason: deciding?.reason ?? "it is no better than the chosen one" };
   });
   const reason = `it is the best for measuring nodules (${meritsOf(best)})`;
-  return [{ ...best, reason }, ...passedOver];
+  return [{ ...best, reason }, ...skipped];
 }
 
 /**

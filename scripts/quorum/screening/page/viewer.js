@@ -373,7 +373,7 @@ export class Viewer extends EventTarget {
   }
 
   /**
-   * Draw the ruler and its length, if it lies in the pane's slice.
+   * Draw the ruler and its length, if it is in the pane's slice.
    * @param {Pane} pane
    */
   #drawRuler({ normal, horizontal, vertical, voxelsToPixels }) {

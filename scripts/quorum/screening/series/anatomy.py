@@ -37,7 +37,7 @@ SPINE_RANGE = (0.33, 0.8)
 
 SHAPE_IN_DOUBT = "Sizes are in doubt: no lungs have this shape, so the spacing may be wrong."
 TURNED_AROUND = (
-    "The side is unknown: the spine seems to lie in front, so the file's directions may be wrong."
+    "The side is unknown: the spine seems to be in front, so the file's directions may be wrong."
 )
 
 

@@ -5,7 +5,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 @TASKS.register
 class MassesConfig(TaskConfig):
-    """Segment the masses in whole scans, learned from masses that are painted into real lungs.
+    """Segment the masses in whole scans, learned from synthetic masses in real lungs.
 
     The network's voxels are twice as long as the samples', and `crop_vox` counts those.
     """

@@ -1,4 +1,4 @@
-"""Learn to segment masses from lungs that have none: new ones are painted in at each step."""
+"""Learn to segment masses from lungs that have none: new ones are synthesized at each step."""
 
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
@@ -16,8 +16,13 @@ from quorum.images.geometry import near_boxes
 from quorum.samples.shards import SampleSet
 from quorum.screening.candidates.mass_components import MASS_THRESHOLD, mass_components
 from quorum.tasks.masses import MassesConfig
-from quorum.tasks.masses.painting import Canvas, Painting, make_canvas, paint_crop
 from quorum.tasks.masses.segmentation import COARSENING, NUM_WINDOWS, in_windows, mass_map
+from quorum.tasks.masses.synthesis import (
+    Background,
+    SyntheticCrop,
+    make_background,
+    synthesize_crop,
+)
 from quorum.training.batches import Draw
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
@@ -34,12 +39,12 @@ MIN_TUMOUR_MM = 20.0
 _CROSS_ENTROPY_WEIGHT = 5.0
 _NUM_VALIDATION_SCANS = 12
 _SCORED_CROPS_PER_SCAN = 8
-# A canvas takes 7 MB.
-_MAX_CACHED_CANVASES = 64
+# A background takes 7 MB.
+_MAX_CACHED_BACKGROUNDS = 64
 
 
 class MassBatch(NamedTuple):
-    """Painted crops with their targets."""
+    """Synthetic crops with their targets."""
 
     inputs: Tensor
     """float32 (batch, 2, z, y, x)."""
@@ -64,7 +69,7 @@ class _Lungs(NamedTuple):
 
 
 class MassTask(Task[MassBatch, Calibration]):
-    """One output: the logit that a voxel lies in a mass.
+    """One output: the logit that a voxel is in a mass.
 
     The samples are scans, as for the task `detection`. Their real nodules are ignored.
     """
@@ -74,7 +79,7 @@ class MassTask(Task[MassBatch, Calibration]):
 
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
-        self._canvases: dict[str, Canvas] = {}
+        self._backgrounds: dict[str, Background] = {}
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the scans that have neither a known tumour nor pasted nodules, sorted by id.
@@ -87,10 +92,10 @@ class MassTask(Task[MassBatch, Calibration]):
         """
         usable = []
         if "nodules" in samples.columns:
-            usable = [index for index in indices if is_paintable(samples, index)]
+            usable = [index for index in indices if is_usable_background(samples, index)]
         if not usable:
             raise InputError(
-                f"{part_name} has no scan to paint masses into",
+                f"{part_name} has no scan that can serve as a background",
                 f"whole lungs without a lesion of {MIN_TUMOUR_MM:.0f} mm or more",
                 "choose another source, or fewer folds",
             )
@@ -102,18 +107,18 @@ class MassTask(Task[MassBatch, Calibration]):
         return NUM_WINDOWS
 
     def read_batch(self, store: Store, draw: Draw) -> tuple[Store, Draw]:
-        """Return a store of freshly painted crops, and the draw that refers to it."""
+        """Return a store of new synthetic crops, and the draw that refers to it."""
         rng = np.random.default_rng(draw.noise_seed)
         rows = draw.sample.tolist()
-        paintings = [self._paint(store, row, rng) for row in rows]
+        examples = [self._synthesize(store, row, rng) for row in rows]
         for index, is_flipped in enumerate(draw.is_flipped):
             axes = is_flipped.nonzero().flatten().tolist()
-            paintings[index] = Painting(*(array.flip(axes) for array in paintings[index]))
-        crops = MemoryStore([store.sample_id[row] for row in rows], _stack(paintings), columns={})
+            examples[index] = SyntheticCrop(*(array.flip(axes) for array in examples[index]))
+        crops = MemoryStore([store.sample_id[row] for row in rows], _stack(examples), columns={})
         return crops, replace(draw, sample=torch.arange(len(rows)))
 
     def make_batch(self, store: Store, draw: Draw) -> MassBatch:
-        """Return the crops that `read_batch` has painted."""
+        """Return the crops that `read_batch` has synthesized."""
         inputs = in_windows(store.arrays["image_hu"], self.settings.hu_window)
         return MassBatch(inputs, store.arrays["mass_share"], store.arrays["is_known"])
 
@@ -126,45 +131,45 @@ class MassTask(Task[MassBatch, Calibration]):
         return _CROSS_ENTROPY_WEIGHT * cross_entropy + 1 - dice
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
-        """Return the mean Dice with masses that are painted into a few scans."""
+        """Return the mean Dice with synthetic masses in a few scans."""
         rows = range(min(len(store), _NUM_VALIDATION_SCANS))
-        return {"dice": float(np.mean([self._painted_dice(predict, store, row) for row in rows]))}
+        return {"dice": float(np.mean([self._synthetic_dice(predict, store, row) for row in rows]))}
 
     def score(self, predict: Predict, store: Store, calibration: Calibration) -> pd.DataFrame:
-        """Return one row per scan, with its Dice on painted masses and its false masses.
+        """Return one row per scan, with its Dice on synthetic masses and its false masses.
 
-        The false masses are counted in the scan as it is, without any painting.
+        The false masses are counted in the scan as it is, without synthetic ones.
         """
         return pd.DataFrame(
             {
                 "sample_id": sample_id,
-                "painted_dice": self._painted_dice(predict, store, row),
+                "synthetic_dice": self._synthetic_dice(predict, store, row),
                 "num_false_masses": self._count_false_masses(predict, store, row),
             }
             for row, sample_id in enumerate(store.sample_id)
         )
 
-    def _paint(self, store: Store, row: int, rng: np.random.Generator) -> Painting:
-        """Return a random crop of a store's scan with painted masses; cache the scan's canvas."""
+    def _synthesize(self, store: Store, row: int, rng: np.random.Generator) -> SyntheticCrop:
+        """Return a random crop of a store's scan with synthetic masses; cache the scan."""
         sample_id = store.sample_id[row]
-        canvas = self._canvases.get(sample_id) or make_canvas(*_read_lungs(store, row))
-        if len(self._canvases) < _MAX_CACHED_CANVASES:
-            self._canvases[sample_id] = canvas
+        background = self._backgrounds.get(sample_id) or make_background(*_read_lungs(store, row))
+        if len(self._backgrounds) < _MAX_CACHED_BACKGROUNDS:
+            self._backgrounds[sample_id] = background
         spacing_mm = COARSENING * self.run.spacing_mm
-        return paint_crop(canvas, self.settings.train_crop_vox, spacing_mm, rng)
+        return synthesize_crop(background, self.settings.train_crop_vox, spacing_mm, rng)
 
-    def _painted_dice(self, predict: Predict, store: Store, row: int) -> float:
+    def _synthetic_dice(self, predict: Predict, store: Store, row: int) -> float:
         """Return the Dice over some crops of a scan, with the same masses at each call."""
         rng = np.random.default_rng(row)
-        crops = _stack([self._paint(store, row, rng) for _ in range(_SCORED_CROPS_PER_SCAN)])
+        crops = _stack([self._synthesize(store, row, rng) for _ in range(_SCORED_CROPS_PER_SCAN)])
         device = store.part(row, row + 1).arrays["image"].device
         logits = predict(in_windows(crops["image_hu"].to(device), self.settings.hu_window)).cpu()
         is_predicted = (logits.sigmoid() > MASS_THRESHOLD) & crops["is_known"]
-        is_painted = (crops["mass_share"] > 0.5) & crops["is_known"]
-        return float(_dice(is_predicted, is_painted))
+        is_mass = (crops["mass_share"] > 0.5) & crops["is_known"]
+        return float(_dice(is_predicted, is_mass))
 
     def _count_false_masses(self, predict: Predict, store: Store, row: int) -> int:
-        """Return the number of masses that the network finds in an unpainted scan.
+        """Return the number of masses that the network finds in an unchanged scan.
 
         A mass isn't counted if at least half of it lies at real nodules or outside the coverage.
         """
@@ -175,7 +180,7 @@ class MassTask(Task[MassBatch, Calibration]):
         return sum(bool(lungs.is_known[box][mask].mean() > 0.5) for box, mask in components)
 
 
-def is_paintable(samples: SampleSet, index: int) -> bool:
+def is_usable_background(samples: SampleSet, index: int) -> bool:
     """Return whether a scan has neither pasted nodules nor a known tumour."""
     boxes = samples.columns["nodules"][index]
     diameters_mm = ((boxes[:, 3:] - boxes[:, :3]) * samples.spacing_zyx_mm).mean(axis=1)
@@ -197,9 +202,9 @@ def _read_lungs(store: Store, row: int) -> _Lungs:
     return _Lungs(image_hu[box], hulls[box], (is_covered & ~is_near_nodule)[box])
 
 
-def _stack(paintings: list[Painting]) -> dict[str, Tensor]:
-    """Return each field of some paintings as one tensor (batch, 1, z, y, x), by its name."""
-    by_field = zip(Painting._fields, zip(*paintings, strict=True), strict=True)
+def _stack(examples: list[SyntheticCrop]) -> dict[str, Tensor]:
+    """Return each field of some examples as one tensor (batch, 1, z, y, x), by its name."""
+    by_field = zip(SyntheticCrop._fields, zip(*examples, strict=True), strict=True)
     return {name: torch.stack(arrays)[:, None] for name, arrays in by_field}
 
 

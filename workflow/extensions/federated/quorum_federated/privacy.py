@@ -163,7 +163,7 @@ class PrivateTrainer(Trainer):
         return value
 
     def update(self, optimizer: Optimizer) -> None:
-        """Update the weights from the per-sample gradients that `backward` has set aside.
+        """Update the weights from the per-sample gradients that `backward` has stored.
 
         The optimizer, Opacus' `DPOptimizer`, clips each of them and adds noise to their sum.
         """

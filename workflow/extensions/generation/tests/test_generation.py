@@ -15,7 +15,7 @@ from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
 from quorum.report.inputs import ReportInputs
 from quorum_generation.report.sections.generated import GeneratedNodules
-from quorum_generation.steps.paint_nodules import paint_nodules
+from quorum_generation.steps.generate_nodules import generate_nodules
 from quorum_generation.tasks.generation.copies import nearest_neighbours, thumbnails
 from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks
 
@@ -31,12 +31,12 @@ GENERATOR = {
 @pytest.fixture(scope="module")
 def cohort(tmp_path_factory):
     """Small and large nodules."""
-    return make_cohort(tmp_path_factory.mktemp("painted"), radii_mm=[3.0, 5.5] * 6)
+    return make_cohort(tmp_path_factory.mktemp("generated"), radii_mm=[3.0, 5.5] * 6)
 
 
 @pytest.fixture(scope="module")
 def flow_tables(cohort, tmp_path_factory):
-    """The tables of a rectified flow that has trained long enough to paint."""
+    """The tables of a rectified flow that has trained long enough to generate nodules."""
     folder = tmp_path_factory.mktemp("flow")
     runs = train_runs(
         cohort,
@@ -54,13 +54,13 @@ def flow_tables(cohort, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def gan(cohort, tmp_path_factory):
-    """A barely trained GAN: its runs, its tables with `painted_volumes`, and 30 of its volumes."""
+    """A barely trained GAN: its runs, its tables with `generated_volumes`, and 30 volumes."""
     folder = tmp_path_factory.mktemp("gan")
     runs = train_runs(cohort, folder, "gan", task={"name": "adversarial"}, **GENERATOR)
     volumes = folder / "volumes"
-    paint_nodules(model=runs.models[0], shards=cohort.shards, count=30, out_volumes=volumes)
+    generate_nodules(model=runs.models[0], shards=cohort.shards, count=30, out_volumes=volumes)
     tables = runs.score(folder / "tables")
-    tables["painted_volumes"] = read_table(volumes / "volumes.csv", "painted_volumes")
+    tables["generated_volumes"] = read_table(volumes / "volumes.csv", "generated_volumes")
     return SimpleNamespace(runs=runs, tables=tables, volumes=volumes)
 
 
@@ -92,8 +92,8 @@ def test_a_judge_of_the_same_fold_reads_the_ratings_back(gan, cohort, tmp_path):
 
 @pytest.mark.slow
 def test_volumes_come_from_training_patients_and_say_that_they_are_generated(gan):
-    volumes = gan.tables["painted_volumes"]
-    assert len(volumes) == 30, "of the eight patients' 16 nodules, all but two are painted twice"
+    volumes = gan.tables["generated_volumes"]
+    assert len(volumes) == 30, "of the eight patients' 16 nodules, all but two are used twice"
     # The table `generated_nodules` has the held-out patients.
     assert not set(volumes["patient_id"]) & set(gan.tables["generated_nodules"]["patient_id"])
     for row in volumes.dropna(subset="file").itertuples():
@@ -119,9 +119,9 @@ def test_the_report_counts_the_volumes_and_names_what_is_not_read_back(gan):
     summary = summary.assign(subject="generated", experiment="gan")
     section = report_section(gan.tables | {"generated_summary": summary})
     assert list(section.values["unread_words"].values()) == ["margin, lobulation"]
-    # The last table counts the 30 nodules that the fixture paints, and those that got a file.
+    # The last table counts the 30 nodules that the fixture generates, and those that got a file.
     row = section.tables[-1].rows[0]
-    num_files = gan.tables["painted_volumes"]["file"].notna().sum()
+    num_files = gan.tables["generated_volumes"]["file"].notna().sum()
     assert (row["generated"], row["kept"]) == (30, num_files)
 
 
@@ -138,7 +138,7 @@ def test_a_mirrored_copy_is_found():
     assert float(nearest.correlation) == pytest.approx(1)
 
 
-def test_only_a_ball_around_the_nodule_is_painted():
+def test_only_a_ball_around_the_nodule_is_inpainted():
     """The nodules have 5 and 30 mm. A ball's diameter is 1.3 times the nodule's, plus 6 mm."""
     descriptions = torch.tensor([[5.0, 3, 3, 3, 3, 3], [30.0, 3, 3, 3, 3, 3]])
     small, large = ball_masks(descriptions, (32, 32, 32)).sum((1, 2, 3, 4)).tolist()

@@ -182,7 +182,7 @@ def _estimate_tube_output(
 def _measure_noise(image_hu: Array) -> tuple[FloatArray, BoolArray]:
     """Return the noise [HU] in each square of a scan (z, y, x), and which squares are plain.
 
-    A plain square lies in the body and shows only noise, no structure: it varies hardly more than
+    A plain square is in the body and shows only noise, no structure: it varies hardly more than
     the calmest ones. Both results are (slices, rows, columns), as in `square_statistics`.
     """
     std_hu, mean_hu = square_statistics(image_hu)

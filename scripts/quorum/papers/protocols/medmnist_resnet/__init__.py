@@ -24,7 +24,7 @@ class ResNetVariant(Settings):
     depth: Literal[18, 50]
     """Number of layers."""
     convolution: Convolution
-    """`2d` for pictures. For volumes, kernels are cubes (`3d`), lie in axial planes (`2.5d`), or a
+    """`2d` for pictures. For volumes, kernels are cubes (`3d`), are in axial planes (`2.5d`), or a
     third each in axial, coronal and sagittal planes (`acs`; Yang 2021, arXiv 1911.10477)."""
 
     @property

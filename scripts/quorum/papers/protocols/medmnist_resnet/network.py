@@ -63,7 +63,7 @@ class _ResidualBlock(nn.Module):
 
 
 class _AcsConvolution(nn.Module):
-    """Flat kernels, of which a third each lie in axial, coronal and sagittal planes."""
+    """Flat kernels, of which a third each are in axial, coronal and sagittal planes."""
 
     def __init__(self, num_in: int, num_out: int, kernel: int, stride: int) -> None:
         super().__init__()

@@ -1,18 +1,18 @@
 # What are generated nodules worth? A detector learns from the nodules of a tenth of the patients, with and
-# without generated ones, and from all others. painted_nodules.yaml runs first, with its download (0.2 GB), and
+# without generated ones, and from all others. synthetic_nodules.yaml runs first, with its download (0.2 GB), and
 # supplies both kinds. They are pasted into the lungs of twelve patients without a nodule (1 GB).
 #   make run ARGS="--configfile workflow/extensions/generation/config/studies/few_nodules.yaml"
 pathvars:
   results: results/studies/few_nodules
 
-needs: {pasted_nodules: workflow/extensions/generation/config/studies/painted_nodules.yaml}
+needs: {pasted_nodules: workflow/extensions/generation/config/studies/synthetic_nodules.yaml}
 
 source:
   kind: pasted_nodules
   series_list: pasting_series
   disk_budget_gb: 10
-  cut_outs: results/studies/painted_nodules/cut_out_nodules/volumes
-  generated: results/studies/painted_nodules/paint_nodules/painted_few/fold0_seed0
+  cut_outs: results/studies/synthetic_nodules/cut_out_nodules/volumes
+  generated: results/studies/synthetic_nodules/generate_nodules/synthetic_few/fold0_seed0
 
 plan_shards:
   num_shards: 2

@@ -1,6 +1,6 @@
 table: generated_nodules
 made_by: score_experiment
-meaning: "one row per held-out nodule as it is, and one that a network painted in its place: not a patient's nodule"
+meaning: "one row per held-out nodule as it is, and one that a network generated in its place: not a patient's nodule"
 columns:
   - run
   - {name: sample_id, meaning: the nodule whose place and diameter were used}

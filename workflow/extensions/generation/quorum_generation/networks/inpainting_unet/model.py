@@ -46,7 +46,7 @@ class ConditionalUNet(nn.Module):
     def forward(self, inputs: Tensor) -> Tensor:
         """Return (batch, output, z, y, x) for inputs (batch, channel, z, y, x).
 
-        The first channels are the image, and the mask of where to paint. The others, each constant,
+        The first channels are the image, and the inpainting mask. The others, each constant,
         are the condition.
         """
         condition_maps = inputs[:, NUM_IMAGE_CHANNELS:]

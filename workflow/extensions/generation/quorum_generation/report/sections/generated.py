@@ -31,7 +31,7 @@ class GeneratedNodules(Section):
     title = "Nodules from a description"
     pages = {"models": 29}
     required_tables = ("generated_summary", "generated_nodules")
-    optional_tables = ("painted_volumes",)
+    optional_tables = ("generated_volumes",)
 
     def build(self) -> Content:
         """Return tables on how well generated nodules match their descriptions, and pictures.
@@ -52,8 +52,10 @@ class GeneratedNodules(Section):
                 "generated-copies", likeness.agg(median="median", highest="max").reset_index()
             ),
         ]
-        if "painted_volumes" in self.tables:
-            files = self.inputs.ordered("painted_volumes").groupby("experiment", sort=False)["file"]
+        if "generated_volumes" in self.tables:
+            files = self.inputs.ordered("generated_volumes").groupby("experiment", sort=False)[
+                "file"
+            ]
             # `file` is missing for nodules that were too small to keep, and "count" skips those.
             counts = files.agg(generated="size", kept="count").reset_index()
             tables.append(self.table("generated-volumes", counts))

@@ -77,7 +77,7 @@ class AdversarialTask(GenerationTask):
 
     def loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
         """Return the generator's loss: the adversarial one, plus the L1 error inside the balls."""
-        generated = self.paint(trainer.predict, batch.images, batch.descriptions)
+        generated = self.inpaint(trainer.predict, batch.images, batch.descriptions)
         pixel_loss = ((generated - batch.images).abs() * batch.balls).sum() / batch.balls.sum()
         # softplus(-logit) is the cross-entropy for the label "real": low if the critic is fooled.
         adversarial_loss = softplus(-_critic_logits(trainer, generated, batch)).mean()
@@ -85,7 +85,7 @@ class AdversarialTask(GenerationTask):
 
     def _critic_loss(self, trainer: "Trainer", batch: GenerationBatch) -> Tensor:
         """Return the critic's cross-entropy in telling real nodules from generated ones."""
-        generated = self.paint(trainer.predict, batch.images, batch.descriptions).detach()
+        generated = self.inpaint(trainer.predict, batch.images, batch.descriptions).detach()
         real_logits = _critic_logits(trainer, batch.images, batch)
         generated_logits = _critic_logits(trainer, generated, batch)
         return (softplus(-real_logits) + softplus(generated_logits)).mean()

@@ -6,7 +6,7 @@ from quorum.config.task import TASKS, TaskConfig
 
 
 class NoduleGeneratorConfig(TaskConfig):
-    """The base class of the tasks whose models paint_nodules can use."""
+    """The base class of the tasks whose models generate_nodules can use."""
 
     judge: str | None = None
     """A rating experiment that reads the descriptions back from the generated nodules."""

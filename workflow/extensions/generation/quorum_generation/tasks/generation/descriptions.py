@@ -1,4 +1,4 @@
-"""What a generator is asked for: a nodule's description, and the ball in which it may paint.
+"""What a generator is asked for: a nodule's description, and the ball in which it may inpaint.
 
 *Descriptions* are float32 (n, 6), with the columns of `ATTRIBUTES`.
 """
@@ -15,7 +15,7 @@ ATTRIBUTES = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "
 RATING_ROWS = [RATINGS.index(name) for name in ATTRIBUTES[1:]]
 """Where the attributes after the diameter are among the nine ratings."""
 
-# ASSUME: a nodule and what it does to the lung lie in a ball of 1.3 times its diameter plus 6 mm.
+# ASSUME: a nodule and what it does to the lung are in a ball of 1.3 times its diameter plus 6 mm.
 _BALL_SCALE = 1.3
 _BALL_MARGIN_MM = 6.0
 # ASSUME: a nodule's voxels are above this, on the scale from -1 to 1: -650 HU (choice).
@@ -42,7 +42,7 @@ def scale_descriptions(descriptions: Tensor) -> Tensor:
 
 
 def ball_masks(descriptions: Tensor, crop_vox: Sequence[int]) -> Tensor:
-    """Return 1 in the central ball that may be painted over: float32 (n, 1, z, y, x).
+    """Return 1 in the central ball that may be replaced: float32 (n, 1, z, y, x).
 
     Args:
         descriptions: (n, 6); the ball grows with the diameter [mm] in column 0.

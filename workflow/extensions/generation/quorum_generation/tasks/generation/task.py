@@ -56,7 +56,7 @@ class GenerationBatch(NamedTuple):
     is_valid: Tensor
 
 
-class Repainted(NamedTuple):
+class Inpainted(NamedTuple):
     """A batch of crops with new nodules in place of theirs: (batch, 1, z, y, x), on the CPU."""
 
     rows: slice
@@ -100,7 +100,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         if samples.spacing_mm != 1:
             raise InputError(
                 f"voxels of {samples.spacing_mm:g} mm",
-                "1 mm, to paint nodules",
+                "1 mm, to generate nodules",
                 "set make_samples.spacing_mm to 1",
             )
         return indices
@@ -138,7 +138,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         counted = batch.balls * batch.is_valid
         return (errors * counted).sum() / counted.sum().clamp(min=1)
 
-    def paint(
+    def inpaint(
         self,
         predict: Predict,
         images: Tensor,
@@ -155,29 +155,31 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         """
         balls = ball_masks(descriptions, images.shape[2:]).to(images)
         descriptions = descriptions.to(images)
-        painted = torch.randn(images.shape, generator=generator).to(images)
+        generated = torch.randn(images.shape, generator=generator).to(images)
         for step in range(self.num_steps):
             time = torch.full((len(images),), step / self.num_steps, device=images.device)
-            velocity = predict(network_inputs(painted, images, balls, descriptions, time))
-            painted = painted + velocity / self.num_steps
-        return torch.where(balls > 0, painted.clamp(-1, 1), images)
+            velocity = predict(network_inputs(generated, images, balls, descriptions, time))
+            generated = generated + velocity / self.num_steps
+        return torch.where(balls > 0, generated.clamp(-1, 1), images)
 
-    def repaint(self, predict: Predict, store: Store, descriptions: Tensor) -> Iterator[Repainted]:
+    def inpaint_store(
+        self, predict: Predict, store: Store, descriptions: Tensor
+    ) -> Iterator[Inpainted]:
         """Yield all samples of a store in batches, each with a new nodule as described."""
         generator = torch.Generator().manual_seed(self.run.seed)
         first = 0
         for part, images, _, _ in center_crops(store, self.settings):
             rows = slice(first, first + len(part))
-            generated = self.paint(predict, images, descriptions[rows], generator)
+            generated = self.inpaint(predict, images, descriptions[rows], generator)
             balls = ball_masks(descriptions[rows], images.shape[2:])
-            yield Repainted(rows, images.cpu(), generated.cpu(), balls)
+            yield Inpainted(rows, images.cpu(), generated.cpu(), balls)
             first = rows.stop
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
-        """Return the mean squared error of nodules that are painted from their own descriptions."""
+        """Return the mean squared error of nodules generated from their own descriptions."""
         errors = [
             ((batch.generated - batch.real).square() * batch.balls).sum() / batch.balls.sum()
-            for batch in self.repaint(predict, store, describe(store))
+            for batch in self.inpaint_store(predict, store, describe(store))
         ]
         return {"loss": float(torch.stack(errors).mean())}
 
@@ -203,9 +205,9 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
     def score(
         self, predict: Predict, store: Store, calibration: GenerationCalibration
     ) -> pd.DataFrame:
-        """Return two rows for each nodule: one for the real one, one for a nodule painted over it.
+        """Return two rows for each nodule: one for the real one, one for its synthetic replacement.
 
-        The painted nodule is asked to have the real one's diameter, but shuffled ratings. A
+        The generated nodule is asked to have the real one's diameter, but shuffled ratings. A
         nodule's own ratings correlate with its size and surroundings, so the judge would seem to
         recover them from the image even if the generator ignored them.
         """
@@ -218,7 +220,7 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         asked_descriptions[:, 1:] = real_descriptions[order, 1:]
 
         tables = []
-        for batch in self.repaint(predict, store, asked_descriptions):
+        for batch in self.inpaint_store(predict, store, asked_descriptions):
             versions = (
                 (REAL, batch.real, real_descriptions),
                 (GENERATED, batch.generated, asked_descriptions),
@@ -278,23 +280,23 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
 
 
 def network_inputs(
-    painted: Tensor, images: Tensor, balls: Tensor, descriptions: Tensor, time: Tensor
+    generated: Tensor, images: Tensor, balls: Tensor, descriptions: Tensor, time: Tensor
 ) -> Tensor:
     """Return a generator's inputs: (n, channels, z, y, x).
 
-    The first channel is `painted` inside the balls and the image around them, and the second is the
-    balls. The time and each attribute of the description fill one more channel each.
+    The first channel is `generated` inside the balls and the image around them, and the second is
+    the balls. The time and each attribute of the description fill one more channel each.
 
     Args:
-        painted: The images on their way from noise to a nodule: (n, 1, z, y, x).
+        generated: The images on their way from noise to a nodule: (n, 1, z, y, x).
         images: The real ones, in the same shape.
         balls: From `ball_masks`, in the same shape.
         descriptions: (n, 6).
-        time: How far `painted` has come, from 0 (noise) to 1: (n,).
+        time: How far `generated` has come, from 0 (noise) to 1: (n,).
     """
     conditions = torch.cat([time[:, None], scale_descriptions(descriptions)], 1)
     condition_maps = conditions[..., None, None, None].expand(-1, -1, *images.shape[2:])
-    return torch.cat([torch.where(balls > 0, painted, images), balls, condition_maps], 1)
+    return torch.cat([torch.where(balls > 0, generated, images), balls, condition_maps], 1)
 
 
 def create(run: RunSpec, config: GenerationConfig) -> AnyTask:

@@ -1,4 +1,4 @@
-"""Made-up series that stand in for real ones: the same UIDs and keys, on a local S3 server.
+"""Fake series in place of real ones: the same UIDs and keys, on a local S3 server.
 
 They only exist in the temporary folders of tests.
 """

@@ -1,9 +1,9 @@
 # Make nodules from what radiologists would say of them: by a flow and by a GAN, each judged by a network
 # that reads the description back. A third generator learns from a tenth of the patients, for
 # few_nodules.yaml. One fold; a download of 0.2 GB.
-#   make run ARGS="--configfile workflow/extensions/generation/config/studies/painted_nodules.yaml"
+#   make run ARGS="--configfile workflow/extensions/generation/config/studies/synthetic_nodules.yaml"
 pathvars:
-  results: results/studies/painted_nodules
+  results: results/studies/synthetic_nodules
 
 source:
   kind: node21
@@ -15,5 +15,5 @@ select_nodules:
 split_patients:
   test_fraction: 0.0
 
-experiments: [painted_nodules_gan, painted_nodules, painted_few]
+experiments: [synthetic_nodules_gan, synthetic_nodules, synthetic_few]
 run_folds: [0]

@@ -1,4 +1,4 @@
-"""The step of the rule paint_nodules."""
+"""The step of the rule generate_nodules."""
 
 import itertools
 from collections.abc import Iterator
@@ -40,7 +40,7 @@ class _Nodule(NamedTuple):
     """A generated nodule."""
 
     sample_id: str
-    """The real nodule that it was painted over."""
+    """The real nodule that it replaces."""
     description: FloatArray
     image: FloatArray
     """(z, y, x), from -1 to 1."""
@@ -48,7 +48,7 @@ class _Nodule(NamedTuple):
 
 
 @step
-def paint_nodules(
+def generate_nodules(
     *,
     model: Path,
     shards: list[Path],
@@ -60,14 +60,14 @@ def paint_nodules(
     """Generate volumes of nodules that no patient had, to train a detector with them.
 
     Only nodules that the generator learned from are used, so that held-out patients stay unseen.
-    They are painted over in turn, with their own diameter and the ratings of another one. The mask
+    They are replaced in turn, with their own diameter and the ratings of another one. The mask
     is what is denser than lung; if that is smaller than 3 mm, no volume is written.
 
     Args:
         model: A `model.pt` of the task `generation` or `adversarial`.
         shards: The samples that it was trained on, from make_samples.
         out_volumes: Folder to write: images/*.nii.gz (int16, HU) and masks/*.nii.gz (uint8), each
-            with a note that it is generated, and volumes.csv, the table `painted_volumes`.
+            with a note that it is generated, and volumes.csv, the table `generated_volumes`.
         count: Number of nodules to generate.
         seed: Seed of the noise, and of the choice of ratings.
         threads: Number of threads.
@@ -100,7 +100,7 @@ def paint_nodules(
                 "diameter_mm": diameter_mm,
             }
             rows.append(row)
-        write_table(rows, folder / "volumes.csv", "painted_volumes")
+        write_table(rows, folder / "volumes.csv", "generated_volumes")
 
     num_small = sum(row["file"] is None for row in rows)
     log_counts(
@@ -112,7 +112,7 @@ def paint_nodules(
 
 
 def _generate_nodules(model: TrainedModel, samples: SampleSet, seed: int) -> Iterator[_Nodule]:
-    """Yield new nodules without end, each painted over one of the model's training nodules."""
+    """Yield new nodules without end, each in place of one of the model's training nodules."""
     task = model.create_task()
     if not isinstance(task, GenerationTask):
         raise InputError(
@@ -133,7 +133,7 @@ def _generate_nodules(model: TrainedModel, samples: SampleSet, seed: int) -> Ite
             # Column 0, the diameter, stays. The ratings come from random other nodules.
             donors = torch.randint(len(store), (len(part),), generator=generator)
             descriptions[:, 1:] = all_descriptions[donors, 1:]
-            images = task.paint(predict, surroundings, descriptions, generator).cpu()
+            images = task.inpaint(predict, surroundings, descriptions, generator).cpu()
             masks = nodule_masks(images, ball_masks(descriptions, images.shape[2:]))
             for row, sample_id in enumerate(part.sample_id):
                 mask = _largest_component(masks[row, 0].numpy())

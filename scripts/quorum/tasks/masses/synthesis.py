@@ -1,7 +1,7 @@
-"""Paint masses into a crop of real lungs, so that they can't be told from tissue.
+"""Synthesize masses in a crop of real lungs, so that they can't be told from tissue.
 
-A network readily learns the paint instead of the mass. So density, texture and edge vary widely,
-and noise, blur and sharpening come after the painting, for the whole crop alike.
+A network readily learns the artefacts of synthesis. So density, texture and edge vary widely,
+and noise, blur and sharpening come after the synthesis, for the whole crop alike.
 
 All images are float32 (z, y, x) on the CPU, on the network's grid.
 """
@@ -57,8 +57,8 @@ _BONE_HU = 150
 _MIN_CENTER_SHARE = 0.3
 
 
-class Canvas(NamedTuple):
-    """Real lungs to paint into: a scan, or a crop of one."""
+class Background(NamedTuple):
+    """Real lungs that receive synthetic masses: a scan, or a crop of one."""
 
     image_hu: Tensor
     lung_share: Tensor
@@ -67,8 +67,8 @@ class Canvas(NamedTuple):
     """The share of each voxel that is known to hold no real lesion."""
 
 
-class Painting(NamedTuple):
-    """A crop with painted masses."""
+class SyntheticCrop(NamedTuple):
+    """A crop with synthetic masses."""
 
     image_hu: Tensor
     mass_share: Tensor
@@ -77,8 +77,8 @@ class Painting(NamedTuple):
     """Whether each voxel counts, as bool: a real lesion is neither a target nor background."""
 
 
-def make_canvas(image_hu: Array, lungs: BoolArray, is_known: BoolArray) -> Canvas:
-    """Return a scan on the network's coarser grid, with where masses may be painted into it.
+def make_background(image_hu: Array, lungs: BoolArray, is_known: BoolArray) -> Background:
+    """Return a scan on the network's coarser grid, with where masses may be placed.
 
     That is the aerated lung with its vessels and a rim of one voxel, but no bone.
 
@@ -92,20 +92,20 @@ def make_canvas(image_hu: Array, lungs: BoolArray, is_known: BoolArray) -> Canva
     padded_air = np.pad(lungs & (image_hu < AIR_HU), margin)
     closed = ndimage.binary_closing(padded_air, iterations=_VESSEL_VOX)
     with_vessels = closed[margin:-margin, margin:-margin, margin:-margin]
-    paintable = ndimage.binary_dilation(with_vessels) & (image_hu < _BONE_HU)
-    masks = torch.from_numpy(np.stack([paintable, is_known])).float()
+    is_allowed = ndimage.binary_dilation(with_vessels) & (image_hu < _BONE_HU)
+    masks = torch.from_numpy(np.stack([is_allowed, is_known])).float()
     lung_share, known_share = functional.avg_pool3d(masks, COARSENING)
     coarse_hu = coarsen(torch.from_numpy(image_hu).float()[None, None])[0, 0]
-    return Canvas(coarse_hu, lung_share, known_share)
+    return Background(coarse_hu, lung_share, known_share)
 
 
-def paint_crop(
-    scan: Canvas, crop_vox: Sequence[int], spacing_mm: float, rng: np.random.Generator
-) -> Painting:
+def synthesize_crop(
+    scan: Background, crop_vox: Sequence[int], spacing_mm: float, rng: np.random.Generator
+) -> SyntheticCrop:
     """Return a random crop of a scan's lungs with new masses; a third of the crops have none.
 
     Args:
-        scan: The result of `make_canvas`.
+        scan: The result of `make_background`.
         crop_vox: The crop's size along z, y and x.
         spacing_mm: The edge length of the network's voxels.
         rng: Makes all choices.
@@ -118,14 +118,14 @@ def paint_crop(
     for _ in range(num_masses):
         center_vox = centers_vox[rng.integers(len(centers_vox))]
         blob = _random_blob(center_vox, crop_vox, spacing_mm, rng)
-        # A voxel on the lung's border is filled too, or a dark line would give the paint away.
+        # A voxel on the lung's border is filled too, or a dark line would give the mass away.
         share = blob * (2 * crop.lung_share).clamp(max=1)
         image_hu = image_hu + share * (_random_tissue(crop_vox, rng) - image_hu).clamp(min=0)
         mass_share = torch.maximum(mass_share, share)
-    return Painting(_vary_scanner(image_hu, rng), mass_share, crop.is_known > 0.5)
+    return SyntheticCrop(_vary_scanner(image_hu, rng), mass_share, crop.is_known > 0.5)
 
 
-def _random_crop(scan: Canvas, crop_vox: Sequence[int], rng: np.random.Generator) -> Canvas:
+def _random_crop(scan: Background, crop_vox: Sequence[int], rng: np.random.Generator) -> Background:
     """Return a rotated and stretched crop that is centred near a random voxel of the lungs."""
     lung_voxels = np.argwhere(scan.lung_share.numpy() > 0.5)
     center_vox = lung_voxels[rng.integers(len(lung_voxels))] + rng.normal(0, _CENTER_SIGMA_VOX, 3)
@@ -138,10 +138,10 @@ def _random_crop(scan: Canvas, crop_vox: Sequence[int], rng: np.random.Generator
     centers_vox = torch.from_numpy(center_vox).float()[None]
     sources_vox = affine_sources(voxel_coordinates(crop_vox), matrix[None], centers_vox)
     channels = warp(torch.stack(scan)[None], sources_vox)
-    return Canvas(*channels[0])
+    return Background(*channels[0])
 
 
-def _add_haze(crop: Canvas, rng: np.random.Generator) -> Tensor:
+def _add_haze(crop: Background, rng: np.random.Generator) -> Tensor:
     """Return a crop's image [HU] with some of its lungs' air replaced by tissue."""
     local_haze = _LOCAL_HAZE * _smooth_noise(crop.image_hu.shape, 3, rng)
     haze = (rng.uniform(*_HAZE_RANGE) + local_haze).clamp(*_HAZE_LIMITS)
