@@ -1,6 +1,5 @@
 """Fixtures for all tests: the repository's root, real files if there are any, and one tiny run."""
 
-import compileall
 import gc
 import os
 import shutil
@@ -15,7 +14,7 @@ import pytest
 from made_once import made_once
 from needs import ROOT, RealData, require
 from terminations import sigterm_kept
-from workflow_copy import copy_project, run_tiny
+from workflow_copy import copy_project, fill_code_caches, run_tiny
 
 if TYPE_CHECKING:
     from model_factory import Cohort
@@ -38,8 +37,7 @@ def pytest_configure(config: pytest.Config) -> None:
     is_worker = hasattr(config, "workerinput")
     if not is_worker:
         os.environ["QUORUM_TESTS_SHARE"] = tempfile.mkdtemp(prefix="quorum-tests-")
-        # Copies of the project then don't compile its code again.
-        compileall.compile_dir(ROOT / "scripts", quiet=2)
+        fill_code_caches()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -1,5 +1,6 @@
 """Copies of the project, running Snakemake in them, and reading its dry runs, for tests."""
 
+import compileall
 import os
 import shutil
 import subprocess
@@ -9,6 +10,7 @@ from pathlib import Path
 import yaml
 
 from quorum.config.experiment import experiment_paths
+from quorum.core.code_digest import import_closure, save_code_summaries
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.call import study_paths
 
@@ -46,6 +48,15 @@ ON_SMALL_SIMULATED_GPU = ON_SIMULATED_GPU | {"SIMULATED_GPU_MB": "0"}
 def change(path: Path, settings: Block):
     """Merge settings into a YAML file."""
     path.write_text(yaml.safe_dump(merge(load_yaml(path), settings), sort_keys=False))
+
+
+def fill_code_caches():
+    """Compile and summarize all modules. Otherwise each copy of the project takes seconds to."""
+    for package in [ROOT / "scripts/quorum", *ROOT.glob("workflow/extensions/*/quorum_*")]:
+        compileall.compile_dir(package, quiet=2)
+        paths = [path.relative_to(package.parent) for path in package.rglob("*.py")]
+        import_closure(*(".".join(path.with_suffix("").parts) for path in paths))
+    save_code_summaries()
 
 
 def copy_project(folder: Path) -> Path:

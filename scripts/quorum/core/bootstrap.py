@@ -11,6 +11,7 @@ gets an interval in two steps:
 
 import dataclasses
 import functools
+import math
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
@@ -170,8 +171,6 @@ def two_sided_p(differences: FloatArray) -> float:
     Args:
         differences: (1 + resamples,): the observed difference, then that of each resample.
     """
-    from scipy.stats import norm
-
     resampled = differences[1:][np.isfinite(differences[1:])]
     if not len(resampled):
         return np.nan
@@ -183,7 +182,8 @@ def two_sided_p(differences: FloatArray) -> float:
     spread = resampled.std()
     if not spread:
         return 0.0
-    normal_p = 2 * norm.sf(abs(resampled.mean()) / spread)
+    z_score = abs(resampled.mean()) / spread
+    normal_p = math.erfc(z_score / math.sqrt(2))
     return float(min(smallest_p, normal_p))
 
 

@@ -31,6 +31,8 @@ _MAX_CACHED_FILES = 2000
 # These only record how an output was made, or report an error.
 _BOOKKEEPING = (__name__, "quorum.core.provenance", "quorum.core.errors")
 
+_unsaved_keys: set[str] = set()
+
 
 class _Definition(NamedTuple):
     module: str
@@ -76,6 +78,19 @@ def import_closure(*modules: str) -> dict[str, Path]:
             # In `from a import b`, b may be a module or a name in the module a.
             pending += [name, name.rpartition(".")[0]]
     return files
+
+
+def save_code_summaries() -> None:
+    """Write the cache if it has grown, so that other processes don't parse the same files."""
+    if not _unsaved_keys:
+        return
+    _unsaved_keys.clear()
+    # Like Python itself, do without a cache where the package is read-only.
+    with (
+        contextlib.suppress(OSError, InputError),
+        atomic_file(_CACHE_FILE, is_shared=True) as temporary,
+    ):
+        temporary.write_text(json.dumps(_load_cache()), encoding="utf-8")
 
 
 @functools.cache
@@ -169,6 +184,7 @@ def _summarize(module: str) -> FileSummary:
     cache = _load_cache()
     if key not in cache:
         cache[key] = code_summary.summarize(_parse(source, path))
+        _unsaved_keys.add(key)
     return cache[key]
 
 
@@ -199,18 +215,5 @@ def _load_cache() -> dict[str, FileSummary]:
         entries = {}
     if len(entries) > _MAX_CACHED_FILES:
         entries = {}
-    cache = {key: FileSummary(*entry) for key, entry in entries.items()}
-    atexit.register(_save_cache, cache, num_loaded=len(cache))
-    return cache
-
-
-def _save_cache(cache: dict[str, FileSummary], num_loaded: int) -> None:
-    """Write the cache to its file, if it has grown since it was loaded."""
-    if len(cache) == num_loaded:
-        return
-    # Like Python itself, do without a cache where the package is read-only.
-    with (
-        contextlib.suppress(OSError, InputError),
-        atomic_file(_CACHE_FILE, is_shared=True) as temporary,
-    ):
-        temporary.write_text(json.dumps(cache), encoding="utf-8")
+    atexit.register(save_code_summaries)
+    return {key: FileSummary(*entry) for key, entry in entries.items()}

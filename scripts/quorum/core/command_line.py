@@ -29,14 +29,16 @@ EXIT_PREEMPTED = 75
 EXIT_INTERRUPTED = 130
 EXIT_BROKEN_PIPE = 141
 
-# Importing torch or pandas creates a million objects, none of them garbage.
-_NEW_OBJECTS_PER_COLLECTION = 50_000
 _FLAG_STYLE = (
     tyro.conf.OmitArgPrefixes,
     tyro.conf.FlagConversionOff,
     tyro.conf.AvoidSubcommands,
 )
 _Result = TypeVar("_Result")
+
+# Importing torch or pandas creates a million objects, none of them garbage. A script imports this
+# module before its step, so that the collector doesn't search them again and again.
+gc.set_threshold(100_000)
 
 
 def run_step(step: Callable[..., object]) -> NoReturn:
@@ -118,7 +120,6 @@ def as_command() -> Iterator[None]:
     its own exit status, instead of a traceback.
     """
     logging.basicConfig(level=logging.INFO, format="%(message)s", stream=sys.stderr)
-    gc.set_threshold(_NEW_OBJECTS_PER_COLLECTION)
     try:
         with _explaining_disk_errors():
             yield

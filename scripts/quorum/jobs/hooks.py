@@ -4,6 +4,7 @@ No other module sees Snakemake's `workflow`. This one reads the settings classes
 executor's name, and calls `register_resource`.
 """
 
+import gc
 import os
 import shutil
 import sys
@@ -11,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorum.core.advice import STARTED_BY
+from quorum.core.code_digest import save_code_summaries
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_extensions
 from quorum.core.files import check_rule_folders
@@ -48,6 +50,8 @@ def load_study(config: Block, overrides: Block | None = None) -> Study:
 
     `overrides` is the part of it that the user gave for this run; by default all of it.
     """
+    # Garbage collections then skip the packages that Snakemake has imported.
+    gc.freeze()
     with one_line_errors():
         study = Study.from_config(config, overrides)
         refuse_other_results(study.config.results, study.config.source)
@@ -89,6 +93,7 @@ def start_run(workflow: "Workflow", study: Study) -> None:
             claim_results(each.config.results, each.config.source)
             check_rule_folders(each.config.results)
         mark_run()
+    save_code_summaries()
     end_on_sigterm()
     warn_of_unset_resources(workflow, study)
 
