@@ -8,9 +8,9 @@ methods:
   split: >-
     Its ten subsets. Each is read by a detector that learned from the other nine, and the candidates are
     pooled. One patient, LIDC-IDRI-0332, has a scan in each of two subsets.
-  preprocessing: The lungs, on voxels of 1 mm.
+  preprocessing: The lungs, on voxels of 2 mm.
   model: A heat map of nodule centres, whose peaks are the candidates.
-  schedule: 60,000 steps of 16 crops of 32 mm. The last weights are kept.
+  schedule: 60,000 steps of 4 crops of 80 mm. The last weights are kept.
   metric: >-
     The mean sensitivity at 1/8 to 8 false positives per scan (CPM), by the challenge's rules and with
     its excluded findings.
@@ -23,7 +23,7 @@ deviations:
 protocol:
   name: luna16_study
   study: config/studies/luna16.yaml
-  experiment: pretrained_detection
+  experiment: luna16_detection
 
 figures:
   - {name: scans, published: 888, unit: count, measurement: scans_read}
@@ -32,7 +32,7 @@ figures:
     kind: trained
     published: 0.930
     measurement: cpm
-    note: The published one is of another, much larger detector.
+    note: The published one is of another, much larger detector, which sees finer voxels.
 
 caveats:
   - question: What if every candidate outside the reference counted as false?

@@ -11,7 +11,7 @@ methods:
   preprocessing: Grey values from 0 to 1. No augmentation.
   model: >-
     ResNets with a first convolution of size 3 and stride 1, and no max-pooling. Their kernels are
-    cubes (3D), are in axial planes (2.5D), or a third each in axial, coronal and sagittal ones (ACS).
+    cubes (3D), flat in axial planes (2.5D), or a third each in axial, coronal and sagittal ones (ACS).
   schedule: >-
     Cross-entropy, Adam at 0.001, a tenth after epochs 50 and 75 of 100, batches of 32. The epoch
     with the best validation AUC is tested.

@@ -16,7 +16,7 @@ plan_shards:
   num_shards: 32
 
 make_samples:
-  spacing_mm: [1, 1, 1]
+  spacing_mm: [2, 2, 2]
   shape_vox: null
 
 split_patients:
@@ -28,5 +28,5 @@ train_model:
   has_validation_fold: false
   max_steps: 60000
 
-experiments: [pretrained_detection]
+experiments: [luna16_detection]
 run_folds: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

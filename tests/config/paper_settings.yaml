@@ -1,23 +1,24 @@
 # The resolved settings of the networks in the papers' studies, by study and experiment.
-luna16/pretrained_detection:
-  task: {name: detection, varies_crops: true, screened_crops: 0, mined_crops: 0}
+luna16/luna16_detection:
+  spacing_mm: [2.0, 2.0, 2.0]
+  task: {name: detection, varies_crops: true, screened_crops: 4, mined_crops: 1}
   method: network
   inputs: image
   clinical: []
   network:
-    name: local_detector
+    name: centre_map
     dimensions: 3
-    channels: [16, 32]
+    channels: [16, 32, 48]
   start_from: {weights: null, sha256: null, frozen_steps: 0}
   target: majority
   losses: {cross_entropy: 1.0, dice: 1.0}
-  crop_vox: [32, 32, 32]
+  crop_vox: [40, 40, 40]
   training_crop_vox: null
-  hu_window: [-1000.0, 600.0]
+  hu_window: [-1000.0, 150.0]
   flip_axes: [z, y, x]
   max_shift_vox: [0, 0, 0]
   max_hidden_end_slices: 0
-  intensity: {max_shift_hu: 30.0, max_scale: 0.1, noise_hu: 0.0}
+  intensity: {max_shift_hu: 30.0, max_scale: 0.05, noise_hu: 4.0}
   elastic: {max_displacement_vox: 0.0, grid_vox: 16}
   rotation:
     probability: 0.0
@@ -35,7 +36,7 @@ luna16/pretrained_detection:
     probability: 0.0
     exponent: [0.7, 1.5]
     inverted_share: 0.25
-  batch_size: 16
+  batch_size: 4
   accumulate_batches: 1
   max_steps: 60000
   validate_every_steps: 60000
@@ -43,10 +44,10 @@ luna16/pretrained_detection:
   training_patients: null
   training_samples: {}
   strategy: null
-  checkpoint_every_steps: 500
+  checkpoint_every_steps: 100
   patience_validations: null
-  optimizer: {name: muon, learning_rate: 0.006, weight_decay: 0.1, momentum: 0.99}
-  schedule: {name: cosine, warmup_steps: 100}
+  optimizer: {name: muon, learning_rate: 0.005, weight_decay: 0.1, momentum: 0.99}
+  schedule: {name: cosine, warmup_steps: 30}
   max_gradient_norm: 12.0
   ema_decay: 0.0
   postprocess: [component, holes]
@@ -55,6 +56,7 @@ luna16/pretrained_detection:
   is_deterministic: false
   auto: []
 recipe2021/recipe2021:
+  spacing_mm: [1.0, 1.0, 1.0]
   task: {name: segmentation, favours_ground_glass: false}
   method: network
   inputs: image

@@ -41,8 +41,9 @@ def test_no_default_changes_what_a_paper_trains():
     resolved = {}
     for path in filter(None, (find_paper(name).study for name in paper_paths())):
         study = StudyConfig.read(PROJECT / path)
+        grid = {"spacing_mm": list(study.make_samples.spacing_mm)}
         for name in study.experiment_names():
             settings = study.experiment(name).settings
             if settings.method == "network":
-                resolved[f"{Path(path).stem}/{name}"] = settings.to_dict()
+                resolved[f"{Path(path).stem}/{name}"] = grid | settings.to_dict()
     assert resolved == load_yaml(Path(__file__).with_name("paper_settings.yaml"))

@@ -128,7 +128,7 @@ def test_luna16_runs_from_the_challenges_files_to_its_cpm_and_its_report(project
     two_folds = {"split_patients": {"num_folds": 2}, "run_folds": [0, 1]}
     change(project / "config/studies/luna16.yaml", two_folds | {"plan_shards": {"num_shards": 1}})
     change(
-        project / "config/experiments/pretrained/pretrained_detection.yaml",
+        project / "config/experiments/detection/luna16_detection.yaml",
         FEW_STEPS | {"flip_axes": []},
     )
     figures = run_paper(project, "luna16")
@@ -136,7 +136,7 @@ def test_luna16_runs_from_the_challenges_files_to_its_cpm_and_its_report(project
     assert 0 <= figures.loc["CPM", "ours"] <= 1
 
     results = project / "results/studies/luna16"
-    tables = results / "score_experiment/pretrained_detection"
+    tables = results / "score_experiment/luna16_detection"
     detections = read_table(tables / "detections.csv", "detections")
     # Each of the two scans is scored only by the model of its own fold.
     assert detections.groupby("sample_id")["fold"].unique().map(list).tolist() == [[0], [1]]
@@ -146,7 +146,7 @@ def test_luna16_runs_from_the_challenges_files_to_its_cpm_and_its_report(project
     assert study.returncode == 0, study.stdout[-3000:] + failed_logs(project)
     assert "rule train_model:" not in study.stdout, "the paper's runs are the study's"
     assert_trained_on_gpu(results)
-    assert "detector (experiment pretrained_detection)" in report_text(results)
+    assert "detector (experiment luna16_detection)" in report_text(results)
 
 
 @pytest.mark.slow

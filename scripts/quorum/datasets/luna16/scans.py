@@ -6,6 +6,7 @@ import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
+from quorum.datasets._nodule_boxes import SPACING_MM
 from quorum.datasets.lidc_scans.labels import balls_on_grid
 from quorum.datasets.lidc_scans.scans import LungScan
 from quorum.datasets.luna16 import Luna16Recipe
@@ -13,9 +14,6 @@ from quorum.datasets.luna16.tables import balls_of, read_reference
 from quorum.samples.sample import ListedSample
 from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.series.opening import open_series
-
-# That of the pretrained detector, and of most published ones.
-_SPACING_MM = 1.0
 
 
 def list_scans(root: Path) -> list[ListedSample]:
@@ -54,7 +52,7 @@ def read_scan(recipe: Luna16Recipe) -> LungScan:
     """
     try:
         scan = open_series(recipe.path)
-        image_hu, lungs, coverage, grid = read_lungs(scan, _SPACING_MM)
+        image_hu, lungs, coverage, grid = read_lungs(scan, SPACING_MM)
     except InputError as error:
         raise Dropped("no usable scan", str(error)) from error
 
