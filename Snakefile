@@ -11,7 +11,7 @@ min_version("9.27")
 PROJECT = Path(workflow.snakefile).parent
 sys.path.insert(0, str(PROJECT / "scripts"))
 
-from quorum.jobs.hooks import finish_run, limit_gpu_jobs, limit_resources, load_study, start_run
+from quorum.jobs.hooks import finish_run, load_study, start_run
 
 # Until the defaults are loaded, `config` holds only what the user gave for this run.
 OVERRIDES = copy.deepcopy(config)
@@ -21,7 +21,6 @@ configfile: str(PROJECT / "config" / "config.yaml")
 
 
 STUDY = load_study(config, OVERRIDES)
-OWN_LIMITS = limit_resources(workflow, STUDY)
 
 # A study that this one needs, or that a paper names, adds its rules with a prefix, as in
 # `needed_train_model` and `luna16_train_model`.
@@ -42,7 +41,6 @@ include: "workflow/rules/study.smk"
 
 onstart:
     start_run(workflow, STUDY)
-    limit_gpu_jobs(workflow, OWN_LIMITS)
 
 
 onsuccess:

@@ -9,7 +9,7 @@ from pathlib import Path
 from setuptools import setup
 from setuptools.command.build_py import build_py
 
-FOLDERS = ("config", "envs", "workflow", "scripts")
+FOLDERS = ("config", "envs", "profiles", "workflow", "scripts")
 FILES = ("Snakefile", "LICENSE")
 # The package and its plugin for Snakemake are in scripts, and are installed as usual.
 LEFT_OUT = shutil.ignore_patterns("*quorum", "tests", "__pycache__", "*.egg-info", "node_modules")

@@ -60,6 +60,7 @@ class LogHandler(LogHandlerBase):  # type: ignore[misc]
                     threads=fields["threads"],
                     resources=dict(fields["resources"].items()),
                     reason=fields["reason"],
+                    inputs=fields["input"],
                     outputs=fields["output"],
                 )
             case LogEvent.JOB_FINISHED:

@@ -15,7 +15,7 @@ from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.call import study_paths
 
 ROOT = Path(__file__).resolve().parents[2]
-PARTS = ("Snakefile", "Makefile", "config", "envs", "scripts", "workflow")
+PARTS = ("Snakefile", "Makefile", "config", "envs", "profiles", "scripts", "workflow")
 # A copy has Python's compiled files, but not those that another process is writing.
 BEING_WRITTEN = shutil.ignore_patterns("*.pyc.*", "*.json.[0-9]*", ".*", "*.egg-info")
 # Four patients in two shards, a network with few channels and steps.

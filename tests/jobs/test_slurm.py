@@ -5,14 +5,13 @@ import types
 from pathlib import Path
 
 import pytest
-from snakemake.settings.types import ResourceSettings
 from snakemake_interface_executor_plugins.settings import SharedFSUsage
 
 from quorum.core.errors import InputError
 from quorum.jobs import slurm
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.hooks import check_test_set_is_logged, warn_of_unset_resources
-from quorum.jobs.profiles import SLURM_PROFILE
+from quorum.jobs.hooks import check_test_set_is_logged
+from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.study import Study
 
 SHARED = SharedFSUsage.all()
@@ -57,17 +56,9 @@ def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
     assert SnakemakeCall.build(profile_flags).flags == tuple(profile_flags)
 
 
-def test_an_included_study_without_the_trainings_resources_gets_a_warning(caplog):
-    study = Study.from_config({"papers": ["recipe2021"]})
-    resources = {"train_model": {"gpu": 1}, "recipe2021_train_model": {"gpu": 1}}
-    workflow = types.SimpleNamespace(
-        resource_settings=ResourceSettings(overwrite_resources=resources)
-    )
-    warn_of_unset_resources(workflow, study)
-    assert not caplog.text
-    del resources["recipe2021_train_model"]
-    warn_of_unset_resources(workflow, study)
-    assert "recipe2021_train_model" in caplog.text
+def test_an_included_study_without_the_trainings_resources_gets_a_warning():
+    (warning,) = Profile.find(SLURM_PROFILE).unset_rule_warnings(["recipe2021_", "my_paper_"])
+    assert "my_paper_train_model" in warning
 
 
 @pytest.fixture

@@ -153,13 +153,13 @@ def test_the_kubernetes_profile_gives_each_gpu_rule_a_manufacturer():
 
 def test_each_gpu_rule_counts_against_a_workstations_gpus():
     rules = read_rules()
-    assert [rule for rule in read_gpu_rules() if "gpu_jobs=1" not in rules[rule]] == []
+    assert [rule for rule in read_gpu_rules() if "gpu_share=GPU_SHARE" not in rules[rule]] == []
 
 
 def test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one():
     """With plain `python`, a job that was given a GPU could fall back to the CPU."""
     rules = {name: body for name, body in read_rules().items() if "shell:" in body}
-    counted = {name for name, body in rules.items() if "gpu_jobs=1" in body}
+    counted = {name for name, body in rules.items() if "gpu_share=GPU_SHARE" in body}
     started_for_gpu = {name for name, body in rules.items() if "{params.python}" in body}
     # Its script also serves train_paper_network, which is counted.
     assert counted == started_for_gpu - {"run_paper"}

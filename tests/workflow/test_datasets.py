@@ -260,13 +260,11 @@ def test_nlst501_is_streamed_and_the_pretrained_model_is_compared_with_its_reade
 
 @pytest.mark.parametrize("keep_dicom", ["true", "false"])
 @pytest.mark.slow
-def test_a_download_job_takes_one_of_the_resource_downloads_with_or_without_keep_dicom(
-    project, keep_dicom
-):
+def test_a_download_job_takes_its_share_with_or_without_keep_dicom(project, keep_dicom):
     settings = f"source={{kind: idc, keep_dicom: {keep_dicom}}}"
     (project / "config" / "few.yaml").write_text("plan_shards: {num_shards: 1}\n")
     flags = ("--configfile", "config/few.yaml", "--config", settings)
     result = snakemake(project, "-n", "results/download_images/shard00.csv", *flags)
     assert {"download_images:shard00"} <= planned_jobs(result)
     block = result.stdout.split("rule download_images:")[1].split("\n\n")[0]
-    assert "downloads=1" in block
+    assert "download_share=500" in block

@@ -8,6 +8,7 @@ from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import THEME, WORKLIST_TEMPLATES
 from quorum.samples.expected_size import expected_voxels, stored_mb
+from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.papers import PaperInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
@@ -25,6 +26,7 @@ from quorum.jobs.params import (
     project_file,
     python,
     script,
+    share_among,
     step_code,
     untracked_flags,
 )
@@ -89,12 +91,14 @@ else:
 # The samples stay when their images are deleted, so a download's budget has to hold them too.
 SAMPLE_MB = stored_mb(SOURCE, expected_voxels(SOURCE, CONFIG.make_samples)) if SERIES_RULE else 0
 
-# A streamed shard takes one slot of the resource `images`, from its download until its samples are
-# made. The slot is briefly free between two of its jobs, so later jobs have a higher priority.
-IMAGE_SLOTS = 1 if SOURCE.is_streamed else 0
+SHARD_SHARE = share_among(SOURCE.concurrent_shards)
+# A streamed shard holds its `image_share` from its download until its samples are
+# made. The share is briefly free between two of its jobs, so later jobs have a higher priority.
+IMAGE_SHARE = SHARD_SHARE if SOURCE.is_streamed else 0
 
 # ---- Experiments and their runs ----
 
+GPU_SHARE = share_among(count_gpus())
 EXPERIMENTS = RUNS.experiments
 SEGMENTATIONS = RUNS.segmentations
 OTHER_TASKS = [name for name in EXPERIMENTS if name not in SEGMENTATIONS]
@@ -111,5 +115,5 @@ REPORT_TABLES = []
 SCAN_FOLDER = SCANS.folder
 SCAN_LIST = optional_path(CONFIG.list_scans.series, "list_scans.series")
 
-# Like `IMAGE_SLOTS`: a shard of public scans takes a slot from its download until it is read.
-SCAN_SLOTS = 1 if CONFIG.list_scans.is_public and not SOURCE.keep_dicom else 0
+# Like `IMAGE_SHARE`: a shard of public scans holds it from its download until it is read.
+SCAN_SHARE = SHARD_SHARE if CONFIG.list_scans.is_public and not SOURCE.keep_dicom else 0

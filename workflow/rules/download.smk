@@ -27,9 +27,9 @@ rule download_images:
         # A shard's images stay on disk until its samples are made. Linking one shard's samples to the
         # next shard's images by a file would download that shard again whenever they are
         # remade, and `ancient` would hide missing files.
-        images=IMAGE_SLOTS,
+        image_share=IMAGE_SHARE,
         # Limits concurrent downloads even when the images are kept.
-        downloads=1,
+        download_share=SHARD_SHARE,
     params:
         script=script("download_images"),
         optional=optional_inputs("shards"),

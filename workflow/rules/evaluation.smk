@@ -188,7 +188,7 @@ rule score_external_model:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(240),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("score_external_model"),
         code=step_code("score_external_model"),

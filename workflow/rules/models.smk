@@ -82,7 +82,7 @@ rule train_model:
         runtime=per_attempt(240),
         gpu=0,
         # On a workstation, only as many such jobs run at once as it has GPUs.
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("train_model"),
         code=step_code("train_model"),
@@ -139,7 +139,7 @@ rule predict_samples:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(120),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("predict_samples"),
         code=step_code("predict_samples"),
@@ -188,7 +188,7 @@ rule score_experiment:
         mem_mb=per_attempt(4000),
         runtime=per_attempt(240),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("score_experiment"),
         code=step_code("score_experiment"),

@@ -55,7 +55,7 @@ rule train_nnunet:
         mem_mb=per_attempt(8000),
         runtime=per_attempt(1440),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("train_nnunet"),
         code=step_code("train_nnunet", "quorum.baselines.nnunet_job"),

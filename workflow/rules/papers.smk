@@ -71,7 +71,7 @@ use rule run_paper as train_paper_network with:
         mem_mb=per_attempt(8000),
         runtime=per_attempt(480),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
 
 
 ruleorder: train_paper_network > run_paper

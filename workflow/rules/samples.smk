@@ -25,7 +25,7 @@ rule make_samples:
     conda:
         "../../envs/quorum.yaml"
     resources:
-        images=IMAGE_SLOTS,
+        image_share=IMAGE_SHARE,
         # One image at a time. Measured: 400 MB for 706 real cut-outs in one shard.
         mem_mb=per_attempt(3000),
         # Measured: 0.1 s of CPU per nodule for full series, 35 ms for cut-outs; half of it is gzip.

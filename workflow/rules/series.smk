@@ -96,7 +96,7 @@ rule check_images:
     # 4 ms of CPU per DICOM file; 399 series of volumes in 9 s and 341 MB. A compressed volume is
     # read in full: 0.4 GB for the largest series.
     resources:
-        images=IMAGE_SLOTS,
+        image_share=IMAGE_SHARE,
         mem_mb=per_attempt(1500),
         runtime=per_attempt(20),
     params:

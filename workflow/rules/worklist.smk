@@ -60,8 +60,8 @@ rule download_scans:
     resources:
         mem_mb=per_attempt(1000),
         runtime=per_attempt(240),
-        images=SCAN_SLOTS,
-        downloads=1,
+        image_share=SCAN_SHARE,
+        download_share=SHARD_SHARE,
     params:
         script=script("download_scans"),
         flags=as_flags(source="idc", partial=resolve("<results>/.partial")),
@@ -90,11 +90,11 @@ rule read_scans:
     conda:
         "../../envs/quorum.yaml"
     resources:
-        images=SCAN_SLOTS,
+        image_share=SCAN_SHARE,
         # One scan at a time. Measured on 200 scans of up to 484 slices: 2,000 MB, 5 s of CPU each.
         mem_mb=per_attempt(4000),
         runtime=per_attempt(10 + 3 * CONFIG.list_scans.scans_per_shard),
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("read_scans"),
         code=step_code("read_scans"),

@@ -16,7 +16,8 @@ from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT
 from quorum.core.yaml_files import Block, merge
-from quorum.jobs.profiles import Profile
+from quorum.jobs.gpus import GPU_SHARE
+from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
 _SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
@@ -99,7 +100,8 @@ class SnakemakeCall:
 
     def argv(self, *last_flags: str) -> list[str]:
         """Return the whole command line. `last_flags` win over the user's."""
-        flags = _with_first_values(list(self.flags), "--logger", "quorum")
+        flags = _with_first_values(list(self.flags), "--resources", *self._limits())
+        flags = _with_first_values(flags, "--logger", "quorum")
         end = flags.index("--") if "--" in flags else len(flags)
         flags[end:end] = last_flags
         return [*_SNAKEMAKE, *self.cores_flags(), "--rerun-incomplete", *flags]
@@ -137,6 +139,15 @@ class SnakemakeCall:
         """Return `--cores all`, unless a profile or an executor limits the jobs."""
         names = {flag.partition("=")[0] for flag in self.flags}
         return [] if names.intersection(_FLAGS_THAT_LIMIT_JOBS) else ["--cores", "all"]
+
+    def _limits(self) -> list[str]:
+        """Return the profiles' `resources`. Snakemake would take them from one place only."""
+        default = Profile.find(DEFAULT_PROFILE)
+        limits = default.entries("resources") if default else []
+        if self.executor != "local":
+            limits = [limit for limit in limits if not limit.startswith(GPU_SHARE)]
+        profile = self.load_profile()
+        return limits + (profile.entries("resources") if profile else [])
 
     def _in_profile(self, key: str) -> object:
         profile = self.load_profile()

@@ -75,6 +75,6 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
             num_left_in_group -= 1
         elif isinstance(event, JobStarted):
             # A dry run doesn't say which rules are local. A download is, unless it is in a group.
-            event.is_local = "downloads" in event.resources or "runtime" not in event.resources
+            event.is_local = "download_share" in event.resources or "runtime" not in event.resources
             groups.append([event])
     return Plan(groups)

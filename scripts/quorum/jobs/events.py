@@ -37,6 +37,7 @@ class JobStarted(BaseModel):
     rule: str
     wildcards: dict[str, str] = {}
     log: str = ""
+    inputs: list[str] = []
     outputs: list[str] = []
     is_local: bool = True
     threads: int = 1

@@ -13,7 +13,7 @@ from quorum.core.errors import InputError
 from quorum.jobs.events import JobStarted
 from quorum.jobs.slurm import requested_gpus
 
-GPU_JOBS = "gpu_jobs"
+GPU_SHARE = "gpu_share"
 """The resource of the rules that compute on a GPU if the machine has one."""
 
 _DRIVER_TIMEOUT_S = 30
@@ -69,7 +69,7 @@ def check_gpus(planned: Iterable[JobStarted], executor: str) -> str | None:
         InputError: If a job demands a GPU that torch can't use, or torch doesn't start.
     """
     device = _device()
-    jobs = [job for job in planned if job.resources.get(GPU_JOBS)]
+    jobs = [job for job in planned if GPU_SHARE in job.resources]
     if not jobs or device not in ("auto", "cuda"):
         return None
     demands_gpu = any(_demands_gpu(job, device) for job in jobs)

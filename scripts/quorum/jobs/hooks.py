@@ -1,7 +1,7 @@
 """What the Snakefile does as it is read, before the first job, and after the last.
 
-No other module sees Snakemake's `workflow`. This one reads the settings classes of its API and the
-executor's name, and calls `register_resource`.
+No other module sees Snakemake's `workflow`. This one only reads what the stable interface for
+plugins declares.
 """
 
 import gc
@@ -16,20 +16,17 @@ from quorum.core.code_digest import save_code_summaries
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_extensions
 from quorum.core.files import check_rule_folders
-from quorum.core.logs import LOG
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.yaml_files import Block
 from quorum.jobs.console import other_study_lines, outcome_lines
-from quorum.jobs.gpus import GPU_JOBS, count_gpus
 from quorum.jobs.locks import end_on_sigterm, lock_results, mark_run
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 from quorum.jobs.slurm import check_slurm
 from quorum.jobs.study import Study
 
 if TYPE_CHECKING:
-    from snakemake.workflow import Workflow
+    from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
 
-_NO_LIMIT = 100_000
 
 JOB_VARIABLES = {
     STARTED_BY: "snakemake",
@@ -59,30 +56,7 @@ def load_study(config: Block, overrides: Block | None = None) -> Study:
     return study
 
 
-def limit_resources(workflow: "Workflow", study: Study) -> set[str]:
-    """Limit the downloads and the shards of images on the disk, and declare the jobs on GPUs.
-
-    Returns:
-        The names of the resources that were set. Those of the user's `--resources` aren't.
-    """
-    limits = study.download_limits() | {GPU_JOBS: _NO_LIMIT}
-    names = {name for name in limits if name not in workflow.resource_settings.resources}
-    for name in sorted(names):
-        workflow.register_resource(name, limits[name])
-    return names
-
-
-def limit_gpu_jobs(workflow: "Workflow", own_limits: set[str]) -> None:
-    """Let a workstation run one job per GPU. Only `onstart` knows whether jobs go to a cluster.
-
-    `own_limits` is the result of `limit_resources`.
-    """
-    is_local = workflow.executor_plugin.name == "local"
-    if is_local and GPU_JOBS in own_limits and (num_gpus := count_gpus()):
-        workflow.register_resource(GPU_JOBS, num_gpus)
-
-
-def start_run(workflow: "Workflow", study: Study) -> None:
+def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     """Lock the results folders before the first job, or stop if the run wouldn't be safe."""
     with one_line_errors():
         check_test_set_is_logged(workflow, study)
@@ -95,7 +69,6 @@ def start_run(workflow: "Workflow", study: Study) -> None:
         mark_run()
     save_code_summaries()
     end_on_sigterm()
-    warn_of_unset_resources(workflow, study)
 
 
 def finish_run(study: Study) -> list[str]:
@@ -127,7 +100,7 @@ def _prepend_to(variable: str, folder: Path) -> None:
     os.environ[variable] = os.pathsep.join([str(folder), *others])
 
 
-def check_test_set_is_logged(workflow: "Workflow", study: Study) -> None:
+def check_test_set_is_logged(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     """Check that an access to the test set would be logged.
 
     Raises:
@@ -141,18 +114,6 @@ def check_test_set_is_logged(workflow: "Workflow", study: Study) -> None:
             "a shared disk for runs that use the test set",
             "train the models here, then open the test set in a run without the profile",
         )
-
-
-def warn_of_unset_resources(workflow: "Workflow", study: Study) -> None:
-    """Warn if resources such as GPUs are set for train_model, but not for an included study's."""
-    rules = workflow.resource_settings.overwrite_resources
-    for prefix in study.included_studies():
-        if "train_model" in rules and f"{prefix}train_model" not in rules:
-            LOG.warning(
-                "warning: the resources of train_model don't apply to %strain_model; "
-                "set them under that name too.",
-                prefix,
-            )
 
 
 def _remove_leftover_images(study: Study) -> None:

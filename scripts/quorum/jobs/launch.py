@@ -61,6 +61,8 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     study = call.load_study()
 
     warnings = Warnings()
+    if profile := call.load_profile():
+        warnings.show(profile.unset_rule_warnings(study.included_studies()))
     _look_ahead(call, warnings)
     results = call.folder / study.config.results
     exit_status = _run_snakemake(call, results, warnings)

@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 CODE_LABEL = "code_digest="
 """The start of each param that stands for code. It shows in Snakemake's reason for a rerun."""
 
+# As in profiles/default/config.yaml.
+_WHOLE_RESOURCE = 1000
+
 
 def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "ResourceList"], str]:
     """Return a param with the path of a rule's script, in Quorum's folder or in an extension's.
@@ -160,6 +163,11 @@ def hardware_flags(wildcards: "Wildcards", resources: "ResourceList") -> str:
 def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
     """Return a job's memory or time, which grows by `amount` each time that it is retried."""
     return lambda wildcards, attempt: amount * attempt
+
+
+def share_among(num_jobs: int) -> int:
+    """Return a job's share of a resource that so many jobs may use at once; 0 sets no limit."""
+    return _WHOLE_RESOURCE // num_jobs if num_jobs else 0
 
 
 def _gpus_per_node(resources: "ResourceList") -> int:

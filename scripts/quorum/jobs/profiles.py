@@ -1,5 +1,6 @@
 """Read a Snakemake profile: what a site has set for its cluster."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TypeAlias
@@ -13,6 +14,7 @@ from quorum.core.yaml_files import Block, load_yaml
 ResourceValues: TypeAlias = dict[str, int | str]
 """Values by the resource's name. A text may be an expression that Snakemake evaluates."""
 
+DEFAULT_PROFILE = PROJECT / "profiles" / "default"
 SLURM_PROFILE = PROJECT / "workflow" / "profiles" / "slurm"
 
 _FILE_NAMES = ("profile.yaml", "config.yaml")
@@ -76,6 +78,16 @@ class Profile:
             name, value = _parse_assignment(assignment)
             by_rule.setdefault(rule, dict(defaults))[name] = value
         return by_rule
+
+    def unset_rule_warnings(self, prefixes: Iterable[str]) -> list[str]:
+        """Return a warning for each included study that lacks the resources of train_model."""
+        rules = self.resources()
+        return [
+            f"warning: the resources of train_model don't apply to {prefix}train_model; "
+            f"set them under that name too, in {self.path}."
+            for prefix in prefixes
+            if "train_model" in rules and f"{prefix}train_model" not in rules
+        ]
 
 
 def _assignment(name: str, value: object) -> str:

@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core import advice
@@ -13,22 +13,15 @@ from quorum.jobs.study import Study
 
 _NEW_CODE = "will be repeated, because their code has changed"
 _FOLLOWING = "may be repeated, because steps before them run"
-# Phrases of Snakemake's reasons; the first that matches counts. Any other reason is quoted.
-_CAUSE_BY_PHRASE = {
-    CODE_LABEL: _NEW_CODE,
-    "Code has changed": _NEW_CODE,
-    "Params have changed": "will be repeated, because their settings or your files have changed",
-    "updated by another job": _FOLLOWING,
-    "Missing output": "will be repeated, because an output is needed that is no longer there",
-}
 
 
-def repeat_lines(planned: Iterable[JobStarted], folder: Path) -> list[str]:
+def repeat_lines(planned: Sequence[JobStarted], folder: Path) -> list[str]:
     """Return a line for each reason why jobs run again that have outputs in `folder` already."""
     rules_by_cause: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    planned_outputs = {output for job in planned for output in job.outputs}
     for job in planned:
         if any((folder / output).exists() for output in job.outputs):
-            rules_by_cause[_cause_of(job)][job.rule] += 1
+            rules_by_cause[_cause_of(job, planned_outputs)][job.rule] += 1
     lines = []
     for cause in sorted(rules_by_cause, key=lambda cause: cause == _FOLLOWING):
         counts = rules_by_cause[cause].items()
@@ -60,8 +53,10 @@ def outdated_sample_lines(study: Study, folder: Path) -> list[str]:
     return []
 
 
-def _cause_of(job: JobStarted) -> str:
-    for phrase, cause in _CAUSE_BY_PHRASE.items():
-        if phrase in job.reason:
-            return cause
+def _cause_of(job: JobStarted, planned_outputs: set[str]) -> str:
+    if CODE_LABEL in job.reason:
+        return _NEW_CODE
+    if planned_outputs.intersection(job.inputs):
+        return _FOLLOWING
+    # Snakemake's own words, without the list of files or values.
     return f"will be repeated ({job.reason.partition(':')[0].lower()})"

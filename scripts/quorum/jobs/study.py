@@ -167,19 +167,6 @@ class Study:
             "correct it, or run the study that trains them first",
         )
 
-    def download_limits(self) -> dict[str, int]:
-        """Return how much a run has of the resources `downloads` and `images`.
-
-        All included studies share them, so the strictest counts.
-        """
-        limits = [
-            each.config.source.concurrent_shards
-            for each in self.with_needed_studies()
-            if each.config.source.series_rule == "download_images"
-            or each.config.list_scans.is_public
-        ]
-        return {"downloads": min(limits), "images": min(limits)} if limits else {}
-
     @property
     def shards_on_disk(self) -> int:
         """How many shards' images may be on the disk at a time: all, unless they are streamed."""
@@ -355,13 +342,17 @@ def _read_other_study(path: str) -> Block:
 
 
 def _shared_mirror(ours: SourceConfig, theirs: SourceConfig) -> Block:
-    """Return our `endpoint` and `index`, as far as they are set, if they serve another source."""
+    """Return our settings for downloads, as far as they are set, if they serve another source."""
     # Their `endpoint` is another kind of server than a bucket of the Imaging Data Commons.
     if any(source.kind == "tcia" or source.download_url for source in (ours, theirs)):
         return {}
     if theirs.series_rule != "download_images":
         return {}
-    mirror = {"endpoint": ours.endpoint, "index": ours.index}
+    mirror = {
+        "endpoint": ours.endpoint,
+        "index": ours.index,
+        "concurrent_shards": ours.concurrent_shards,
+    }
     return {key: value for key, value in mirror.items() if value}
 
 

@@ -40,7 +40,7 @@ from quorum.training.task import AnyTask
 from quorum.training.trial_steps import find_batch_size
 
 _USE_LESS_MEMORY = (
-    "if other jobs share that memory, run fewer at once (--resources gpu_jobs=1); otherwise, "
+    "if other jobs share that memory, run fewer at once (--resources gpu_share=1); otherwise, "
     "reduce train_model.batch_size and increase accumulate_batches accordingly; the same command "
     "with --find-batch-size True finds a size that fits"
 )

@@ -27,7 +27,7 @@ rule search_skips:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(240),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("search_skips", Path(workflow.snakefile).parent),
         code=module_code("quorum_architecture_search.steps.search_skips"),

@@ -22,7 +22,7 @@ rule infer_membership:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(60),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("infer_membership", Path(workflow.snakefile).parent),
         code=module_code("quorum_federated.steps.infer_membership"),

@@ -21,7 +21,7 @@ rule generate_nodules:
         mem_mb=per_attempt(3000),
         runtime=per_attempt(60),
         gpu=0,
-        gpu_jobs=1,
+        gpu_share=GPU_SHARE,
     params:
         script=script("generate_nodules", Path(workflow.snakefile).parent),
         code=module_code("quorum_generation.steps.generate_nodules"),

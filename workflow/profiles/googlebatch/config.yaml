@@ -10,6 +10,11 @@ executor: googlebatch
 # Maximum number of parallel jobs.
 jobs: 100
 
+# These limits enforce source.concurrent_shards; see profiles/default/config.yaml.
+resources:
+  download_share: 1000
+  image_share: 1000
+
 # The machines share no disk with this one, so inputs and outputs go through a bucket.
 default-storage-provider: gcs
 

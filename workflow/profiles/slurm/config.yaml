@@ -117,6 +117,11 @@ executor: slurm
 # Maximum number of queued and running jobs.
 jobs: 100
 
+# These limits enforce source.concurrent_shards; see profiles/default/config.yaml.
+resources:
+  download_share: 1000
+  image_share: 1000
+
 # Cores of the head node for the small rules and the downloads.
 local-cores: 2
 
