@@ -175,7 +175,7 @@ def test_the_rows_that_match_a_search_can_be_saved_as_csv(gallery):
 def test_layers_switch_contours_on_and_off(gallery):
     contour = gallery.locator(".sample path.reader2").first
     assert contour.evaluate(DISPLAY) == "inline"
-    gallery.locator("fieldset input[data-layer='reader2']").uncheck()
+    gallery.locator("fieldset input[data-layer='by2']").uncheck()
     assert contour.evaluate(DISPLAY) == "none"
     # The phantom's true surface and the other experiments are hidden by default.
     latent = gallery.locator(".sample path.latent").first
@@ -262,12 +262,12 @@ def test_an_address_with_a_stray_percent_sign_is_searched_as_it_is(browser, repo
 def test_the_legends_of_the_dialog_and_the_page_agree(gallery):
     gallery.locator("#table-samples [data-nodule]").first.click()
     gallery.wait_for_selector("dialog[open] .card")
-    box = gallery.locator("dialog input[data-layer='reader1']")
+    box = gallery.locator("dialog input[data-layer='by1']")
     assert box.is_checked()
     box.uncheck()
     contour = gallery.locator("dialog path.reader1").first
     assert contour.evaluate(DISPLAY) == "none"
-    assert not gallery.locator("fieldset input[data-layer='reader1']").is_checked()
+    assert not gallery.locator("fieldset input[data-layer='by1']").is_checked()
 
 
 @pytest.mark.slow

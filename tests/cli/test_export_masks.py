@@ -335,7 +335,7 @@ def test_real_nifti_masks_match_the_cubes_masks(real, tmp_path):
 
 def test_nifti_of_uneven_slices_is_refused_unless_it_is_on_the_cubes_grid(phantom, tmp_path):
     out = tmp_path / "out"
-    with pytest.raises(InputError, match=r"lie 2.000 to 6.000 mm apart.*pass --grid cube"):
+    with pytest.raises(InputError, match=r"are 2.000 to 6.000 mm apart.*pass --grid cube"):
         export(phantom.results, out, nodules=[UNEVEN])
     assert not out.exists()
 

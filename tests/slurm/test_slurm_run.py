@@ -4,6 +4,11 @@ import h5py
 import numpy as np
 import pandas as pd
 import pytest
+from PIL import Image
+from slurm_runs import fresh_project, submit
+from workflow_copy import failed_logs
+
+from quorum import compare
 
 pytestmark = pytest.mark.slow
 # Wall times and memory differ between runs.
@@ -57,3 +62,24 @@ def test_the_shards_and_predictions_equal_those_of_the_local_run(slurm_run, tiny
             assert sorted(on_slurm) == sorted(local)
             for dataset in on_slurm:
                 np.testing.assert_array_equal(on_slurm[dataset][()], local[dataset][()], f"{name}")
+
+
+def test_a_comparison_in_shards_gives_the_tables_of_the_command(cluster, tmp_path):
+    project = fresh_project(tmp_path / "project")
+    distances = np.hypot(*np.ogrid[-24:24, -24:24])
+    for reader, radius in {"masks_ann": 8, "masks_bob": 9}.items():
+        (project / "discs" / reader).mkdir(parents=True)
+        for case in range(12):
+            Image.fromarray(distances < radius + case).save(project / f"discs/{reader}/p{case}.png")
+    (project / "config/tiny.yaml").write_text("list_masks: {folder: discs, num_shards: 2}")
+    run = submit(project)
+    assert run.returncode == 0, run.stdout[-6000:] + failed_logs(project)
+    assert run.stdout.count("has been submitted with SLURM jobid") == 4
+
+    compare(project / "discs", tmp_path / "local")
+    on_slurm = project / "results/write_comparison"
+    for name in ("pairs.csv", "readers.csv", "structures.csv"):
+        pd.testing.assert_frame_equal(
+            pd.read_csv(on_slurm / name), pd.read_csv(tmp_path / "local" / name)
+        )
+    assert len(list(on_slurm.glob("consensus/majority/*.png"))) == 12

@@ -16,6 +16,7 @@ from quorum import compare
 
 pytestmark = pytest.mark.slow
 
+TEN_READERS = ("ann", "bob", "cem", "dan", "eve", "fay", "gus", "hal", "ida", "jon")
 VOLUMES_ML = {"AB": 80.2, "DR": 69.8, "JB": 69.5, "LB": 79.3, "RW": 103.9}
 
 
@@ -80,22 +81,24 @@ def add_second_lesion(rtstruct, roi):
     rtstruct.ROIContourSequence.append(drawing)
 
 
-def test_training_on_three_readers_has_staple_their_page_the_test_and_exported_masks(project):
+def test_training_on_ten_readers_has_staple_their_page_the_test_and_exported_masks(project):
     generator = np.random.default_rng(0)
     distances = np.hypot(*np.ogrid[-20:28, -36:28])
     (project / "discs").mkdir()
-    for case in range(6):
-        image = 120 * (distances < 9 + case) + generator.integers(0, 90, distances.shape)
+    for case in range(12):
+        image = 120 * (distances < 9 + case / 2) + generator.integers(0, 90, distances.shape)
         Image.fromarray(image.astype(np.uint8)).save(project / f"discs/p{case}.png")
-        for name, radius in {"ann": 8, "bob": 9, "eve": 12}.items():
-            Image.fromarray(distances < radius + case).save(project / f"discs/p{case}_{name}.png")
+        for name, radius in zip(TEN_READERS, np.linspace(8, 12, 10), strict=True):
+            Image.fromarray(distances < radius + case / 2).save(
+                project / f"discs/p{case}_{name}.png"
+            )
     settings = ["consensus=staple", "train_model={target: staple, max_steps: 40}", "run_folds=[0]"]
     run = quorum(project, "train", "--data", "discs", "--config", *settings)
     assert run.returncode == 0, run.stdout + failed_logs(project)
 
     (page,) = project.glob("results/**/write_report/readers.html")
     results = page.parents[1]
-    assert "ann and eve" in page.read_text(encoding="utf-8")
+    assert "ann and jon" in page.read_text(encoding="utf-8")
     test = pd.read_csv(results / "compare_with_readers/fifth_reader.csv").tail(3)
     assert test["endpoint"].tolist() == ["others", "readers", "volume"]
 

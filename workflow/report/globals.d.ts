@@ -6,7 +6,7 @@ type Zyx = number[];
 
 /** One array of a cube, from quorum.report.viewer. */
 interface CubeLayer {
-  kind: "image" | "readers" | "consensus" | "latent" | "model" | "probability" | "map";
+  kind: "image" | "union" | "reader" | "consensus" | "latent" | "model" | "probability" | "map";
   label: string;
   dtype: "uint8" | "int16";
   /** The voxels: bytes shuffled as in HDF5, deflated, in base64. */
@@ -24,7 +24,6 @@ interface Cube {
   origin_lps_mm: number[];
   /** 3 x 3, row by row. Its columns are the unit vectors of x, y and z in LPS. */
   direction: number[];
-  readers: [bit: number, name: string][];
   tag: string;
   /** The integer that stands for 1 in probabilities and heat maps. */
   levels: number;

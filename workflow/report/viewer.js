@@ -255,11 +255,11 @@ function upsampledGrid(region) {
  * Return the part of a cube to draw, with its upsampling factor: the box around the readers' masks
  * plus a margin, or the whole cube.
  * @param {Cube} cube
- * @param {Voxels} readerBits
+ * @param {Voxels} union
  * @param {boolean} showsWholeCube
  * @returns {Region}
  */
-function chooseRegion(cube, readerBits, showsWholeCube) {
+function chooseRegion(cube, union, showsWholeCube) {
   /** @type {Grid} */
   const grid = {
     shape: cube.shape,
@@ -268,8 +268,8 @@ function chooseRegion(cube, readerBits, showsWholeCube) {
     direction: cube.direction,
   };
   const maskedOffsets = [];
-  for (let offset = 0; offset < readerBits.length; offset++) {
-    if (readerBits[offset]) maskedOffsets.push(offset);
+  for (let offset = 0; offset < union.length; offset++) {
+    if (union[offset]) maskedOffsets.push(offset);
   }
   const wholeCube = { start: [0, 0, 0], stop: cube.shape };
   const box = showsWholeCube ? wholeCube : (boundingBox(maskedOffsets, cube.shape) ?? wholeCube);
@@ -413,8 +413,8 @@ async function buildScene(cube, showsWholeCube) {
   const layers = await Promise.all(cube.layers.map(decodeLayer));
   /** @param {CubeLayer["kind"]} kind */
   const layersOf = (kind) => layers.filter((layer) => layer.kind === kind);
-  const readerBits = layersOf("readers")[0].voxels;
-  const region = chooseRegion(cube, readerBits, showsWholeCube);
+  const union = layersOf("union")[0].voxels;
+  const region = chooseRegion(cube, union, showsWholeCube);
   /** @param {Voxels} voxels */
   const crop = (voxels) => cropToRegion(voxels, cube.shape, region);
 
@@ -424,9 +424,8 @@ async function buildScene(cube, showsWholeCube) {
   const addContour = (label, className, mask, isShown) => {
     contours.push({ label, className, surface: surfaceOf(crop(mask), region), isShown });
   };
-  for (const [bit, name] of cube.readers) {
-    const mask = readerBits.map((bits) => (bits >> bit) & 1);
-    addContour(name, `reader${bit + 1}`, mask, true);
+  for (const { label, voxels, tone = "" } of layersOf("reader")) {
+    addContour(label, tone, voxels, true);
   }
   addContour("consensus", "consensus", layersOf("consensus")[0].voxels, true);
   for (const { label, voxels } of layersOf("latent")) addContour(label, "latent", voxels, false);

@@ -1,7 +1,7 @@
-"""Consensus masks of several readers, from a uint8 array whose bit k is reader k + 1."""
+"""Consensus masks of several readers, from an array whose bit k is reader k + 1."""
 
 import math
-from typing import SupportsInt
+from typing import NamedTuple, SupportsInt
 
 import numpy as np
 from numpy.typing import NDArray
@@ -52,7 +52,7 @@ def reader_indices(reader_bits: SupportsInt) -> list[int]:
 
 def count_readers(readers: ReaderBits) -> NDArray[np.uint8]:
     """Return how many readers segmented each voxel."""
-    counts: NDArray[np.uint8] = np.bitwise_count(np.asarray(readers, dtype=np.uint8))
+    counts: NDArray[np.uint8] = np.bitwise_count(readers)
     return counts
 
 
@@ -143,7 +143,7 @@ def leave_one_out_mask(readers: ReaderBits, num_readers: int, left_out: int) -> 
 
     `left_out` counts from 0. `num_readers` includes that reader, and must be at least 2.
     """
-    other_readers = np.asarray(readers, dtype=np.uint8) & ~np.uint8(1 << left_out)
+    other_readers = readers & ~readers.dtype.type(1 << left_out)
     return level_mask(other_readers, num_readers - 1, MAJORITY_LEVEL)
 
 
@@ -164,25 +164,40 @@ def staple_probability(readers: ReaderBits, num_readers: int) -> NDArray[np.floa
     return estimate_staple(masks)
 
 
-def staple_table(readers: ReaderBits, drawn_by: int, coverage: Array) -> NDArray[np.float32]:
-    """Return STAPLE's probability for each of the 256 values that `readers` can have.
+def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
+    """Return the distinct values of `readers`, ascending from 0, and how many voxels have each."""
+    # Most voxels are background, which needs no sorting.
+    patterns, counts = np.unique(readers[readers != 0], return_counts=True)
+    return np.insert(patterns, 0, 0), np.insert(counts, 0, readers.size - counts.sum())
 
-    Indexing it with any crop of `readers` gives the estimate from the whole image, in the same box
-    as in `quorum compare`. Where nobody drew, it is 0.
+
+class StapleTable(NamedTuple):
+    """STAPLE's probability for each of an image's patterns of readers, which are ascending."""
+
+    patterns: IntArray
+    probabilities: FloatArray
+
+    def look_up(self, readers: ReaderBits) -> FloatArray:
+        """Return the probability of each voxel in any crop of that image."""
+        return self.probabilities[np.searchsorted(self.patterns, readers)]
+
+
+def staple_table(readers: ReaderBits, drawn_by: int, coverage: Array) -> StapleTable:
+    """Estimate STAPLE in the same box as `quorum compare` does. Where nobody drew, it is 0.
 
     Args:
         readers: The readers' masks of one structure, (z, y, x).
         drawn_by: The bits of those who annotated it, even with an empty mask.
         coverage: The voxels that count, (z, y, x).
     """
-    patterns = np.arange(256).astype(np.uint8)
-    # An augmentation can make a pattern that the image lacks.
-    table = share_of_readers((patterns & drawn_by).astype(np.uint8), max(drawn_by.bit_count(), 1))
     box = tight_box(readers, margin=PADDING_VOX)
-    counts = np.bincount(readers[box][coverage[box] > 0], minlength=len(patterns))
-    if counts[1:].any():
-        seen = np.flatnonzero(counts)
+    patterns, _ = count_patterns(readers[box])
+    # A pattern that only uncovered voxels have keeps this share.
+    probabilities = share_of_readers(patterns, max(drawn_by.bit_count(), 1))
+    covered, counts = count_patterns(readers[box][coverage[box] > 0])
+    if covered.any():
+        seen = covered[counts > 0]
         votes = (seen[:, None] >> np.array(reader_indices(drawn_by)) & 1) > 0
-        table[seen] = staple_of_patterns(votes, counts[seen])
-        table[0] = 0
-    return table
+        probabilities[np.isin(patterns, seen)] = staple_of_patterns(votes, counts[counts > 0])
+        probabilities[0] = 0
+    return StapleTable(patterns, probabilities)

@@ -15,12 +15,13 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_tables, write_table
-from quorum.export.case_masks import export_cases
+from quorum.export.case_masks import export_cases, export_stored, has_own_files, require_even_slices
 from quorum.export.results_folder import ResultsFolder
 from quorum.export.run_masks import RunMasks
 from quorum.images.exported_masks import NoduleMasks
 from quorum.images.image_files import write_volume
 from quorum.prediction.prediction_files import Predictions
+from quorum.samples.description import read_description
 from quorum.samples.shards import open_shards
 
 Format: TypeAlias = Literal["nifti", "dicom"]
@@ -29,8 +30,6 @@ Grid: TypeAlias = Literal["series", "cube"]
 _TABLE_NAME = "masks.csv"
 # In the order of `RunMasks.subjects`.
 _MASK_NAMES = ("consensus", "prediction")
-# ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
-_MAX_UNEVENNESS_MM = 0.01
 
 
 @step
@@ -50,7 +49,8 @@ def export_masks(
     """Export the readers' and a model's masks as NIfTI, or as DICOM SEG with measurements (SR).
 
     A study of your own images gets the folders `prediction` and `consensus`, on the grid, in the
-    format and with the labels of your masks. The rest of this text is about nodules.
+    format and with the labels of your masks. A downloaded collection gets them in `format`, made
+    from its samples, since its files may be deleted. The rest of this text is about nodules.
 
     Masks are resampled from the cube's grid to the series', preserving their volume. The images may
     be gone: DICOM files take geometry and patient data from the headers that check_images kept.
@@ -76,7 +76,7 @@ def export_masks(
         nodules: Ids of nodules or patients; by default, all.
         consensus: How the readers' masks are combined.
         format: The files' format.
-        grid: For NIfTI, the grid of the source series, or that of the nodule's cube.
+        grid: For NIfTI, the grid of the source series, or that of the sample.
 
     Raises:
         InputError: If the run doesn't exist, DICOM is wanted for images that weren't DICOM, or
@@ -90,12 +90,13 @@ def export_masks(
     run = RunMasks(
         predictions, open_shards(results_folder.shards("make_samples", ".h5")), consensus
     )
-    if run.cubes.is_whole:
+    listing = results / "list_samples"
+    if run.cubes.is_whole and has_own_files(read_description(listing / "description.json").source):
         if (format, grid) != ("nifti", "series"):
             what = "whole images are exported on the grid and in the format of their masks"
             raise InputError(what, "neither --format nor --grid", "omit them")
         with atomic_folder(out_folder) as folder:
-            export_cases(run, run.select(nodules), consensus, results / "list_samples", folder)
+            export_cases(run, run.select(nodules), consensus, listing, folder)
         return
     slices = None
     if (results / "check_images").is_dir():
@@ -109,6 +110,14 @@ def export_masks(
     headers = None
     if format == "dicom":
         headers = read_tables(results_folder.shards("check_images", ".headers.parquet"), "headers")
+
+    if run.cubes.is_whole:
+        if (format, grid) == ("nifti", "cube"):
+            slices = None
+        with atomic_folder(out_folder) as folder:
+            for sample_id in progress(run.select(nodules), "images"):
+                export_stored(run, sample_id, consensus, folder, slices=slices, headers=headers)
+        return
 
     ids_by_series = defaultdict(list)
     for sample_id in run.select(nodules):
@@ -176,14 +185,7 @@ def _series_volumes(nodule: NoduleMasks) -> dict[str, Array]:
         InputError: If the slices are unevenly spaced, which NIfTI can't express.
     """
     geometry = nodule.scan.geometry
-    steps_mm = np.diff(geometry.axes[0].centers_mm)
-    if len(steps_mm) and np.ptp(steps_mm) > _MAX_UNEVENNESS_MM:
-        raise InputError(
-            f"the slices of the nodule {nodule.name} lie {steps_mm.min():.3f} to "
-            f"{steps_mm.max():.3f} mm apart",
-            "evenly spaced slices, which NIfTI needs",
-            "pass --grid cube or --format dicom",
-        )
+    require_even_slices(nodule.name, geometry)
     return {
         name: paste(mask.astype(np.uint8), nodule.start, geometry.shape)
         for name, mask in zip(_MASK_NAMES, nodule.masks, strict=True)

@@ -12,8 +12,20 @@ FloatArray: TypeAlias = NDArray[np.floating[Any]]
 IntArray: TypeAlias = NDArray[np.integer[Any]]
 BoolArray: TypeAlias = NDArray[np.bool_]
 
-ReaderBits: TypeAlias = NDArray[np.uint8]
-"""The masks of up to eight readers in one array: bit k is set where reader k + 1 drew."""
+ReaderBits: TypeAlias = IntArray
+"""All readers' masks in one array of `reader_dtype`: bit k is set where reader k + 1 drew."""
+
+MAX_NAMED_READERS = 63
+"""The bits of an int64, without its sign."""
+
+
+def reader_dtype(num_readers: int) -> np.dtype[np.integer[Any]]:
+    """Return the smallest type with a bit for each of up to `MAX_NAMED_READERS` readers."""
+    # PyTorch can't shift unsigned integers of more than 8 bits.
+    for dtype in (np.uint8, np.int16, np.int32):
+        if num_readers <= np.iinfo(dtype).max.bit_length():
+            return np.dtype(dtype)
+    return np.dtype(np.int64)
 
 
 def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray) -> Array:

@@ -1,34 +1,47 @@
-"""Export a run's masks of a user's images: on their own grids, in the format of their masks."""
+"""Export a run's masks of whole images, on the images' own grids."""
 
+import itertools
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 
 from quorum.agreement.consensus import drawn_consensus, share_of_readers, staple_table
 from quorum.config.types import Consensus
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.logs import progress
 from quorum.datasets.folder import CaseSource
 from quorum.datasets.folder.samples import pack_readers
 from quorum.export.run_masks import RunMasks
+from quorum.images.dicom_sources import series_headers
 from quorum.images.folder.cases import Case
 from quorum.images.folder.grids import from_canonical
 from quorum.images.folder.reading import CaseMasks, read_masks
 from quorum.images.folder.writing import MaskWriter, NewMask
-from quorum.images.geometry import tight_box
-from quorum.images.legend import Structure
+from quorum.images.geometry import Geometry, tight_box
+from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import resample_all
+from quorum.images.series_masks import scan_around
 from quorum.images.whole_series import axial_geometry
 from quorum.samples.description import read_description
 from quorum.samples.listing import read_listing
+from quorum.samples.source import SourceConfig
+
+# ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
+_MAX_UNEVENNESS_MM = 0.01
+
+
+def has_own_files(source: SourceConfig) -> bool:
+    """Return whether a data set's masks are files on this machine, as `export_cases` needs."""
+    return isinstance(source, CaseSource) and not source.downloaded_collection
 
 
 def export_cases(
     run: RunMasks, sample_ids: Sequence[str], consensus: Consensus, listing: Path, folder: Path
 ) -> None:
-    """Write the folders `prediction` and `consensus`, with the masks of some whole images.
+    """Write the folders `prediction` and `consensus`, in the format of the readers' files.
 
     Args:
         run: The predictions and their samples.
@@ -41,38 +54,112 @@ def export_cases(
         InputError: If the data set's files aren't on this machine any more.
     """
     source = read_description(listing / "description.json").source
-    if not isinstance(source, CaseSource) or source.downloaded_collection:
-        raise InputError(
-            f"the data set {source.kind} keeps no files to take grids and formats from",
-            "a study of images in a folder",
-            "apply the model to the images with `quorum predict`",
-        )
     listed = {sample.sample_id: sample for sample in read_listing(listing / "samples.parquet")}
     for sample_id in progress(sample_ids, "images"):
         case = listed[sample_id].recipe_as(Case)
         with reading(sample_id, "the files that the study used", "put them back", Dropped):
             masks = read_masks(case, source.root_folder or Path())
         writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
-        predicted = list(_predicted(run, sample_id, case, masks))
+        predicted = list(_predicted(run, sample_id, case.legend.structures, masks.geometry))
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)
         if agreed := list(_agreed(case, masks, consensus)):
             writer.write_masks(folder / "consensus", agreed, f"consensus {consensus}")
 
 
-def _predicted(run: RunMasks, sample_id: str, case: Case, masks: CaseMasks) -> Iterator[NewMask]:
+def export_stored(
+    run: RunMasks,
+    sample_id: str,
+    consensus: Consensus,
+    folder: Path,
+    *,
+    slices: pd.DataFrame | None,
+    headers: pd.DataFrame | None,
+) -> None:
+    """Write an image's prediction and consensus without its files, as of a streamed collection.
+
+    Args:
+        run: The predictions and their samples.
+        sample_id: Which to export.
+        consensus: How the readers' masks in the sample are combined.
+        folder: Gets the folders `prediction` and `consensus`.
+        slices: The table `series_slices`, for the series' grid; None for the sample's.
+        headers: The table `headers`, for DICOM SEG; None for NIfTI.
+
+    Raises:
+        InputError: If the sample isn't one of these series, or NIfTI can't hold its grid.
+    """
+    samples = run.cubes
+    index = run.index_of[sample_id]
+    stored_grid = samples.geometry(index)
+    if slices is None:
+        start = (np.array(samples.shape_vox) - samples.size_vox[index]) // 2
+        grid = stored_grid.continued(start, samples.size_vox[index])
+    elif sample_id in set(slices["series_uid"]):
+        grid = scan_around(slices[slices["series_uid"] == sample_id], stored_grid).geometry
+    else:
+        fix = "pass --format nifti --grid cube"
+        raise InputError(f"{sample_id} isn't one series", "a series' grid", fix)
+
+    structures = tuple(map(Structure, samples.structures))
+    references = zip(structures, samples.consensus(index, consensus), strict=True)
+    masks_by_name = {
+        "prediction": list(_predicted(run, sample_id, structures, grid)),
+        "consensus": [
+            _resampled(structure, mask, stored_grid, grid)
+            for structure, mask in itertools.compress(references, samples.drawn_by[index])
+        ],
+    }
+    methods = {"prediction": run.subjects[1].label, "consensus": run.subjects[0].label}
+    if headers is None:
+        require_even_slices(sample_id, grid)
+    for name, masks in masks_by_name.items():
+        writer = MaskWriter(
+            sample_id,
+            Legend(structures=structures),
+            grid,
+            ".nii.gz" if headers is None else "SEG",
+            headers=() if headers is None else series_headers(headers, sample_id),
+            is_model=name == "prediction",
+        )
+        if masks:
+            writer.write_masks(folder / name, masks, methods[name])
+
+
+def require_even_slices(name: str, geometry: Geometry) -> None:
+    """Raise an `InputError` if a series' slices are unevenly spaced, which NIfTI can't express."""
+    steps_mm = np.diff(geometry.axes[0].centers_mm)
+    if len(steps_mm) and np.ptp(steps_mm) > _MAX_UNEVENNESS_MM:
+        raise InputError(
+            f"the slices of {name} are {steps_mm.min():.3f} to {steps_mm.max():.3f} mm apart",
+            "evenly spaced slices, which NIfTI needs",
+            "pass --grid cube or --format dicom",
+        )
+
+
+def _predicted(
+    run: RunMasks, sample_id: str, structures: Sequence[Structure], grid: Geometry
+) -> Iterator[NewMask]:
     predictions = run.predictions
     stored_grid = run.cubes.geometry(run.index_of[sample_id])
-    upright = axial_geometry(masks.geometry).canonical()
-    for number, structure in enumerate(case.legend.structures):
+    for number, structure in enumerate(structures):
         # Of large images, only the masks are stored.
         if "probability" in predictions.arrays:
             stored = predictions.probability(sample_id, number)
-            threshold = predictions.thresholds[number]
+            yield _resampled(structure, stored, stored_grid, grid, predictions.thresholds[number])
         else:
-            stored = predictions.masks(sample_id, number).astype(np.float32)
-            threshold = 0.5
-        (values,) = from_canonical(resample_all(stored[None], stored_grid, upright), masks.geometry)
-        yield _cropped(structure, values >= threshold, values)
+            yield _resampled(structure, predictions.masks(sample_id, number), stored_grid, grid)
+
+
+def _resampled(
+    structure: Structure,
+    stored: Array,
+    stored_grid: Geometry,
+    grid: Geometry,
+    threshold: float = 0.5,
+) -> NewMask:
+    upright = axial_geometry(grid).canonical()
+    (values,) = from_canonical(resample_all(stored[None], stored_grid, upright), grid)
+    return _cropped(structure, values >= threshold, values)
 
 
 def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewMask]:
@@ -82,9 +169,9 @@ def _agreed(case: Case, masks: CaseMasks, consensus: Consensus) -> Iterator[NewM
         drawn_by = sum(1 << legend.readers.index(name) for name in masks.drawn[structure.name])
         if not drawn_by:
             continue
-        staple = (
-            staple_table(readers, drawn_by, coverage)[readers] if consensus == "staple" else None
-        )
+        staple = None
+        if consensus == "staple":
+            staple = staple_table(readers, drawn_by, coverage).look_up(readers)
         mask = drawn_consensus(readers, drawn_by, staple, consensus)
         yield _cropped(structure, mask, share_of_readers(readers, drawn_by.bit_count()))
 

@@ -17,6 +17,7 @@ from quorum.pages.pictures import (
 )
 from quorum.report.inputs import ReportInputs
 
+_NUM_READER_COLORS = 8
 TRUE_SURFACE = "phantom’s true surface"
 
 
@@ -52,6 +53,11 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     )
 
 
+def reader_color_class(reader: int) -> str:
+    """Return the class in contours.css of a reader, counted from 0. The colours repeat."""
+    return f"reader{reader % _NUM_READER_COLORS + 1}"
+
+
 def legend_layers(inputs: ReportInputs) -> list[Layer]:
     """Return the contours that `draw_sample` can show, in the order of the legend."""
     if not inputs.samples:
@@ -61,7 +67,7 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
     if num_readers > 1:
         for number in range(1, num_readers + 1):
             name = inputs.samples.legend.reader_name(number - 1)
-            layers.append(Layer(f"reader{number}", f"reader{number}", name))
+            layers.append(Layer(f"by{number}", reader_color_class(number - 1), name))
         layers.append(Layer("consensus", "consensus", f"consensus ({inputs.study.consensus})"))
     elif num_readers == 1:
         layers.append(Layer("consensus", "consensus", "reader"))
@@ -102,9 +108,8 @@ def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Co
         for reader in reader_indices(samples.reader_bits[index]):
             # Each reader has one bit of the array. A reader's masks of all structures are joined.
             path = contour_path(np.asarray((readers >> reader & 1).any(axis=0)), view)
-            contours.append(
-                Contour(f"reader{reader + 1}", samples.legend.reader_name(reader), path)
-            )
+            classes = f"{reader_color_class(reader)} by{reader + 1}"
+            contours.append(Contour(classes, samples.legend.reader_name(reader), path))
     # Only phantoms have the array `latent`: the true shape of their nodule.
     if "latent" in samples.arrays:
         path = contour_path(samples.array("latent", index), view)

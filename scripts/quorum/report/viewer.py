@@ -22,7 +22,7 @@ from quorum.core.files import sha256_file
 from quorum.report import NIIVUE_SHA256, NIIVUE_VERSION
 from quorum.report.environment import read_asset
 from quorum.report.inputs import ReportInputs
-from quorum.report.sample_pictures import TRUE_SURFACE
+from quorum.report.sample_pictures import TRUE_SURFACE, reader_color_class
 from quorum.report.section import File
 
 LEVELS = 250
@@ -93,10 +93,6 @@ def _cube_json(inputs: ReportInputs, sample_id: str) -> str:
         "spacing_mm": samples.spacing_zyx_mm,
         "origin_lps_mm": samples.origin_lps_mm[index].tolist(),
         "direction": samples.direction[index].ravel().tolist(),
-        "readers": [
-            (bit, samples.legend.reader_name(bit))
-            for bit in reader_indices(samples.reader_bits[index])
-        ],
         "tag": label_of(samples.data_kind).tag,
         "levels": LEVELS,
         "layers": [*_sample_layers(inputs, index), *_model_layers(inputs, sample_id)],
@@ -108,8 +104,12 @@ def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
     """Yield the viewer's volumes (z, y, x) of a sample, with the masks of all structures joined."""
     samples = inputs.require_samples()
     yield _layer("image", "image", samples.image(index)[0])
-    # Each reader is one bit of a voxel.
-    yield _layer("readers", "readers", np.bitwise_or.reduce(samples.readers(index), axis=0))
+    readers = np.bitwise_or.reduce(samples.readers(index), axis=0)
+    yield _layer("union", "any reader", readers > 0)
+    for reader in reader_indices(samples.reader_bits[index]):
+        mask = _layer("reader", samples.legend.reader_name(reader), (readers >> reader & 1) > 0)
+        mask["tone"] = reader_color_class(reader)
+        yield mask
     yield _layer("consensus", "consensus", np.logical_or.reduce(inputs.consensus_masks(index)))
     # Only simulated samples have `latent`: their true mask.
     if "latent" in samples.arrays:

@@ -1,6 +1,6 @@
 """How well the readers of a structure agree.
 
-A voxel's byte is one of 256 patterns of readers. So a mask is a set of patterns, and all volumes
+A voxel's value is a pattern of readers. So a mask is a set of patterns, and all volumes
 and overlaps follow from one histogram of the voxels.
 """
 
@@ -9,12 +9,8 @@ from itertools import combinations
 
 import numpy as np
 
-from quorum.agreement.consensus import reader_indices
+from quorum.agreement.consensus import count_patterns, reader_indices
 from quorum.core.arrays import BoolArray, IntArray, ReaderBits
-
-_PATTERNS = np.arange(256)
-# How many readers each pattern has.
-_VOTES = np.bitwise_count(_PATTERNS).astype(int)
 
 
 @dataclass(frozen=True)
@@ -41,13 +37,13 @@ def reader_agreement(readers: ReaderBits, reader_bits: int, voxel_mm3: float) ->
         reader_bits: Bit k is set if reader k + 1 looked at the image.
         voxel_mm3: A voxel's volume.
     """
-    histogram = np.bincount(np.ravel(readers), minlength=len(_PATTERNS))
-    # Each reader's mask, as the patterns that belong to it: bool (256,).
-    masks = [(_PATTERNS >> reader & 1) > 0 for reader in reader_indices(reader_bits)]
+    patterns, histogram = count_patterns(readers)
+    # Each reader's mask, as the patterns that belong to it: bool (patterns,).
+    masks = [(patterns >> reader & 1) > 0 for reader in reader_indices(reader_bits)]
 
     def volume_mm3(min_votes: float) -> float:
         """Return the volume that at least so many readers segmented, and at least one."""
-        has_enough_votes = max(min_votes, 1) <= _VOTES
+        has_enough_votes = max(min_votes, 1) <= np.bitwise_count(patterns)
         return float(histogram[has_enough_votes].sum() * voxel_mm3)
 
     return ReaderAgreement(
@@ -62,7 +58,7 @@ def reader_agreement(readers: ReaderBits, reader_bits: int, voxel_mm3: float) ->
 def _mean_dice_of_pairs(histogram: IntArray, masks: list[BoolArray]) -> float:
     """Return the mean `_dice` of all pairs of readers; nan without a pair.
 
-    `histogram` and each reader's entry of `masks` are (256,), as `_dice` takes them.
+    `histogram` and each reader's entry of `masks` are (patterns,), as `_dice` takes them.
     """
     if len(masks) < 2:
         return np.nan
@@ -72,14 +68,15 @@ def _mean_dice_of_pairs(histogram: IntArray, masks: list[BoolArray]) -> float:
 def _mean_dice_with_others(histogram: IntArray, masks: list[BoolArray]) -> float:
     """Return the mean `_dice` of each reader with the majority of the others; nan for one reader.
 
-    `histogram` and each of `masks` are (256,): one entry per pattern of readers, not per voxel.
+    `histogram` and each of `masks` are (patterns,).
     """
     num_others = len(masks) - 1
     if num_others < 1:
         return np.nan
+    votes = np.sum(masks, axis=0)
     dices = []
     for mask in masks:
-        votes_of_others = _VOTES - mask
+        votes_of_others = votes - mask
         # Half of the others are a majority, as in quorum.agreement.consensus.
         majority = 2 * votes_of_others >= num_others
         dices.append(_dice(histogram, mask, majority))
@@ -90,8 +87,8 @@ def _dice(histogram: IntArray, first: BoolArray, second: BoolArray) -> float:
     """Return the Dice of two masks; nan if both are empty.
 
     Args:
-        histogram: The number of voxels with each pattern of readers, (256,).
-        first: Which patterns belong to one mask, (256,).
+        histogram: The number of voxels with each pattern of readers, (patterns,).
+        first: Which patterns belong to one mask, (patterns,).
         second: Which belong to the other.
     """
     total = histogram[first].sum() + histogram[second].sum()

@@ -238,8 +238,8 @@ def _spacing_range(spacings_mm: FloatArray) -> str:
 
 def _resample_bits(readers: ReaderBits, native: Geometry, grid: Geometry) -> ReaderBits:
     """Return masks (structure, z, y, x) on another grid, with each reader resampled alone."""
-    resampled = np.zeros((len(readers), *grid.shape), np.uint8)
+    resampled = np.zeros((len(readers), *grid.shape), readers.dtype)
     for reader in reader_indices(np.bitwise_or.reduce(readers, axis=None)):
         share_inside = resample_all(readers >> reader & 1, native, grid)
-        resampled |= (share_inside >= _MIN_SHARE_INSIDE).astype(np.uint8) << reader
+        resampled |= (share_inside >= _MIN_SHARE_INSIDE).astype(readers.dtype) << reader
     return resampled

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from quorum.images.geometry import Geometry
 
 MAX_READERS = 8
-"""Each reader has one bit of a uint8."""
+"""Of a data set whose legend names no readers, such as LIDC-IDRI."""
 
 Covariate: TypeAlias = str | float | bool | None
 

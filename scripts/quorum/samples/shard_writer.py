@@ -12,7 +12,7 @@ import h5py
 import numpy as np
 from numpy.typing import ArrayLike, DTypeLike, NDArray
 
-from quorum.core.arrays import Array, ReaderBits
+from quorum.core.arrays import Array, ReaderBits, reader_dtype
 from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
 from quorum.core.provenance import current_provenance
@@ -68,6 +68,9 @@ class ShardWriter:
         self.structures = tuple(structures)
         self.fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
         self._label_names = set(self.fields) - {field.name for field in COMMON_FIELDS}
+        bits_dtype = reader_dtype(len(self.legend.readers)).name
+        for name in ("readers", "reader_bits"):
+            self.fields[name] = self.fields[name]._replace(dtype=bits_dtype)
         if len(structures) > 1:
             self.fields["drawn_by"] = self.fields["reader_bits"]._replace(
                 name="drawn_by", shape=(len(structures),), meaning="reader_bits of each structure"
@@ -148,8 +151,9 @@ class ShardWriter:
             raise _misfit(sample, f"an image of {sample.image.shape}", size_vox)
         if sample.data_kind not in DATA_KINDS:
             raise _misfit(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
-        if not 0 <= sample.num_readers <= MAX_READERS:
-            raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {MAX_READERS}")
+        max_readers = max(len(self.legend.readers), MAX_READERS)
+        if not 0 <= sample.num_readers <= max_readers:
+            raise _misfit(sample, f"{sample.num_readers} readers", f"0 to {max_readers}")
 
     def _stored_size(self, sample: Sample) -> tuple[int, ...]:
         """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""

@@ -20,7 +20,7 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 from pydantic import TypeAdapter
 
-from quorum.agreement.consensus import drawn_consensus, staple_table
+from quorum.agreement.consensus import StapleTable, drawn_consensus, staple_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import InputError, reading
@@ -96,7 +96,7 @@ class SampleSet:
             raise InputError("no shard was given", "at least one .h5 file", "pass the shards")
         self._open_shards: dict[str, _Datasets] = {}
         self._opened_by_pid: int | None = None
-        self._staple_tables: dict[int, FloatArray] = {}
+        self._staple_tables: dict[int, list[StapleTable]] = {}
         self.cache_bytes = 0
         self._cache: dict[tuple[str, int], Array] = {}
 
@@ -160,7 +160,7 @@ class SampleSet:
         return self.columns["num_readers"]
 
     @property
-    def reader_bits(self) -> NDArray[np.uint8]:
+    def reader_bits(self) -> ReaderBits:
         """Which readers segmented each sample: (n,), bit k for reader k + 1."""
         return self.columns["reader_bits"]
 
@@ -250,16 +250,15 @@ class SampleSet:
         # A nodule's is stored, because it may extend beyond its cube.
         if "staple" in self.arrays:
             return self.array("staple", index)
-        probability: FloatArray = self.staple_tables(index)[structure][readers]
-        return probability
+        return self.staple_tables(index)[structure].look_up(readers)
 
-    def staple_tables(self, index: int) -> FloatArray:
-        """Return the `staple_table` of each structure of a whole image: (structure, 256)."""
+    def staple_tables(self, index: int) -> list[StapleTable]:
+        """Return the `staple_table` of each structure of a whole image."""
         if index not in self._staple_tables:
             coverage = self.coverage(index)
             structures = zip(self.readers(index), self.drawn_by[index].tolist(), strict=True)
             tables = [staple_table(readers, bits, coverage) for readers, bits in structures]
-            self._staple_tables[index] = np.stack(tables)
+            self._staple_tables[index] = tables
         return self._staple_tables[index]
 
     def geometry(self, index: int) -> Geometry:

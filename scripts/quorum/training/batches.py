@@ -14,6 +14,7 @@ import torch
 from numpy.typing import ArrayLike
 from torch import Tensor
 
+from quorum.agreement.consensus import reader_indices
 from quorum.config.training import ElasticConfig, TrainingConfig
 from quorum.config.types import Spacing
 from quorum.core.arrays import IntArray
@@ -28,18 +29,6 @@ from quorum.training.augmentation_draws import (
 from quorum.training.store import Store
 
 AXES = ("z", "y", "x")
-
-_MAX_READERS = 8
-
-
-def _readers_in(bits: int) -> list[int]:
-    """Return the positions of the set bits, padded with 0: 0b101 gives [0, 2, 0, 0, 0, 0, 0, 0]."""
-    readers = [reader for reader in range(_MAX_READERS) if bits >> reader & 1]
-    return readers + [0] * (_MAX_READERS - len(readers))
-
-
-NTH_READER = np.array([_readers_in(bits) for bits in range(2**_MAX_READERS)])
-"""`NTH_READER[reader_bits, n]` is the n-th of the readers who drew a sample; all count from 0."""
 
 
 @unique
@@ -198,7 +187,8 @@ def random_draw(
     reader_bits = store.columns["reader_bits"].numpy()[rows]
     # For the target `random_reader`: one of the readers who drew each sample.
     nth = (rng.random(size) * num_readers).astype(np.int64)
-    reader = NTH_READER[reader_bits, nth]
+    choices = [reader_indices(bits) or [0] for bits in reader_bits]
+    reader = np.array([readers[n] for readers, n in zip(choices, nth, strict=True)])
 
     intensity = settings.intensity
     scale = rng.uniform(-1, 1, size).astype(np.float32) * np.float32(intensity.max_scale)

@@ -47,7 +47,8 @@ COMMON_COLUMNS = (
 """What every draw and crop needs. Not all samples have `drawn_by`, `position` and `clinical`."""
 
 STAPLE_TABLES = "staple_tables"
-"""A column that is computed on request; see `SampleSet.staple_tables`."""
+"""A column that is computed on request, for `look_up_staple`."""
+_STAPLE_PATTERNS = "staple_patterns"
 
 BYTES_PER_VOX = 7
 """What a voxel of a CT needs with all its masks, including those computed from them."""
@@ -256,6 +257,22 @@ def load_store(
     return MemoryStore(sample_ids, tensors, _read_columns(samples, indices, columns))
 
 
+def look_up_staple(store: Store, rows: Tensor, readers: Tensor) -> Tensor | None:
+    """Return STAPLE's probability in crops; None if the store lacks `STAPLE_TABLES`.
+
+    Args:
+        store: Whole images.
+        rows: Each crop's sample, (batch,).
+        readers: The crops' masks, (batch, structure, z, y, x), which is also the result's shape.
+    """
+    if STAPLE_TABLES not in store.columns:
+        return None
+    patterns = store.columns[_STAPLE_PATTERNS][rows].to(readers.device)
+    probabilities = store.columns[STAPLE_TABLES][rows].to(readers.device)
+    positions = torch.searchsorted(patterns, readers.flatten(2).long())
+    return probabilities.gather(2, positions).view(readers.shape)
+
+
 def store_digest(*stores: Store) -> str:
     """Return a SHA-256 of the samples' ids and columns; the column `sha256` covers their arrays."""
     digest = hashlib.sha256()
@@ -357,9 +374,8 @@ def _read_columns(
 ) -> dict[str, Tensor]:
     """Return the named columns and the common ones, each (sample, ..), for some samples."""
     if STAPLE_TABLES in names:
-        tables = np.array([samples.staple_tables(index) for index in indices])
         stored = _read_columns(samples, indices, [name for name in names if name != STAPLE_TABLES])
-        return stored | {STAPLE_TABLES: torch.from_numpy(tables)}
+        return stored | _staple_columns(samples, indices)
     if missing := set(names) - set(samples.columns):
         raise InputError(
             f"the samples have no {min(missing)}",
@@ -368,3 +384,19 @@ def _read_columns(
         )
     common = [name for name in COMMON_COLUMNS if name in samples.columns]
     return {name: torch.from_numpy(samples.columns[name][indices]) for name in [*common, *names]}
+
+
+def _staple_columns(samples: SampleSet, indices: list[int]) -> dict[str, Tensor]:
+    """Return the samples' `StapleTable`s, padded to the longest: (sample, structure, pattern)."""
+    tables = [table for index in indices for table in samples.staple_tables(index)]
+    length = max((len(table.patterns) for table in tables), default=0)
+    patterns = np.full((len(tables), length), np.iinfo(np.int64).max)
+    probabilities = np.zeros(patterns.shape, np.float32)
+    for row, table in enumerate(tables):
+        patterns[row, : len(table.patterns)] = table.patterns
+        probabilities[row, : len(table.patterns)] = table.probabilities
+    shape = (len(indices), len(samples.structures), length)
+    return {
+        _STAPLE_PATTERNS: torch.from_numpy(patterns.reshape(shape)),
+        STAPLE_TABLES: torch.from_numpy(probabilities.reshape(shape)),
+    }

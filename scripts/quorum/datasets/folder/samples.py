@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.core.arrays import Array, ReaderBits
+from quorum.core.arrays import MAX_NAMED_READERS, Array, ReaderBits, reader_dtype
 from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
@@ -17,7 +17,7 @@ from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
 from quorum.images.whole_series import axial_array, axial_geometry
 from quorum.samples.fields import BOXES, CT_IMAGE, TEXT, SampleField
-from quorum.samples.sample import MAX_READERS, ListedSample, Sample
+from quorum.samples.sample import ListedSample, Sample
 
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
@@ -30,10 +30,10 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         InputError: If there are more readers than a sample can have.
     """
     readers = description.readers
-    if len(readers) > MAX_READERS:
+    if len(readers) > MAX_NAMED_READERS:
         raise open_question(
             f"the masks are of {len(readers)} readers",
-            f"at most {MAX_READERS} to train on",
+            f"at most {MAX_NAMED_READERS} to train on",
             f"reader: '{'|'.join(readers[:2])}'",
         )
     copies = () if description.settings.joins_copies is False else description.copies
@@ -149,7 +149,8 @@ def image_sample(case: Case, image: CaseImage) -> Sample:
 
 def pack_readers(masks: CaseMasks, legend: Legend) -> ReaderBits:
     """Return the masks (structure, z, y, x) with a bit for each reader."""
-    readers = np.zeros((max(len(masks.drawn), 1), *masks.geometry.shape), np.uint8)
+    shape = (max(len(masks.drawn), 1), *masks.geometry.shape)
+    readers = np.zeros(shape, reader_dtype(len(legend.readers)))
     for bits, drawn in zip(readers, masks.drawn.values(), strict=False):
         for reader, mask in drawn.items():
             bits[mask.box] |= mask.inside.astype(readers.dtype) << legend.readers.index(reader)

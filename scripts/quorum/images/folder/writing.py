@@ -43,6 +43,7 @@ class MaskWriter:
         geometry: The case's grid.
         file_format: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`. JPEG becomes PNG.
         scan: For DICOM, the case's series.
+        headers: Instead of `scan`, the `series_headers` of a series whose files are deleted.
         is_model: Whether a model made the masks alone, which DICOM records.
     """
 
@@ -54,6 +55,7 @@ class MaskWriter:
         file_format: str,
         scan: Scan | None = None,
         *,
+        headers: Sequence[Dataset] = (),
         is_model: bool = False,
     ) -> None:
         self._is_model = is_model
@@ -62,7 +64,7 @@ class MaskWriter:
         self._background = legend.background[0]
         self._geometry = geometry
         self._format = ".png" if file_format in _LOSSY_SUFFIXES else file_format or ".nii.gz"
-        self._headers: list[Dataset] = []
+        self._headers = headers
         if scan and file_format in _DICOM_FORMATS:
             try:
                 self._headers = scan_headers(scan)

@@ -1,5 +1,6 @@
 """The named readers of whole images, pair by pair, with the charts of `quorum compare`."""
 
+import itertools
 import re
 from dataclasses import replace
 
@@ -48,7 +49,8 @@ class ReaderPairs(Section):
     def _draw(self, name: str, pairs: pd.DataFrame) -> list[Figure]:
         samples = self.inputs.require_samples()
         contour_colors = re.findall(r"--reader\d: (#\w+)", read_style("contours.css"))
-        colors = {samples.legend.reader_name(k): color for k, color in enumerate(contour_colors)}
+        names = map(samples.legend.reader_name, range(int(samples.reader_bits.max()).bit_length()))
+        colors = dict(zip(names, itertools.cycle(contour_colors)))
         masks = both_ways(pairs).drop_duplicates(["case", "reader_a"])
         volumes = masks["volume_a_mm3"]
         bias = volumes / volumes.groupby(masks["case"]).transform("mean") - 1

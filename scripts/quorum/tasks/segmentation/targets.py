@@ -1,6 +1,6 @@
 """Training targets from the masks of several readers, computed in batches on the device.
 
-In `readers`, uint8 (batch, z, y, x), bit k is set where reader k + 1 drew. In `present`, (batch,),
+In `readers`, (batch, z, y, x), bit k is set where reader k + 1 drew. In `present`, (batch,),
 bit k says whether that reader drew the structure at all.
 """
 
@@ -44,7 +44,7 @@ def make_targets(
 
     Args:
         target: Which to make; see `TrainingConfig.target`.
-        readers: One bit per reader who drew the voxel: uint8 (batch, z, y, x).
+        readers: One bit per reader who drew the voxel: (batch, z, y, x).
         present: One bit per reader whom the sample has: (batch,).
         drawn_reader: For `random_reader`, each sample's reader at this visit, from 0: (batch,).
         staple: For `staple`, its probability: (batch, z, y, x).
@@ -76,7 +76,7 @@ def majority_mask(readers: Tensor, present: Tensor) -> Tensor:
     """Return 1 where at least half of a sample's readers drew: float32 (batch, 1, z, y, x).
 
     Args:
-        readers: One bit per reader who drew the voxel: uint8 (batch, z, y, x).
+        readers: One bit per reader who drew the voxel: (batch, z, y, x).
         present: One bit per reader whom the sample has: (batch,).
     """
     num_readers = count_bits(present.to(readers.device)).clamp(min=1)[:, None, None, None]
@@ -88,18 +88,22 @@ def reader_mask(readers: Tensor, reader: Tensor) -> Tensor:
     """Return the mask of one reader of each sample: float32 (batch, 1, z, y, x).
 
     Args:
-        readers: One bit per reader who drew the voxel: uint8 (batch, z, y, x).
+        readers: One bit per reader who drew the voxel: (batch, z, y, x).
         reader: Which bit to take, from 0: (batch,).
     """
-    shifts = reader[:, None, None, None].to(readers.device, torch.uint8)
+    shifts = reader[:, None, None, None].to(readers.device, readers.dtype)
     return (torch.bitwise_right_shift(readers, shifts) & 1)[:, None].float()
 
 
 def count_bits(readers: Tensor) -> Tensor:
-    """Return the number of set bits in each byte: float32, of the same shape."""
+    """Return the number of set bits in each integer: float32, of the same shape."""
     # A lookup table, with the count for each value that a byte can have.
     counts = torch.tensor([float(byte.bit_count()) for byte in range(256)], device=readers.device)
-    return counts.index_select(0, readers.reshape(-1).int()).view(readers.shape)
+    values = readers.reshape(-1)
+    total = counts.index_select(0, (values & 255).int())
+    for shift in range(8, 8 * readers.element_size(), 8):
+        total += counts.index_select(0, (values >> shift & 255).int())
+    return total.view(readers.shape)
 
 
 def _per_reader_targets(readers: Tensor, present: Tensor, num_readers: int) -> Targets:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import torch
 from torch import Tensor
 
+from quorum.agreement.consensus import reader_indices
 from quorum.core.errors import InputError
 from quorum.networks import HasSegmentationLoss
 from quorum.samples.shards import SampleSet
@@ -19,11 +20,11 @@ from quorum.tasks.segmentation.calibration import (
 )
 from quorum.tasks.segmentation.loss import supervised_loss
 from quorum.tasks.segmentation.targets import make_targets, num_heads
-from quorum.training.batches import NTH_READER, BatchKey, Draw, Stream
+from quorum.training.batches import BatchKey, Draw, Stream
 from quorum.training.crops import crop_batch
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import STAPLE_TABLES, Store, Stores
+from quorum.training.store import STAPLE_TABLES, Store, Stores, look_up_staple
 from quorum.training.task import AnyTask, CalibrationT, Metrics, Monitor, Task
 
 if TYPE_CHECKING:
@@ -81,9 +82,8 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
         masks = crops.masks["readers"]
         drawn_by = store.drawn_by[draw.sample].to(masks.device).expand(masks.shape[:2])
         staples = [crops.masks.get("staple")] * masks.shape[1]
-        if STAPLE_TABLES in store.columns:
-            tables = store.columns[STAPLE_TABLES][draw.sample].to(masks.device)
-            staples = list(tables.gather(2, masks.flatten(2).long()).view(masks.shape).unbind(1))
+        if (probabilities := look_up_staple(store, draw.sample, masks)) is not None:
+            staples = list(probabilities.unbind(1))
         structures = [
             make_targets(
                 self.settings.target,
@@ -148,7 +148,7 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
             sample = ground_glass[key.global_number % len(ground_glass)]
             draw.sample[0] = sample
             # The new sample may lack the reader who was drawn, so take its first reader.
-            draw.reader[0] = NTH_READER[int(store.columns["reader_bits"][sample]), 0]
+            draw.reader[0] = reader_indices(store.columns["reader_bits"][sample])[0]
         return draw
 
     def validate(self, predict: Predict, store: Store) -> Metrics:

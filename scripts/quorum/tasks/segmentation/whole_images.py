@@ -22,7 +22,7 @@ from quorum.training.batches import Draw, plain_draw
 from quorum.training.crops import EVALUATION_BATCH_SIZE, crop_batch, read_crops
 from quorum.training.precision import Predict
 from quorum.training.run_spec import RunSpec
-from quorum.training.store import STAPLE_TABLES, Store
+from quorum.training.store import Store, look_up_staple
 
 # ASSUME: one crop in three, and at least one per batch, is near the foreground (as in nnU-Net).
 _CROPS_PER_FOREGROUND_CROP = 3
@@ -139,10 +139,10 @@ def _sample_dice(
     is_drawn = (drawn_by != 0).to(crops.is_valid.device)
     is_valid = crops.is_valid[:, None] & is_drawn[:, None, None, None]
 
-    tables = sample.columns.get(STAPLE_TABLES)
+    staples = look_up_staple(sample, draw.sample, crops.masks["readers"])
     masks = []
     for structure, bits in enumerate(drawn_by.tolist()):
-        staple = None if tables is None else tables[0, structure].numpy()[readers[:, structure]]
+        staple = None if staples is None else staples[:, structure].cpu().numpy()
         masks.append(drawn_consensus(readers[:, structure], bits, staple, run.consensus))
     consensus = np.stack(masks, axis=1)
     reference = torch.from_numpy(consensus).to(is_valid.device) & is_valid

@@ -1,0 +1,58 @@
+"""More readers than a byte has bits: from their files to the targets of training."""
+
+import numpy as np
+import pytest
+import torch
+from PIL import Image
+
+from quorum.agreement.consensus import leave_one_out_mask
+from quorum.agreement.staple import estimate_staple
+from quorum.datasets.folder.samples import read_case
+from quorum.images.folder.description import describe_folder
+from quorum.images.scans import ScanIndex
+from quorum.samples.grid import to_grid
+from quorum.samples.shard_writer import ShardWriter
+from quorum.samples.shards import open_shards
+from quorum.tasks.segmentation.targets import make_targets
+from quorum.training.store import STAPLE_TABLES, load_store, look_up_staple
+
+
+@pytest.mark.parametrize("num_readers", [8, 9, 16, 63])
+def test_every_reader_counts_in_every_target(tmp_path, num_readers):
+    rng = np.random.default_rng(0)
+    masks = np.hypot(*np.ogrid[-8:8, -8:8]) < rng.uniform(2, 8, (num_readers, 16, 16))
+    files = {f"masks_reader{k:02}": mask for k, mask in enumerate(masks)}
+    files["images"] = rng.integers(0, 255, (16, 16), np.uint8)
+    for name, pixels in files.items():
+        (tmp_path / name).mkdir()
+        Image.fromarray(pixels).save(tmp_path / name / "case.png")
+    (case,) = describe_folder(tmp_path).cases
+    sample = read_case(case, tmp_path, ScanIndex())
+    assert to_grid(sample, (1, 2, 2)).readers.max() >> (num_readers - 1) == 1
+
+    path = tmp_path / "shard.h5"
+    with ShardWriter(path, spacing_mm=(1, 1, 1), structures=["roi"], legend=case.legend) as writer:
+        writer.add(sample)
+    samples = open_shards(path)
+    others = leave_one_out_mask(samples.readers(0), num_readers, num_readers - 1)
+    np.testing.assert_array_equal(others.squeeze(), masks[:-1].mean(axis=0) >= 0.5)
+
+    store = load_store(samples, [0], columns=[STAPLE_TABLES])
+    expected = {
+        "majority": masks.mean(axis=0) >= 0.5,
+        "soft": masks.mean(axis=0),
+        "staple": estimate_staple(list(masks)) * masks.any(axis=0),
+        "random_reader": masks[-1],
+        "per_reader": masks,
+    }
+    for name, values in expected.items():
+        targets = make_targets(
+            name,
+            store.arrays["readers"][:, 0],
+            present=store.drawn_by[:, 0],
+            drawn_reader=torch.tensor([num_readers - 1]),
+            staple=look_up_staple(store, torch.tensor([0]), store.arrays["readers"])[:, 0],
+            num_readers=num_readers,
+        )
+        np.testing.assert_allclose(targets.values.squeeze(), values, atol=1e-5, err_msg=name)
+        assert targets.has_reader.all()
