@@ -12,7 +12,6 @@ from shard_factory import make_shard
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import Experiment
-from quorum.core.paths import CONFIG
 from quorum.core.tables import Row
 from quorum.evaluation.comparison import NO_CLAIM
 from quorum.samples.shards import SampleSet, open_shards
@@ -33,7 +32,7 @@ _NUM_TEST_NODULES = 2
 
 
 def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, object]:
-    """Write every input, and return the arguments of write_cards except `out_files`."""
+    """Write every input, and return the arguments of write_cards that write_summary shares."""
     cubes = open_shards(
         make_shard(folder / "shard00.h5", num_nodules=6, shape=SHAPE, data_kind=data_kind)
     )
@@ -70,7 +69,7 @@ def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, o
         "study": study,
         "tables": tables,
         "records": records,
-        "datasets": CONFIG / "datasets.yaml",
+        "shards": [folder / "shard00.h5"],
     }
 
 
@@ -99,6 +98,7 @@ def _write_cohort_tables(folder: Path, cubes: SampleSet) -> dict[str, Path]:
             }
         ],
         "dropped_samples": [],
+        "explanation_sanity": [{"sample_id": cubes.sample_id[0]}],
     }
     return {
         table: write_filled(folder / f"{table}.csv", table, rows)
@@ -193,6 +193,7 @@ def _write_summary(folder: Path, cubes: SampleSet) -> Path:
             {"measure": "dice", "value": dice, "low": dice - 0.1, "high": dice + 0.1},
             {**against_others, "measure": "dice", "value": dice - 0.05},
             {**against_others, "measure": "reader_dice", "value": 0.77},
+            {**against_others, "measure": "dice_difference", "value": dice - 0.82},
             # Truncated nodules are separate and never quoted.
             {**against_others, "subset": "truncated", "measure": "dice", "value": 0.11},
             {"measure": "hit_rate", "value": 0.75, "low": 0.5, "high": 1.0},

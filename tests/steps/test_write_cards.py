@@ -6,6 +6,8 @@ from pathlib import Path
 import pandas as pd
 import pytest
 from card_inputs import make_card_inputs, write_record
+from image_tables import write_filled
+from model_factory import make_photographs
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
@@ -29,7 +31,9 @@ PAGES_WITH_VERDICT = ("methods.md", "model_card.md", "checklist_claim.md")
 def write(folder, inputs) -> Path:
     """Run the step; return its folder."""
     out = folder / "write_cards"
-    write_cards(**inputs, out_files=[out / name for name in CARD_FILES])
+    write_cards(
+        **inputs, datasets=CONFIG / "datasets.yaml", out_files=[out / name for name in CARD_FILES]
+    )
     return out
 
 
@@ -67,13 +71,13 @@ def test_the_model_card_of_a_run_on_cut_outs_warns_that_it_is_optimistic(real):
 def test_the_cards_give_the_runs_numbers(phantom):
     """The numbers are the invented ones of `make_card_inputs`."""
     model, data = ((phantom / f"{name}_card.md").read_text() for name in ("model", "data"))
-    # Model and radiologist against the same readers, then the model against the consensus.
-    assert "| unet | 0.750 (0.300 to 0.900) | 0.770 (0.300 to 0.900) | 4 |" in model
-    assert "| unet | 0.800 (0.700 to 0.900) | 4 | 2 | 25.0 % | – |" in model
+    assert "| unet | 0.750 (0.300 to 0.900) |" in model
+    assert "| a radiologist | 0.770 (0.300 to 0.900) |" in model
+    assert "unet missed 25.0 %" in model
     assert "| sex | female | 0.800 | 4 | 2 |" in model
     assert "0.110 (" not in model, "the Dice of truncated nodules is never quoted"
-    assert "6 nodules of 3 patients in 3 series" in data
-    assert "| at least 4 annotations | 9 | 3 | 6 |" in data
+    assert "| locked test set | 1 | 2 |" in data
+    assert "at least 4 annotations, 6 of 9" in data
 
 
 @pytest.mark.parametrize("page", PAGES_WITH_VERDICT)
@@ -88,7 +92,7 @@ def test_a_phantom_run_is_compared_with_radiologists_but_gets_no_verdict(phantom
 @pytest.mark.parametrize("page", PAGES_WITH_VERDICT)
 def test_a_run_that_used_its_test_set_reports_the_test_sets_verdict(real, page):
     text = (real / page).read_text()
-    assert "locked test set, 4 nodules" in text
+    assert "locked test set, 4 cut-out nodules" in text
     assert "(margin 0.03): not inferior to a radiologist." in text
 
 
@@ -149,6 +153,7 @@ def test_checklists_and_cards_use_exactly_the_answers_that_are_defined():
     answers = set(load_yaml(CARD_TEMPLATES / "answers.yaml"))
     quoted_in_cards = set(re.findall(r"\banswers\.(\w+)", cards))
     assert asked | quoted_in_cards == answers
+    assert set(load_yaml(CARD_TEMPLATES / "answers_lidc.yaml")) < answers
 
 
 @pytest.fixture(scope="module")
@@ -169,7 +174,7 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
         experiment for experiment in experiments if experiment.settings.task.predicts_masks
     ]
     if not study.source.is_lidc_nodules or not segmenters:
-        return  # without nodules to segment, there are no cards
+        return  # the tables of `cohort_inputs` are of segmented nodules
 
     records = [write_record(tmp_path, experiment, "cut_out") for experiment in segmenters]
     cards = write(tmp_path, cohort_inputs | {"study": study, "records": records})
@@ -179,8 +184,6 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     # Phrases of the methods, each with whether it is true of this study.
     study_claims = {
         "with pylidc's definitions": study.read_annotations.source == "pylidc",
-        "and a locked test set": study.split_patients.test_fraction > 0,
-        "Heat maps [": study.explain_predictions.methods,
         "Baselines without a network": len(networks) < len(segmenters),
         "experiments differ in the settings": is_sweep,
     }
@@ -226,3 +229,34 @@ def test_a_run_without_scores_is_refused(tmp_path):
     with pytest.raises(InputError, match="the scores contain no nodule"):
         write(tmp_path, inputs)
     assert not (tmp_path / "write_cards").exists()
+
+
+def test_own_images_get_their_own_facts_and_gaps_and_nothing_of_lidc(tmp_path):
+    cohort = make_photographs(tmp_path)
+    study = StudyConfig.parse({"source": {"kind": "folder"}, "experiments": ["unet"]}, "a test")
+    dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "value": 0.625}
+    counts = {"experiment": "unet", "data_kind": "scan", "num_nodules": 5, "num_patients": 5}
+    rows = {
+        "summary": [dice | counts | {"low": None, "high": None}],
+        "splits": pd.read_csv(cohort.splits).to_dict("records"),
+        "structure_agreement": [{"others_dice": 0.75}],
+        "dropped_samples": [{"reason": "<script>"}],
+    }
+    tables = [write_filled(tmp_path / f"{name}.csv", name, rows[name]) for name in rows]
+    inputs = {
+        "study": study,
+        "tables": tables,
+        "shards": cohort.shards,
+        "records": [write_record(tmp_path, study.experiment("unet"), "scan")],
+    }
+    cards = write(tmp_path, inputs)
+
+    methods = (cards / "methods.md").read_text()
+    for fact in ("5 images of 5 patients", "liver, tumour", "2 × 2 mm", "| unet | 0.625 |"):
+        assert fact in methods
+    assert "CI)" not in methods, "five patients give no interval"
+    for path in [*cards.glob("*.html"), cards / "references.bib"]:
+        assert not re.findall(r"LIDC|nodule|radiologist|\bHU\b|<script", path.read_text()), path
+    status = pd.read_csv(cards / "checklists.csv").set_index("topic")["status"]
+    assert status["Ethical approval"] == status["Data sources"] == "for the authors"
+    assert status["Training approach"] == "reported"

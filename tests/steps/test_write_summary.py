@@ -9,6 +9,7 @@ from shard_factory import make_shard
 from quorum.core.errors import InputError
 from quorum.prediction.prediction_files import Predictions
 from quorum.report.facts import StudyFacts
+from quorum.report.inputs import ReportInputs, read_study_tables
 from quorum.report.summary_page import draw_page, pick_examples
 from quorum.samples.shards import open_shards
 from quorum.steps.write_summary import write_summary
@@ -21,7 +22,6 @@ def summary_inputs(folder) -> dict[str, object]:
     shard = folder / "shard00.h5"
     predictions = write_predictions(folder, open_shards(shard))
     return inputs | {
-        "shards": [shard],
         "predictions": [predictions],
         "out_summary": folder / "summary.pdf",
     }
@@ -29,8 +29,10 @@ def summary_inputs(folder) -> dict[str, object]:
 
 def page_text(folder, data_kind) -> str:
     """Return all text on a run's page."""
-    facts = StudyFacts.read(**make_card_inputs(folder, data_kind=data_kind))
-    cubes = open_shards(folder / "shard00.h5")
+    inputs = make_card_inputs(folder, data_kind=data_kind)
+    cubes = open_shards(inputs["shards"])
+    tables = read_study_tables(inputs["tables"]).tables
+    facts = StudyFacts(ReportInputs(inputs["study"], tables, samples=cubes), inputs["records"])
     examples = pick_examples(Predictions(write_predictions(folder, cubes)), cubes, "majority")
     texts = draw_page(facts, examples).findobj(matplotlib.text.Text)
     return " ".join(" ".join(text.get_text().split()) for text in texts)
@@ -60,7 +62,8 @@ def test_the_page_gives_the_runs_numbers_and_the_warning_for_its_data(tmp_path, 
     assert "0.750 (0.300 to 0.900) radiologist 0.770 (0.300 to 0.900)" in text
     assert "0.850" not in text  # the mean of the table `agreement`, which is of other nodules
     assert "(margin 0.03): no verdict" in text
-    assert "6 nodules of 3 patients (LIDC-IDRI), of which 4 were scored" in text
+    assert ("6 simulated nodules of 3 phantoms" if is_phantom else "of 3 patients") in text
+    assert "(LIDC-IDRI), of which 4 were scored" in text
     assert "50% of nodules score lower" in text
 
 

@@ -1,326 +1,376 @@
-# Answers to the items of the checklists; see quorum.report.answers.AnswerTemplate. That module
-# also makes the phrases for the {placeholders}.
+# Any study's answers to the items of the checklists; see quorum.report.answers.AnswerTemplate.
+# The methods and the cards quote them. answers_lidc.yaml replaces some for LIDC-IDRI's nodules.
 
 technology:
   section: answer
-  text: Deep learning{with_baselines}; segmentation of lung nodules in CT.
+  text: >-
+    {{ 'Deep learning' if network else 'Baselines without a network' }};
+    {{ facts.tasks|join(', ') }}.
 
 summary:
-  section: answer
-  text: The first page of the report gives the result, the number of nodules and patients, and the
-    kind of images.
-  only_if: is_simulated
-  addition: The images are simulated, so no clinical conclusion is drawn.
+  gap: write the abstract
 
 background:
-  section: readers
-  text: Radiologists segment the same nodule differently. A model is compared with them as if it were
-    one more reader. For research, not for care.
+  gap: state the clinical problem, and the intended use of the model
 
 aims:
-  section: fifth_reader
-  text: To test whether a model agrees with radiologists as well as they agree with each other. Hypothesis
-    and margin are fixed in config/analysis_plan.yaml.
+  gap: state the aims and hypotheses
 
 inequalities:
-  status: not reported
-  text: Health inequalities were not studied. Table 1 gives sex and age where the headers state them.
+  gap: name known health inequalities
 
 design:
-  section: data
-  text: Retrospective, on the public contours of LIDC-IDRI.
-  only_if: is_simulated
-  addition: The images are simulated.
+  gap: state whether the study was prospective or retrospective
 
 goal:
-  section: fifth_reader
-  text: Model development, and a test of non-inferiority to radiologists, planned before the test
-    set is predicted.
-  only_if: is_not_scan
-  addition: 'These images allow no verdict: {images}.'
+  section: answer
+  text: Model development, with internal testing.
 
 sources:
   section: data
-  text: '{collection} ({licence}, doi {doi}). Images: {images}, source `{source}`.'
+  text: >-
+    We used {{ facts.counts }}{% if facts.citation %}, from {{ facts.source_title }}{% endif %}.
+    {% if not facts.citation %}{{ gap('name the centres and the period') }}{% endif %}
 
 dates:
-  status: not reported
-  text: Dates were shifted when the collection was de-identified.
+  gap: state when the images were acquired
 
 setting:
-  status: not reported
-  text: Seven academic centres and eight companies contributed the scans (Armato 2011); which series
-    came from which centre is not public.
+  gap: describe the centres
 
 criteria:
-  section: cohort
-  text: '{criteria}'
+  gap: state the criteria for inclusion and exclusion
 
 treatments:
-  status: not applicable
-  text: The task is to segment a visible nodule.
+  gap: state any relevant treatments
 
 preprocessing:
   section: samples
-  text: Each nodule was resampled to a cube of {cube_vox} voxels of {spacing_mm} mm (z, y, x); masks
-    keep their volume. {intensities}
+  text: >-
+    {% if not samples.is_whole %}
+    Each {{ terms.sample }} was resampled to a cube of {{ samples.shape_vox|shape }} voxels of
+    {{ facts.spacing }} (z, y, x); masks keep their volume.
+    {% elif terms.length == 'mm' %}
+    Images were resampled to a spacing of {{ facts.spacing }}.
+    {% elif samples.spacing_zyx_mm == (1, 1, 1) %}
+    Lengths are in pixels.
+    {% else %}
+    Images were resampled to a spacing of {{ facts.spacing }}. Lengths are in pixels.
+    {% endif %}
+    {% for channel in samples.legend.channels %}{{ channel|scaling }} {% endfor %}
+    {% if network %}
+    Intensities from {{ network.settings.hu_window|map('number', 0)|join(' to ') }}
+    {{ samples.image_unit }} were scaled to −1 to 1.
+    {% endif %}
 
 subsets:
-  section: samples
-  text: A network sees a crop around a point inside the nodule{shifts}.
+  section: training
+  text: >-
+    {% for each in facts.networks %}
+    {{ each.name }}: crops of {{ each.settings|crops }}.
+    {% endfor %}
 
 anonymous:
-  section: data
-  text: The collection is public and was de-identified by its creators.
-  only_if: is_simulated
-  addition: The simulated images' headers say that there is no patient.
+  gap: state how the images were de-identified
 
 missing:
   section: data
-  text: '{num_excluded} of {num_series} series were excluded, {num_partial} lack slices and {num_repaired}
-    were repaired, each with its reason; {num_dropped} nodules were left out. Nothing was imputed.
-    Voxels outside the scan are never scored.'
+  text: >-
+    {% for reason, count in facts.exclusions.items() %}
+    We excluded {{ count|counted(terms.sample) }} ({{ reason }}).
+    {% else %}
+    No {{ terms.sample }} had to be excluded.
+    {% endfor %}
+    {% if facts.segmentations %}Voxels without data were not scored.{% endif %}
 
 acquisition:
-  section: splits
-  text: Table 1 gives manufacturer, kernel, contrast, slice spacing and pixel spacing.
+  gap: describe the devices and the acquisition protocol
 
 reference:
-  section: readers
-  text: The reference standard is the consensus `{consensus}` of the readers' masks ({tie_rule}).
+  section: samples
+  text: >-
+    {% if facts.segmentations and facts.max_readers > 1 %}
+    Up to {{ facts.max_readers }} {{ terms.reader }}s segmented {{ facts.structures }} in each
+    {{ terms.sample }}. The reference standard was their consensus `{{ study.consensus }}`
+    {{- ': %s' % tie_rule if study.consensus == 'majority' }}.
+    {% elif facts.segmentations %}
+    The reference standard was one mask of {{ facts.structures }} per {{ terms.sample }}.
+    {% endif %}
+    {% if facts.classes %}The classes were {{ facts.classes|join(', ') }}.{% endif %}
+    {% if facts.classes or not facts.segmentations %}
+    {{ gap('state how the labels were established') }}
+    {% endif %}
 
 rationale:
-  section: readers
-  text: 'No single reader is right by definition: one reader and the majority of the others agree
-    with a mean Dice of {readers_dice}.'
+  gap: justify the reference standard
 
 annotators:
-  section: readers
-  text: Up to four radiologists per scan (Armato 2011), each with the tools of their centre. In the
-    released reading they saw each other's marks.
+  gap: describe the annotators, their instructions and tools, and what they were blinded to
 
 test_annotation:
-  section: splits
-  text: The same contours as for all other patients.
+  gap: state whether all parts of the split were annotated alike
 
 variability:
-  section: readers
-  text: 'Between readers: Dice, IoU and surface distances. Within a reader: not measurable, since
-    no scan was read twice by the same radiologist.'
+  section: samples
+  text: >-
+    {% if facts.readers_dice is not none %}
+    On all {{ terms.samples }}, at their own resolution, one {{ terms.reader }} and the majority of
+    the others agreed with a mean Dice of {{ facts.readers_dice|number }}.
+    {% else %}
+    {{ gap('state what is known of the variability between and within annotators') }}
+    {% endif %}
 
 partitions:
   section: splits
-  text: 'Patients were divided so that the parts are alike: {parts}.'
+  text: >-
+    {{ 'The published split was kept as far as it goes.' if facts.has_published_split }}
+    The {{ terms.patients }} were divided into
+    {% for part in facts.parts %}
+    {{ part.name|part }} ({{ part.counts }}){{ '.' if loop.last else ',' }}
+    {% endfor %}
 
 disjoint:
   section: splits
-  text: By patient; every run checks this.
+  text: >-
+    No {{ terms.patient }} was in two parts.
+    {% if terms.patient == terms.sample %}
+    {{ gap('each %s counted as one patient; confirm that no patient has several' % terms.sample) }}
+    {% endif %}
 
 sample_size:
-  section: fifth_reader
-  text: 'Not planned: all nodules that meet the criteria are used{drawn_patients}. The width of the
-    intervals shows the precision{precision}.'
+  gap: state how the number of cases was chosen
 
 model:
   section: training
-  text: '{models}'
+  text: >-
+    {% for each in facts.experiments %}
+    {{ each.name }}: {{ 'network' if each.is_network else 'baseline' }} {{ each.model_label }}.
+    {% endfor %}
 
 software:
   section: provenance
-  text: '{versions}. All packages are pinned in envs/constraints.txt.'
+  text: >-
+    {{ facts.versions.items()|map('join', ' ')|join(', ') }}.
 
 initialization:
   section: training
-  text: '{initialization}'
+  text: >-
+    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|start }}. {% endfor %}
+    Seeds: {{ facts.seeds|join(', ') }}.
 
 training:
   section: training
-  text: '{training}'
+  text: >-
+    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|training }} {% endfor %}
 
 selection:
   section: training
-  text: '{selection}'
+  text: >-
+    {% for each in facts.main_networks %}{{ each.name }}: {{ each.settings|choice }} {% endfor %}
 
 ensemble:
   section: answer
-  text: '{ensemble}'
+  text: >-
+    {% if not facts.is_test_set_open %}
+    Each run predicted its own held-out fold.
+    {{ 'The test set was not used.' if facts.has_test_set }}
+    {% else %}
+    The test set was predicted after the analysis plan was frozen.
+    {% if facts.segmentations %}
+    There, the runs of a segmentation model were averaged. Its main Dice is that of the held-out
+    folds.
+    {% endif %}
+    {% endif %}
 
 metrics:
-  section: measures
-  text: Dice, IoU, HD95 (the larger direction), ASSD, surface Dice, distance between centres, volume
-    error and hit rate on a grid of {spacing_mm} mm; calibration, and energy distance to the readers.
-    An empty mask scores a Dice of 0.
+  section: answer
+  text: >-
+    {% if facts.results %}
+    Main measures: {{ facts.results|map(attribute='result.measure')|join('; ') }}.
+    {% endif %}
+    {% if facts.segmentations %}
+    Masks were compared by Dice, IoU, the 95th percentile of surface distances (HD95, the larger
+    direction), their pooled mean (ASSD), surface Dice and volume error, on the grid of training.
+    If one of two masks was empty, their Dice was 0, and their distance the image's diagonal.
+    If both were empty, they had no Dice.
+    {% endif %}
 
 statistics:
-  section: comparisons
-  text: 95 % intervals over {resamples} bootstrap resamples of whole patients, if there are at least
-    10{paired_tests}.
+  section: answer
+  text: >-
+    95 % intervals are percentiles over {{ study.compare_experiments.bootstrap_resamples|number }}
+    bootstrap resamples of {{ terms.patients }}. With fewer than {{ min_patients }}, there is no
+    interval.
+    {% if facts.correction %}
+    Segmentations were compared with paired permutation tests, clustered by {{ terms.patient }} and
+    corrected for multiple tests ({{ facts.correction|sentence }}).
+    {% endif %}
 
 robustness:
-  section: measures
-  text: Dice is reported for clicks {offsets_mm} mm off a reader's centre, and by diameter, scanner
-    and spacing.
+  gap: describe any sensitivity analysis
 
 explainability:
   section: explanations
-  only_if: is_explained
-  addition: Heat maps of some nodules, checked against those of randomised weights.
+  text: >-
+    {% if facts.is_explained %}Heat maps were compared with those of randomised weights.{% endif %}
 
 internal:
   section: answer
-  text: 'On held-out folds of the same collection: {dice} (Dice with the consensus).'
+  text: >-
+    Of {{ study.split_patients.num_folds }} folds, {{ facts.folds|length }}
+    {{ 'was held out' if facts.folds|length == 1 else 'were held out in turn' }}, with
+    {{ facts.seeds|length|counted('seed') }}.
 
 external:
-  status: not reported
-  text: No other collection was scored in this run. `quorum read` applies the models to any scan.
+  gap: report a test on data of another centre, or state why there is none
 
 registration:
-  status: not reported
-  text: Not a clinical trial. The analysis plan is frozen with its digest.
+  gap: give the registration of the study, if any
 
 flow:
-  section: cohort
-  text: '{num_nodules} nodules of {num_patients} patients were selected, and {num_scored} nodules
-    were scored.'
+  section: data
+  text: We included {{ facts.counts }}, and excluded {{ facts.exclusions.values()|sum }}.
 
 demographics:
-  section: splits
-  text: Table 1 gives sex, age, scanner, kernel, contrast and spacing of each part.
+  gap: give age, sex and clinical characteristics for each part of the split
 
 performance:
   section: answer
-  text: 'Compared with the majority of the other readers: {dice_beside_readers}. {fifth_reader}'
+  text: >-
+    {% for each in facts.results %}
+    {{ each.table.caption }}{{ ', on %s' % each.counts if each.counts }}:
+    {% for row in each.table.rows %}
+    {{ row.name }} {{ row|mean }}{{ '.' if loop.last else ';' }}
+    {% endfor %}
+    {% endfor %}
+    {{ facts.fifth_reader_result }}
 
 precision:
-  section: answer
-  text: Every mean has a 95 % interval. The task is not a diagnosis.
+  section: classification
+  text: >-
+    {% if 'classifier_summary' in facts.tables %}
+    The report has the measures of each class, the confusion matrix and the calibration.
+    {% endif %}
 
 failures:
   section: failures
-  text: '{misses} (IoU with the consensus below 0.1).'
+  text: >-
+    {% for each in facts.segmentations if each.percent_missed is not none %}
+    {{ each.name }} missed {{ each.percent_missed|percent }} of the {{ terms.samples }} (IoU with
+    the reference below 0.1).
+    {% endfor %}
+  gap: describe the kinds of errors
 
 limitations:
-  section: fifth_reader
-  text: The readers were not blinded to each other, nodules that all of them marked are easier ones,
-    and there is only one collection. {images_caveat}
+  section: answer
+  text: >-
+    The models were tested on the data set that they were developed on.
+    {{ 'They have the settings of a quick first run.' if study.make_samples.max_megavoxels }}
+    {{ facts.data_label.caveat }}
+  gap: add the limitations of the data and the reference standard
 
 implications:
-  section: answer
-  text: 'None for clinical practice: this is a research tool, not a medical device.'
+  gap: state the implications for practice
 
 protocol:
   section: provenance
-  text: The report holds the configuration and digests of data and code; config/analysis_plan.yaml
-    holds the plan.
+  text: The report has the configuration, and digests of data and code.
 
 availability:
   section: provenance
-  text: 'Code: Apache-2.0. Contours and images of LIDC-IDRI: {licence}. Models: results/train_model,
-    exported by `quorum export`.'
+  text: Quorum is available under Apache-2.0.
+  gap: state where the data and the models are available
 
 funding:
-  status: not reported
+  gap: name the funders and their role
 
 conflicts:
-  status: not reported
+  gap: declare any conflicts of interest
 
 ethics:
-  status: not applicable
-  text: Public, de-identified data; the contributing centres had ethical approval (Armato 2011).
+  gap: state the ethical approval, and consent or its waiver
 
 involvement:
-  status: not reported
-  text: Patients and the public were not involved.
+  gap: state whether patients or the public were involved
 
 predictors:
   section: samples
-  text: The CT image around a point{other_inputs}.
+  text: >-
+    {% for each in facts.experiments %}
+    {{ each.name }}: {{ ([each.settings.inputs] + each.settings.clinical|list)|join(', ') }}.
+    {% endfor %}
 
 predictor_assessors:
-  section: measures
-  text: The point is the centre of one reader's contour, chosen at random, moved by fixed distances.
+  gap: state who acquired and selected the images
 
 heterogeneity:
-  section: groups
-  text: Dice is given by diameter, sex, age, manufacturer, kernel, contrast and spacing, without tests.
+  gap: report differences between centres or other groups
 
 updating:
-  status: not applicable
-  text: No existing model was updated.
+  gap: state whether a model was updated after its evaluation
 
 imbalance:
   section: training
-  text: '{loss}'
+  text: >-
+    {% for each in facts.main_networks if each in facts.segmentations %}
+    The loss of {{ each.name }} is {{ each.settings|losses }}.
+    {% endfor %}
 
 fairness:
-  section: groups
-  text: Dice is given by sex and age where the headers state them; ethnicity is not recorded. No measures
-    were taken to equalise groups.
+  gap: state how fairness was addressed
 
 output:
   section: samples
-  text: A probability for each voxel. The mask is where it reaches a threshold. {selection}
+  text: >-
+    {% if facts.segmentations %}
+    A probability for each voxel. The mask is where it reaches a threshold.
+    {% endif %}
+    {{ 'A probability for each class.' if 'classifier_summary' in facts.tables }}
 
 differences:
   section: splits
-  text: Training and evaluation patients come from one cohort; table 1 compares the parts.
-
-comparison_data:
-  section: splits
-  text: Table 1 compares the parts.
-
-numbers:
-  section: splits
-  text: '{parts}.'
+  text: Training and evaluation data come from one data set.
 
 specification:
   section: provenance
-  text: Each run's record.json holds all settings, model.pt the weights; `quorum export` exports both
-    as a bundle.
+  text: Each run's record.json holds all settings, and its model.pt the weights.
 
 quality:
   section: data
-  text: Series are checked before use, and excluded with a reason. Voxels without data are not scored.
+  text: Images are checked before use, and excluded with a reason.
 
 interaction:
-  section: measures
-  text: A person gives one point inside the nodule. The report shows how far off it may be.
+  gap: state what users have to do, and what expertise they need
 
 next_steps:
-  status: not reported
-
-redundancy:
-  section: splits
-  text: Parts are disjoint by patient; two scans of one patient are in the same part.
+  gap: name the next steps
 
 meta:
-  status: not applicable
-  text: No predictor uses another model's predictions.
+  gap: state whether any input was made by another model
 
 parameters:
   section: training
-  text: '{parameters} Settings were fixed in the configuration. {selection}'
-
-fitting:
-  section: training
-  text: The report shows the training loss{validation_curve}. {selection}
+  text: >-
+    {% for each in facts.experiments %}
+    {{ each.name }}: {{ each.num_parameters|counted('parameter') }}.
+    {% endfor %}
 
 regularization:
   section: training
-  text: '{regularization}'
-
-configuration:
-  section: provenance
-  text: All settings are in config/ and in the report.
+  text: >-
+    {% for each in facts.main_networks %}
+    Augmentation and regularisation of {{ each.name }}:
+    {{ each.settings|regularization(samples.image_unit) }}.
+    {% endfor %}
 
 execution:
   section: provenance
-  text: '{durations} The report gives time and memory of every rule.'
+  text: >-
+    {% for each in facts.experiments %}
+    {{ each.name }}: {{ each.records|sum('total_duration_s')|number(0) }} s of training on
+    {{ each.records[0].hardware.gpu or each.records[0].hardware.processor }}.
+    {% endfor %}
 
 evaluation_files:
-  section: measures
-  text: All tables, with the scores of every nodule, can be downloaded from the report.
-
-against:
   section: answer
-  text: Compared with radiologists{with_baselines}{with_papers}.
+  text: All tables can be downloaded from the report.

@@ -54,11 +54,11 @@ codes:
     test: locked test set
     folds: all folds
   endpoint:
-    others: Dice with the majority of the other three readers
+    others: Dice with the majority of the other readers
     readers: Dice with each single reader
     volume: relative error of the volume
   verdict:
-    not_inferior: not inferior to a radiologist
+    not_inferior: not inferior to a {reader}
     not_shown: non-inferiority not shown
     none: no verdict
   read:
@@ -122,7 +122,7 @@ documents:
   summary.pdf: One-page summary (PDF)
   model_card.html: Model card
   data_card.html: Data card
-  methods.html: Methods paragraph
+  methods.html: Methods and results
   checklist_claim.html: CLAIM checklist
   checklist_tripod_ai.html: TRIPOD+AI checklist
   checklist_dome.html: DOME checklist

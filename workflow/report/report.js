@@ -491,7 +491,7 @@ function addressFragment() {
 }
 
 function expandForPrinting() {
-  for (const part of queryAll("details.part, details.more-answers", HTMLDetailsElement)) {
+  for (const part of queryAll("details.part", HTMLDetailsElement)) {
     part.open = true;
   }
 }

@@ -1,15 +1,11 @@
-# Documents to share with the results: Table 1, model card, checklists, one-page summary.
+# Documents to share with the results: Table 1, one-page summary, exported models' cards.
 
-CARD_TABLES = [
-    "<results>/describe_splits/table1.csv",
+SUMMARY_TABLES = [
     "<results>/describe_splits/performance.csv",
-    rules.compare_readers.output.agreement,
-    rules.select_nodules.output.attrition,
+    rules.select_nodules.output.nodules,
+    rules.list_runs.output.runs,
     rules.compare_experiments.output.summary,
-    rules.compare_experiments.output.pairs,
     rules.compare_with_readers.output.fifth_reader,
-    *branch(SERIES_RULE, DATA.all_shards("<results>/check_images/{shard}.csv")),
-    rules.check_samples.output.dropped,
     *RUNS.all_runs("<results>/score_predictions/{run}.csv"),
 ]
 
@@ -56,39 +52,6 @@ rule describe_splits:
         " > {log:q} 2>&1"
 
 
-rule write_cards:
-    """Write the model card, data card, methods paragraph, checklists and references."""
-    input:
-        tables=CARD_TABLES,
-        records=RUNS.all_runs("<results>/train_model/{run}/record.json"),
-        datasets=config_file("config/datasets.yaml"),
-    output:
-        files=expand("<results>/write_cards/{file}", file=CARD_FILES),
-    log:
-        "<logs>/write_cards/write_cards.log",
-    benchmark:
-        "<benchmarks>/write_cards/write_cards.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        # Measured: 1.2 s of CPU, 150 MB.
-        mem_mb=per_attempt(1000),
-        runtime=per_attempt(10),
-    params:
-        script=script("write_cards"),
-        code=step_code("write_cards"),
-        templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
-        flags=as_flags(study=STUDY.shareable_config()),
-    shell:
-        "python {params.script:q}"
-        " --tables {input.tables:q}"
-        " --records {input.records:q}"
-        " --datasets {input.datasets:q}"
-        " --out-files {output.files:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
-
-
 rule export_encoder:
     """Export the best of several encoders, with a card."""
     input:
@@ -122,9 +85,8 @@ rule export_encoder:
 rule write_summary:
     """Write a one-page summary as PDF."""
     input:
-        tables=CARD_TABLES,
+        tables=SUMMARY_TABLES,
         records=RUNS.all_runs("<results>/train_model/{run}/record.json"),
-        datasets=config_file("config/datasets.yaml"),
         shards=SHARD_FILES,
         predictions=RUNS.all_runs("<results>/predict_samples/{run}.h5"),
     output:
@@ -147,7 +109,6 @@ rule write_summary:
         "python {params.script:q}"
         " --tables {input.tables:q}"
         " --records {input.records:q}"
-        " --datasets {input.datasets:q}"
         " --shards {input.shards:q}"
         " --predictions {input.predictions:q}"
         " --out-summary {output.summary:q}"

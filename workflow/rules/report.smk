@@ -1,4 +1,4 @@
-# The HTML report. It shows a section for each kind of table that it is given.
+# The write-up, and the HTML report, which shows a section for each kind of table that it is given.
 
 REPORT_TABLES += [*rules.check_samples.output, *COHORT_TABLES.values()]
 REPORT_DOCUMENTS = []
@@ -7,6 +7,7 @@ if CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")
 
 if EXPERIMENTS:
+    REPORT_DOCUMENTS += expand("<results>/write_cards/{file}", file=CARD_FILES)
     REPORT_TABLES += [
         rules.split_patients.output.splits,
         rules.list_runs.output.runs,
@@ -28,7 +29,7 @@ if SEGMENTATIONS:
 
 if SEGMENTATIONS and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
-    REPORT_DOCUMENTS += [*rules.write_cards.output, *rules.write_summary.output]
+    REPORT_DOCUMENTS += rules.write_summary.output
 
 if SEGMENTATIONS and PUBLISHED:
     REPORT_TABLES.append("<results>/compare_papers/papers.csv")
@@ -53,6 +54,40 @@ if "radiomics" in CONFIG.write_report.extras:
 
 
 report: "../report/captions/workflow.rst"
+
+
+rule write_cards:
+    """Write the model card, data card, methods, checklists and references."""
+    input:
+        tables=REPORT_TABLES,
+        shards=SHARD_FILES,
+        records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
+        datasets=config_file("config/datasets.yaml"),
+    output:
+        files=expand("<results>/write_cards/{file}", file=CARD_FILES),
+    log:
+        "<logs>/write_cards/write_cards.log",
+    benchmark:
+        "<benchmarks>/write_cards/write_cards.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        mem_mb=per_attempt(2000),
+        runtime=per_attempt(10),
+    params:
+        script=script("write_cards"),
+        code=step_code("write_cards", *plugin_modules(SUMMARIES)),
+        templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
+        flags=as_flags(study=STUDY.shareable_config()),
+    shell:
+        "python {params.script:q}"
+        " --tables {input.tables:q}"
+        " --shards {input.shards:q}"
+        " --records {input.records:q}"
+        " --datasets {input.datasets:q}"
+        " --out-files {output.files:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
 
 
 rule write_report:

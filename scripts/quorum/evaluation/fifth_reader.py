@@ -26,6 +26,7 @@ from quorum.evaluation.comparison import (
     untruncated,
 )
 from quorum.evaluation.scores import MODEL
+from quorum.pages.formatting import format_count
 from quorum.prediction.prediction_files import ENSEMBLE
 from quorum.splits.split import TEST_PART
 
@@ -74,7 +75,8 @@ class Trial:
         if reason := self._improper_access():
             return reason
         if self.num_seeds < plan.min_seeds:
-            return f"trained with {self.num_seeds} seeds, the plan requires {plan.min_seeds}"
+            seeds = format_count(self.num_seeds, "seed")
+            return f"trained with {seeds}, the plan requires {plan.min_seeds}"
         if num_patients < plan.min_patients:
             return f"{num_patients} patients, the plan requires {plan.min_patients}"
         return None

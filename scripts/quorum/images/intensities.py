@@ -14,7 +14,7 @@ from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel
 SCALING_PERCENTILES = (0.5, 99.5)
 FULL_SCALE = 1000
 # All channels share one window. So a physical unit's magnitude becomes that of soft tissue in HU.
-_PHYSICAL_SCALE = 100
+PHYSICAL_SCALE = 100
 # ASSUME: a channel loses its values if fewer than 32 levels are left of twice as many, or if a
 # tenth of its segmented voxels are clipped (choice).
 _MIN_LEVELS = 32
@@ -72,5 +72,5 @@ def _scale(values: Array, coverage: BoolArray, channel: Channel) -> Array:
         low, high = np.percentile(covered, SCALING_PERCENTILES)
         values = (values - low) * (FULL_SCALE / max(high - low, 1e-9))
     elif channel.is_physical:
-        values = values * (_PHYSICAL_SCALE / channel.magnitude)
+        values = values * (PHYSICAL_SCALE / channel.magnitude)
     return values.astype(np.float32)

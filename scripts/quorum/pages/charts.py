@@ -214,6 +214,8 @@ def intervals(
     labels = [short_label(row.label) for row in rows]
     estimates = [row.estimate for row in rows]
     ends = [end for estimate in estimates for end in (estimate.value, estimate.low, estimate.high)]
+    if any(math.isfinite(estimate.low) for estimate in estimates):
+        x_label += " (95 % CI)"
     if includes_zero:
         ends.append(0.0)
     x_low, x_high = _padded_range([*ends, *limits.values()])

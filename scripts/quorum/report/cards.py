@@ -6,20 +6,15 @@ from typing import NamedTuple
 import jinja2
 import markdown
 
+from quorum.agreement.consensus import TIE_RULE
+from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.core.settings import Settings
 from quorum.core.tables import Row
 from quorum.core.yaml_files import load_yaml
-from quorum.pages.formatting import MISSING, capitalize
+from quorum.pages.formatting import MISSING, Record, capitalize, format_count, format_interval
 from quorum.pages.templating import open_templates
 from quorum.report import CARD_TEMPLATES, CARDS, recipe, references
-from quorum.report.answers import (
-    NOT_REPORTED,
-    REPORTED,
-    Answer,
-    answer_items,
-    format_mean,
-    format_spacing,
-)
+from quorum.report.answers import REPORTED, Answer, answer_items, mark_gap
 from quorum.report.facts import StudyFacts
 from quorum.report.labels import LIDC_TERMS
 
@@ -51,12 +46,18 @@ def card_templates() -> jinja2.Environment:
         CARD_TEMPLATES,
         is_html=False,
         mean=format_mean,
+        counted=format_count,
         percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
         shape=recipe.format_shape,
         sentence=capitalize,
         part=lambda part: LIDC_TERMS.code_label("part", part),
         measure=LIDC_TERMS.measure_label,
         training=recipe.describe_training,
+        crops=recipe.describe_crops,
+        scaling=recipe.describe_scaling,
+        start=recipe.describe_start,
+        losses=recipe.describe_losses,
+        regularization=recipe.describe_regularization,
         choice=recipe.describe_selection,
         untrusted=_escape_cell,
     )
@@ -65,15 +66,23 @@ def card_templates() -> jinja2.Environment:
 def make_cards(facts: StudyFacts) -> Cards:
     """Return every document as Markdown and as HTML, and the bibliography."""
     templates = card_templates()
-    answers = answer_items(facts)
+    used = references.used_keywords(facts)
+    templates.globals.update(
+        facts=facts,
+        study=facts.study,
+        network=facts.network,
+        samples=facts.samples,
+        terms=facts.inputs.terms,
+        tie_rule=TIE_RULE,
+        min_patients=MIN_PATIENTS,
+        gap=mark_gap,
+        cite=lambda *keywords: references.cite(used.intersection(keywords)),
+    )
+    answers = answer_items(templates, is_lidc=facts.is_lidc)
     variables = {
-        "facts": facts,
-        "study": facts.study,
-        "answers": {name: answer.text or NOT_REPORTED for name, answer in answers.items()},
+        "answers": {name: answer.text for name, answer in answers.items()},
         "warning": f"**{facts.data_label.warning}** " if facts.data_label.warning else "",
-        "spacing_mm": format_spacing(facts),
         "networks_paragraph": _describe_networks(facts),
-        "explanation_keys": references.citation_keys(references.explanation_keywords(facts)),
     }
     pages = {name: templates.get_template(f"{name}.md.j2").render(variables) for name in CARDS}
     all_rows = []
@@ -87,7 +96,9 @@ def make_cards(facts: StudyFacts) -> Cards:
         )
 
     files = {"references.bib": references.bibliography(facts)}
-    for name, text in pages.items():
+    for name, page in pages.items():
+        # Names of classes and structures come from users' files.
+        text = _escape_tags(page)
         files[f"{name}.md"] = text
         files[f"{name}.html"] = _to_html(text, templates)
     return Cards(files, all_rows)
@@ -108,7 +119,7 @@ def _checklist_rows(name: str, checklist: Checklist, answers: dict[str, Answer])
             "section": section,
             "topic": topic,
             "status": answers[answer].status,
-            "answer": answers[answer].text,
+            "answer": answers[answer].text or None,
             "link": answers[answer].link,
         }
         for item, section, topic, answer in checklist.items
@@ -125,8 +136,7 @@ def _describe_networks(facts: StudyFacts) -> str:
         for network in facts.networks
     )
     verb = "was" if len(architectures) == 1 else "were"
-    keys = references.citation_keys(references.training_keywords(facts))
-    citations = f" [{keys}]" if keys else ""
+    citations = references.cite(references.training_keywords(facts))
     libraries = "PyTorch [torch], MONAI [monai] and Lightning [lightning]"
     opening = f"{', '.join(architectures)} {verb} trained with {libraries}{citations}."
     return " ".join([opening, *_describe_recipes(facts)])
@@ -157,4 +167,13 @@ def _escape_cell(text: object) -> str:
 
     A `<` that would open an HTML tag is escaped, and a `|`, which would end the cell, becomes `/`.
     """
-    return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", str(text)).replace("|", "/")
+    return _escape_tags(str(text)).replace("|", "/")
+
+
+def _escape_tags(text: str) -> str:
+    return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", text)
+
+
+def format_mean(row: Record | None) -> str:
+    """Return a row's mean with its interval, such as `0.801 (0.761 to 0.831)`."""
+    return MISSING if row is None else format_interval(row["value"], row["low"], row["high"])

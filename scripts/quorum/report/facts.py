@@ -1,11 +1,11 @@
-"""A segmentation study's results, as the cards, the checklists and the summary quote them."""
+"""A study's results, as the cards, the checklists and the summary quote them."""
 
 import functools
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-
-import pandas as pd
+from typing import NamedTuple
 
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import (
@@ -13,13 +13,13 @@ from quorum.core.data_kinds import (
     label_of,
 )
 from quorum.core.errors import InputError
-from quorum.download.catalog import IdcCollection, idc_collection
+from quorum.datasets.folder import FolderSource
 from quorum.evaluation.fifth_reader import averaging_gain
 from quorum.pages.formatting import Record, format_interval, format_number, python_rows
-from quorum.report.inputs import LIDC_COLLECTION, read_study_tables
+from quorum.report.inputs import LIDC_COLLECTION, ReportInputs
 from quorum.report.labels import LIDC_TERMS
+from quorum.report.sections.answer import Answer, MainResults
 from quorum.splits.split import TEST_PART
-from quorum.study_config import StudyConfig
 from quorum.training.records import RunRecord, load_record
 
 
@@ -50,7 +50,11 @@ class ExperimentFacts:
     @property
     def model_label(self) -> str:
         """The architecture, such as `3D U-Net`, or the baseline's method."""
-        return self.settings.network.display_name() if self.is_network else self.settings.method
+        if not self.is_network:
+            return self.settings.method
+        if self.settings.crop_vox[0] == 1:
+            return self.settings.network.display_name(dimensions=2)
+        return self.settings.network.display_name()
 
     @property
     def num_parameters(self) -> int:
@@ -73,11 +77,6 @@ class ExperimentFacts:
         ]
 
     @property
-    def dice(self) -> Record | None:
-        """The mean Dice with the consensus."""
-        return self.means.get(("dice", "consensus"))
-
-    @property
     def dice_with_others(self) -> Record | None:
         """The model's mean Dice with the majority of the readers, of whom one is left out."""
         return self.means.get(("dice", "others"))
@@ -93,57 +92,70 @@ class ExperimentFacts:
         hit_rate = self.means.get(("hit_rate", "consensus"))
         return 100 * (1 - hit_rate["value"]) if hit_rate else None
 
-    @property
-    def percent_empty(self) -> float | None:
-        """The share of its masks that are empty [%]."""
-        share = self.means.get(("share_empty", "consensus"))
-        return 100 * share["value"] if share else None
+
+class Part(NamedTuple):
+    """A part of the split, with its size as numbers and in words, and its samples per class."""
+
+    name: str
+    num_patients: int
+    num_samples: int
+    counts: str
+    classes: Counter[str]
 
 
-@dataclass(frozen=True)
 class StudyFacts:
-    """A study of LIDC-IDRI's nodules.
+    """Any study that trains models.
+
+    Args:
+        inputs: Its settings, tables and samples.
+        records: The record.json of every run.
 
     Attributes:
-        study: Its settings.
-        tables: By schema: agreement, attrition, dropped_samples, fifth_reader, issues, pairs,
-            performance, scores, summary and table_one.
         experiments: In the order of the configuration.
-        collection: The catalog's entry for LIDC-IDRI.
+
+    Raises:
+        InputError: If it segments, but nothing was scored.
     """
 
-    study: StudyConfig
-    tables: Mapping[str, pd.DataFrame]
-    experiments: Sequence[ExperimentFacts]
-    collection: IdcCollection
-
-    @staticmethod
-    def read(
-        study: StudyConfig, tables: Sequence[Path], records: Sequence[Path], datasets: Path
-    ) -> "StudyFacts":
-        """Read a study's tables, its runs' records, and config/datasets.yaml.
-
-        Raises:
-            InputError: If no nodule was scored.
-        """
-        frames = read_study_tables(tables).tables
-        if frames["scores"].empty:
-            raise InputError(
-                "the scores contain no nodule",
-                "at least one scored run",
-                "train and score one first",
-            )
+    def __init__(self, inputs: ReportInputs, records: Sequence[Path]) -> None:
+        self.inputs = inputs
+        self.study = inputs.study
+        self.tables = inputs.tables
+        self.samples = inputs.require_samples()
+        self.data_kind = inputs.data_kind
+        if "scores" in self.tables and self.tables["scores"].empty:
+            what = f"the scores contain no {inputs.terms.sample}"
+            raise InputError(what, "at least one scored run", "train and score one first")
         runs: dict[str, list[RunRecord]] = {}
         for record in map(load_record, records):
             runs.setdefault(record.run.experiment.name, []).append(record)
         # The subset `whole` has all samples except nodules that extend beyond their cube.
-        summary = python_rows(frames["summary"].query("subset == 'whole'"))
-        experiments = []
+        summary = [row for row in self._rows("summary") if row["subset"] == "whole"]
+        self.experiments: list[ExperimentFacts] = []
         for name, experiment_runs in runs.items():
             rows = [row for row in summary if row["experiment"] == name]
             means = {(row["measure"], row["reference"]): row for row in rows}
-            experiments.append(ExperimentFacts(name, experiment_runs, means))
-        return StudyFacts(study, frames, experiments, idc_collection(datasets, LIDC_COLLECTION))
+            self.experiments.append(ExperimentFacts(name, experiment_runs, means))
+
+    @property
+    def segmentations(self) -> list[ExperimentFacts]:
+        """The experiments that predict masks."""
+        return [each for each in self.experiments if each.settings.task.predicts_masks]
+
+    @property
+    def is_lidc(self) -> bool:
+        """Whether it segments LIDC-IDRI's nodules."""
+        return self.study.source.is_lidc_nodules and bool(self.segmentations)
+
+    @property
+    def tasks(self) -> list[str]:
+        """The names of the experiments' tasks."""
+        return sorted({each.settings.task.name.replace("_", " ") for each in self.experiments})
+
+    @functools.cached_property
+    def results(self) -> list[Answer]:
+        """The main results, as on the report's front page."""
+        return MainResults(self.inputs).answers()
 
     @property
     def networks(self) -> list[ExperimentFacts]:
@@ -155,10 +167,22 @@ class StudyFacts:
         """The names of the experiments that aren't networks."""
         return [experiment.name for experiment in self.experiments if not experiment.is_network]
 
+    @functools.cached_property
+    def main_networks(self) -> list[ExperimentFacts]:
+        """Of each task, the network that the report shows first."""
+        by_task: dict[str, dict[str, ExperimentFacts]] = {}
+        for network in self.networks:
+            by_task.setdefault(network.settings.task.name, {})[network.name] = network
+        return [
+            by_name[self.inputs.main_experiment(by_name) or list(by_name)[-1]]
+            for by_name in by_task.values()
+        ]
+
     @property
     def network(self) -> ExperimentFacts | None:
-        """The last experiment that trains a network, which the documents describe; else None."""
-        return self.networks[-1] if self.networks else None
+        """The main network that segments, or else that of another task; None without any."""
+        segmenting = [each for each in self.main_networks if each in self.segmentations]
+        return next(iter(segmenting or self.main_networks), None)
 
     @property
     def main_name(self) -> str:
@@ -187,27 +211,79 @@ class StudyFacts:
             return {}
         return {package: str(version) for package, version in versions.items() if version}
 
-    @functools.cached_property
-    def parts(self) -> dict[str, dict[str, Record]]:
-        """The rows of the table `table_one` (the cohort's description), by part and characteristic.
+    @property
+    def counts(self) -> str:
+        """Such as `20 images of 10 patients`."""
+        num_patients = len(set(self.samples.patient_id))
+        return self.inputs.terms.count(self.data_kind, len(self.samples), num_patients)
 
-        A part is one of the split, or `all`. If a characteristic has several rows, the first is
-        kept.
-        """
-        parts: dict[str, dict[str, Record]] = {}
-        for row in python_rows(self.tables["table_one"]):
-            parts.setdefault(row["part"], {}).setdefault(row["characteristic"], row)
+    @functools.cached_property
+    def parts(self) -> list[Part]:
+        """The folds and the test set, without excluded samples."""
+        samples = self.samples.table()
+        part_of = self.tables["splits"].set_index("patient_id")["part"]
+        parts = []
+        for name, rows in samples.groupby(samples["patient_id"].map(part_of)):
+            num_patients = rows["patient_id"].nunique()
+            counts = self.inputs.terms.count(self.data_kind, len(rows), num_patients)
+            labels = [label for joined in rows.get("class", ()) for label in str(joined).split("|")]
+            parts.append(Part(name, num_patients, len(rows), counts, Counter(filter(None, labels))))
         return parts
 
     @property
-    def size(self) -> Record:
-        """The cohort's `num_patients`, `num_series` and `num_nodules`."""
-        return self.parts["all"]["size"]
+    def classes(self) -> list[str]:
+        """The samples' classes, if they have any."""
+        return sorted({name for part in self.parts for name in part.classes})
 
     @property
-    def data_kind(self) -> str:
-        """The kind of images."""
-        return str(self.size["data_kind"])
+    def has_test_set(self) -> bool:
+        """Whether the split has one."""
+        return any(part.name == TEST_PART for part in self.parts)
+
+    @property
+    def has_published_split(self) -> bool:
+        """Whether the data set fixes its test set or its folds."""
+        if "samples" not in self.tables:
+            return False
+        parts = self.tables["samples"]["published_part"].dropna()
+        return any(part.startswith((TEST_PART, "fold")) for part in parts)
+
+    @property
+    def source_title(self) -> str:
+        """The name of a public data set."""
+        return self.study.source.title or self.study.source.kind
+
+    @property
+    def citation(self) -> str:
+        """What to cite for the data, with their licence; empty for a user's own."""
+        source = self.study.source
+        name = LIDC_COLLECTION if source.is_lidc_nodules else source.downloaded_collection
+        if collection := self.inputs.catalog.get(name or ""):
+            doi = f" doi {collection.doi}." if collection.doi else ""
+            return f"{collection.citation.strip()}{doi} {collection.licence}."
+        return "" if isinstance(source, FolderSource) else source.citation
+
+    @property
+    def spacing(self) -> str:
+        """The samples' spacing with its unit; along y and x only in 2D."""
+        steps = self.samples.spacing_zyx_mm
+        shown = steps[1:] if self.samples.shape_vox[0] == 1 else steps
+        return f"{' × '.join(f'{step:.3g}' for step in shown)} {self.inputs.terms.length}"
+
+    @property
+    def structures(self) -> str:
+        """What was segmented."""
+        return ", ".join(self.inputs.structure_labels) if self.samples.is_whole else "the lesion"
+
+    @property
+    def max_readers(self) -> int:
+        """The most readers that a sample has."""
+        return int(self.samples.num_readers.max())
+
+    @property
+    def is_explained(self) -> bool:
+        """Whether heat maps were made and checked."""
+        return len(self.tables.get("explanation_sanity", ())) > 0
 
     @property
     def data_label(self) -> DataLabel:
@@ -220,35 +296,33 @@ class StudyFacts:
         return LIDC_TERMS.code_label("data_kind", self.data_kind)
 
     @property
-    def num_dropped(self) -> int:
-        """The number of selected nodules of which no sample could be made."""
-        return len(self.tables["dropped_samples"])
+    def exclusions(self) -> Counter[str]:
+        """How many samples couldn't be made, by reason."""
+        return Counter(row["reason"] for row in self._rows("dropped_samples"))
 
     @property
-    def num_scored(self) -> int:
-        """The number of nodules with a score."""
-        return int(self.tables["scores"]["sample_id"].nunique())
-
-    def num_series(self, decision: str) -> int:
-        """Return the number of series that were `excluded`, `repaired` or `partial`."""
-        if "issues" not in self.tables:
-            return 0
-        return int((self.tables["issues"]["decision"] == decision).sum())
+    def num_series(self) -> Counter[str]:
+        """How many DICOM series were accepted, repaired or excluded."""
+        return Counter(row["decision"] for row in self._rows("issues"))
 
     @property
     def attrition(self) -> list[Record]:
         """How many nodules each criterion of selection dropped."""
-        return python_rows(self.tables["attrition"])
+        return self._rows("attrition")
 
     @property
-    def readers_dice(self) -> float:
-        """The mean Dice of one reader with the majority of the others, on the scans' own grid."""
-        return float(self.tables["agreement"].query("kind == 'against_others'")["dice"].mean())
+    def readers_dice(self) -> float | None:
+        """The mean Dice of one reader with the majority of the others, on the images' own grid."""
+        if "agreement" in self.tables:
+            dice = self.tables["agreement"].query("kind == 'against_others'")["dice"]
+        else:
+            dice = self.tables["structure_agreement"]["others_dice"]
+        return float(dice.mean()) if dice.notna().any() else None
 
-    @property
+    @functools.cached_property
     def correction(self) -> str | None:
         """The correction for multiple tests; None if no experiments were compared."""
-        return next(iter(self.tables["pairs"]["correction"]), None)
+        return next((row["correction"] for row in self._rows("pairs")), None)
 
     @property
     def subgroups(self) -> list[Record]:
@@ -258,42 +332,44 @@ class StudyFacts:
     @property
     def is_test_set_open(self) -> bool:
         """Whether the test set was predicted."""
-        return TEST_PART in set(self.tables["fifth_reader"]["part"])
+        return self.study.compare_with_readers.opens_test_set
 
     @property
     def fifth_reader_result(self) -> str:
-        """The result of the main experiment's fifth-reader test, in sentences.
+        """The result of the main experiment's fifth-reader test, in sentences; or "".
 
         It is the result on the test set if there is one, or else that of the cross-validation.
         """
         rows = self._main_rows("fifth_reader")
         rows = [row for row in rows if row["part"] == TEST_PART] or rows
         if not rows:
-            return (
-                f"{self.main_name} was not tested as a fifth reader: no nodule has the endpoints."
-            )
+            return ""
         # There is one row per endpoint. Part, counts and verdict are quoted from the first.
         first = rows[0]
-        label = LIDC_TERMS.code_label
+        terms = self.inputs.terms
+        label = terms.code_label
         advantages = ", ".join(
             f"{format_interval(row['difference'], row['low'], row['high'])} in the "
             f"{label('endpoint', row['endpoint'])} (margin {row['margin']})"
             for row in rows
         )
         reason = f" ({first['no_verdict_reason']})" if first["no_verdict_reason"] else ""
+        counts = terms.count(self.data_kind, first["num_nodules"], first["num_patients"])
         text = (
-            f"Fifth-reader test ({label('part', first['part'])}, {first['num_nodules']} nodules of "
-            f"{first['num_patients']} patients): the advantage of {self.main_name} over a "
-            f"radiologist is {advantages}: {label('verdict', first['verdict'])}{reason}."
+            f"Fifth-reader test ({label('part', first['part'])}, {counts}): the advantage of "
+            f"{self.main_name} over a {terms.reader} is {advantages}: "
+            f"{label('verdict', first['verdict'])}{reason}."
         )
-        if averaging := averaging_gain(rows):
+        if self.max_readers > 2 and (averaging := averaging_gain(rows)):
             text += (
-                f" Averaging radiologists alone gains {format_number(averaging.gain)} in Dice: "
+                f" Averaging {terms.reader}s alone gains {format_number(averaging.gain)} in Dice: "
                 f"{format_number(averaging.majority)} between one of them and the majority of the "
-                f"other three, {format_number(averaging.pair)} between two."
+                f"others, {format_number(averaging.pair)} between two."
             )
         return text
 
     def _main_rows(self, table: str) -> list[Record]:
-        rows = self.tables[table]
-        return python_rows(rows[rows["experiment"] == self.main_name])
+        return [row for row in self._rows(table) if row["experiment"] == self.main_name]
+
+    def _rows(self, table: str) -> list[Record]:
+        return python_rows(self.tables[table]) if table in self.tables else []

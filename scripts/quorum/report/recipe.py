@@ -4,6 +4,8 @@ from collections.abc import Iterable
 from pathlib import PurePath
 
 from quorum.config.training import TrainingConfig
+from quorum.images.intensities import FULL_SCALE, PHYSICAL_SCALE, SCALING_PERCENTILES
+from quorum.images.legend import RELATIVE, Channel
 from quorum.splits.split import MAX_VALIDATION_SAMPLES
 
 
@@ -12,16 +14,36 @@ def describe_training(settings: TrainingConfig) -> str:
     batches = f"batches of {settings.batch_size}"
     if settings.accumulate_batches > 1:
         batches = f"{settings.accumulate_batches} {batches}"
-    crops = f"crops of {format_shape(settings.train_crop_vox)} voxels (z, y, x)"
+    crops = f"crops of {describe_crops(settings)}"
     data = f"at most {settings.max_steps} steps on {batches} {crops}{_describe_subset(settings)}"
     if settings.strategy is not None and settings.strategy.describe():
         data += f", {settings.strategy.describe()}"
     clauses = [describe_start(settings), data]
     if settings.task.predicts_masks:
-        clauses.append(f"loss {describe_losses(settings)}")
+        clauses.append(f"target `{settings.target}`; loss {describe_losses(settings)}")
     optimizer = settings.optimizer
     clauses.append(f"{optimizer.name} with learning rate {optimizer.learning_rate:g}")
     return f"{'; '.join(clauses)}. {describe_selection(settings)}"
+
+
+def describe_crops(settings: TrainingConfig) -> str:
+    """Return the size of the crops in training, such as `256 × 256 pixels`."""
+    depth, *plane = settings.train_crop_vox
+    if depth == 1:
+        return f"{format_shape(plane)} pixels"
+    return f"{format_shape(settings.train_crop_vox)} voxels (z, y, x)"
+
+
+def describe_scaling(channel: Channel) -> str:
+    """Return a sentence on how a channel's values were changed in the samples; "" if not at all."""
+    if channel.is_physical:
+        factor = PHYSICAL_SCALE / channel.magnitude
+        return f"{channel.name} ({channel.unit}) was multiplied by {factor:g}."
+    if channel.unit != RELATIVE:
+        return ""
+    low, high = SCALING_PERCENTILES
+    percentiles = f"the percentiles {low} and {high} of {channel.name}"
+    return f"In each image, {percentiles} were mapped to 0 and {FULL_SCALE}."
 
 
 def describe_start(settings: TrainingConfig) -> str:
@@ -57,7 +79,7 @@ def describe_selection(settings: TrainingConfig) -> str:
     )
 
 
-def describe_regularization(settings: TrainingConfig) -> str:
+def describe_regularization(settings: TrainingConfig, unit: str) -> str:
     """Return a phrase that lists the augmentations and other measures against overfitting used."""
     intensity = settings.intensity
     patience = settings.patience_validations if settings.has_validation_fold else None
@@ -67,9 +89,9 @@ def describe_regularization(settings: TrainingConfig) -> str:
             format_shape(settings.max_shift_vox) if any(settings.max_shift_vox) else None
         ),
         "random flips along {}": ", ".join(settings.flip_axes),
-        "intensity shifts of up to {:g} HU": intensity.max_shift_hu,
+        "intensity shifts of up to {:g} {unit}": intensity.max_shift_hu,
         "intensity scaling of up to {:g}": intensity.max_scale,
-        "noise of {:g} HU": intensity.noise_hu,
+        "noise of {:g} {unit}": intensity.noise_hu,
         "elastic deformation of up to {:g} voxels": settings.elastic.max_displacement_vox,
         "rotation of {:.0%} of the crops": settings.rotation.probability,
         "scaling of {:.0%} of the crops": settings.scaling.probability,
@@ -83,7 +105,12 @@ def describe_regularization(settings: TrainingConfig) -> str:
         "early stopping after {} validations without improvement": patience,
     }
     return (
-        ", ".join(phrase.format(amount) for phrase, amount in amounts.items() if amount) or "none"
+        ", ".join(
+            phrase.format(amount, unit=unit or "grey levels")
+            for phrase, amount in amounts.items()
+            if amount
+        )
+        or "none"
     )
 
 

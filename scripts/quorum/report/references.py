@@ -20,6 +20,8 @@ def training_keywords(facts: StudyFacts) -> set[str]:
     keywords: set[str] = set()
     for network in facts.networks:
         keywords.add(network.settings.optimizer.name)
+        if network not in facts.segmentations:
+            continue
         keywords.update(
             f"{name} loss" for name, weight in network.settings.losses.items() if weight
         )
@@ -29,17 +31,29 @@ def training_keywords(facts: StudyFacts) -> set[str]:
     return keywords
 
 
-def explanation_keywords(facts: StudyFacts) -> set[str]:
-    """Return the bibliography's keywords for the study's heat maps; empty if it makes none."""
-    config = facts.study.explain_predictions
-    if facts.network and config.num_nodules and config.methods:
-        return {"explanations", *config.methods}
-    return set()
+def used_keywords(facts: StudyFacts) -> set[str]:
+    """Return the bibliography's keywords for all that a study used."""
+    study = facts.study
+    is_used = {
+        "bootstrap": True,
+        "lidc": facts.is_lidc,
+        "idc": study.source.kind == "idc" or study.source.downloaded_collection,
+        "masks": facts.segmentations,
+        "distributions": facts.segmentations,
+        "staple": study.consensus == "staple",
+        "paired tests": facts.correction,
+        "holm": facts.correction == "holm",
+        "ensemble": facts.is_test_set_open and facts.segmentations,
+        "nnunet": study.train_nnunet.schedules,
+        **dict.fromkeys(["explanations", *study.explain_predictions.methods], facts.is_explained),
+    }
+    return training_keywords(facts) | {keyword for keyword in is_used if is_used[keyword]}
 
 
-def citation_keys(keywords: set[str]) -> str:
-    """Return the BibTeX keys of the entries that have one of these keywords, joined by `; `."""
-    return "; ".join(entry.key for entry in _read_entries() if entry.keywords & keywords)
+def cite(keywords: set[str]) -> str:
+    """Return ` [key; key]` for the entries that have one of these keywords; "" for none."""
+    keys = "; ".join(entry.key for entry in _read_entries() if entry.keywords & keywords)
+    return f" [{keys}]" if keys else ""
 
 
 def bibliography(facts: StudyFacts) -> str:
@@ -48,11 +62,7 @@ def bibliography(facts: StudyFacts) -> str:
     It has the entries that every study cites, those with a keyword for something that this study
     used, and one entry for the source of each network.
     """
-    keywords = training_keywords(facts) | explanation_keywords(facts) | {facts.study.source.kind}
-    if facts.is_test_set_open:
-        keywords.add("ensemble")
-    if facts.study.train_nnunet.schedules:
-        keywords.add("nnunet")
+    keywords = used_keywords(facts)
     versions = {package.lower(): version for package, version in facts.versions.items()}
     entries = [f"% Everything used in this run of Quorum ({facts.images_label})."]
     for entry in _read_entries():
@@ -60,6 +70,9 @@ def bibliography(facts: StudyFacts) -> str:
             note = f", note = {{Version {versions[entry.key]}}}" if entry.key in versions else ""
             # `entry.text` lacks its closing brace, so that a note can be added.
             entries.append(f"{entry.text}{note}}}")
+    if facts.citation and not facts.is_lidc:
+        fields = f"title = {{{facts.source_title}}}, note = {{{facts.citation}}}"
+        entries.append(f"@misc{{data_set, {fields}}}")
     networks = [experiment.settings.network for experiment in facts.networks]
     sources = {network.name: network.source for network in networks}
     for name, source in sorted(sources.items()):

@@ -14,8 +14,7 @@ from quorum.core.arrays import Array, BoolArray
 from quorum.pages.formatting import Record
 from quorum.pages.pictures import WINDOW_HU
 from quorum.prediction.prediction_files import Predictions
-from quorum.report.answers import format_mean
-from quorum.report.cards import card_templates
+from quorum.report.cards import card_templates, format_mean
 from quorum.report.facts import ExperimentFacts, StudyFacts
 from quorum.report.summary import estimate_in
 from quorum.samples.shards import SampleSet

@@ -200,9 +200,12 @@ def make_table(
         values = [row[heading.key] for row in records if row.get(heading.key) is not None]
         if records and not values:
             continue
+        label = heading.label
+        if not any(row.get(key) is not None for row in records for key in heading.interval):
+            label = label.removesuffix(" (95 % CI)")
         column = Column(
             key=heading.key,
-            label=heading.label.replace(" % ", f"{NO_BREAK_SPACE}%{NO_BREAK_SPACE}"),
+            label=label.replace(" % ", f"{NO_BREAK_SPACE}%{NO_BREAK_SPACE}"),
             digits=heading.digits,
             interval=heading.interval,
             is_number=bool(values) and all(type(value) in (int, float) for value in values),

@@ -5,9 +5,11 @@ from pathlib import Path
 from quorum.core.files import write_text
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
+from quorum.download.catalog import read_catalog
 from quorum.report.cards import make_cards
 from quorum.report.facts import StudyFacts
-from quorum.report.inputs import StudyFlag
+from quorum.report.inputs import ReportInputs, StudyFlag, read_study_tables
+from quorum.samples.shards import open_shards
 
 
 @step
@@ -15,31 +17,38 @@ def write_cards(
     *,
     study: StudyFlag,
     tables: list[Path],
+    shards: list[Path],
     records: list[Path],
     datasets: Path,
     out_files: list[Path],
 ) -> None:
-    """Write the model card, data card, methods paragraph, checklists and references of a study.
+    """Write the model card, data card, methods, checklists and references of a study.
 
-    Its results fill in the templates and answers of workflow/cards. An item that they don't answer
-    is `not reported`.
+    Its results fill in the templates and answers of workflow/cards. What only the authors know
+    is a marked gap.
 
     Sources: Mitchell 2019 (10.1145/3287560.3287596), Gebru 2021 (10.1145/3458723), CLAIM 2024
     (10.1148/ryai.240300), TRIPOD+AI (10.1136/bmj-2023-078378), DOME (10.1038/s41592-021-01205-4).
 
     Args:
         study: The study's settings.
-        tables: The tables `agreement`, `attrition`, `dropped_samples`, `fifth_reader`, `issues`,
-            `pairs`, `performance`, `scores`, `summary` and `table_one`, in any order.
+        tables: As for write_report.
+        shards: The samples.
         records: The record.json of every run.
         datasets: config/datasets.yaml.
         out_files: The files to write, named as in `quorum.report.CARD_FILES`. checklists.csv is the
             table `checklists`, with one row per item and a link into the report.
 
     Raises:
-        InputError: If no nodule was scored.
+        InputError: If nothing was scored.
     """
-    cards = make_cards(StudyFacts.read(study, tables, records, datasets))
+    inputs = ReportInputs(
+        study=study,
+        tables=read_study_tables(tables).tables,
+        samples=open_shards(shards),
+        catalog=read_catalog(datasets),
+    )
+    cards = make_cards(StudyFacts(inputs, records))
     paths = {path.name: path for path in out_files}
     write_table(cards.checklist_rows, paths["checklists.csv"], "checklists")
     for name, text in cards.files.items():

@@ -10,7 +10,7 @@ from quorum.core.files import atomic_file
 from quorum.core.provenance import step
 from quorum.prediction.prediction_files import Predictions
 from quorum.report.facts import StudyFacts
-from quorum.report.inputs import StudyFlag
+from quorum.report.inputs import ReportInputs, StudyFlag, read_study_tables
 from quorum.report.summary_page import draw_page, pick_examples
 from quorum.samples.shards import open_shards
 
@@ -23,7 +23,6 @@ def write_summary(
     study: StudyFlag,
     tables: list[Path],
     records: list[Path],
-    datasets: Path,
     shards: list[Path],
     predictions: list[Path],
     out_summary: Path,
@@ -37,9 +36,8 @@ def write_summary(
 
     Args:
         study: The study's settings.
-        tables: As for write_cards.
+        tables: `fifth_reader`, `nodules`, `performance`, `runs`, `scores` and `summary`.
         records: The record.json of every run.
-        datasets: config/datasets.yaml.
         shards: The cubes.
         predictions: The predictions of every run.
         out_summary: The PDF to write.
@@ -47,11 +45,12 @@ def write_summary(
     Raises:
         InputError: If the last network's predictions are missing, or of other samples.
     """
-    facts = StudyFacts.read(study, tables, records, datasets)
+    inputs = ReportInputs(study, read_study_tables(tables).tables, samples=open_shards(shards))
+    facts = StudyFacts(inputs, records)
     examples = []
     if facts.network is not None:
         run = _first_run_of(facts.network.name, predictions)
-        examples = pick_examples(run, open_shards(shards), study.consensus)
+        examples = pick_examples(run, facts.samples, study.consensus)
     # fontTools logs every table of a font that it subsets.
     logging.getLogger("fontTools").setLevel(logging.WARNING)
     # Without a date, the same study gives the same bytes.

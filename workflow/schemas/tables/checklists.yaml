@@ -6,6 +6,6 @@ columns:
   - {name: item, dtype: string, unit: null, nullable: false, meaning: number in the checklist}
   - {name: section, dtype: string, unit: null, nullable: false, meaning: section of a paper}
   - {name: topic, dtype: string, unit: null, nullable: false, meaning: "requested information, in our words"}
-  - {name: status, dtype: string, unit: null, nullable: false, meaning: "reported, not reported or not applicable"}
+  - {name: status, dtype: string, unit: null, nullable: false, meaning: "reported, not reported, or for the authors if the answer has a gap"}
   - {name: answer, dtype: string, unit: null, nullable: true, meaning: answer from the run}
   - {name: link, dtype: string, unit: null, nullable: true, meaning: "page and anchor of the report, or a file, relative to results/write_cards"}

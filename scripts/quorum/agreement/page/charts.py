@@ -104,7 +104,7 @@ def distance_by_side(name: str, sides: pd.DataFrame, units: Units) -> Figure:
         for side, cases in sides.groupby("side")
     ]
     rows.sort(key=lambda row: -row.estimate.value)
-    x_label = f"mean distance between readers’ contours, {units.length}"
+    x_label = f"distance between contours, {units.length}"
     return charts.intervals(name, "Where they disagree", rows, x_label=x_label, includes_zero=True)
 
 
@@ -146,7 +146,7 @@ def advantages(name: str, test: pd.DataFrame) -> Figure:
         for row in test.itertuples()
     ]
     title = f"Advantage of {test['name'].iloc[0]} over a reader"
-    x_label = "in multiples of the margin, with 95 % interval"
+    x_label = "in multiples of the margin"
     limits = {"margin": -1.0}
     return charts.intervals(name, title, rows, x_label=x_label, limits=limits, includes_zero=True)
 

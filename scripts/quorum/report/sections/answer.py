@@ -4,6 +4,7 @@ import dataclasses
 import math
 from dataclasses import dataclass
 
+from quorum.core.bootstrap import MIN_PATIENTS
 from quorum.pages import charts
 from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, python_value
@@ -25,6 +26,7 @@ class Answer:
         figure: Its chart.
         counts: On how many samples and patients it rests.
         num_omitted: Number of rows that the table lacks.
+        note: What to keep in mind.
     """
 
     result: MainResult
@@ -32,6 +34,7 @@ class Answer:
     figure: Figure
     counts: str
     num_omitted: int
+    note: str
 
 
 @SECTIONS.register
@@ -96,7 +99,10 @@ class MainResults(Section):
             )
         figure = result.figure or _draw_intervals(name, title, rows)
         num_omitted = len(result.rows) - len(rows)
-        return Answer(result, table, figure, counts, num_omitted)
+        note = result.note
+        if math.isnan(rows[0].estimate.low) and 0 < (result.num_patients or 0) < MIN_PATIENTS:
+            note += f" An interval needs at least {MIN_PATIENTS} scored {self.terms.patients}."
+        return Answer(result, table, figure, counts, num_omitted, note.strip())
 
 
 def _scaled(row: ResultRow, factor: int) -> ResultRow:
@@ -117,4 +123,4 @@ def _draw_intervals(name: str, title: str, rows: list[ResultRow]) -> Figure:
     intervals = [
         charts.Interval(row.name, row.estimate, 0 if row is rows[0] else GREY) for row in rows
     ]
-    return charts.intervals(name, title, intervals, x_label="with 95 % interval")
+    return charts.intervals(name, title, intervals, x_label="value")

@@ -31,7 +31,7 @@ class Comparisons(Section):
             "pairs",
             "Difference in Dice with the consensus",
             differences,
-            x_label="a − b, with 95 % interval",
+            x_label="a − b",
         )
         return Content(
             gist=f"{len(differences)} pairs, tested and ranked",

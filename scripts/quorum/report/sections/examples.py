@@ -55,7 +55,9 @@ class Examples(Section):
         if results is None:
             return {}
         results = results[results["experiment"] == self.inputs.shown_experiment]
-        dice = results.groupby("sample_id")["consensus_dice"].mean().dropna()
+        # The same Dice as in the main result: with the other readers, if there are any.
+        column = "model_dice" if results["model_dice"].notna().any() else "consensus_dice"
+        dice = results.groupby("sample_id")[column].mean().dropna()
         dice = dice.sort_values(kind="stable")
         if dice.empty:
             return {}

@@ -42,7 +42,7 @@ class Failures(Section):
     """The failures of each task's main experiment."""
 
     title = "Failures, worst first"
-    pages = {"index": 20, "models": 20}
+    pages = {"models": 20}
     optional_tables = ("sample_results", "classifier_scores", "detections")
 
     def build(self) -> Content | None:

@@ -72,6 +72,6 @@ class FifthReader(Section):
             "fifth-reader",
             f"Advantage over a {self.terms.reader}, and the predefined margins",
             intervals,
-            x_label="in multiples of the margin, with 95 % interval",
+            x_label="in multiples of the margin",
             limits={"margin": -1.0},
         )

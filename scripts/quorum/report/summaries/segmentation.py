@@ -96,6 +96,7 @@ class SegmentationSummary(Summary):
         test = (tests if on_test_set.empty else on_test_set).iloc[0]
         if test["verdict"] == "none":
             return f"No verdict on non-inferiority ({test['no_verdict_reason']})."
+        reader = self.terms.reader
         if test["verdict"] == "not_inferior":
-            return f"**The model is not inferior to a radiologist** (margin {test['margin']:g})."
-        return f"Non-inferiority to a radiologist was not shown (margin {test['margin']:g})."
+            return f"**The model is not inferior to a {reader}** (margin {test['margin']:g})."
+        return f"Non-inferiority to a {reader} was not shown (margin {test['margin']:g})."
