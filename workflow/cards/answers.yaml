@@ -90,9 +90,11 @@ reference:
   section: samples
   text: >-
     {% if facts.segmentations and facts.max_readers > 1 %}
-    Up to {{ facts.max_readers }} {{ terms.reader }}s segmented {{ facts.structures }} in each
+    Up to {{ facts.max_readers }} {{ terms.reader }}s segmented
+    {{ facts.structures ~ " in" if samples.is_whole }} each
     {{ terms.sample }}. The reference standard was their consensus `{{ study.consensus }}`
     {{- ': %s' % tie_rule if study.consensus == 'majority' }}.
+    {{ 'Of two readers, that is their union.' if (facts.max_readers, study.consensus) == (2, 'majority') }}
     {% elif facts.segmentations %}
     The reference standard was one mask of {{ facts.structures }} per {{ terms.sample }}.
     {% endif %}

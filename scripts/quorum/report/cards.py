@@ -21,6 +21,9 @@ from quorum.report.labels import LIDC_TERMS
 MAX_RECIPES = 3
 """Of more ways to train, as in a sweep, the methods describe only the last."""
 
+# A citation that follows an answer belongs before its full stop.
+_CITATION_AFTER_STOP = re.compile(r"\. (\[[a-z0-9_; ]+\])(?!\()")
+
 
 class Checklist(Settings):
     """An entry of workflow/cards/checklists.yaml."""
@@ -98,7 +101,7 @@ def make_cards(facts: StudyFacts) -> Cards:
     files = {"references.bib": references.bibliography(facts)}
     for name, page in pages.items():
         # Names of classes and structures come from users' files.
-        text = _escape_tags(page)
+        text = _CITATION_AFTER_STOP.sub(r" \1.", _escape_tags(page))
         files[f"{name}.md"] = text
         files[f"{name}.html"] = _to_html(text, templates)
     return Cards(files, all_rows)
@@ -138,8 +141,9 @@ def _describe_networks(facts: StudyFacts) -> str:
     verb = "was" if len(architectures) == 1 else "were"
     citations = references.cite(references.training_keywords(facts))
     libraries = "PyTorch [torch], MONAI [monai] and Lightning [lightning]"
-    opening = f"{', '.join(architectures)} {verb} trained with {libraries}{citations}."
-    return " ".join([opening, *_describe_recipes(facts)])
+    opening = f"{', '.join(architectures)} {verb} trained with {libraries}."
+    methods = [f"For the methods of training, see{citations}."] if citations else []
+    return " ".join([opening, *_describe_recipes(facts), *methods])
 
 
 def _describe_recipes(facts: StudyFacts) -> list[str]:

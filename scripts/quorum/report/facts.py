@@ -273,7 +273,7 @@ class StudyFacts:
     @property
     def structures(self) -> str:
         """What was segmented."""
-        return ", ".join(self.inputs.structure_labels) if self.samples.is_whole else "the lesion"
+        return ", ".join(self.inputs.structure_labels)
 
     @property
     def max_readers(self) -> int:

@@ -12,6 +12,7 @@ from quorum.agreement.tables import both_ways, mean_over_cases
 from quorum.core.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import INK, WIDTH, Figure, open_canvas, series_color
+from quorum.pages.formatting import format_number
 
 ENDPOINT_LABELS = {
     "others": "Dice with the others",
@@ -126,13 +127,14 @@ def bland_altman(name: str, pairs: pd.DataFrame, units: Units) -> Figure:
     differences = 100 * (first - second) / means
     bias = differences.mean()
     spread = 1.96 * differences.std()
+    levels = {"+1.96 SD": bias + spread, "mean": bias, "−1.96 SD": bias - spread}
     return charts.scatter(
         name,
         f"{pairs['reader_a'].iloc[0]} minus {pairs['reader_b'].iloc[0]} (Bland–Altman)",
         map(charts.Point, means, differences, pairs["case"]),
         x_label=f"mean {units.size_noun}, {units.size}",
         y_label="difference, % of the mean",
-        levels={"+1.96 SD": bias + spread, "mean": bias, "−1.96 SD": bias - spread},
+        levels={f"{label}: {format_number(level, 1)}": level for label, level in levels.items()},
     )
 
 

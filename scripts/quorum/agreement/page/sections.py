@@ -9,6 +9,7 @@ from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.tables import Comparison
 from quorum.core.files import safe_file_name
+from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import (
     MISSING,
@@ -46,6 +47,7 @@ class StructureSection:
 
     Attributes:
         name: The structure's name.
+        title: Its heading.
         key: What the names of its files start with.
         summary: Its row of the table `structures`.
         units: Those of its lengths and sizes.
@@ -53,6 +55,7 @@ class StructureSection:
 
     def __init__(self, comparison: Comparison, name: str, key: str) -> None:
         self.name = name
+        self.title = "Region of interest" if name == UNNAMED_STRUCTURE else name
         self.key = key
         self._comparison = comparison
         (self.summary,) = python_rows(self._rows(comparison.structures))
@@ -64,7 +67,7 @@ class StructureSection:
         """Return how well the readers agree, in a sentence."""
         summary = self.summary
         if not summary["num_cases"]:
-            return "No case has two readers."
+            return "Each case has one reader, whose mask is the reference."
         if summary["dice"] is None:
             return "All readers’ masks are empty."
         cases = format_count(summary["num_cases"], "case")

@@ -97,6 +97,7 @@ class SegmentationSummary(Summary):
         if test["verdict"] == "none":
             return f"No verdict on non-inferiority ({test['no_verdict_reason']})."
         reader = self.terms.reader
+        basis = f"{self.terms.code_label('part', test['part'])}, margin {test['margin']:g}"
         if test["verdict"] == "not_inferior":
-            return f"**The model is not inferior to a {reader}** (margin {test['margin']:g})."
-        return f"Non-inferiority to a {reader} was not shown (margin {test['margin']:g})."
+            return f"**The model is not inferior to a {reader}** ({basis})."
+        return f"Non-inferiority to a {reader} was not shown ({basis})."
