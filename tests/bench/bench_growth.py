@@ -11,6 +11,8 @@ import itertools
 import sys
 from pathlib import Path
 
+from quorum.screening.outputs.timeline import timeline_rows
+
 sys.path.insert(0, str(Path(__file__).parents[2] / "scripts"))
 sys.path.insert(0, str(Path(__file__).parents[1] / "helpers"))
 
@@ -33,7 +35,7 @@ def print_changes(title: str, reading: ScanReading, earlier: Scan) -> None:
     follow_up = follow_back(record, [years_earlier(earlier, 1)], segmenter, is_same_patient=False)
     print(title)
     for rank, nodule in follow_up.nodules.items():
-        row = nodule.rows()[-1]
+        row = timeline_rows([nodule])[-1]
         line = f"  {rank}: {row['diameter_mm']:4.1f} mm, {row['texture']}, {row['in_earlier']}"
         if row["growth_limit"]:
             verdict = "BEYOND" if row["is_beyond_error"] else "within"

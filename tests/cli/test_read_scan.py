@@ -33,6 +33,7 @@ from quorum.screening.follow_up.timeline import PatientScans
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionPrediction, RegionSegmenter
 from quorum.screening.measurements.rating_scales import CATEGORIES, SCALE_ENDS
+from quorum.screening.measurements.size import measured
 from quorum.screening.models import loading
 from quorum.screening.models.loading import load_models
 from quorum.screening.series.opening import open_series
@@ -163,9 +164,7 @@ def replace_network(monkeypatch, draw):
     def predict(_segmenter, scan, region, _lungs=None):
         image = read_grid(scan, region.geometry).image
         mask = draw(image, region)
-        return RegionPrediction(
-            region, image, mask.astype(np.float32), mask, mask, slice_spacing_mm=1
-        )
+        return RegionPrediction(region, image, mask.astype(np.float32), mask, mask)
 
     monkeypatch.setattr(RegionSegmenter, "predict", predict)
 
@@ -253,8 +252,8 @@ def test_a_mass_larger_than_the_crop_is_segmented_whole(models, tmp_path, monkey
     region = point_region(scan, off_center_lps_mm, segmenter.metadata, name="a")
     _, (mass,) = segmenter.segment(scan, region)
     assert not mass.is_truncated
-    assert mass.measurements.center_lps_mm == pytest.approx(NODULE_LPS_MM, abs=1)
-    assert mass.measurements.diameter_mm == pytest.approx(2 * 26, abs=2)
+    assert mass.center_lps_mm == pytest.approx(NODULE_LPS_MM, abs=1)
+    assert measured(mass, scan).measurements.diameter_mm == pytest.approx(2 * 26, abs=2)
 
 
 @pytest.mark.slow

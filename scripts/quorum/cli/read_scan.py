@@ -16,9 +16,10 @@ from quorum.images import volume_files
 from quorum.images.limits import is_uid
 from quorum.screening import reading
 from quorum.screening.guidelines.risk import RiskFactors
-from quorum.screening.masks.regions import Corners, Point
+from quorum.screening.masks.regions import Corners
 from quorum.screening.outputs.console import print_summary, progress_bar
 from quorum.screening.outputs.folder import write_outputs
+from quorum.screening.points import Point
 from quorum.screening.settings import ReadingConfig
 
 _PUBLIC_SERIES = Path("results", "public_series")

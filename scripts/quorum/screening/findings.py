@@ -1,58 +1,25 @@
 """A finding in a scan: one row of the table `scan_findings`."""
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-
-import numpy as np
 
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
-from quorum.images.exported_masks import Kind
+from quorum.screening.follow_up.earlier_scans import FollowUp
 from quorum.screening.follow_up.growth import Change
+from quorum.screening.guidelines.applying import recommend, risk_of
+from quorum.screening.guidelines.ordering import in_order_of_concern
 from quorum.screening.guidelines.recommendations import Recommendation
-from quorum.screening.guidelines.risk import Risk
-from quorum.screening.lungs.extent import Side
-from quorum.screening.masks.regions import Point
+from quorum.screening.guidelines.risk import Risk, RiskFactors
+from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.ratings import Ratings
-from quorum.screening.measurements.size import NoduleMask
-
-# ASSUME: a nodule of more than 30 mm is a mass (Hansell 2008, doi 10.1148/radiol.2462070712).
-MAX_NODULE_MM = 30.0
-
-
-@dataclass(frozen=True)
-class Origin:
-    """The scan of a finding, and the run of the model that segmented it."""
-
-    series_uid: str
-    data_kind: str
-    experiment: str
-    fold: int
-    seed: int
 
 
 @dataclass(frozen=True, kw_only=True)
-class Finding:
-    """A nodule at a detector's candidate or a user's click, or a component in a box or scan."""
+class Finding(Lesion):
+    """A lesion with its change since an earlier scan, and what the guidelines say about it."""
 
-    rank: int = 0
-    """Its number, from 1: a user's own come first, then those that matter most."""
-    center_lps_mm: Point
-    """The centroid of its mask or, without one, the candidate."""
-    side: Side
-    probability: float | None
-    """The highest of its candidates; None for a user's clicks and boxes."""
-    region: str
-    """The name of the region in which it was segmented."""
-    candidates: tuple[str, ...] = ()
-    """The regions of all candidates that are in it."""
-    segmentation: NoduleMask | None
-    """Its masks and measurements; None if no whole nodule could be segmented at a candidate."""
-    is_indeterminate: bool = False
-    """Whether only the network for masses could segment it, and not that for nodules."""
-    ratings: Ratings | None = None
-    """None without a segmentation or a rating model, and for an indeterminate opacity."""
     change: Change | None = None
     """None without a segmentation or an earlier scan."""
     risk: Risk | None = None
@@ -62,25 +29,6 @@ class Finding:
 
     It is empty without a segmentation, and for an indeterminate opacity.
     """
-    origin: Origin = field(repr=False)
-
-    @property
-    def kind(self) -> Kind:
-        """What it is called. An opacity may be tumour, consolidation, collapsed lung or fluid."""
-        if self.is_indeterminate:
-            return "indeterminate opacity"
-        diameter_mm = self.segmentation.measurements.diameter_mm if self.segmentation else 0
-        return "mass" if diameter_mm > MAX_NODULE_MM else "nodule"
-
-    @property
-    def is_nodule(self) -> bool:
-        """Whether it counts among the scan's nodules: no mass, opacity or mere candidate does."""
-        return self.segmentation is not None and self.kind == "nodule"
-
-    @property
-    def texture(self) -> str | None:
-        """The rated texture; None without ratings."""
-        return self.ratings.texture if self.ratings else None
 
     @property
     def row(self) -> Row:
@@ -114,14 +62,32 @@ class Finding:
             **dataclasses.asdict(self.origin),
         }
 
-    def contains(self, point_lps_mm: Point) -> bool:
-        """Return whether a point is in its mask."""
-        if self.segmentation is None:
-            return False
-        mask = self.segmentation.mask
-        voxel = np.rint(self.segmentation.geometry.lps_to_index(point_lps_mm)).astype(int)
-        is_in_box = (voxel >= 0).all() and (voxel < mask.shape).all()
-        return bool(is_in_box and mask[tuple(voxel)])
+
+def assess(
+    lesions: Sequence[Lesion], follow_up: FollowUp | None, patient: RiskFactors, num_nodules: int
+) -> tuple[list[Finding], FollowUp | None]:
+    """Apply the guidelines, and return the findings and their follow-up, both ranked by concern.
+
+    `num_nodules` counts all nodules of the scan, also those that aren't listed.
+    """
+    followed = follow_up.nodules if follow_up else {}
+    advice = {
+        lesion.rank: recommend(lesion, followed.get(lesion.rank), num_nodules) for lesion in lesions
+    }
+    findings = []
+    new_by_old_rank = {}
+    for rank, lesion in enumerate(in_order_of_concern(lesions, advice), start=1):
+        ranked = dataclasses.replace(lesion, rank=rank)
+        history = followed.get(lesion.rank)
+        finding = Finding(
+            **vars(ranked),
+            change=history.latest_change if history else None,
+            risk=risk_of(ranked, patient, num_nodules),
+            recommendations=advice[lesion.rank],
+        )
+        findings.append(finding)
+        new_by_old_rank[lesion.rank] = rank
+    return findings, follow_up.with_ranks(new_by_old_rank) if follow_up else None
 
 
 def fixed_columns() -> list[str]:

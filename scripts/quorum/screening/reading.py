@@ -17,29 +17,25 @@ from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.caveats import KNOWN_MISSES
-from quorum.screening.findings import Finding, fixed_columns
+from quorum.screening.findings import Finding, assess, fixed_columns
 from quorum.screening.follow_up.earlier_scans import FollowUp, follow_back
 from quorum.screening.follow_up.records import record_scan
-from quorum.screening.guidelines.applying import with_fleischner, with_lung_rads, with_risk
-from quorum.screening.guidelines.ordering import in_order_of_concern, ranked
 from quorum.screening.guidelines.risk import RiskFactors
 from quorum.screening.lungs.extent import Lungs, limitations_of, lungs_of
-from quorum.screening.masks.collecting import (
-    SegmentedRegion,
-    candidate_regions,
-    segment_regions,
-    shorten,
-    users_regions,
-)
-from quorum.screening.masks.regions import (
-    Corners,
-    Point,
-)
+from quorum.screening.masks.regions import Corners, candidate_regions, users_regions
 from quorum.screening.masks.segmenter import RegionSegmenter
+from quorum.screening.measurements.collecting import (
+    LesionCollector,
+    SegmentedRegion,
+    origin_of,
+    shorten,
+)
+from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import Models, load_models
 from quorum.screening.models.metadata import RatingMetadata
 from quorum.screening.models.network import Network
+from quorum.screening.points import Point
 from quorum.screening.series.opening import open_series
 from quorum.screening.settings import ReadingConfig
 
@@ -195,36 +191,38 @@ class ScanReader:
         segmenter = RegionSegmenter(models.segmentation)
         regions = users_regions(scan, segmenter.metadata, points_lps_mm, boxes_lps_mm, whole_scan)
         regions += candidate_regions(scan, segmenter.metadata, masses, candidates)
-        all_findings, segmented_regions = segment_regions(scan, lungs, regions, segmenter, masses)
-        findings = shorten(all_findings, config.max_findings)
+        collector = LesionCollector(scan, lungs, origin_of(scan, segmenter.metadata))
+        # One region after the other, because a candidate inside a known lesion needs no mask.
+        for region in regions:
+            if not collector.merge_if_known(region):
+                prediction, masks = segmenter.segment(scan, region, lungs)
+                collector.add(region, prediction, masks)
+        collector.log_counts(len(regions))
 
         on_stage("measurements")
-        findings = [_with_ratings(finding, scan, models.rating) for finding in findings]
-        # Each gets its category by this scan alone. Earlier scans may change it, and the order.
-        findings = ranked(in_order_of_concern([with_lung_rads(finding) for finding in findings]))
+        lesions = shorten(collector.lesions, config.max_findings)
+        lesions = [_with_ratings(lesion, scan, models.rating) for lesion in lesions]
 
         follow_up = None
         if earlier:
             on_stage("follow-up")
-            record = record_scan(scan, lungs, findings)
+            record = record_scan(scan, lungs, lesions)
             follow_up = follow_back(record, earlier, segmenter, is_same_patient=same_patient)
-            findings, follow_up = _ranked_with_changes(findings, follow_up)
             limitations += follow_up.limitations
 
         on_stage("guidelines")
         patient = (patient or RiskFactors()).completed(scan.info.age_years, scan.info.sex)
-        num_nodules = sum(finding.is_nodule for finding in all_findings)
-        findings = [with_fleischner(finding, num_nodules) for finding in findings]
-        findings = [with_risk(finding, patient, num_nodules) for finding in findings]
+        num_nodules = sum(lesion.is_nodule for lesion in collector.lesions)
+        findings, follow_up = assess(lesions, follow_up, patient, num_nodules)
         return ScanReading(
             findings=findings,
             limitations=limitations,
             known_misses=KNOWN_MISSES,
-            num_omitted=len(all_findings) - len(findings),
+            num_omitted=len(collector.lesions) - len(findings),
             min_probability=_min_probability(models, config),
             scan=scan,
             lungs=lungs,
-            regions=segmented_regions,
+            regions=collector.segmented,
             models=models,
             follow_up=follow_up,
         )
@@ -249,20 +247,8 @@ def _open_earlier(path: str | Path, scan: Scan) -> Scan:
     return earlier
 
 
-def _with_ratings(finding: Finding, scan: Scan, rater: Network[RatingMetadata] | None) -> Finding:
-    """Return a finding with its ratings. An indeterminate opacity gets none: it is no nodule."""
-    if rater is None or finding.segmentation is None or finding.is_indeterminate:
-        return finding
-    return replace(finding, ratings=rate_nodule(rater, scan, finding.segmentation))
-
-
-def _ranked_with_changes(
-    findings: Sequence[Finding], follow_up: FollowUp
-) -> tuple[list[Finding], FollowUp]:
-    """Return findings with their changes, and their follow-up. Both are ranked anew.
-
-    A small nodule that grows can matter more than a large one that is stable.
-    """
-    ordered = in_order_of_concern([follow_up.with_change(finding) for finding in findings])
-    new_by_old_rank = {finding.rank: rank for rank, finding in enumerate(ordered, start=1)}
-    return ranked(ordered), follow_up.with_ranks(new_by_old_rank)
+def _with_ratings(lesion: Lesion, scan: Scan, rater: Network[RatingMetadata] | None) -> Lesion:
+    """Return a lesion with its ratings. An indeterminate opacity gets none: it is no nodule."""
+    if rater is None or lesion.segmentation is None or lesion.is_indeterminate:
+        return lesion
+    return replace(lesion, ratings=rate_nodule(rater, scan, lesion.segmentation))

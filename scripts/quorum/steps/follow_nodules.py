@@ -7,9 +7,10 @@ from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
 from quorum.screening.follow_up.records import ScanRecord
-from quorum.screening.follow_up.timeline import in_known_order, timeline_rows
+from quorum.screening.follow_up.timeline import follow_patient, in_known_order
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.models.loading import load_models
+from quorum.screening.outputs.timeline import timeline_rows
 from quorum.screening.settings import CohortReadingConfig
 from quorum.screening.worklist.results import ShardResults
 from quorum.screening.worklist.shards import ListedPatient, read_shard
@@ -48,7 +49,7 @@ def follow_nodules(
     for timeline_id, patient in progress(read_shard(patients, ListedPatient).items(), "patients"):
         records = _load_records(patient, results_by_shard)
         try:
-            rows = timeline_rows(list(records.values()), segmenter)
+            rows = timeline_rows(follow_patient(list(records.values()), segmenter))
             ordered = in_known_order(list(records.values()))
             outcomes = {
                 scan_id: "included" if record in ordered else _ORDER_UNKNOWN

@@ -68,7 +68,7 @@ def test_a_real_aorta_is_not_listed_even_if_the_network_marks_it(scan, monkeypat
     monkeypatch.setattr("quorum.screening.candidates.mass_components.MIN_LUNG_SHARE", 0)
 
     (mass,) = find_masses(network, scan)
-    assert math.dist(mass.segmentation.measurements.center_lps_mm, nodule_lps_mm) < 2
+    assert math.dist(mass.center_lps_mm, nodule_lps_mm) < 2
 
 
 @pytest.mark.slow

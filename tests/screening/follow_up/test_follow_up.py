@@ -24,10 +24,11 @@ from quorum.screening.follow_up.error_limits import error_limit
 from quorum.screening.follow_up.growth import Change, NoduleComparer, doubling_time_days
 from quorum.screening.follow_up.records import ScanRecord, record_scan
 from quorum.screening.follow_up.registration import Registration, best_match
-from quorum.screening.follow_up.timeline import timeline_rows
+from quorum.screening.follow_up.timeline import follow_patient
 from quorum.screening.follow_up.volumes import Reconstruction
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.models.loading import load_models
+from quorum.screening.outputs.timeline import timeline_rows
 from quorum.screening.reading import ScanReader, ScanReading
 from quorum.screening.series.opening import open_series
 from quorum.screening.settings import ReadingConfig
@@ -199,7 +200,8 @@ def test_an_opacity_is_not_measured_by_the_network_for_nodules(present, segmente
     opacity = replace(present.findings[0], is_indeterminate=True)
     record = record_scan(present.scan, present.lungs, [opacity])
     earlier = years_earlier(present.scan, 1)
-    rows = follow_back(record, [earlier], segmenter, is_same_patient=False).rows()
+    follow_up = follow_back(record, [earlier], segmenter, is_same_patient=False)
+    rows = timeline_rows(follow_up.nodules.values())
     assert [row["in_scan"] for row in rows] == ["not segmented", "segmented"]
     assert rows[-1]["in_earlier"] == "unclear"
     assert rows[-1]["lung_rads"] is None
@@ -248,7 +250,11 @@ def test_saved_records_of_three_dates_give_a_timeline(present, record, reader, s
     assert (tmp_path / "last.npz").stat().st_size < 4e6
     loaded = [ScanRecord.load(tmp_path / f"{name}.npz") for name in records]
 
-    write_table(timeline_rows(loaded, segmenter), tmp_path / "timeline.csv", "nodule_timeline")
+    write_table(
+        timeline_rows(follow_patient(loaded, segmenter)),
+        tmp_path / "timeline.csv",
+        "nodule_timeline",
+    )
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
     # The rows are in the order of their dates: first, middle, last.
     assert timeline["nodule"].tolist() == [1, 1, 1], "the same nodule on all three dates"
@@ -265,7 +271,7 @@ def test_a_nodule_is_not_gone_in_a_visit_of_the_same_date(present, record, segme
     scan = without_nodule(present.scan, NODULE_LPS_MM, radius_mm=NODULE_RADIUS_MM + 6)
     examination = record.examination.replace(series_uid=other_uid)
     healthy = replace(record_scan(scan, present.lungs), examination=examination)
-    rows = timeline_rows([healthy, record], segmenter)
+    rows = timeline_rows(follow_patient([healthy, record], segmenter))
     assert [(row["lung_rads"], row["in_earlier"]) for row in rows] == [("4B", None)]
 
 

@@ -11,7 +11,7 @@ from scipy import ndimage
 
 from quorum.images.geometry import cube_geometry
 from quorum.screening.findings import Finding
-from quorum.screening.measurements.size import NoduleMask, measure_nodule
+from quorum.screening.measurements.size import MeasuredNodule, measure_nodule
 from quorum.screening.outputs.key_images import PANEL_PX, key_image, overview_image
 from quorum.screening.series.opening import open_series
 
@@ -40,7 +40,15 @@ def test_the_calipers_lie_within_the_outline_in_every_plane(tmp_path, normal, pa
     mask = np.moveaxis(ellipse, 0, normal)
     grid = cube_geometry(scan.geometry, (70, 0, 0), shape=mask.shape, spacing_mm=1)
     measurements = measure_nodule(mask, mask, np.zeros(mask.shape), grid, slice_spacing_mm=1)
-    nodule = NoduleMask(mask, mask, grid, measurements, probability=1, is_truncated=False)
+    nodule = MeasuredNodule(
+        mask,
+        mask,
+        grid,
+        np.zeros(mask.shape),
+        probability=1,
+        is_truncated=False,
+        measurements=measurements,
+    )
     finding = Finding(
         center_lps_mm=(70, 0, 0),
         side="left",

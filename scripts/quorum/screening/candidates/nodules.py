@@ -15,9 +15,9 @@ from quorum.images.scans import Scan, read_grid
 from quorum.screening.candidates.peaks import find_peaks
 from quorum.screening.candidates.second_stage import join_stages
 from quorum.screening.lungs.segmentation import read_lungs
-from quorum.screening.masks.regions import Point
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
+from quorum.screening.points import Point
 
 SLAB_VOX = 112
 """The lungs are searched in slabs of this many slices, to save memory."""

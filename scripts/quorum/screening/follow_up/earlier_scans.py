@@ -6,9 +6,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from quorum.core.errors import InputError
-from quorum.core.tables import Row
 from quorum.images.scans import Scan
-from quorum.screening.findings import Finding
 from quorum.screening.follow_up.records import ScanRecord, record_scan
 from quorum.screening.follow_up.timeline import (
     FollowedNodule,
@@ -30,23 +28,6 @@ class FollowUp:
     """By the rank of their finding in the present scan."""
     limitations: list[str]
     """What limits the comparison, a sentence each."""
-
-    def rows(self) -> list[Row]:
-        """Return the rows of the table `nodule_timeline`."""
-        return [row for nodule in self.nodules.values() for row in nodule.rows()]
-
-    def with_change(self, finding: Finding) -> Finding:
-        """Return a finding with its change since the earlier scan, if it was followed.
-
-        Its Lung-RADS category is replaced by the one that takes the nodule's history into account.
-        """
-        if finding.rank not in self.nodules:
-            return finding
-        present = self.nodules[finding.rank].observations[-1]
-        recommendations = dict(finding.recommendations)
-        if present.lung_rads and "lung_rads" in recommendations:
-            recommendations["lung_rads"] = present.lung_rads
-        return replace(finding, change=present.change, recommendations=recommendations)
 
     def with_ranks(self, new_by_old_rank: Mapping[int, int]) -> "FollowUp":
         """Return a copy for re-ranked findings.

@@ -15,13 +15,17 @@ from quorum.images.geometry import Geometry
 from quorum.images.series_masks import to_series
 from quorum.screening.follow_up.error_limits import error_limit
 from quorum.screening.follow_up.resolution import View, match_resolution
-from quorum.screening.guidelines.lung_rads import GROWTH_MM
-from quorum.screening.masks.regions import Point, point_region, rounded_point
+from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionSegmenter
-from quorum.screening.measurements.size import NoduleMask
+from quorum.screening.measurements.size import MeasuredNodule, measured
+from quorum.screening.points import Point, rounded_point
 
 NotShown: TypeAlias = Literal["outside the scan", "not registered"]
 """Why a nodule's place isn't known in a scan."""
+
+
+GROWTH_MM = 1.5
+"""A nodule grows if its diameter increases by more than this within 12 months (Lung-RADS v2022)."""
 
 # ASSUME: a mask that is centred more than 3 mm outside a nodule's radius is of another structure
 # (choice).
@@ -82,7 +86,7 @@ class NoduleComparer:
     is_indeterminate: bool = False
     """Whether the segmenter is known to find only a fragment of it, or to leak beyond it."""
 
-    def segment(self, view: View) -> NoduleMask | None:
+    def segment(self, view: View) -> MeasuredNodule | None:
         """Segment the nodule at a view's centre; None if no whole nodule is found there.
 
         Slightly shifted clicks are tried until one gives a mask. An opacity is never segmented.
@@ -149,7 +153,9 @@ class NoduleComparer:
             solid_diameter_change_mm=solid_change_mm,
         )
 
-    def _no_finer_than(self, nodule: NoduleMask, view: View, other: NoduleMask) -> NoduleMask:
+    def _no_finer_than(
+        self, nodule: MeasuredNodule, view: View, other: MeasuredNodule
+    ) -> MeasuredNodule:
         """Return a view's nodule, segmented anew if the other scan's mask has larger voxels.
 
         A large nodule is segmented in an enlarged crop, and its mask depends on how much. Between
@@ -166,7 +172,7 @@ class NoduleComparer:
 
     def _segment_at(
         self, view: View, click_lps_mm: Point, enlargement: float = 1.0
-    ) -> NoduleMask | None:
+    ) -> MeasuredNodule | None:
         """Return the nodule segmented at a click.
 
         It is None unless it is whole, lies at the view's centre, and is denser than the lung.
@@ -175,14 +181,15 @@ class NoduleComparer:
         region = point_region(
             scan, click_lps_mm, self.segmenter.metadata, name="follow-up", enlargement=enlargement
         )
-        _, nodules = self.segmenter.segment(scan, region, view.lungs)
-        if not nodules or not nodules[0].is_whole_nodule:
+        _, masks = self.segmenter.segment(scan, region, view.lungs)
+        if not masks:
             return None
-        measurements = nodules[0].measurements
+        nodule = measured(masks[0], scan)
+        measurements = nodule.measurements
         distance_mm = math.dist(measurements.center_lps_mm, view.center_lps_mm)
         is_at_place = distance_mm < self.long_axis_mm / 2 + _PLACE_TOLERANCE_MM
         is_visible = measurements.mean_hu >= view.lung_hu + _MIN_CONTRAST_HU
-        return nodules[0] if is_at_place and is_visible else None
+        return nodule if nodule.is_whole_nodule and is_at_place and is_visible else None
 
 
 def doubling_time_days(growth: float, days: float) -> float:
@@ -198,7 +205,7 @@ class _Sighting:
     """A view, and what was segmented in it."""
 
     view: View
-    nodule: NoduleMask | None
+    nodule: MeasuredNodule | None
 
     def mask_on(self, grid: Geometry) -> BoolArray:
         """Return the nodule's mask (z, y, x) on a grid; empty if there is none."""
@@ -226,7 +233,7 @@ def _appearance(before: _Sighting, after: _Sighting, days: int | None) -> Change
     return Change("unclear", days)
 
 
-def _volumes_mm3(before: NoduleMask, after: NoduleMask) -> tuple[float, float]:
+def _volumes_mm3(before: MeasuredNodule, after: MeasuredNodule) -> tuple[float, float]:
     """Return the volumes of the tight masks, or of the whole masks if a tight one is empty."""
     if before.tight.any() and after.tight.any():
         return before.measurements.tight_volume_mm3, after.measurements.tight_volume_mm3

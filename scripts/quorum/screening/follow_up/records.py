@@ -23,12 +23,12 @@ from quorum.images.exported_masks import Kind
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import Scan
-from quorum.screening.findings import Finding
 from quorum.screening.follow_up.volumes import Reconstruction, Volume
 from quorum.screening.lungs.extent import SPACING_MM, Lungs, Side
 from quorum.screening.lungs.segmentation import read_whole
-from quorum.screening.masks.regions import Point
+from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.size import Measurements
+from quorum.screening.points import Point
 
 _LUNG_MARGIN_MM = 20.0
 _OVERVIEW_STEP_HU = 8
@@ -146,7 +146,7 @@ class ScanRecord:
         return cls(header.examination, header.findings, lungs, overview, tuple(details))
 
 
-def record_scan(scan: Scan, lungs: Lungs, findings: Sequence[Finding] = ()) -> ScanRecord:
+def record_scan(scan: Scan, lungs: Lungs, findings: Sequence[Lesion] = ()) -> ScanRecord:
     """Return the record of an opened scan. Its only detail is the whole scan, in memory."""
     whole = whole_volume(scan)
     recorded_findings = tuple(

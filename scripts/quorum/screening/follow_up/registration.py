@@ -20,7 +20,7 @@ from quorum.images.padding import OUTSIDE_HU
 from quorum.screening.follow_up.records import ScanRecord
 from quorum.screening.follow_up.volumes import Volume
 from quorum.screening.lungs.extent import SPACING_MM
-from quorum.screening.masks.regions import Point, rounded_point
+from quorum.screening.points import Point, rounded_point
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
 # at most places (chosen with tests/bench/bench_identity.py: 0.19 to 0.47 in five pairs of people,

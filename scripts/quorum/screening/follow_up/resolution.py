@@ -15,7 +15,7 @@ from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import read_grid
 from quorum.screening.follow_up.volumes import Volume, are_alike
 from quorum.screening.lungs.extent import Lungs
-from quorum.screening.masks.regions import Point
+from quorum.screening.points import Point
 
 _AIR_HU = -1024
 _SOFT_TISSUE_HU = 200

@@ -6,17 +6,13 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from quorum.core.table_schemas import column_names
-from quorum.core.tables import Row
 from quorum.screening.follow_up.growth import Change, NoduleComparer, NotShown
 from quorum.screening.follow_up.records import Examination, RecordedFinding, ScanRecord
 from quorum.screening.follow_up.registration import Registration
 from quorum.screening.follow_up.resolution import View
-from quorum.screening.guidelines.lung_rads import Interval, lung_rads_category
-from quorum.screening.guidelines.recommendations import Recommendation
-from quorum.screening.masks.regions import Point
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.size import Measurements
+from quorum.screening.points import Point
 
 # ASSUME: findings of two dates are one nodule if their places are less than half the longer axis
 # apart, or less than 5 mm (choice).
@@ -39,7 +35,6 @@ class Observation:
     """Since the latest earlier scan that shows its place; None in the first scan."""
     change_since_first: Change | None = None
     """Since the first scan in which it was segmented, if that is an even earlier one."""
-    lung_rads: Recommendation | None = None
 
 
 @dataclass(frozen=True)
@@ -52,9 +47,10 @@ class FollowedNodule:
     observations: tuple[Observation, ...]
     """One per scan, the oldest first."""
 
-    def rows(self) -> list[Row]:
-        """Return its rows of the table `nodule_timeline`."""
-        return [self._row(observation) for observation in self.observations]
+    @property
+    def latest_change(self) -> Change | None:
+        """Its change in the latest scan."""
+        return self.observations[-1].change
 
     def with_rank(self, rank: int, number: int) -> "FollowedNodule":
         """Return a copy with a new `number`, whose finding in the latest scan has a new `rank`."""
@@ -62,34 +58,6 @@ class FollowedNodule:
         finding = dataclasses.replace(self.latest_finding, rank=rank)
         observations = (*earlier, dataclasses.replace(latest, finding=finding))
         return FollowedNodule(number, finding, observations)
-
-    def _row(self, observation: Observation) -> Row:
-        """Return the row of `nodule_timeline` for what one scan shows of this nodule."""
-        columns = column_names("nodule_timeline")
-        examination = observation.examination
-        values: Row = {
-            "nodule": self.number,
-            "series_uid": examination.series_uid,
-            "date": examination.date.isoformat() if examination.date else None,
-            "rank": observation.finding.rank if observation.finding else None,
-            "side": self.latest_finding.side,
-            "texture": (observation.finding or self.latest_finding).texture,
-            "in_scan": observation.not_shown
-            or ("segmented" if observation.measurements else "not segmented"),
-        }
-        if observation.measurements:
-            values |= dataclasses.asdict(observation.measurements)
-        if observation.view:
-            values["center_lps_mm"] = list(observation.view.center_lps_mm)
-        if observation.change:
-            values |= dataclasses.asdict(observation.change)
-        if since_first := observation.change_since_first:
-            values["growth_since_first"] = since_first.growth
-            values["doubling_time_since_first_days"] = since_first.doubling_time_days
-        if observation.lung_rads:
-            values["lung_rads"] = observation.lung_rads.answer
-            values["lung_rads_rule"] = observation.lung_rads.rule
-        return {name: values.get(name) for name in columns}
 
 
 class PatientScans:
@@ -136,13 +104,14 @@ class PatientScans:
         return place or "not registered"
 
 
-def timeline_rows(records: Sequence[ScanRecord], segmenter: RegionSegmenter) -> list[Row]:
-    """Return the rows of the table `nodule_timeline` for one patient's scans, in any order.
+def follow_patient(
+    records: Sequence[ScanRecord], segmenter: RegionSegmenter
+) -> list[FollowedNodule]:
+    """Return the nodules of one patient's scans, which may come in any order.
 
-    Only the scans of `in_known_order` are in it.
+    Only the scans of `in_known_order` are used.
     """
-    nodules = follow_nodules(PatientScans(in_known_order(records)), segmenter)
-    return [row for nodule in nodules for row in nodule.rows()]
+    return follow_nodules(PatientScans(in_known_order(records)), segmenter)
 
 
 def in_known_order(records: Sequence[ScanRecord]) -> list[ScanRecord]:
@@ -272,7 +241,7 @@ def _finding_at(
 def _with_changes(
     observations: Sequence[Observation], comparer: NoduleComparer
 ) -> tuple[Observation, ...]:
-    """Return a nodule's observations, each with its changes and its category."""
+    """Return a nodule's observations, each with its changes."""
     completed: list[Observation] = []
     for observation in observations:
         if observation.view:
@@ -281,8 +250,6 @@ def _with_changes(
                 change=_change_since_latest(completed, observation, comparer),
                 change_since_first=_change_since_first(completed, observation, comparer),
             )
-            category = _lung_rads([*completed, observation], comparer.texture)
-            observation = dataclasses.replace(observation, lung_rads=category)
         completed.append(observation)
     return tuple(completed)
 
@@ -329,40 +296,3 @@ def _compare(earlier: Observation, later: Observation, comparer: NoduleComparer)
     is_wrongly_gone = change.is_gone and later.measurements is not None
     is_wrongly_new = change.in_earlier == "absent" and earlier.finding is not None
     return Change("unclear", days) if is_wrongly_gone or is_wrongly_new else change
-
-
-def _lung_rads(observations: Sequence[Observation], texture: str | None) -> Recommendation | None:
-    """Return the Lung-RADS category at the last observation, given the nodule's history.
-
-    It is None if the nodule wasn't measured there, or is indeterminate. `texture` is used if that
-    scan's reading doesn't list the nodule.
-    """
-    present = observations[-1]
-    if present.measurements is None:
-        return None
-    if present.finding and present.finding.kind == "indeterminate opacity":
-        return None
-    return lung_rads_category(
-        diameter_mm=present.measurements.diameter_mm,
-        solid_diameter_mm=present.measurements.solid_diameter_mm,
-        texture=present.finding.texture if present.finding else texture,
-        history=_history(observations),
-    )
-
-
-def _history(observations: Sequence[Observation]) -> list[Interval]:
-    """Return a nodule's changes as the intervals that guidelines need, the oldest first.
-
-    The history starts anew where the nodule is new, and after a comparison that gave no sizes.
-    """
-    history: list[Interval] = []
-    for change in (observation.change for observation in observations if observation.change):
-        days = change.interval_days
-        if change.in_earlier == "absent":
-            history = [Interval(days, is_new=True)]
-        elif change.diameter_change_mm is None or change.solid_diameter_change_mm is None:
-            history = []
-        else:
-            interval = Interval(days, change.diameter_change_mm, change.solid_diameter_change_mm)
-            history.append(interval)
-    return history

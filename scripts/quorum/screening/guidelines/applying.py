@@ -1,65 +1,98 @@
-"""Give a finding its Lung-RADS category, its follow-up, and its risk of cancer."""
+"""Give a lesion its Lung-RADS category, its follow-up, and its risk of cancer."""
 
-from dataclasses import replace
+from collections.abc import Sequence
 
-from quorum.screening.findings import Finding
+from quorum.screening.follow_up.timeline import FollowedNodule, Observation
 from quorum.screening.guidelines.fleischner import fleischner_advice
-from quorum.screening.guidelines.lung_rads import lung_rads_category
-from quorum.screening.guidelines.risk import RiskFactors, brock_risk, is_rated_spiculated
+from quorum.screening.guidelines.lung_rads import Interval, lung_rads_category
+from quorum.screening.guidelines.recommendations import Recommendation
+from quorum.screening.guidelines.risk import Risk, RiskFactors, brock_risk, is_rated_spiculated
+from quorum.screening.measurements.lesions import Lesion
 
 
-def with_lung_rads(finding: Finding) -> Finding:
-    """Return a rated finding with its Lung-RADS category by this scan alone.
+def recommend(
+    lesion: Lesion, followed: FollowedNodule | None, num_nodules: int
+) -> dict[str, Recommendation]:
+    """Return what `lung_rads` and `fleischner` say about a lesion, given its history if it has one.
 
-    An indeterminate opacity gets none: it may be fluid or collapsed lung.
+    They say nothing without a mask, or about an opacity that may be fluid or collapsed lung.
     """
-    nodule = finding.segmentation
-    if nodule is None or finding.is_indeterminate:
-        return finding
+    if lesion.segmentation is None or lesion.is_indeterminate:
+        return {}
+    measurements = lesion.segmentation.measurements
     category = lung_rads_category(
-        diameter_mm=nodule.measurements.diameter_mm,
-        solid_diameter_mm=nodule.measurements.solid_diameter_mm,
-        texture=finding.texture,
+        diameter_mm=measurements.diameter_mm,
+        solid_diameter_mm=measurements.solid_diameter_mm,
+        texture=lesion.texture,
+        history=_history(followed.observations) if followed else [],
     )
-    return replace(finding, recommendations={"lung_rads": category})
-
-
-def with_fleischner(finding: Finding, num_nodules: int) -> Finding:
-    """Return a rated finding with the follow-up that the Fleischner Society recommends."""
-    if finding.segmentation is None or finding.is_indeterminate:
-        return finding
-    measurements = finding.segmentation.measurements
-    solid_change_mm = finding.change.solid_diameter_change_mm if finding.change else None
+    change = followed.latest_change if followed else None
+    solid_change_mm = change.solid_diameter_change_mm if change else None
     advice = fleischner_advice(
         long_axis_mm=measurements.long_axis_mm,
         short_axis_mm=measurements.short_axis_mm,
         solid_long_axis_mm=measurements.solid_long_axis_mm,
-        texture=finding.texture,
+        texture=lesion.texture,
         is_single=num_nodules <= 1,
         solid_growth_mm=solid_change_mm or 0,
     )
-    return replace(finding, recommendations={**finding.recommendations, "fleischner": advice})
+    return {"lung_rads": category, "fleischner": advice}
 
 
-def with_risk(finding: Finding, patient: RiskFactors, num_nodules: int) -> Finding:
-    """Return a rated and ranked finding with its risk; the patient's lobes are given by rank.
+def lung_rads_in_scan(nodule: FollowedNodule, scan_index: int) -> Recommendation | None:
+    """Return a nodule's category in one of its scans, given the scans before that one.
+
+    It is None if the nodule wasn't measured there, or is indeterminate.
+    """
+    observation = nodule.observations[scan_index]
+    if observation.measurements is None:
+        return None
+    if observation.finding and observation.finding.kind == "indeterminate opacity":
+        return None
+    return lung_rads_category(
+        diameter_mm=observation.measurements.diameter_mm,
+        solid_diameter_mm=observation.measurements.solid_diameter_mm,
+        texture=(observation.finding or nodule.latest_finding).texture,
+        history=_history(nodule.observations[: scan_index + 1]),
+    )
+
+
+def risk_of(lesion: Lesion, patient: RiskFactors, num_nodules: int) -> Risk | None:
+    """Return a lesion's risk of cancer; the patient's lobes are given by rank.
 
     Masses and opacities get none: the Brock model is for nodules.
     """
-    nodule = finding.segmentation
-    if nodule is None or not finding.is_nodule:
-        return finding
+    nodule = lesion.segmentation
+    if nodule is None or not lesion.is_nodule:
+        return None
     is_spiculated = None
-    if ratings := finding.ratings:
+    if ratings := lesion.ratings:
         is_spiculated = is_rated_spiculated(
             ratings.mean["spiculation"], ratings.spread["spiculation"]
         )
-    risk = brock_risk(
+    return brock_risk(
         patient,
         long_axis_mm=nodule.measurements.axial_long_axis_mm,
-        texture=finding.texture,
+        texture=lesion.texture,
         is_spiculated=is_spiculated,
-        lobe=patient.lobes.get(finding.rank),
+        lobe=patient.lobes.get(lesion.rank),
         num_nodules=num_nodules,
     )
-    return replace(finding, risk=risk)
+
+
+def _history(observations: Sequence[Observation]) -> list[Interval]:
+    """Return a nodule's changes as the intervals that guidelines need, the oldest first.
+
+    The history starts anew where the nodule is new, and after a comparison that gave no sizes.
+    """
+    history: list[Interval] = []
+    for change in (observation.change for observation in observations if observation.change):
+        days = change.interval_days
+        if change.in_earlier == "absent":
+            history = [Interval(days, is_new=True)]
+        elif change.diameter_change_mm is None or change.solid_diameter_change_mm is None:
+            history = []
+        else:
+            interval = Interval(days, change.diameter_change_mm, change.solid_diameter_change_mm)
+            history.append(interval)
+    return history

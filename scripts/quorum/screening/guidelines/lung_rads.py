@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from quorum.screening.follow_up.growth import GROWTH_MM
 from quorum.screening.guidelines.recommendations import (
     Facts,
     Recommendation,
@@ -15,8 +16,6 @@ from quorum.screening.guidelines.recommendations import (
     look_up,
 )
 
-GROWTH_MM = 1.5
-"""A nodule grows if its diameter increases by more than this within 12 months (Lung-RADS v2022)."""
 OPEN_CASE = "The table leaves this course open, so the higher category is given"
 """Ends the rule of such a category."""
 

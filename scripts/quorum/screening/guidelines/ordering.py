@@ -1,9 +1,9 @@
 """Order findings by what they mean for the patient. screening/page/ordering.js does the same."""
 
-from collections.abc import Sequence
-from dataclasses import replace
+from collections.abc import Mapping, Sequence
 
-from quorum.screening.findings import Finding
+from quorum.screening.guidelines.recommendations import Recommendation
+from quorum.screening.measurements.lesions import Lesion
 
 # ASSUME: what couldn't be segmented may be anything, so it comes before Lung-RADS 3 and after 4A
 # (choice). Categories sort like their names.
@@ -13,29 +13,27 @@ UNSEGMENTED_CATEGORY = "4"
 INDETERMINATE_CATEGORY = "4B"
 
 
-def ranked(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings in their order, with new ranks from 1."""
-    return [replace(finding, rank=rank) for rank, finding in enumerate(findings, start=1)]
-
-
-def in_order_of_concern(findings: Sequence[Finding]) -> list[Finding]:
-    """Return the findings sorted, but still with their old ranks.
+def in_order_of_concern(
+    lesions: Sequence[Lesion], advice: Mapping[int, Mapping[str, Recommendation]]
+) -> list[Lesion]:
+    """Return the lesions sorted, given the guidelines' `advice` by their present ranks.
 
     A user's own keep their order and come first. The others follow by their highest possible
     Lung-RADS category, then by their diameter; the probability only breaks ties.
     """
-    # Only detected findings have a probability; a user's clicks and boxes have None.
-    users_own = [finding for finding in findings if finding.probability is None]
-    detected = [finding for finding in findings if finding.probability is not None]
-    return users_own + sorted(detected, key=_concern, reverse=True)
+    # Only detected lesions have a probability; a user's clicks and boxes have None.
+    users_own = [lesion for lesion in lesions if lesion.probability is None]
+    detected = [lesion for lesion in lesions if lesion.probability is not None]
+    detected.sort(key=lambda lesion: _concern(lesion, advice[lesion.rank]), reverse=True)
+    return users_own + detected
 
 
-def _concern(finding: Finding) -> tuple[str, float, float]:
-    """Return a finding's sort key: highest possible Lung-RADS category, diameter, probability."""
-    probability = finding.probability or 0.0
-    if finding.segmentation is None:
+def _concern(lesion: Lesion, advice: Mapping[str, Recommendation]) -> tuple[str, float, float]:
+    """Return a lesion's sort key: highest possible Lung-RADS category, diameter, probability."""
+    probability = lesion.probability or 0.0
+    if lesion.segmentation is None:
         return UNSEGMENTED_CATEGORY, 0.0, probability
-    if finding.is_indeterminate:
-        return INDETERMINATE_CATEGORY, finding.segmentation.measurements.diameter_mm, probability
-    possible_categories = finding.recommendations["lung_rads"].answer.split(" or ")
-    return max(possible_categories), finding.segmentation.measurements.diameter_mm, probability
+    if lesion.is_indeterminate:
+        return INDETERMINATE_CATEGORY, lesion.segmentation.measurements.diameter_mm, probability
+    possible_categories = advice["lung_rads"].answer.split(" or ")
+    return max(possible_categories), lesion.segmentation.measurements.diameter_mm, probability

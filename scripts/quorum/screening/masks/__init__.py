@@ -1,1 +1,1 @@
-"""The masks of nodules at candidates and clicks. Start with `collecting`."""
+"""The masks of nodules at candidates and clicks. Start with `regions`, then `segmenter`."""

@@ -3,7 +3,8 @@
 A region is a grid with the model's spacing, parallel to the series, with axes towards +z, +y, +x.
 """
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from typing import TypeAlias
 
 import numpy as np
@@ -13,10 +14,11 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, cube_geometry, whole_geometry
 from quorum.images.scans import Scan
+from quorum.screening.candidates.masses import Mass
+from quorum.screening.candidates.nodules import Candidate
 from quorum.screening.models.metadata import ChestMetadata
+from quorum.screening.points import Point, rounded_point
 
-Point: TypeAlias = tuple[float, float, float]
-"""x, y and z in LPS [mm]."""
 Corners: TypeAlias = tuple[float, float, float, float, float, float]
 """A box: x0, y0, z0 and x1, y1, z1 in LPS [mm]."""
 
@@ -34,6 +36,8 @@ class Region:
     """The part of the grid that a user's box covers."""
     probability: float | None = None
     """The detector's probability, if the click is its candidate."""
+    mass: Mass | None = None
+    """The mass whose centre the click is, if any."""
 
     @property
     def click_lps_mm(self) -> Point | None:
@@ -41,6 +45,39 @@ class Region:
         if self.point_zyx_vox is None or self.inside is not None:  # a whole scan, or a box
             return None
         return rounded_point(self.geometry.index_to_lps(self.point_zyx_vox))
+
+
+def users_regions(
+    scan: Scan,
+    model: ChestMetadata,
+    points: Sequence[Point],
+    boxes: Sequence[Corners],
+    whole_scan: bool,
+) -> list[Region]:
+    """Return the regions that the user asked for: around points, in boxes, and the whole scan."""
+    regions = []
+    for number, point in enumerate(points, start=1):
+        regions.append(point_region(scan, point, model, name=f"point{number}"))
+    for number, box in enumerate(boxes, start=1):
+        regions.append(box_region(scan, box, model, name=f"box{number}"))
+    if whole_scan:
+        regions.append(whole_scan_region(scan, model))
+    return regions
+
+
+def candidate_regions(
+    scan: Scan, model: ChestMetadata, masses: Sequence[Mass], candidates: Sequence[Candidate]
+) -> list[Region]:
+    """Return the crops around each mass, in which it may get a finer mask, and each candidate."""
+    regions = []
+    for number, mass in enumerate(masses, start=1):
+        region = point_region(scan, mass.center_lps_mm, model, name=f"mass{number}")
+        mean_probability = float(mass.probability[mass.mask].mean())
+        regions.append(replace(region, probability=mean_probability, mass=mass))
+    for number, candidate in enumerate(candidates, start=1):
+        region = point_region(scan, candidate.center_lps_mm, model, name=f"candidate{number}")
+        regions.append(replace(region, probability=candidate.probability))
+    return regions
 
 
 def point_region(
@@ -105,12 +142,6 @@ def box_region(scan: Scan, corners_lps_mm: Corners, model: ChestMetadata, *, nam
 def whole_scan_region(scan: Scan, model: ChestMetadata) -> Region:
     """Return the region over all of a scan; it is at least one of the model's crops."""
     return Region("scan", whole_geometry(scan.geometry, model.spacing_mm, model.crop_vox))
-
-
-def rounded_point(point_lps_mm: FloatArray) -> Point:
-    """Return a point to the micrometre, as tables show it."""
-    x, y, z = (round(float(value), 3) for value in point_lps_mm)
-    return x, y, z
 
 
 def _require_inside(geometry: Geometry, point_lps_mm: FloatArray) -> None:

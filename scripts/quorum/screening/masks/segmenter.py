@@ -1,6 +1,7 @@
 """Segment the nodules in a region of any scan, with a network that learned from nodules' cubes."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Self
 
 import numpy as np
 from scipy import ndimage
@@ -8,7 +9,9 @@ from scipy import ndimage
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
+from quorum.screening.candidates.masses import Mass
 from quorum.screening.lungs.extent import Lungs
+from quorum.screening.lungs.segmentation import SOFT_HU
 from quorum.screening.masks.postprocessing import (
     clean_mask,
     conform_to_mask,
@@ -16,17 +19,44 @@ from quorum.screening.masks.postprocessing import (
     nearest_component,
     threshold_mask,
 )
-from quorum.screening.masks.regions import Point, Region, point_region
+from quorum.screening.masks.regions import Region, point_region
 from quorum.screening.masks.sliding_windows import LARGE_IMAGE_WINDOW_OVERLAP, blend_windows
-from quorum.screening.measurements.size import SOLID_HU, NoduleMask, measure_nodule
 from quorum.screening.models.metadata import SegmentationMetadata
 from quorum.screening.models.network import Network
+from quorum.screening.points import Point, rounded_point
 
 # ASSUME: readers draw around a nodule; what more than 70 % of them would include is the nodule
 # itself (compared with nine masks of a tumour by three algorithms, and the volumes of two more).
 TIGHT_THRESHOLD = 0.7
 # ASSUME: in these steps, a crop of 24 mm grows to hold masses of 12 cm (choice).
 CROP_ENLARGEMENTS = (1.5, 2.25, 3.5, 5)
+
+
+@dataclass(frozen=True, eq=False)
+class NoduleMask:
+    """A segmented nodule. Its arrays are (z, y, x), in the box around it."""
+
+    mask: BoolArray = field(repr=False)
+    """What LIDC-IDRI's readers would include: they draw around a nodule."""
+    tight: BoolArray = field(repr=False)
+    """Only the nodule up to its edge, as in other data sets. It may be empty."""
+    geometry: Geometry = field(repr=False)
+    """Where the masks are in the patient."""
+    image_hu: Array = field(repr=False)
+    probability: float
+    """The mean probability of the voxels in `mask`."""
+    is_truncated: bool
+    """Whether it touches the edge of its region, so that it may be larger."""
+
+    @property
+    def voxel_mm(self) -> float:
+        """The side of the masks' cubic voxels."""
+        return self.geometry.spacing_mm[0]
+
+    @property
+    def center_lps_mm(self) -> Point:
+        """Its centroid."""
+        return rounded_point(self.geometry.index_to_lps(np.argwhere(self.mask).mean(0)))
 
 
 @dataclass(frozen=True)
@@ -42,8 +72,12 @@ class RegionPrediction:
     """What LIDC-IDRI's readers would include."""
     tight: BoolArray
     """Only the nodules themselves, up to their edges."""
-    slice_spacing_mm: float
-    """That of the scan. It decides in which planes the nodules are measured."""
+
+    @classmethod
+    def of_mass(cls, mass: Mass, name: str) -> Self:
+        """Return the coarser prediction of the network for masses, whose masks are tight."""
+        region = Region(name, mass.geometry)
+        return cls(region, mass.image_hu, mass.probability, mask=mass.mask, tight=mass.mask)
 
     def nodules(self) -> list[NoduleMask]:
         """Return the connected components, the largest first; at a click, only the nearest."""
@@ -61,7 +95,7 @@ class RegionPrediction:
         ]
 
     def _nodule(self, mask: BoolArray, box: tuple[slice, ...]) -> NoduleMask:
-        """Return one component with its measurements; `mask` (z, y, x) is in this `box`."""
+        """Return one component; `mask` (z, y, x) is in this `box`."""
         grid = self.region.geometry
         corner_lps_mm = grid.index_to_lps([side.start for side in box])
         geometry = Geometry.regular(mask.shape, grid.spacing_mm, corner_lps_mm, grid.direction)
@@ -71,9 +105,7 @@ class RegionPrediction:
             mask=mask,
             tight=tight,
             geometry=geometry,
-            measurements=measure_nodule(
-                mask, tight, self.image[box], geometry, self.slice_spacing_mm
-            ),
+            image_hu=self.image[box],
             probability=float(self.probability[box][mask].mean()),
             is_truncated=any(side.start == 0 or side.stop == length for side, length in sides),
         )
@@ -152,9 +184,7 @@ class RegionSegmenter:
 
         mask = probability >= threshold
         tight = mask & (probability >= TIGHT_THRESHOLD)
-        return RegionPrediction(
-            region, image, probability, mask, tight, scan.geometry.spacing_mm[0]
-        )
+        return RegionPrediction(region, image, probability, mask, tight)
 
 
 def _is_complete(nodules: list[NoduleMask]) -> bool:
@@ -165,7 +195,7 @@ def _is_complete(nodules: list[NoduleMask]) -> bool:
 def _next_center(prediction: RegionPrediction, nodules: list[NoduleMask]) -> Point | None:
     """Return where a larger crop should be centred; None if it would show nothing new."""
     if nodules:
-        return nodules[0].measurements.center_lps_mm
+        return nodules[0].center_lps_mm
     # Nothing was segmented. That also happens deep in a mass, where the crop shows no edge.
-    is_in_mass = prediction.image.mean() > SOLID_HU
+    is_in_mass = prediction.image.mean() > SOFT_HU
     return prediction.region.click_lps_mm if is_in_mass else None

@@ -8,6 +8,7 @@ from quorum.core.arrays import Array, paste
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.screening.masks.regions import point_region
+from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.ordinal import SUSPICIOUS_STEP, moments, most_frequent_level
 from quorum.screening.measurements.rating_scales import (
     CATEGORIES,
@@ -16,7 +17,6 @@ from quorum.screening.measurements.rating_scales import (
     texture_name,
 )
 from quorum.screening.measurements.similar_nodules import SimilarNodules, most_similar
-from quorum.screening.measurements.size import NoduleMask
 from quorum.screening.models.metadata import RatingMetadata
 from quorum.screening.models.network import Network
 
@@ -49,6 +49,7 @@ def rate_nodule(network: Network[RatingMetadata], scan: Scan, nodule: NoduleMask
     distribution = moments(shares[None])
     means = distribution.mean[0].tolist()
     spreads = distribution.spread[0].tolist()
+    volume_mm3 = int(nodule.mask.sum()) * nodule.voxel_mm**3
     return Ratings(
         mean={name: means[RATINGS.index(name)] for name in SCALE_ENDS},
         spread={name: spreads[RATINGS.index(name)] for name in SCALE_ENDS},
@@ -56,7 +57,7 @@ def rate_nodule(network: Network[RatingMetadata], scan: Scan, nodule: NoduleMask
             name: words[most_frequent_level(shares, name) - 1] for name, words in CATEGORIES.items()
         },
         share_suspecting=float(shares[SUSPICIOUS_STEP]),
-        similar=most_similar(network.metadata.known_nodules, means, nodule.measurements.volume_mm3),
+        similar=most_similar(network.metadata.known_nodules, means, volume_mm3),
     )
 
 

@@ -1,15 +1,17 @@
-"""A segmented nodule in a scan, and its size and density."""
+"""The size and density of a segmented nodule."""
 
 import math
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import NamedTuple
 
 import numpy as np
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.geometry import Geometry
-from quorum.screening.masks.regions import Point, rounded_point
+from quorum.images.scans import Scan
+from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.calipers import PLANES, Plane, place_calipers
+from quorum.screening.points import Point, rounded_point
 
 # ASSUME: nodules have at least 3 mm, as in LIDC-IDRI (Armato 2011, doi 10.1118/1.3528204).
 MIN_DIAMETER_MM = 3.0
@@ -50,30 +52,24 @@ class Measurements:
 
 
 @dataclass(frozen=True, eq=False)
-class NoduleMask:
-    """A segmented nodule. Its masks are (z, y, x), in the box around it."""
+class MeasuredNodule(NoduleMask):
+    """A segmented nodule with its size and density."""
 
-    mask: BoolArray = field(repr=False)
-    """What LIDC-IDRI's readers would include: they draw around a nodule."""
-    tight: BoolArray = field(repr=False)
-    """Only the nodule up to its edge, as in other data sets. It may be empty."""
-    geometry: Geometry = field(repr=False)
-    """Where the masks are in the patient."""
     measurements: Measurements
-    probability: float
-    """The mean probability of the voxels in `mask`."""
-    is_truncated: bool
-    """Whether it touches the edge of its region, so that it may be larger."""
-
-    @property
-    def voxel_mm(self) -> float:
-        """The side of the masks' cubic voxels."""
-        return self.geometry.spacing_mm[0]
 
     @property
     def is_whole_nodule(self) -> bool:
         """Whether it is complete, and large enough to be called a nodule."""
         return not self.is_truncated and self.measurements.diameter_mm >= MIN_DIAMETER_MM
+
+
+def measured(nodule: NoduleMask, scan: Scan) -> MeasuredNodule:
+    """Return a nodule of a scan with its measurements."""
+    slice_spacing_mm = scan.geometry.spacing_mm[0]
+    measurements = measure_nodule(
+        nodule.mask, nodule.tight, nodule.image_hu, nodule.geometry, slice_spacing_mm
+    )
+    return MeasuredNodule(**vars(nodule), measurements=measurements)
 
 
 def measure_nodule(

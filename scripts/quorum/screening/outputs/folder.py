@@ -15,8 +15,9 @@ from quorum.core.logs import LOG
 from quorum.core.tables import Row, write_table
 from quorum.images.image_files import write_volume
 from quorum.screening.findings import Finding
-from quorum.screening.masks.collecting import origin_of
+from quorum.screening.measurements.collecting import origin_of
 from quorum.screening.outputs.page import write_report
+from quorum.screening.outputs.timeline import timeline_rows
 from quorum.screening.reading import ScanReading
 
 _DECIMALS = {
@@ -43,7 +44,8 @@ def write_outputs(result: ScanReading, out_folder: Path) -> None:
             _write_regions(result, folder / "regions")
         if result.follow_up:
             with _skipped_on_failure(folder, "timeline.csv"):
-                write_table(result.follow_up.rows(), folder / "timeline.csv", "nodule_timeline")
+                rows = timeline_rows(result.follow_up.nodules.values())
+                write_table(rows, folder / "timeline.csv", "nodule_timeline")
         with _skipped_on_failure(folder, "report.html"):
             write_report(folder / "report.html", result)
         with _skipped_on_failure(folder, "*.dcm"):

@@ -14,7 +14,7 @@ from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan, read_cube
 from quorum.screening.findings import Finding
 from quorum.screening.measurements.calipers import PLANES, Plane, place_calipers
-from quorum.screening.measurements.size import NoduleMask
+from quorum.screening.measurements.size import MeasuredNodule
 
 PANEL_PX = 256
 """The side of each square panel."""
@@ -110,7 +110,11 @@ def _overview(scan: Scan, point_lps_mm: ArrayLike, ring_mm: float) -> Image.Imag
 
 
 def _close_up(
-    scan: Scan, center_lps_mm: ArrayLike, side_mm: float, plane: Plane, nodule: NoduleMask | None
+    scan: Scan,
+    center_lps_mm: ArrayLike,
+    side_mm: float,
+    plane: Plane,
+    nodule: MeasuredNodule | None,
 ) -> Image.Image:
     """Return a square panel around a point, with a scale bar and the nodule's outline, if any."""
     grid = _plane_grid(scan, center_lps_mm, side_mm, plane)
@@ -125,7 +129,7 @@ def _close_up(
     return panel
 
 
-def _measured_close_up(scan: Scan, nodule: NoduleMask, side_mm: float) -> Image.Image:
+def _measured_close_up(scan: Scan, nodule: MeasuredNodule, side_mm: float) -> Image.Image:
     """Return the section in which a nodule was measured, with the calipers and their lengths."""
     measurements = nodule.measurements
     plane = measurements.plane
@@ -169,7 +173,7 @@ def _draw_scan(scan: Scan, grid: Geometry) -> Image.Image:
     return Image.fromarray(_as_pixels(grey).astype(np.uint8)).convert("RGB")
 
 
-def _outline(nodule: NoduleMask, grid: Geometry) -> BoolArray:
+def _outline(nodule: MeasuredNodule, grid: Geometry) -> BoolArray:
     """Return the pixels (rows, columns) just outside a nodule's mask."""
     # Resampling repeats an array's ends, so they must be empty.
     padded = np.pad(nodule.mask, 1)

@@ -45,6 +45,7 @@ from quorum.screening.outputs.key_images import key_image, overview_image
 from quorum.screening.outputs.page_bundle import bundle_script
 from quorum.screening.outputs.page_constants import shared_constants
 from quorum.screening.outputs.page_follow_up import close_ups, earlier_scan_files
+from quorum.screening.outputs.timeline import timeline_rows
 from quorum.screening.reading import ScanReading
 
 _Row: TypeAlias = Mapping[str, Any]
@@ -159,6 +160,7 @@ def _templates() -> jinja2.Environment:
     templates.filters["rating"] = _format_rating
     templates.filters["risk"] = _format_risk
     templates.filters["jpeg_url"] = _jpeg_url
+    templates.filters["timeline_rows"] = lambda nodule: timeline_rows([nodule])
     return templates
 
 

@@ -7,14 +7,20 @@ and meanings are declared in screening/page/constants.d.ts, under the names on t
 from pydantic.alias_generators import to_camel
 
 from quorum.images import padding, resampling
-from quorum.screening import findings
 from quorum.screening.candidates import aorta, mass_components, masses, nodules, peaks, second_stage
 from quorum.screening.guidelines import ordering
 from quorum.screening.guidelines import recommendations as guidelines
 from quorum.screening.lungs import extent as lung_checks
 from quorum.screening.lungs import segmentation as lung_masks
 from quorum.screening.masks import postprocessing, segmenter, sliding_windows
-from quorum.screening.measurements import calipers, ordinal, rating_scales, size
+from quorum.screening.measurements import (
+    calipers,
+    collecting,
+    lesions,
+    ordinal,
+    rating_scales,
+    size,
+)
 from quorum.screening.outputs.page_input_constants import input_constants
 
 
@@ -69,8 +75,8 @@ def shared_constants() -> dict[str, object]:
         "MOSTLY_AORTA": masses.MOSTLY_AORTA,
         "AORTIC_RIM_MM": masses.AORTIC_RIM_MM,
         "AORTA_SEARCH": {to_camel(name): value for name, value in aorta.SEARCH._asdict().items()},
-        "SAME_LESION_VOLUME_RATIOS": masses.SAME_LESION_VOLUME_RATIOS,
-        "MAX_NODULE_DIAMETER_MM": findings.MAX_NODULE_MM,
+        "SAME_LESION_VOLUME_RATIOS": collecting.SAME_LESION_VOLUME_RATIOS,
+        "MAX_NODULE_DIAMETER_MM": lesions.MAX_NODULE_MM,
         "UNSEGMENTED_CATEGORY": ordering.UNSEGMENTED_CATEGORY,
         "INDETERMINATE_CATEGORY": ordering.INDETERMINATE_CATEGORY,
         # Segmentation of nodules

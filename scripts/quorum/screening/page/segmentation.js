@@ -10,7 +10,7 @@ import {
   MIN_NODULE_DIAMETER_MM,
   MIN_PEAK_PROBABILITY,
   SAME_LESION_VOLUME_RATIOS,
-  SOLID_ABOVE_HU,
+  SOFT_TISSUE_ABOVE_HU,
   TIGHT_MASK_THRESHOLD,
 } from "./constants.js";
 import { cropVolume, isotropicGrid, lpsToIndex } from "./geometry.js";
@@ -80,7 +80,7 @@ export class NoduleSegmenter {
 
       // Deep in a mass, the network sees no edge and segments nothing. A larger crop may show one.
       const { data } = prediction.image;
-      const isInMass = sum(data) / data.length > SOLID_ABOVE_HU;
+      const isInMass = sum(data) / data.length > SOFT_TISSUE_ABOVE_HU;
       if (!nodule && !isInMass) break;
       if (nodule) center = nodule.columns.center_lps_mm;
     }
