@@ -1,31 +1,61 @@
 """`make test-data` gives the files that the tests read, and tests without theirs are skipped."""
 
-import shutil
+import itertools
+import zipfile
 
+import numpy as np
 import pytest
-from download_test_data import LIDC_0001_UID, download_paper_files, download_scan
+import yaml
+from download_test_data import SOURCES, Sources, download_test_data
 from needs import RealData
-from public_collections import public_collection
+from public_collections import public_collection, write_chests
+from publisher import serve_folder
 
-from quorum.core.files import sha256_file
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file, sha256_text
+from quorum.download.idc_index import index_path, series_by_uid
+from quorum.screening.series.opening import open_series
 
 S3_PORT = 5853
+UID = "1.2.826.7.0"
+
+
+def download(folder, sources, **options):
+    (folder / "sources.yaml").write_text(yaml.safe_dump(sources))
+    download_test_data(out_folder=folder / "out", sources=folder / "sources.yaml", **options)
 
 
 @pytest.mark.slow
-def test_the_scan_arrives_unchanged_from_an_s3_server(real_data, tmp_path):
-    original = real_data / "lidc-dicom/LIDC-IDRI-0001"
-    shutil.copytree(original, tmp_path / "public" / LIDC_0001_UID)
+def test_a_series_arrives_as_a_folder_an_archive_and_a_volume(tmp_path):
+    write_chests(tmp_path / "public", {"P0": UID})
+    original = open_series(tmp_path / "public")
+    series = {"a/ct": {".": [UID]}, "ct.tar.xz": {"P0/ct": [UID]}, "ct.nii.gz": {".": [UID]}}
     with public_collection(tmp_path / "public", "lidc_idri", S3_PORT) as source:
-        download_scan(tmp_path / "scan", index=source["index"], endpoint=source["endpoint"])
-    downloaded = set(map(sha256_file, (tmp_path / "scan").glob("*.dcm")))
-    assert len(downloaded) == 133
-    assert downloaded == set(map(sha256_file, original.glob("*.dcm")))
+        download(tmp_path, {"series": series}, index=source["index"], endpoint=source["endpoint"])
+    for name in series:
+        np.testing.assert_array_equal(open_series(tmp_path / "out" / name).voxels, original.voxels)
 
 
-def test_mnist_keeps_its_published_names(real_data, tmp_path):
-    download_paper_files("nielsen2015", tmp_path / "mnist", copy=real_data / "mnist")
-    assert len(list(tmp_path.glob("mnist/*-ubyte.gz"))) == 4
+def test_a_wrong_checksum_leaves_no_file_and_stops_no_other_download(tmp_path):
+    with zipfile.ZipFile(tmp_path / "all.zip", "w") as archive:
+        archive.writestr("inner/a.csv", "text")
+    with serve_folder(tmp_path) as server:
+        whole = {"url": f"{server}/all.zip", "sha256": sha256_file(tmp_path / "all.zip")}
+        part = whole | {"names": ["a.csv"], "sha256": sha256_text("text")}
+        wrong = whole | {"sha256": sha256_text("other")}
+        sources = {"files": {"a.csv": part}, "archives": {"bad": wrong, "good": whole}}
+        with pytest.raises(InputError, match=r"^bad couldn't"):
+            download(tmp_path, sources)
+    assert {path.name for path in tmp_path.glob("out/*")} == {"a.csv", "good"}
+    assert (tmp_path / "out/a.csv").read_text() == "text"
+    assert (tmp_path / "out/good/inner/a.csv").read_text() == "text"
+
+
+@pytest.mark.slow
+def test_all_listed_series_are_public():
+    folders = Sources.read(SOURCES).series.values()
+    uids = [uid for folder in folders for uid in itertools.chain(*folder.values())]
+    assert set(series_by_uid(index_path(), uids)["series_uid"]) == set(uids)
 
 
 def test_a_missing_file_skips_its_test_but_fails_in_ci(tmp_path, monkeypatch):

@@ -1,65 +1,167 @@
 """Download the public files that the tests on real data read: `make test-data`."""
 
+import functools
 import gzip
+import shutil
+import tarfile
 import tempfile
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from pydantic import Field
+
+from quorum.config.downloads import Download
+from quorum.core.archives import unpack
 from quorum.core.command_line import run_step
-from quorum.core.files import atomic_folder
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file
+from quorum.core.http import HttpClient, TransferError
 from quorum.core.logs import LOG
+from quorum.core.settings import Settings
+from quorum.download.node21 import cube_url, read_checksums
 from quorum.download.public_series import fetch_public_series
 from quorum.download.published_files import get_files
+from quorum.images.image_files import write_volume
 from quorum.papers.paper import find_paper
+from quorum.screening.series.opening import open_series
 
-LIDC_0001_UID = "1.3.6.1.4.1.14519.5.2.1.6279.6001.179049373636438705059720603192"
-PAPER_OF_FOLDER = {
-    "chase-db1": "orlando2017",
-    "luna16": "zhu2018",
-    "medmnist": "yang2023_breast",
-    "mnist": "nielsen2015",
-}
+SOURCES = Path(__file__).with_name("test_data.yaml")
+
+_STALL_S = 60.0
+_MAX_ARCHIVE_BYTES = 1 << 30
 
 
-def download_test_data(*, out_folder: Path) -> None:
-    """Download a chest CT, CHASE_DB1, LUNA16's tables, BreastMNIST and MNIST: about 100 MB.
+class Archive(Settings):
+    """An archive whose folders are kept."""
 
-    Each is verified. Those that are there already are kept.
+    url: str
+    """The publisher's address."""
+    sha256: str
+    """The archive's checksum."""
+
+
+class Sources(Settings):
+    """Where the data come from, by their path in QUORUM_REAL_DATA."""
+
+    series: dict[str, dict[str, list[str]]] = Field(default_factory=dict)
+    """The UIDs of series in the Imaging Data Commons, by subfolder."""
+    papers: dict[str, str] = Field(default_factory=dict)
+    """A paper, for all of its files."""
+    files: dict[str, Download] = Field(default_factory=dict)
+    """Other files."""
+    archives: dict[str, Archive] = Field(default_factory=dict)
+    """Archives."""
+    cubes: tuple[str, ...] = ()
+    """The folder for NODE21's cubes."""
+
+
+def download_test_data(
+    *,
+    out_folder: Path,
+    sources: Path = SOURCES,
+    index: Path | None = None,
+    endpoint: str | None = None,
+) -> None:
+    """Download and verify the tests' public data: about 1 GB. What is there already is kept.
 
     Args:
         out_folder: The folder for QUORUM_REAL_DATA.
+        sources: A YAML file of `Sources`.
+        index: Another `idc_index.parquet`.
+        endpoint: URL of another S3 server than that of the Imaging Data Commons.
 
     Raises:
-        InputError: If a download fails.
+        InputError: If some downloads have failed, once all others are done.
     """
-    scan = out_folder / "lidc-dicom" / "LIDC-IDRI-0001"
-    if not scan.exists():
-        download_scan(scan)
-    for name, paper in PAPER_OF_FOLDER.items():
-        if not (out_folder / name).exists():
-            download_paper_files(paper, out_folder / name)
+    listed = Sources.read(sources)
+    writers: dict[str, Callable[[Path], None]] = {}
+    for name, uids in listed.series.items():
+        writers[name] = functools.partial(_write_series, uids, index, endpoint)
+    for name, paper in listed.papers.items():
+        files = find_paper(paper).files
+        assert files is not None
+        writers[name] = functools.partial(_write_files, files.downloads)
+    for name, download in listed.files.items():
+        writers[name] = functools.partial(_write_files, [download])
+    for name, archive in listed.archives.items():
+        writers[name] = functools.partial(_write_archive, archive)
+    for name in listed.cubes:
+        writers[name] = _write_cubes
+
+    failed = []
+    for name, write in writers.items():
+        if (out_folder / name).exists():
+            continue
+        try:
+            _store(write, out_folder / name)
+        except (InputError, TransferError) as error:
+            LOG.warning("warning: %s: %s", name, error)
+            failed.append(name)
+    if failed:
+        what = f"{', '.join(failed)} couldn't be downloaded, so their tests are skipped"
+        raise InputError(what, "the publishers' files", "check the network and run again")
     LOG.info("the tests' real data are in %s", out_folder)
 
 
-def download_scan(folder: Path, *, index: Path | None = None, endpoint: str | None = None) -> None:
-    """Download LIDC-IDRI-0001 atomically. The options are those of `fetch_public_series`."""
-    folder.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=folder.parent) as temporary:
-        series = fetch_public_series(LIDC_0001_UID, Path(temporary), index=index, endpoint=endpoint)
-        series.rename(folder)
+def _store(write: Callable[[Path], None], target: Path) -> None:
+    """Let `write` fill a folder, and store that atomically in the form that the target names."""
+    target.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=target.parent) as temporary:
+        folder = Path(temporary, "files")
+        folder.mkdir()
+        write(folder)
+        result = Path(temporary, target.name)
+        if target.name.endswith(".tar.xz"):
+            with tarfile.open(result, "w:xz", preset=0) as archive:
+                for path in sorted(folder.iterdir()):
+                    archive.add(path, path.name)
+        elif target.name.endswith(".nii.gz"):
+            scan = open_series(folder)
+            assert scan.voxels is not None
+            write_volume(result, scan.voxels, scan.geometry)
+        elif target.suffix:
+            result = folder / target.name
+        else:
+            result = folder
+        result.rename(target)
 
 
-def download_paper_files(paper: str, folder: Path, *, copy: Path | None = None) -> None:
-    """Write a paper's files into a folder atomically, from their publisher or from a copy."""
-    files = find_paper(paper).files
-    assert files is not None
-    with atomic_folder(folder) as temporary:
-        for download in files.downloads:
-            for name, content in get_files(download, copy, copy_setting=str(folder)).items():
-                # The tests read files as they are published.
-                if download.url.endswith(".gz"):
-                    (temporary / f"{name}.gz").write_bytes(gzip.compress(content, compresslevel=1))
-                else:
-                    (temporary / name).write_bytes(content)
+def _write_series(
+    uids: Mapping[str, Sequence[str]], index: Path | None, endpoint: str | None, folder: Path
+) -> None:
+    for subfolder, series_uids in uids.items():
+        for uid in series_uids:
+            with tempfile.TemporaryDirectory() as temporary:
+                series = fetch_public_series(uid, Path(temporary), index=index, endpoint=endpoint)
+                shutil.copytree(series, folder / subfolder, dirs_exist_ok=True)
+
+
+def _write_files(downloads: Sequence[Download], folder: Path) -> None:
+    for download in downloads:
+        for name, content in get_files(download, None, copy_setting="QUORUM_REAL_DATA").items():
+            # The tests read files as they are published.
+            if download.url.endswith(".gz"):
+                (folder / f"{name}.gz").write_bytes(gzip.compress(content, compresslevel=1))
+            else:
+                (folder / name).write_bytes(content)
+
+
+def _write_cubes(folder: Path) -> None:
+    downloads = [
+        Download(url=cube_url(name, endpoint=None), names=(name,), sha256=sha256)
+        for name, sha256 in read_checksums().items()
+    ]
+    _write_files(downloads, folder)
+
+
+def _write_archive(archive: Archive, folder: Path) -> None:
+    with tempfile.TemporaryDirectory() as temporary:
+        path = Path(temporary, archive.url.rpartition("/")[2])
+        HttpClient(_STALL_S).fetch(archive.url, path, limit=_MAX_ARCHIVE_BYTES)
+        if sha256_file(path) != archive.sha256:
+            expected = f"the SHA-256 {archive.sha256}"
+            raise InputError(f"{archive.url} has another checksum", expected, "run again")
+        shutil.copytree(unpack(path).folder, folder, dirs_exist_ok=True)
 
 
 if __name__ == "__main__":
