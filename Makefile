@@ -41,12 +41,12 @@ run: env  ## run the pipeline and print the report's path; DATA=folder for your 
 	@$(QUORUM) train $(OWN) $(ARGS)
 
 test: test-env  ## run the quick tests, with a whole tiny study
-	$(PYTEST) -m "not slow and not integration" $(WORKERS) $(ARGS)
+	$(PYTEST) -m "not slow and not integration" $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
-test-integration: test-env system-packages  ## run the tests with servers, browsers and more workflows
+test-integration: test-env system-packages  ## run the tests with servers, browsers, real data and more workflows
 	$(PYTEST) -m "integration and not slow" $(WORKERS) $(ARGS)
 
-test-data: env  ## download public files for the tests on real data (100 MB)
+test-data: env  ## download public files for the tests on real data (1 GB)
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 test-full: test-env env-nnunet env-radiomics $(EXTENSION_ENVS) system-packages  ## run all tests

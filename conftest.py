@@ -41,12 +41,13 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark the folders of integration tests, and run the slowest tests first.
+    """Mark the integration tests, and run the slowest tests first.
 
     One worker makes the tiny run; tests that need it come later, so that no other worker waits.
     """
     for item in items:
-        if item.path.parent.name in INTEGRATION_FOLDERS and item.path.stem != "test_tiny_run":
+        is_in_folder = item.path.parent.name in INTEGRATION_FOLDERS
+        if "real_data" in item.fixturenames or (is_in_folder and item.path.stem != "test_tiny_run"):
             item.add_marker(pytest.mark.integration)
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}

@@ -21,6 +21,8 @@ from quorum.core.tables import read_table, write_table
 from quorum.evaluation.benchmark import LIDC_BENCHMARK, Benchmark, nodules_digest, read_patient_ids
 from quorum.samples.shards import open_shards
 
+pytestmark = pytest.mark.integration
+
 SHAPE = (20, 24, 28)
 NUM_TRAINING = 2
 # Two per patient, and a verdict needs 20 patients.

@@ -119,6 +119,7 @@ def plant_everywhere(dataset: pydicom.Dataset, text: str, *, is_nested: bool = F
             dataset.add_new(tag, vr, [item])
 
 
+@pytest.mark.integration
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("text", ["MUELLERHANS", "ID4711", "Other^Person", "山田さん"])
 def test_a_name_planted_in_every_element_of_the_dictionary_is_removed(tmp_path, text):

@@ -167,6 +167,7 @@ def reported_numbers(report: pydicom.Dataset) -> dict[tuple[str, str], tuple[flo
     return numbers
 
 
+@pytest.mark.integration
 def test_phantom_masks_lie_where_the_cubes_do_turned_or_with_a_gap(phantom):
     check_segments(phantom, num_nodules=2)
 

@@ -28,6 +28,8 @@ from quorum.training.model_files import TrainedModel, load_model
 from quorum.training.records import load_record
 from quorum.training.store import load_store
 
+pytestmark = pytest.mark.integration
+
 TINY_RUN = "train_model/tiny/fold0_seed0"
 # Between onnxruntime's logits and PyTorch's, from the order of float32 sums.
 MAX_DIFFERENCE = 1e-3

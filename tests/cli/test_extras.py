@@ -9,6 +9,8 @@ from workflow_copy import ROOT, call
 
 from quorum.cli import SUBCOMMANDS
 
+pytestmark = pytest.mark.integration
+
 # The modules of packages that only one extra installs.
 TRAIN_MODULES = [
     *("torch", "monai", "h5py", "onnx", "einops", "lightning_fabric", "opacus", "pylidc", "pywt"),

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from workflow_copy import copy_project, snakemake
+from workflow_copy import copy_project, reuse_annotations, snakemake
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped
@@ -125,6 +125,7 @@ def test_patients_keep_their_part_of_the_benchmark():
 def test_no_real_series_gets_a_wrong_origin(real_data, real_cubes, tmp_path):
     """The true origins are those of the series' DICOM files."""
     project = copy_project(tmp_path / "project")
+    reuse_annotations(project / "results")
     run = snakemake(project, "--cores", "1", "results/group_annotations/nodules.csv")
     assert run.returncode == 0
     paths = DATASETS.parse({"kind": "node21"}).listing_tables

@@ -32,6 +32,8 @@ from quorum.samples.listing import read_listing, write_listing
 from quorum.samples.measuring import measure_listed
 from quorum.samples.sample import Sample
 
+pytestmark = pytest.mark.integration
+
 Z_MM = [3.0 * k for k in range(8)]
 BOX = np.s_[2:5, 10:20, 5:15]  # the lesion, on slices 2 to 4
 VOLUME = np.arange(6 * 20 * 24, dtype=np.int16).reshape(6, 20, 24) - 1000

@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import yaml
+from made_once import made_before
 
 from quorum.config.experiment import experiment_paths
 from quorum.core.code_digest import import_closure, save_code_summaries
@@ -68,6 +69,20 @@ def copy_project(folder: Path) -> Path:
         else:
             shutil.copy2(ROOT / part, folder / part)
     return folder
+
+
+def reuse_annotations(results: Path):
+    """Give a study the tiny run's tables of all of LIDC-IDRI's annotations, if that has run.
+
+    They take a sixth of a short study's time. Only for studies that read and group as by default.
+    """
+    run = made_before("tiny_run")
+    if run is None or results.exists():
+        return
+    # Each copy is newer than its inputs, so Snakemake keeps it.
+    for rule in ("list_series", "read_annotations", "group_annotations"):
+        for folder in (rule, f"benchmarks/{rule}"):
+            shutil.copytree(run / "results" / folder, results / folder, copy_function=shutil.copy)
 
 
 def study_file(project: Path, name: str) -> Path:

@@ -16,6 +16,8 @@ from quorum.report.sections.rating import Ratings
 from quorum.samples.shards import open_shards
 from quorum.tasks.detection.measures import summarize
 
+pytestmark = pytest.mark.integration
+
 
 def test_ratings_are_shown_with_the_known_diagnoses(tmp_path):
     runs = train_rater(tmp_path)

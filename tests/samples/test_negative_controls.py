@@ -19,6 +19,8 @@ from quorum.samples.alignment import (
 from quorum.steps.check_images import check_images
 from quorum.steps.simulate_images import simulate_images
 
+pytestmark = pytest.mark.integration
+
 AXES = "zyx"
 # Three nodules each, in both lungs, free or attached as the scanner decides.
 PLACES = ((280, 120), (230, 160), (270, 385))

@@ -1,5 +1,6 @@
 """Where jobs go: downloads to nodes with a network, and only networks to nodes with GPUs."""
 
+import shutil
 import time
 
 import fake_series
@@ -7,10 +8,8 @@ import pytest
 from annotation_factory import real_tables
 from s3_server import s3_server
 from slurm_runs import (
-    ACCEPTED,
     PATIENCE_S,
     TRAINED,
-    fresh_project,
     submissions,
     submitting,
     wait_for_success,
@@ -93,9 +92,9 @@ def test_shards_are_downloaded_one_at_a_time_on_the_head_node_or_a_transfer_node
     assert not shards_on_disk(project)
 
 
-def test_a_baseline_is_submitted_without_a_gpu_and_a_network_with_one(cluster, tmp_path):
-    project = fresh_project(tmp_path / "project")
-    assert tiny(project, ACCEPTED).returncode == 0
+def test_a_baseline_is_submitted_without_a_gpu_and_a_network_with_one(cluster, tiny_copy):
+    project = tiny_copy
+    shutil.rmtree(project / "results/train_model")
     with submitting(project, TRAINED, TRAINED.replace("unet", "ball")) as process:
         wait_for_success(process, project)
     jobs = [cluster.run("scontrol", "show", "job", job).stdout for job in submissions(project)]

@@ -24,6 +24,8 @@ from quorum.evaluation.fifth_reader import Trial, measure_endpoints
 from quorum.evaluation.subgroups import group_rows, level_label, sample_groups, sample_results
 from quorum.steps.compare_with_readers import compare_with_readers
 
+pytestmark = pytest.mark.integration
+
 # Of 30 patients.
 NUM_NODULES = 60
 PLAN = AnalysisPlan.read(ANALYSIS_PLAN).replace(resamples=2000)

@@ -40,6 +40,8 @@ from quorum.samples.shards import open_shards
 from quorum.steps.make_samples import make_samples
 from quorum.steps.train_nnunet import train_nnunet
 
+pytestmark = pytest.mark.integration
+
 NNUNET_PYTHON = PROJECT / ".venv-nnunet" / "bin" / "python"
 # Replaces nnunet_job.py: predicts where the image is bright.
 FAKE_NNUNET = """#!{python}

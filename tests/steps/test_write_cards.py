@@ -162,6 +162,7 @@ def cohort_inputs(tmp_path_factory) -> dict[str, object]:
     return make_card_inputs(tmp_path_factory.mktemp("studies"), data_kind="cut_out")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("path", STUDIES, ids=lambda path: path.stem)
 def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     path, cohort_inputs, tmp_path

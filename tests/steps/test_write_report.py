@@ -15,6 +15,8 @@ from quorum.core.errors import InputError
 from quorum.samples.sample import Sample
 from quorum.steps.write_report import write_report
 
+pytestmark = pytest.mark.integration
+
 PROVENANCE = ("assumptions", "times", "origins", "versions")
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -19,6 +19,7 @@ LOCAL = {"name": "local_detector", "channels": [8, 8]}
 RETINANET = {"name": "retinanet", "channels": [8, 16, 16], "width": 16}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("network", "num_steps", "learning_rate"),
     [

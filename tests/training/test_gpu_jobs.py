@@ -30,6 +30,8 @@ from quorum.training.devices import CPU
 from quorum.training.hardware import Hardware
 from quorum.training.workers import map_in_workers
 
+pytestmark = pytest.mark.integration
+
 LOADINGS = ("memory", "workers")
 METHODS = ("grad_cam", "cam", "occlusion")
 

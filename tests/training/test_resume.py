@@ -25,6 +25,8 @@ from quorum.training.checkpoints import list_checkpoints
 from quorum.training.model_files import load_model
 from quorum.training.records import load_record
 
+pytestmark = pytest.mark.integration
+
 NUM_KILLS = 8
 
 

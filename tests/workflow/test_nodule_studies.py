@@ -23,6 +23,7 @@ from workflow_copy import (
     experiment_file,
     failed_logs,
     report_text,
+    reuse_annotations,
     snakemake,
     study_file,
 )
@@ -53,7 +54,7 @@ COHORT = {
 QUICK = {
     "train_model": FEW_STEPS,
     "predict_samples": {"click_offsets_mm": [0], "flips": False},
-    "explain_predictions": {"num_nodules": 1, "patch_vox": [16, 16, 16]},
+    "explain_predictions": {"num_nodules": 1, "patch_vox": [16, 32, 32]},
     "compare_experiments": {"bootstrap_resamples": 100},
     "write_report": {"max_viewer_nodules": 2},
 }
@@ -117,11 +118,12 @@ def shared_project(tmp_path_factory) -> Path:
 
 def run_to_report(project: Path, settings: Block, gpu: dict[str, str]) -> Path:
     """Run a study, check that it trained and reported its experiments, and return its results."""
+    results = project / settings["pathvars"]["results"]
+    reuse_annotations(results)
     (project / "study.yaml").write_text(yaml.safe_dump(settings))
     result = snakemake(project, "--cores", "2", "--configfile", "study.yaml", **gpu)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
 
-    results = project / settings["pathvars"]["results"]
     assert_trained_on_gpu(results)
     runs = read_table(results / "list_runs/runs.csv", "runs")
     # The experiments of a sweep have a suffix that starts with ~.

@@ -14,6 +14,7 @@ from workflow_copy import (
     failed_logs,
     planned_jobs,
     report_text,
+    reuse_annotations,
     snakemake,
 )
 
@@ -162,6 +163,7 @@ def test_the_recipe_runs_from_dicom_files_to_its_figures(project):
     change(project / "config/studies/recipe2021.yaml", few_phantoms)
     small_network = {"network": {"channels": [4, 8], "strides": [2]}, "batch_size": 2}
     change(project / "config/experiments/recipes/recipe2021.yaml", FEW_STEPS | small_network)
+    reuse_annotations(project / "results/studies/recipe2021")
     (figure,) = run_paper(project, "recipe2021").itertuples()
 
     results = project / "results/studies/recipe2021"

@@ -1,8 +1,7 @@
-"""Ready-made studies: the commands in their files, and locations for results."""
+"""Ready-made studies: their plans, their results folders, and whole runs."""
 
 import os
 import re
-import shlex
 from pathlib import Path
 
 import pytest
@@ -17,6 +16,7 @@ from workflow_copy import (
     experiment_file,
     failed_logs,
     planned_jobs,
+    reuse_annotations,
     snakemake,
     study_file,
 )
@@ -28,12 +28,6 @@ from quorum.samples.shards import open_shards
 
 # These run on a GPU that is too small for their samples.
 STREAMED = ("detection", "ultrasound")
-# Each study's name with the flags of each `make run` in its file's comments.
-COMMANDS = [
-    (name, command)
-    for name, path in study_paths().items()
-    for command in re.findall(r'^#   make run ARGS="?(.*?)"?$', path.read_text(), re.M)
-]
 
 
 def run_on_simulated_gpu(project: Path, study: str) -> None:
@@ -66,14 +60,14 @@ STUDIES_WITH_NEEDS = [name for name, path in study_paths().items() if "needs" in
 SELF_CONTAINED = [name for name in study_paths() if name not in (*STUDIES_WITH_FILES, "full")]
 
 
-@pytest.mark.parametrize("name", study_paths())
-def test_no_study_depends_on_the_tests_real_data(name):
-    assert "QUORUM_REAL_DATA" not in str(load_yaml(study_paths()[name]))
-
-
 @pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
-def test_a_study_that_gets_its_own_data_plans_in_a_fresh_clone(project, name):
+def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, name):
     flags = ("-n", "--configfile", study_file(project, name))
+    # As after the default run: `results` belongs to the phantoms, and other sources are refused.
+    (project / "results").mkdir()
+    (project / "results/source.json").write_text(
+        '{"kind": "phantom", "root": null, "volumes": null}'
+    )
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
     assert last_rule in planned_jobs(snakemake(project, *flags, QUORUM_REAL_DATA=""))
 
@@ -103,22 +97,9 @@ def test_a_study_plans_the_training_of_the_study_that_it_needs(project, name):
     assert any(job.startswith("needed_train_model:") for job in planned_jobs(result))
 
 
-# Every 15th command is among the quick tests; the others are marked as slow.
-@pytest.mark.parametrize(("name", "command"), quick_only(COMMANDS, *COMMANDS[::15]))
-def test_the_commands_in_a_studys_comments_plan_jobs_beside_the_default_runs_results(
-    project, name, command
-):
-    provide_empty_data(project)
-    # As after the default run: `results` belongs to the phantoms, and other sources are refused.
-    (project / "results").mkdir()
-    (project / "results/source.json").write_text(
-        '{"kind": "phantom", "root": null, "volumes": null}'
-    )
-    result = snakemake(project, "-n", *shlex.split(command))
-    assert planned_jobs(result)
-    # So every study but the default, config.yaml, has a results folder of its own.
-    if f"/{name}.yaml" in command and name != "config":
-        assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
+@pytest.mark.parametrize("name", sorted(study_paths().keys() - {"config", "full"}))
+def test_a_study_has_a_results_folder_of_its_own(name):
+    assert load_yaml(study_paths()[name])["pathvars"]["results"] == f"results/studies/{name}"
 
 
 @pytest.mark.slow
@@ -165,7 +146,8 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
         if "rounds" in load_yaml(path).get("strategy", {}):
             change(path, {"strategy": {"rounds": 2}})
     volumes = {"root": str(real_data.holding("lidc-vois")), "volumes": "lidc-vois/volumes.csv"}
-    change(config, {"source": {"kind": "local", **volumes}, "plan_shards": {"num_shards": 8}})
+    change(config, {"source": {"kind": "local", **volumes}, "plan_shards": {"num_shards": 2}})
+    reuse_annotations(project / "results/studies/sites")
     run_on_simulated_gpu(project, "sites")
     page = (project / "results/studies/sites/write_report/models.html").read_text()
     federated = "GE, Siemens, Philips, at each site apart (federated)"

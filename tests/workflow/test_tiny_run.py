@@ -143,6 +143,7 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     assert dry_run(tiny_copy) <= published
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("script", "jobs"),
     [
@@ -172,6 +173,7 @@ def test_replaced_starting_weights_rerun_the_training(tiny_copy):
     assert dry_run(tiny_copy, *flags) == {"train_model:unet"}
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not UNREADABLE_FILE.exists(), reason="needs Linux")
 def test_unreadable_starting_weights_are_reported_by_the_training(tiny_copy):
     model = "results/train_model/unet/fold0_seed0/model.pt"
@@ -182,6 +184,7 @@ def test_unreadable_starting_weights_are_reported_by_the_training(tiny_copy):
     assert "to fix it, correct start_from.weights" in failed_logs(tiny_copy)
 
 
+@pytest.mark.integration
 def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
     networks = tiny_copy / "scripts" / "quorum" / "networks"
     add_a_constant(networks / "segresnet.py")  # which no experiment of this run uses
@@ -193,6 +196,7 @@ def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
     assert not any(job.split(":")[0] in ("make_samples", "plan_experiment") for job in jobs)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("setting", "jobs"),
     [

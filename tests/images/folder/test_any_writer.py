@@ -32,6 +32,8 @@ from quorum.core.errors import InputError
 from quorum.images.folder.grids import to_canonical
 from quorum.images.folder.summary import to_yaml
 
+pytestmark = pytest.mark.integration
+
 SPACING_MM = (2.5, 0.8, 0.6)  # z, y, x
 ORIGIN_MM = (-20.0, -30.0, 5.0)  # x, y, z
 LAYOUTS = {

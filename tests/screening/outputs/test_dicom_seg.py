@@ -18,6 +18,8 @@ from quorum.images.exported_masks import MaskSize, NoduleMasks, Subject
 from quorum.images.scans import Scan
 from quorum.screening.series.opening import open_series
 
+pytestmark = pytest.mark.integration
+
 BOX_VOX = 13
 SUBJECTS = [Subject("model", "model", is_automatic=True)]
 

@@ -28,6 +28,8 @@ from quorum.screening.series.opening import open_files, open_series
 from quorum.screening.series.patient_files import has_several_patients
 from quorum.screening.series.survey import survey
 
+pytestmark = pytest.mark.integration
+
 READ = [name for name, export in EXPORTS.items() if not export.refusal]
 REFUSED = [name for name, export in EXPORTS.items() if export.refusal]
 NODULE_MM3 = 4 / 3 * np.pi * NODULE_RADIUS_MM**3

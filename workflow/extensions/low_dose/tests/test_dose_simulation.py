@@ -58,6 +58,7 @@ def test_known_discs_are_reconstructed(kernel):
     assert in_rod.mean() == pytest.approx(300, abs=tolerance_hu)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kernel", quick_only(KERNELS, "sharp"))
 def test_a_quarter_of_the_dose_has_twice_the_noise(phantom_hu, kernel):
     low = simulate_dose(
