@@ -41,14 +41,15 @@ _jpeg = partial(imagecodecs.jpeg8_encode, level=100)
         (uid.JPEGLSNearLossless, partial(imagecodecs.jpegls_encode, level=2), RAMP * 1000, 16, 2),
     ],
 )
-def test_each_jpeg_syntax_is_decoded_by_imagecodecs_within_its_tolerance(
-    syntax, encode, pixels, bits, tolerance
+def test_each_jpeg_syntax_is_decoded_within_its_tolerance(
+    syntax, encode, pixels, bits, tolerance, capfd
 ):
     assert missing_decoder(syntax) is None
-    assert get_decoder(syntax).available_plugins == ("imagecodecs",)
+    assert get_decoder(syntax).available_plugins == ("quorum",)
     decoded = _decode(encode(pixels), syntax, pixels, bits)
     assert decoded.dtype == pixels.dtype
     assert np.abs(decoded.astype(int) - pixels).max() <= tolerance
+    assert not capfd.readouterr().err
 
 
 @pytest.mark.parametrize("bits", [12, 16])
@@ -67,3 +68,9 @@ def test_a_frame_that_is_cut_short_is_refused():
 def test_a_frame_of_another_shape_is_refused():
     with pytest.raises(RuntimeError, match="the header says"):
         _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, bits=16)
+
+
+def test_samples_of_fewer_than_8_bits_are_refused():
+    pixels = RAMP.astype(np.uint8)
+    with pytest.raises(RuntimeError, match="samples of 6 bits"):
+        _decode(_jpeg(pixels, lossless=True, bitspersample=6), uid.JPEGLossless, pixels, bits=6)

@@ -27,8 +27,16 @@ DISTRIBUTIONS = {
     "mlflow": "mlflow-skinny",
     "pywt": "pywavelets",
 }
-# Loaded by pydicom, Snakemake, MONAI and pylidc, never by name here.
-PLUGINS = {"pylibjpeg", "pygments", "pylibjpeg-openjpeg", "einops", "setuptools", "onnxscript"}
+# Loaded by pydicom, tifffile, Snakemake, MONAI and pylidc, never by name here.
+PLUGINS = {
+    "imagecodecs",
+    "pylibjpeg",
+    "pygments",
+    "pylibjpeg-openjpeg",
+    "einops",
+    "setuptools",
+    "onnxscript",
+}
 # Each build of torch chooses its own.
 GPU_LIBRARIES = ("nvidia-", "cuda-", "triton")
 # Required by highdicom, but unused, and without wheels from Python 3.14 on.

@@ -1,21 +1,44 @@
-"""A pydicom decoding plugin for JPEG and JPEG-LS, through imagecodecs (libjpeg-turbo and CharLS).
+"""A pydicom decoding plugin for JPEG and JPEG-LS, through Pillow and the GDCM inside SimpleITK.
 
-pydicom's own plugins leave a gap: pylibjpeg-libjpeg is under the GPL, GDCM and Pillow refuse 12-bit
-JPEG, and pyjpegls has no wheels for Python 3.14. The names `DECODER_DEPENDENCIES` and
+pydicom's own plugins leave a gap: pylibjpeg-libjpeg is under the GPL, those for GDCM and Pillow
+refuse 12-bit JPEG, and pyjpegls has no wheels for Python 3.14. The names `DECODER_DEPENDENCIES` and
 `is_available` are those that pydicom asks of a plugin.
 """
 
-import math
-from typing import Any
+import contextlib
+import io
+import os
+import struct
+import tempfile
+import threading
+from collections.abc import Iterator
+from typing import NamedTuple
 
 import numpy as np
+from PIL import Image
 from pydicom import uid
+from pydicom.dataset import Dataset, FileMetaDataset
+from pydicom.encaps import encapsulate
 from pydicom.pixels.decoders.base import DecodeRunner, get_decoder
 
-_LABEL = "imagecodecs"
-_END_OF_IMAGE = b"\xff\xd9"  # ITU-T T.81, table B.1
+from quorum.core.arrays import Array
+
+_LABEL = "quorum"
+# ITU-T T.81, table B.1; T.87, table C.1.
+_START_OF_IMAGE = b"\xff\xd8"
+_END_OF_IMAGE = b"\xff\xd9"
+_FILL_BYTES = 0xFFFF
+_SYNTAX_BY_FRAME_MARKER = {
+    0xFFC0: uid.JPEGExtended12Bit,
+    0xFFC1: uid.JPEGExtended12Bit,
+    0xFFC2: uid.JPEGExtended12Bit,
+    0xFFC3: uid.JPEGLossless,
+    0xFFF7: uid.JPEGLSNearLossless,
+}
+_STDERR = 2
+_STDERR_LOCK = threading.Lock()
 DECODER_DEPENDENCIES = dict.fromkeys(
-    [*uid.JPEGTransferSyntaxes, *uid.JPEGLSTransferSyntaxes], ("imagecodecs",)
+    [*uid.JPEGTransferSyntaxes, *uid.JPEGLSTransferSyntaxes], ("pillow", "SimpleITK")
 )
 
 
@@ -49,27 +72,91 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
 
     Raises:
         ValueError: If the frame is cut short, or its size isn't the header's.
-        RuntimeError: If the codestream is damaged.
+        RuntimeError: If GDCM finds the codestream damaged.
+        OSError: If Pillow does.
     """
-    import imagecodecs
-
     # libjpeg would make up the missing rows.
     if _END_OF_IMAGE not in encoded:
         raise ValueError("the frame is cut short: it has no end-of-image marker")
     shape = (runner.rows, runner.columns, runner.samples_per_pixel)
-    # A codestream can't claim more memory than this buffer: two bytes for each of these samples.
-    # imagecodecs takes any buffer, although its types name only arrays.
-    buffer: Any = bytearray(2 * math.prod(shape))
-    if runner.transfer_syntax in uid.JPEGLSTransferSyntaxes:
-        pixels = imagecodecs.jpegls_decode(encoded, out=buffer)
+    # Checked first, so that a codestream can't claim more memory than its file's header.
+    frame = _read_frame_header(encoded)
+    if frame.shape != shape:
+        raise ValueError(f"the frame has the shape {frame.shape}, but the header says {shape}")
+    if frame.bits == 8 and frame.transfer_syntax in uid.JPEGTransferSyntaxes:
+        pixels = _decode_with_pillow(encoded)
     else:
-        # pydicom converts colours itself. With equal input and output spaces, libjpeg doesn't.
-        space = "GRAYSCALE" if runner.samples_per_pixel == 1 else "RGB"
-        pixels = imagecodecs.jpeg8_decode(
-            encoded, colorspace=space, outcolorspace=space, out=buffer
-        )
-    if np.atleast_3d(pixels).shape != shape:
-        raise ValueError(f"the frame has the shape {pixels.shape}, but the header says {shape}")
+        pixels = _decode_with_gdcm(encoded, frame)
     runner.set_option("planar_configuration", 0)
     runner.set_option("bits_allocated", 8 * pixels.itemsize)
     return bytearray(pixels.tobytes())
+
+
+class _FrameHeader(NamedTuple):
+    transfer_syntax: uid.UID
+    bits: int
+    shape: tuple[int, int, int]
+    """Rows, columns and channels."""
+
+
+def _read_frame_header(encoded: bytes) -> _FrameHeader:
+    """Return what a codestream says of itself. Its segments start with a marker and a length."""
+    position = len(_START_OF_IMAGE)
+    with contextlib.suppress(struct.error):
+        while True:
+            marker, length = struct.unpack_from(">HH", encoded, position)
+            if syntax := _SYNTAX_BY_FRAME_MARKER.get(marker):
+                bits, rows, columns, channels = struct.unpack_from(">BHHB", encoded, position + 4)
+                if not 8 <= bits <= 16:
+                    raise ValueError(f"the frame has samples of {bits} bits, not of 8 to 16")
+                return _FrameHeader(syntax, bits, (rows, columns, channels))
+            position += 1 if marker == _FILL_BYTES else 2 + length
+    raise ValueError("the frame has no JPEG header")
+
+
+def _decode_with_pillow(encoded: bytes) -> Array:
+    with Image.open(io.BytesIO(encoded), formats=["JPEG"]) as image:
+        # pydicom converts colours itself. With equal input and output spaces, libjpeg doesn't.
+        image.tile = [image.tile[0]._replace(args=(image.mode, image.mode))]
+        return np.asarray(image)
+
+
+def _decode_with_gdcm(encoded: bytes, frame: _FrameHeader) -> Array:
+    """Decode a frame in a DICOM file of its own, whose header asks for no change of its values."""
+    import SimpleITK as sitk
+
+    dataset = Dataset()
+    dataset.file_meta = FileMetaDataset()
+    dataset.file_meta.TransferSyntaxUID = frame.transfer_syntax
+    dataset.SOPClassUID = uid.SecondaryCaptureImageStorage
+    dataset.SOPInstanceUID = "1.2"
+    dataset.Rows, dataset.Columns, dataset.SamplesPerPixel = frame.shape
+    dataset.PhotometricInterpretation = "MONOCHROME2" if dataset.SamplesPerPixel == 1 else "RGB"
+    dataset.BitsAllocated = 8 if frame.bits == 8 else 16
+    dataset.BitsStored = frame.bits
+    dataset.HighBit = dataset.BitsStored - 1
+    dataset.PixelRepresentation = 0
+    dataset.PixelData = encapsulate([encoded])
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, "frame.dcm")
+        dataset.save_as(path, enforce_file_format=True)
+        try:
+            with _silenced_stderr():
+                image = sitk.ReadImage(path, imageIO="GDCMImageIO")
+        except RuntimeError as error:
+            raise RuntimeError("the frame's codestream is damaged") from error
+    pixels: Array = sitk.GetArrayFromImage(image)
+    return pixels.reshape(frame.shape)
+
+
+@contextlib.contextmanager
+def _silenced_stderr() -> Iterator[None]:
+    """Hide what C code prints: GDCM calls each 12-bit frame unsupported, and then decodes it."""
+    with _STDERR_LOCK, open(os.devnull, "wb") as nowhere:
+        original = os.dup(_STDERR)
+        try:
+            os.dup2(nowhere.fileno(), _STDERR)
+            yield
+        finally:
+            os.dup2(original, _STDERR)
+            os.close(original)

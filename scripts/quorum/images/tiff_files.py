@@ -7,6 +7,7 @@ from pathlib import Path
 
 import numpy as np
 import tifffile
+from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.images.geometry import Geometry
@@ -21,6 +22,16 @@ _MM_PER_UNIT = {"nm": 1e-6, "mm": 1.0, "cm": 10.0} | dict.fromkeys(
 )
 _PLAIN_COLOURS = (tifffile.PHOTOMETRIC.MINISBLACK, tifffile.PHOTOMETRIC.RGB)
 _CHANNEL_AXES = "CS"
+# The pixels that Pillow returns unchanged: type, bits per sample, and samples.
+_PILLOW_LAYOUTS = {
+    ("bool", 1, 1),
+    ("uint8", 8, 1),
+    ("uint8", 8, 3),
+    ("uint16", 16, 1),
+    ("int16", 16, 1),
+    ("int32", 32, 1),
+    ("float32", 32, 1),
+}
 _MAX_SIDE_FILE_BYTES = 1 << 20
 
 
@@ -62,7 +73,7 @@ def read_array(path: Path) -> tuple[Array, Geometry]:
     """Return the values (channel, z, y, x) and the geometry of a file that `is_array`."""
     num_channels, geometry = read_header(path)
     with unreadable(), tifffile.TiffFile(path) as file:
-        values = np.stack([series.asarray() for series in _stacked_series(file)])
+        values = np.stack([_read_series(path, series) for series in _stacked_series(file)])
         axes = enumerate(file.series[0].axes, start=1)
         channel_axes = [index for index, axis in axes if axis in _CHANNEL_AXES]
         values = np.moveaxis(values, channel_axes, range(len(channel_axes)))
@@ -81,6 +92,28 @@ def side_files(path: Path) -> list[Path]:
 def _stacked_series(file: tifffile.TiffFile) -> list[tifffile.TiffPageSeries]:
     """Return the series that form the image: a stack that was written page by page has many."""
     return [series for series in file.series if series.shape == file.series[0].shape]
+
+
+def _read_series(path: Path, series: tifffile.TiffPageSeries) -> Array:
+    """Return a series' values. Without the large package imagecodecs, Pillow decodes LZW."""
+    page = series.keyframe
+    has_decompressor = page.compression in tifffile.TIFF.DECOMPRESSORS
+    if has_decompressor and page.predictor in tifffile.TIFF.UNPREDICTORS:
+        return series.asarray()
+    layout = (series.dtype.name, page.bitspersample, page.samplesperpixel)
+    # Pillow swaps the bytes of these twice.
+    is_swapped = page.parent.byteorder == ">" and series.dtype.kind in "if"
+    if layout not in _PILLOW_LAYOUTS or is_swapped or page.extrasamples:
+        raise BadFile("unreadable", "its compression needs a package: pip install imagecodecs")
+    planes = []
+    with unreadable(Image.DecompressionBombError), Image.open(path, formats=["TIFF"]) as image:
+        for member in series.pages:
+            if member is None or member.parent is not page.parent:
+                raise BadFile("truncated", "some of its pages are missing, or in other files")
+            image.seek(member.index)
+            plane = np.asarray(image, series.dtype)
+            planes.append(np.moveaxis(plane, -1, 0) if page.axes == "SYX" else plane)
+    return np.reshape(planes, series.shape)
 
 
 def _side_file_spacing(path: Path) -> tuple[float, ...] | None:

@@ -8,15 +8,16 @@ import base64
 import json
 import math
 import re
+import struct
 import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeAlias
 
-import imagecodecs
 import jinja2
 import numpy as np
+from isal import igzip
 from markupsafe import Markup
 from pydantic.alias_generators import to_camel
 from pydicom.datadict import keyword_dict
@@ -62,6 +63,7 @@ _LUNG_MARGIN_MM = 20.0
 """A report holds the scan up to this far around the lungs."""
 _PRINTED_ROWS_PER_COLUMN = 1.5
 """In a grid of this shape, the pictures of dozens of findings fit on one page."""
+_NIFTI_DIM_OFFSET = 40
 _MAX_8_BIT_VALUE = 255
 _MIN_WHOLE_PERCENT_RISK = 0.1
 """Lower risks are shown with one decimal."""
@@ -229,9 +231,9 @@ def _page_context(
     }
 
 
-def _gzip_base64(content: bytes) -> Markup:
-    # libdeflate is faster than Python's gzip, and Base64 needs no escaping.
-    return Markup(base64.b64encode(imagecodecs.gzip_encode(content, level=1)).decode())
+def _gzip_base64(content: bytes) -> str:
+    # ISA-L is several times faster than Python's gzip, and Base64 needs no escaping.
+    return base64.b64encode(igzip.compress(content, compresslevel=1, mtime=0)).decode()
 
 
 def _display_windows(whole_image_model: WholeImageMetadata | None) -> list[_DisplayWindow]:
@@ -288,12 +290,13 @@ def _reference_headers(scan: Scan) -> list[dict[int, list[int]]]:
     """
     if not scan.is_dicom or scan.rows["frame_index"].notna().any():
         return []
+    series_uid = scan.images_uid
     headers = []
     for row in scan.rows.itertuples():
         # A report holds no name or ID of the patient.
         texts = {
             "StudyInstanceUID": scan.info.study_uid,
-            "SeriesInstanceUID": scan.images_uid,
+            "SeriesInstanceUID": series_uid,
             "FrameOfReferenceUID": scan.info.frame_of_reference_uid,
             "SOPClassUID": row.sop_class_uid,
             "SOPInstanceUID": row.sop_instance_uid,
@@ -321,7 +324,15 @@ def _nifti_around_lungs(scan: Scan, lungs: Lungs) -> bytes:
         slices_along_axis[: first_voxel[axis]] = OUTSIDE_HU
         slices_along_axis[last_voxel[axis] + 1 :] = OUTSIDE_HU
 
+    return b"".join([_nifti_header(grid), np.ascontiguousarray(image, np.int16).data])
+
+
+def _nifti_header(grid: Geometry) -> bytes:
+    """Return the header of an int16 volume. SimpleITK writes only to disk, so it gets one voxel."""
+    voxel = np.zeros((1, 1, 1), np.int16)
     with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, "scan.nii")
-        write_volume(path, image, grid)
-        return path.read_bytes()
+        path = Path(folder, "voxel.nii")
+        write_volume(path, voxel, grid)
+        header = bytearray(path.read_bytes()[: -voxel.nbytes])
+    struct.pack_into("4h", header, _NIFTI_DIM_OFFSET, voxel.ndim, *reversed(grid.shape))
+    return bytes(header)
