@@ -29,7 +29,7 @@ from workflow_copy import copy_project, failed_logs, quorum
 from quorum.core.tables import read_benchmarks
 
 FOLLOW_UP_EVERY = 10
-TABLES = ("scans.csv", "findings.csv", "timelines.csv")
+TABLES = ("scans.csv", "details.csv", "timelines.csv")
 ON_TWO_CORES = ("--cores", "2")
 ON_SLURM = ("--workflow-profile", PROFILE, *QUICK, *WITHOUT_ACCOUNTING)
 

@@ -71,6 +71,8 @@ def test_an_unchanged_nodule_is_followed_over_both_dates(project_with_cohort):
     # Rank 1 is a scan's first finding. Both dates have the same scan, so nothing grows.
     findings = table(project_with_cohort, "findings").query("patient_id == 'ID-A' and rank == 1")
     assert findings["date"].tolist() == ["2023-01-01", "2024-01-01"]
+    details = table(project_with_cohort, "details").loc[findings.index]
+    assert findings["volume_mm3"].tolist() == details["volume_mm3"].round().tolist()
     timeline = table(project_with_cohort, "timelines").query("nodule == 1")
     assert timeline["rank"].tolist() == [1, 1]
     assert timeline["growth"].iloc[1] == pytest.approx(0, abs=0.01)

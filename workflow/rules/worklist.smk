@@ -155,6 +155,7 @@ rule collect_scans:
     output:
         scans="<results>/collect_scans/scans.csv",
         findings="<results>/collect_scans/findings.csv",
+        details="<results>/collect_scans/details.csv",
         timelines="<results>/collect_scans/timelines.csv",
     log:
         "<logs>/collect_scans/collect_scans.log",
@@ -177,6 +178,7 @@ rule collect_scans:
         " --assignment {input.assignment:q}"
         " --out-scans {output.scans:q}"
         " --out-findings {output.findings:q}"
+        " --out-details {output.details:q}"
         " --out-timelines {output.timelines:q}"
         " {params.flags}"
         " > {log:q} 2>&1"
@@ -189,7 +191,7 @@ rule write_worklist:
         series=rules.list_scans.output.series,
         assignment=rules.list_scans.output.assignment,
         scans=rules.collect_scans.output.scans,
-        findings=rules.collect_scans.output.findings,
+        findings=rules.collect_scans.output.details,
         timelines=rules.collect_scans.output.timelines,
     output:
         page=directory("<results>/write_worklist/page"),

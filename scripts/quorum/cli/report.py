@@ -95,7 +95,7 @@ def _read_series_until(results: Path, patient_id: str, last_uid: str) -> list[st
     scans = read_table(folder / "scans.csv", "cohort_scans")
     (patient,) = join_patients(
         scans[scans["patient_id"] == patient_id],
-        read_table(folder / "findings.csv", "cohort_findings"),
+        read_table(folder / "details.csv", "cohort_details"),
         read_table(folder / "timelines.csv", "cohort_timelines"),
     )
     named = [series for series in patient.read_series if series.series_uid == last_uid]

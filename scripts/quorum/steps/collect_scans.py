@@ -8,6 +8,7 @@ import pandas as pd
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
+from quorum.screening.outputs.main_findings import main_columns
 from quorum.screening.worklist.results import ShardResults, read_wanted_rows
 from quorum.screening.worklist.shards import ShardAssignment
 
@@ -24,6 +25,7 @@ def collect_scans(
     followed: Path,
     out_scans: Path,
     out_findings: Path,
+    out_details: Path,
     out_timelines: Path,
 ) -> None:
     """Collect all shards' results in tables of scans, findings and timelines.
@@ -37,6 +39,7 @@ def collect_scans(
         followed: The folder of the outputs of follow_nodules.
         out_scans: Table `cohort_scans` to write.
         out_findings: Table `cohort_findings` to write.
+        out_details: Table `cohort_details` to write.
         out_timelines: Table `cohort_timelines` to write.
     """
     shards = ShardAssignment.read(assignment)
@@ -47,7 +50,9 @@ def collect_scans(
     scans = _scans(read_table(series, "listed_series"), results_by_scan)
     scans["timeline"] = _timeline_column(scans, shards, followed)
     write_table(scans[column_names("cohort_scans")], out_scans, "cohort_scans")
-    write_table(_findings(scans, results_by_scan), out_findings, "cohort_findings")
+    details = _details(scans, results_by_scan)
+    write_table(main_columns(details, "cohort_findings"), out_findings, "cohort_findings")
+    write_table(details, out_details, "cohort_details")
     write_table(_timelines(shards, followed), out_timelines, "cohort_timelines")
 
 
@@ -74,8 +79,8 @@ def _timeline_column(scans: pd.DataFrame, shards: ShardAssignment, followed: Pat
     return scans["scan_id"].map(outcomes["timeline"]).where(scans["status"] == "read")
 
 
-def _findings(scans: pd.DataFrame, results_by_scan: Mapping[str, ShardResults]) -> pd.DataFrame:
-    """Return the table `cohort_findings`."""
+def _details(scans: pd.DataFrame, results_by_scan: Mapping[str, ShardResults]) -> pd.DataFrame:
+    """Return the table `cohort_details`."""
     paths = {scan_id: results.findings for scan_id, results in results_by_scan.items()}
     findings = read_wanted_rows(paths, "shard_findings", "scan_id")
     findings = findings.merge(scans[[*_SERIES_KEY, "patient_id", "date"]], on=_SERIES_KEY)

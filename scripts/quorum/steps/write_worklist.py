@@ -40,7 +40,7 @@ def write_worklist(
         series: Table `listed_series`, from list_scans.
         assignment: The shard of each scan, from list_scans.
         scans: Table `cohort_scans`.
-        findings: Table `cohort_findings`.
+        findings: Table `cohort_details`.
         timelines: Table `cohort_timelines`.
         results: The study's folder, with the key images and the key of the pseudonyms.
         out_page: Folder to write: index.html and its images. It needs no server.
@@ -53,7 +53,7 @@ def write_worklist(
     pseudonyms = Pseudonyms(results / "write_worklist" / "pseudonyms.key")
     patients = join_patients(
         read_table(scans, "cohort_scans"),
-        read_table(findings, "cohort_findings"),
+        read_table(findings, "cohort_details"),
         read_table(timelines, "cohort_timelines"),
     )
     # Ties by pseudonym: in the order of their IDs, patients could be recognised.

@@ -4,4 +4,5 @@ meaning: "findings.csv: one row per finding in a cohort, by patient, date and ra
 columns:
   - {name: patient_id, meaning: as in scans.csv}
   - {name: date, dtype: string, unit: null, nullable: true, meaning: "day of the study, YYYY-MM-DD"}
-  - {columns_of: scan_findings}
+  - {columns_of: main_findings}
+  - {columns_of: scan_findings, only: [series_uid]}

@@ -12,22 +12,13 @@ from quorum.core.files import (
     remove,
 )
 from quorum.core.logs import LOG
-from quorum.core.tables import Row, write_table
+from quorum.core.tables import write_table
 from quorum.images.image_files import write_volume
-from quorum.screening.findings import Finding
 from quorum.screening.measurements.collecting import origin_of
+from quorum.screening.outputs.main_findings import main_columns
 from quorum.screening.outputs.page import write_report
 from quorum.screening.outputs.timeline import timeline_rows
 from quorum.screening.reading import ScanReading
-
-_DECIMALS = {
-    "probability": 2,
-    "diameter_mm": 1,
-    "long_axis_mm": 1,
-    "short_axis_mm": 1,
-    "solid_diameter_mm": 1,
-    "volume_mm3": 0,
-}
 
 
 def write_outputs(result: ScanReading, out_folder: Path) -> None:
@@ -37,9 +28,11 @@ def write_outputs(result: ScanReading, out_folder: Path) -> None:
         InputError: If the folder holds other files, or the disk is full.
     """
     with atomic_folder(out_folder) as folder:
-        main_rows = [_rounded_row(finding) for finding in result.findings]
-        write_table(main_rows, folder / "findings.csv", "main_findings")
-        write_table(result.table(), folder / "details.csv", "scan_findings")
+        details = result.table()
+        write_table(
+            main_columns(details, "main_findings"), folder / "findings.csv", "main_findings"
+        )
+        write_table(details, folder / "details.csv", "scan_findings")
         with _skipped_on_failure(folder, "regions"):
             _write_regions(result, folder / "regions")
         if result.follow_up:
@@ -50,16 +43,6 @@ def write_outputs(result: ScanReading, out_folder: Path) -> None:
             write_report(folder / "report.html", result)
         with _skipped_on_failure(folder, "*.dcm"):
             _write_dicom(result, folder)
-
-
-def _rounded_row(finding: Finding) -> Row:
-    """Return a finding's row, with the numbers of `main_findings` rounded to what is known."""
-    row = finding.row
-    row["center_lps_mm"] = [round(position, 1) for position in finding.center_lps_mm]
-    for name, decimals in _DECIMALS.items():
-        if isinstance(value := row[name], float):
-            row[name] = round(value, decimals)
-    return row
 
 
 @contextlib.contextmanager

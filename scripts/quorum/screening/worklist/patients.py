@@ -49,7 +49,7 @@ class SeriesRow:
 
 @dataclass(frozen=True)
 class FindingRow:
-    """The columns of the table `cohort_findings` that the worklist needs."""
+    """The columns of the table `cohort_details` that the worklist needs."""
 
     patient_id: str
     series_uid: str
@@ -215,7 +215,7 @@ _Row = TypeVar("_Row", SeriesRow, FindingRow, TimelineRow)
 def join_patients(
     scans: pd.DataFrame, findings: pd.DataFrame, timelines: pd.DataFrame
 ) -> list[Patient]:
-    """Return the patients in `cohort_scans`, `cohort_findings` and `cohort_timelines`."""
+    """Return the patients in `cohort_scans`, `cohort_details` and `cohort_timelines`."""
     findings_by_patient = _rows_by_patient(findings, FindingRow)
     timelines_by_patient = _rows_by_patient(timelines, TimelineRow)
     patients = []
