@@ -5,6 +5,7 @@
 
 Both run in turns in this environment, on one thread. A first round fills Python's caches and isn't
 counted. The target is a ratio of at most 0.5 over that commit, which also needs the package edt.
+With `--python`, this clone runs in another environment, such as that of bench_install.py.
 """
 
 import argparse
@@ -24,21 +25,23 @@ def main() -> None:
     parser.add_argument("scan", type=Path)
     parser.add_argument("other_clone", type=Path)
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--python", default=sys.executable, help="the one that runs this clone")
     args = parser.parse_args()
     _, *pairs_s = [
-        (read_s(THIS_CLONE, args.scan), read_s(args.other_clone, args.scan))
+        (read_s(THIS_CLONE, args.scan, args.python), read_s(args.other_clone, args.scan))
         for _ in range(1 + args.rounds)
     ]
+    print("rounds:", *(f"{this:.1f}/{other:.1f}" for this, other in pairs_s))
     this_s, other_s = map(statistics.median, zip(*pairs_s, strict=True))
     print(f"this clone {this_s:.1f} s; the other {other_s:.1f} s; ratio {this_s / other_s:.2f}")
 
 
-def read_s(clone: Path, scan: Path) -> float:
+def read_s(clone: Path, scan: Path, python: str = sys.executable) -> float:
     """Return the user and system time in which a clone reads a scan [s]."""
     environment = os.environ | {"PYTHONPATH": str(clone / "scripts"), "OMP_NUM_THREADS": "1"}
     with tempfile.TemporaryDirectory() as temporary:
         out = Path(temporary, "out")
-        command = [sys.executable, "-m", "quorum", "read", scan, "--out-folder", out]
+        command = [python, "-m", "quorum", "read", scan, "--out-folder", out]
         started_s = children_s()
         subprocess.run(
             [*command, "--threads", "1"], env=environment, capture_output=True, check=True

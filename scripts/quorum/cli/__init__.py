@@ -1,6 +1,7 @@
 """The command `quorum`. A subcommand is a typed function; its flags follow from its signature."""
 
 import argparse
+import gc
 import importlib
 import itertools
 import sys
@@ -10,6 +11,10 @@ from pathlib import Path
 
 from quorum import __version__
 from quorum.core.errors import InputError
+from quorum.core.memory import reuse_freed_memory
+
+# Nearly all are libraries' tables, so searching them for garbage would be in vain.
+_NUM_OBJECTS_IN_A_READING = 2_000_000
 
 
 @dataclass(frozen=True)
@@ -197,6 +202,9 @@ def _run(name: str, flags: list[str]) -> None:
     from quorum.core.command_line import as_command, parse_flags
 
     with as_command():
+        if name == "read":
+            reuse_freed_memory()
+            gc.set_threshold(_NUM_OBJECTS_IN_A_READING)
         if name == "read" and _names_a_cohort(flags):
             name = "cohort"
             flags = ["--folder" if flag == "--image" else flag for flag in flags]

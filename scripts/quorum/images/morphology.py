@@ -4,7 +4,11 @@ The results are those of SciPy's `binary_dilation` and `binary_erosion`, which a
 millions of voxels, those take ten times as long.
 """
 
+import math
+from collections.abc import Sequence
+
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from quorum.core.arrays import BoolArray
 
@@ -25,3 +29,15 @@ def dilate(mask: BoolArray, steps: int) -> BoolArray:
 def erode(mask: BoolArray, steps: int) -> BoolArray:
     """Return a mask without its outer layers. The array's own border doesn't erode it."""
     return ~dilate(~mask, steps)
+
+
+def dilate_by_ball(mask: BoolArray, radius_mm: float, spacing_mm: Sequence[float]) -> BoolArray:
+    """Return the voxels within a distance of a mask. It suits a radius of a few voxels."""
+    reaches = [int(radius_mm / step_mm) for step_mm in spacing_mm]
+    padded = np.pad(mask, [(reach, reach) for reach in reaches])
+    shifted = sliding_window_view(padded, mask.shape)
+    grown = mask.copy()
+    for shift in np.ndindex(shifted.shape[: mask.ndim]):
+        if math.hypot(*np.subtract(shift, reaches) * spacing_mm) <= radius_mm:
+            grown |= shifted[shift]
+    return grown

@@ -19,7 +19,7 @@ def whole_hu(hu: Array) -> NDArray[np.int16]:
     if hu.dtype.kind == "f":
         hu = np.rint(hu)
     # False for nan.
-    is_measured = hu >= PADDING_BELOW_HU
+    is_measured = hu >= np.int16(PADDING_BELOW_HU)
     clipped = hu.clip(np.int16(OUTSIDE_HU), np.int16(np.iinfo(np.int16).max))
     clipped[~is_measured] = OUTSIDE_HU
     return clipped.astype(np.int16, copy=False)

@@ -71,22 +71,28 @@ def resample_image(
     if is_padding.any():
         # A weighted mean of the measured voxels alone: padding adds 0 to the sum, which is then
         # divided by the weight of the others.
+        # Most scanners measure the same circle in every slice, so one slice stands for all.
+        if (is_padding == is_padding[0]).all():
+            is_padding = is_padding[:1]
         measured_share = _measured_share(is_padding, weights)
         is_measured = measured_share > _MIN_WEIGHT
         measured_hu = hu.copy()
-        measured_hu[is_padding] = 0
+        np.copyto(measured_hu, 0, where=is_padding)
         image = apply_weights(measured_hu, weights)
         image /= np.where(is_measured, measured_share, 1)
         # Moves `is_padding` to the new grid, axis by axis, by the nearest voxel.
         for index, (axis, positions) in enumerate(axes_and_positions):
-            is_padding = is_padding.take(axis.nearest(positions), index)
+            if is_padding.shape[index] > 1:
+                is_padding = is_padding.take(axis.nearest(positions), index)
         coverage = coverage & ~is_padding & is_measured
         image = _fill_uncovered_voxels(image, coverage)
     else:
         image = _fill_uncovered_planes(apply_weights(hu, weights), is_inside)
 
     limits = np.iinfo(np.int16)
-    image = np.clip(np.floor(image + 0.5 + ROUNDING_HU), limits.min, limits.max)
+    image += 0.5 + ROUNDING_HU
+    np.floor(image, out=image)
+    np.clip(image, limits.min, limits.max, out=image)
     return ResampledImage(image.astype(np.int16), coverage.astype(np.uint8))
 
 
@@ -190,12 +196,13 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
 
 
 def _measured_share(is_padding: BoolArray, weights: Sequence[FloatArray]) -> FloatArray:
-    """Return the share of each new voxel (z, y, x) that doesn't come from padding."""
+    """Return the share of each new voxel (z, y, x) that doesn't come from padding.
+
+    A single slice stands for all, and gives a single slice.
+    """
     weights_z, weights_y, weights_x = weights
-    # Most scanners measure the same circle in every slice, so one slice stands for all.
-    if (is_padding == is_padding[0]).all():
-        is_padding = is_padding[:1]
-        weights_z = weights_z.sum(axis=1, keepdims=True)
+    if len(is_padding) == 1:
+        weights_z = np.ones((1, 1))
     return apply_weights(~is_padding, [weights_z, weights_y, weights_x])
 
 

@@ -223,13 +223,12 @@ def _scored(image: _Image, sections: _Sections) -> _Sections:
 
 def _best(sections: _Sections) -> _Sections:
     """Return the best tubes that end in different cells, the very best first."""
-    cells = np.floor(sections.center_mm / SEARCH.cell_mm)
-    best_by_cell: dict[tuple[float, ...], int] = {}
-    for index in np.argsort(-sections.score, kind="stable"):
-        best_by_cell.setdefault(tuple(cells[index]), index)
-        if len(best_by_cell) == SEARCH.num_tubes:
-            break
-    return sections.take(np.array(list(best_by_cell.values())))
+    order = np.argsort(-sections.score, kind="stable")
+    cells = np.floor(sections.center_mm[order].T / SEARCH.cell_mm).astype(int)
+    cells -= cells.min()
+    cell_numbers = np.ravel_multi_index(tuple(cells), (cells.max() + 1,) * 3)
+    _, best_of_cells = np.unique(cell_numbers, return_index=True)
+    return sections.take(order[np.sort(best_of_cells)[: SEARCH.num_tubes]])
 
 
 def _normalized(vectors: FloatArray) -> FloatArray:

@@ -6,6 +6,7 @@ import numpy as np
 from scipy import ndimage
 
 from quorum.core.arrays import Array, BoolArray
+from quorum.images.geometry import tight_box
 from quorum.screening.lungs.segmentation import bridge_gaps
 
 # ASSUME: a mass is where the probability exceeds a half. It has the volume of a ball of 15 mm, and
@@ -35,7 +36,10 @@ def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> 
     """
     min_voxels = np.pi / 6 * (MIN_MASS_MM / spacing_mm) ** 3
     is_in_lungs = bridge_gaps(lungs)
-    labels, _ = ndimage.label(probability > MASS_THRESHOLD)
+    is_mass = probability > MASS_THRESHOLD
+    around = tight_box(is_mass)
+    labels = np.zeros(is_mass.shape, np.int32)
+    labels[around], _ = ndimage.label(is_mass[around])
     components = []
     for label, box in enumerate(ndimage.find_objects(labels), start=1):
         mask = labels[box] == label

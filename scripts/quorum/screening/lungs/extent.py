@@ -8,7 +8,7 @@ from numpy.typing import ArrayLike
 
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import Geometry, tight_box
 from quorum.images.morphology import dilate
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan
@@ -77,10 +77,10 @@ class Lungs:
         first_voxel = np.zeros(3)
         last_voxel = np.array(self.mask.shape) - 1
         if self.mask.any():
-            voxels = np.argwhere(self.mask)
+            box = tight_box(self.mask, margin=0)
             margin_vox = margin_mm / SPACING_MM
-            first_voxel = np.maximum(voxels.min(0) - margin_vox, first_voxel)
-            last_voxel = np.minimum(voxels.max(0) + margin_vox, last_voxel)
+            first_voxel = np.maximum([side.start - margin_vox for side in box], first_voxel)
+            last_voxel = np.minimum([side.stop - 1 + margin_vox for side in box], last_voxel)
         return self.geometry.index_to_lps(first_voxel), self.geometry.index_to_lps(last_voxel)
 
 
@@ -133,8 +133,9 @@ def _doubts(mask: BoolArray, middle: int) -> list[str]:
         return [
             "No lungs found: this looks like a part of a scan, or no chest. Nothing was searched."
         ]
-    volume_ml = mask.sum() * SPACING_MM**3 / 1000
-    right_share = mask[:, :, :middle].sum() / mask.sum()
+    num_voxels = np.count_nonzero(mask)
+    volume_ml = num_voxels * SPACING_MM**3 / 1000
+    right_share = np.count_nonzero(mask[:, :, :middle]) / num_voxels
     doubts = []
     if volume_ml < MIN_PLAUSIBLE_ML:
         doubts.append(

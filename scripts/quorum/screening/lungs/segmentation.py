@@ -4,6 +4,7 @@ The thresholds are choices, checked on public chest and whole-body CTs on a grid
 """
 
 import functools
+import itertools
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -15,7 +16,7 @@ from scipy.spatial import ConvexHull
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, tight_box, whole_geometry
-from quorum.images.morphology import erode
+from quorum.images.morphology import dilate_by_ball, erode
 from quorum.images.resampling import resample_all
 from quorum.images.scans import Scan, read_grid
 
@@ -198,9 +199,7 @@ def bridge_gaps(lungs: Mask) -> Mask:
     This adds a mass that fills a lung's whole width in some slices. It doesn't add the diaphragm,
     which has no lung below it.
     """
-    has_lung_below = np.logical_or.accumulate(lungs, axis=0)
-    has_lung_above = np.logical_or.accumulate(lungs[::-1], axis=0)[::-1]
-    return np.asarray(has_lung_below & has_lung_above, bool)
+    return _from_first_on(lungs, axis=0) & _from_first_on(lungs[::-1], axis=0)[::-1]
 
 
 def _quantile_index(counts: NDArray[np.intp], share: float) -> int:
@@ -216,7 +215,7 @@ def _connected_to_sides(mask: Mask) -> Mask:
     is_connected[labels[:, [0, -1], :]] = True
     is_connected[labels[:, :, [0, -1]]] = True
     is_connected[0] = False
-    return np.asarray(is_connected[labels], bool)
+    return np.asarray(is_connected.take(labels), bool)
 
 
 def _within_body(soft_tissue: Mask) -> Mask:
@@ -228,7 +227,7 @@ def _within_body(soft_tissue: Mask) -> Mask:
     # The erosion removes the table's shell and blankets.
     tissue = erode(soft_tissue, steps=1)
     labels, _ = ndimage.label(tissue)
-    body = tissue & (labels == np.bincount(labels[tissue], minlength=1).argmax())
+    body = tissue & (labels == int(np.bincount(labels[tissue], minlength=1).argmax()))
     num_sides = np.zeros(body.shape, np.uint8)
     for axis in (1, 2):
         # One side if the body lies before the voxel on this axis, and one if it lies after it.
@@ -239,9 +238,11 @@ def _within_body(soft_tissue: Mask) -> Mask:
 
 def _from_first_on(mask: Mask, axis: int) -> Mask:
     """Return which voxels lie at or after a mask's first voxel, in each line along an axis."""
-    positions: NDArray[np.int16] = np.indices(mask.shape, np.int16, sparse=True)[axis]
-    first = mask.argmax(axis, keepdims=True).astype(np.int16)
-    return np.asarray((positions >= first) & mask.any(axis, keepdims=True), bool)
+    # Plane by plane, this is many times faster than `np.logical_or.accumulate`.
+    planes = np.moveaxis(mask, axis, 0).copy()
+    for before, plane in itertools.pairwise(planes):
+        plane |= before
+    return np.moveaxis(planes, 0, axis)
 
 
 def _lung_like_sizes(labels: NDArray[np.int32], image_hu: Image, in_body: Mask) -> NDArray[np.intp]:
@@ -351,10 +352,10 @@ def _close(mask: Mask, spacing_mm: Sequence[float]) -> Mask:
     pads = [int(np.ceil(CLOSING_MM / step)) + 1 for step in coarse_spacing_mm]
     # The ends are repeated, so that a lung that the scan cuts off isn't eroded there.
     coarse = np.pad(mask[::2, ::2, ::2], [(pad, pad) for pad in pads], mode="edge")
-    dilated = _distance_to(coarse, coarse_spacing_mm) <= CLOSING_MM
-    closed = _distance_to(~dilated, coarse_spacing_mm) > CLOSING_MM
+    dilated = dilate_by_ball(coarse, CLOSING_MM, coarse_spacing_mm)
+    closed = ~dilate_by_ball(~dilated, CLOSING_MM, coarse_spacing_mm)
     # Back to the mask's grid: drop the pads, and repeat each voxel.
-    for axis, pad in enumerate(pads):
+    for axis, pad in reversed(list(enumerate(pads))):
         closed = np.take(closed, np.arange(mask.shape[axis]) // 2 + pad, axis)
     return np.asarray(mask | closed, bool)
 
@@ -363,21 +364,24 @@ def _fill_hull(plane: Mask) -> None:
     """Fill the convex hull of the large parts of a 2D mask, in place."""
     if not plane.any():
         return
+    plane = plane[tight_box(plane, margin=0)]
     labels, _ = ndimage.label(plane)
     sizes = np.bincount(labels[plane])
     is_large_by_label = sizes >= MIN_AREA_SHARE * sizes.max()
-    points = _ends_of_rows(is_large_by_label[labels])
+    points = _ends_of_rows(is_large_by_label.take(labels))
     if not _spans_an_area(points):
         return
-    # (edges, 3): each edge's outward normal (row, column) and its offset. Inside is negative.
-    edges = ConvexHull(points).equations
-    first_row, first_column = points.min(axis=0)
-    last_row, last_column = points.max(axis=0)
-    box = np.s_[first_row : last_row + 1, first_column : last_column + 1]
-    pixels = np.mgrid[box]
-    # (edges, rows, columns). A pixel is in the hull if it is on the inner side of every edge.
-    distances = np.tensordot(edges[:, :2], pixels, axes=1) + edges[:, 2, None, None]
-    plane[box] |= (distances < 1e-6).all(axis=0)  # 0, but for rounding
+    # Each edge's outward normal and its offset. Inside is negative.
+    normal_y, normal_x, offsets = ConvexHull(points).equations.T
+    rows = np.arange(points[0, 0], points[-1, 0] + 1)
+    # (rows, edges). In each row, an edge limits the columns on one side, but for rounding.
+    room = 1e-6 - offsets - rows[:, None] * normal_y
+    is_first = normal_x < 0
+    is_last = normal_x > 0
+    first_columns = (room[:, is_first] / normal_x[is_first]).max(axis=1, keepdims=True)
+    last_columns = (room[:, is_last] / normal_x[is_last]).min(axis=1, keepdims=True)
+    columns = np.arange(plane.shape[1])
+    plane[rows] |= (columns > first_columns) & (columns < last_columns)
 
 
 def _ends_of_rows(plane: Mask) -> NDArray[np.intp]:
@@ -396,8 +400,9 @@ def _spans_an_area(points: NDArray[np.intp]) -> bool:
     is_at_most_two_pixels_wide = np.ptp(points, axis=0).min() < 2
     if is_at_most_two_pixels_wide:
         return False
-    # Points on a slanted line have offsets of rank 1.
-    return bool(np.linalg.matrix_rank(points - points[0]) == 2)
+    # On a slanted line, all offsets from the first point are parallel.
+    down, right = (points - points[0]).T
+    return bool((down * right[-1] != right * down[-1]).any())
 
 
 def _distance_to(mask: BoolArray, spacing_mm: Sequence[float]) -> FloatArray:

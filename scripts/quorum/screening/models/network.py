@@ -63,9 +63,12 @@ class Network(Generic[_Metadata]):
             InputError: If the graph fails, or its output isn't finite.
         """
         batch = np.ascontiguousarray(image[None], np.float32)
+        # The next network, or the report, can then use the same memory.
+        options = onnxruntime.RunOptions()
+        options.add_run_config_entry("memory.enable_memory_arena_shrinkage", "cpu:0")
         expected = f"a network that takes {list(image.shape)} values, and enough memory"
         with reading(f"the model {self.path}", expected, "choose another model", Exception):
-            (outputs,) = self._session.run(None, {"image": batch})
+            (outputs,) = self._session.run(None, {"image": batch}, options)
             if not np.isfinite(outputs).all():
                 raise ValueError("its output isn't finite")
         output: FloatArray = outputs[0]
@@ -79,7 +82,10 @@ class Network(Generic[_Metadata]):
             output = self.run(np.flip(image, axes))
             is_map = output.ndim >= 3
             outputs.append(np.flip(output, axes) if is_map else output)
-        mean: FloatArray = np.mean(outputs, axis=0)
+        mean, *others = outputs
+        for other in others:
+            mean += other
+        mean /= len(outputs)
         return mean
 
     def predict_volume(self, volume: Array, shape_divisor: int) -> FloatArray:
@@ -95,6 +101,8 @@ class Network(Generic[_Metadata]):
 def _open_session(path: Path, threads: int, *, allow_gpu: bool) -> onnxruntime.InferenceSession:
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = threads
+    # A second run would otherwise get a new block for all that the first one has used.
+    options.enable_mem_pattern = False
     options.log_severity_level = _LOG_ONLY_FATAL_ERRORS
     # Most of a reading happens between the networks, where spinning threads would waste the cores.
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")

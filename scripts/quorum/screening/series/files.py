@@ -1,6 +1,7 @@
 """The files of an export, also those inside archives, and their headers. Each is parsed once."""
 
 import functools
+import itertools
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -31,7 +32,9 @@ def images_in(source: Path, name: str) -> list[SliceHeader]:
     path = source / name
     with unreadable():
         # For a file in an archive, that is the archive.
-        status = next(each for each in (path, *path.parents) if each.exists()).stat()
+        status = next(
+            each for each in itertools.chain([path], path.parents) if each.exists()
+        ).stat()
     return _read_version(source.resolve(), name, status.st_size, status.st_ctime_ns)
 
 

@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import ParamSpec, Self, TypeVar
 
 from quorum.core.logs import LOG
+from quorum.core.memory import reuse_freed_memory
 
 _Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
@@ -59,15 +60,13 @@ class Worker:
 
 
 def _new_pool() -> ProcessPoolExecutor:
-    # This stops glibc's malloc in the worker from using mmap for large arrays, so their memory is
-    # reused. Getting freshly zeroed pages from the system each time took a fifth of a scan's time.
-    os.environ.setdefault("MALLOC_MMAP_MAX_", "0")
     # Not forked: neither CUDA nor macOS's libraries survive that.
     context = multiprocessing.get_context("spawn")
     return ProcessPoolExecutor(1, context, _prepare_process, (LOG.getEffectiveLevel(),))
 
 
 def _prepare_process(log_level: int) -> None:
+    reuse_freed_memory()
     logging.basicConfig(level=log_level, format="%(message)s")
     threading.Thread(target=_exit_with_parent, daemon=True).start()
 
