@@ -47,6 +47,7 @@ def clone(tmp_path) -> Path:
     """A clone without results, whose trainings are short, with the files that a user would have."""
     folder = copy_project(tmp_path / "quorum")
     prepare_clone(folder, {"train_model": FEW_STEPS})
+    change(folder / "config/folder.yaml", {"train_model": FEW_STEPS})
     write_users_files(folder)
     return folder
 

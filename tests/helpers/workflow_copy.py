@@ -36,9 +36,23 @@ compare_experiments: {bootstrap_resamples: 100}
 experiments: [ball, unet]
 """
 
-# TINY's short training, for any network.
-FEW_STEPS = yaml.safe_load(TINY)["train_model"]
-del FEW_STEPS["network"]
+# A short training, for any network.
+FEW_STEPS = {
+    "max_steps": 2,
+    "batch_size": 2,
+    "validate_every_steps": 2,
+    "checkpoint_every_steps": 1,
+    "schedule": {"warmup_steps": 1},
+}
+# With these settings a study runs all its rules, but each does little.
+QUICK = {
+    "train_model": FEW_STEPS,
+    "run_folds": [0],
+    "predict_samples": {"click_offsets_mm": [0], "flips": False},
+    "explain_predictions": {"num_nodules": 1, "patch_vox": [16, 32, 32]},
+    "compare_experiments": {"bootstrap_resamples": 100},
+    "write_report": {"max_viewer_nodules": 2},
+}
 
 # Variables of a run whose jobs all have a simulated GPU, as on a workstation with a real one.
 ON_SIMULATED_GPU = {"QUORUM_DEVICE": "cuda", "PYTHONPATH": str(ROOT / "tests/helpers/gpu_site")}

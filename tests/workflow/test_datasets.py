@@ -13,6 +13,7 @@ from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
+    QUICK,
     ROOT,
     assert_trained_on_gpu,
     change,
@@ -133,7 +134,8 @@ def test_lidc_scans_is_downloaded_and_streamed_to_the_gpu_up_to_its_report(proje
     patients = ["1.2.826.7.0", "1.2.826.7.1"]
     write_chests(tmp_path / "made", {patient: patient for patient in patients})
     narrow = {"channels": [4] * 5}
-    small = {"network": narrow, "crop_vox": [64, 64, 64], "batch_size": 2, "flip_axes": []}
+    mining = {"screened_crops": 2, "mined_crops": 1}
+    small = {"task": mining, "network": narrow, "crop_vox": [64, 64, 64], "flip_axes": []}
     change(project / "config/experiments/detection/large_detection.yaml", FEW_STEPS | small)
     config = project / "config/studies/lidc_scans.yaml"
     change(config, ONE_OF_TWO_FOLDS | {"plan_shards": {"num_shards": 2}})
@@ -202,7 +204,7 @@ def test_brain_tumours_run_from_the_public_collection_to_their_report(project, t
         folder.mkdir()
         path.rename(folder / "seg.dcm")
     config = project / "config/studies/brain.yaml"
-    change(config, {"train_model": FEW_STEPS, "run_folds": [0], "plan_shards": {"num_shards": 2}})
+    change(config, QUICK | {"plan_shards": {"num_shards": 2}})
     with public_collection(tmp_path / "made", "upenn_gbm", 5786) as source:
         change(config, {"source": source})
         result = snakemake(

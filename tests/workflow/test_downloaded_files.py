@@ -10,6 +10,7 @@ from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
+    QUICK,
     assert_trained_on_gpu,
     change,
     failed_logs,
@@ -145,7 +146,7 @@ def test_the_study_fundus_runs_from_its_download_to_its_report(
     plugin.write_text(plugin.read_text().replace(fundus.SHA256, sha256))
     config = project / "config/studies/fundus.yaml"
     with serve_folder(published) as url:
-        change(config, {"source": {"endpoint": url}, "train_model": FEW_STEPS, "run_folds": [0]})
+        change(config, QUICK | {"source": {"endpoint": url}})
         flags = ("--cores", "2", "--configfile", config)
         result = snakemake(project, *flags, QUORUM_REAL_DATA="", **ON_SMALL_SIMULATED_GPU)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)

@@ -16,6 +16,7 @@ from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
+    QUICK,
     ROOT,
     assert_trained_on_gpu,
     change,
@@ -50,13 +51,6 @@ COHORT = {
     "split_patients": {"test_fraction": 0.0, "num_folds": 3},
     "run_folds": [0],
     "seeds": [0],
-}
-QUICK = {
-    "train_model": FEW_STEPS,
-    "predict_samples": {"click_offsets_mm": [0], "flips": False},
-    "explain_predictions": {"num_nodules": 1, "patch_vox": [16, 32, 32]},
-    "compare_experiments": {"bootstrap_resamples": 100},
-    "write_report": {"max_viewer_nodules": 2},
 }
 # Of the flow that generates nodules. Each is a pass of the network for each of hundreds of nodules.
 NUM_EULER_STEPS = 2
@@ -146,7 +140,6 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
         "select_nodules": {"min_annotations": 4, "num_patients": 12},
         "split_patients": {"test_fraction": 0.25},
         "run_folds": [0, 1],
-        "train_model": {"batch_size": 2},
         "compare_with_readers": {"opens_test_set": True},
     }
     settings = merge(short_study("lidc", real_data), changes)

@@ -10,6 +10,7 @@ from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
+    QUICK,
     ROOT,
     assert_trained_on_gpu,
     change,
@@ -25,6 +26,7 @@ from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
 from quorum.samples.shards import open_shards
+from quorum_federated.privacy import MIN_BATCH_SIZE
 
 # These run on a GPU that is too small for their samples.
 STREAMED = ("detection", "ultrasound")
@@ -121,7 +123,7 @@ def test_samples_are_made_outside_the_clone_without_an_activated_environment(pro
 def test_a_study_of_real_images_runs_to_its_report(study, project, real_data):
     """With few steps, on the few files of each collection."""
     config = study_file(project, study)
-    change(config, {"train_model": FEW_STEPS, "run_folds": [0]})
+    change(config, QUICK)
     for name in load_yaml(config)["experiments"]:
         change(experiment_file(project, name), FEW_STEPS)
     collection = Path(paths_to_provide(study)[0]).name
@@ -139,10 +141,12 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
 ):
     """With some of the patients and few steps."""
     config = study_file(project, "sites")
-    change(config, {"train_model": FEW_STEPS, "select_nodules": {"num_patients": 80}})
+    change(config, QUICK | {"select_nodules": {"num_patients": 80}})
     for name in load_yaml(config)["experiments"]:
         path = experiment_file(project, name)
         change(path, FEW_STEPS)
+        if name == "sites_private":
+            change(path, {"batch_size": MIN_BATCH_SIZE})
         if "rounds" in load_yaml(path).get("strategy", {}):
             change(path, {"strategy": {"rounds": 2}})
     volumes = {"root": str(real_data.holding("lidc-vois")), "volumes": "lidc-vois/volumes.csv"}
@@ -171,7 +175,7 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
 )
 def test_a_study_that_needs_no_data_folder_runs_to_its_report(study, changes, phrase, project):
     config = study_file(project, study)
-    change(config, {"train_model": FEW_STEPS, "run_folds": [0], **changes})
+    change(config, QUICK | changes)
     for name in load_yaml(config)["experiments"]:
         change(experiment_file(project, name), FEW_STEPS)
     run_on_simulated_gpu(project, study)
