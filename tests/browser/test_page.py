@@ -27,7 +27,7 @@ from needs import require
 from numpy.typing import NDArray
 from playwright.sync_api import Page
 from scipy.special import logit
-from workflow_copy import FEW_STEPS, change, copy_project, failed_logs, quorum
+from workflow_copy import change, copy_project, failed_logs, quorum
 
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
@@ -106,7 +106,11 @@ def read_in_python(image: Path, out_folder: Path, models: Path | None = None) ->
 def train_on(dataset: Path, num_steps: int) -> Path:
     """Run `quorum train --data`, and return the folder of its results."""
     project = copy_project(dataset.parent / "project")
-    training = FEW_STEPS | {"max_steps": num_steps, "validate_every_steps": num_steps}
+    training = {
+        "max_steps": num_steps,
+        "validate_every_steps": num_steps,
+        "schedule": {"warmup_steps": 1},
+    }
     change(project / "config/folder.yaml", {"train_model": training})
     result = quorum(project, "train", "--data", dataset)
     assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)

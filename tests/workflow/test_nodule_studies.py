@@ -52,8 +52,10 @@ COHORT = {
     "run_folds": [0],
     "seeds": [0],
 }
-# Of the flow that generates nodules. Each is a pass of the network for each of hundreds of nodules.
+# Of the flow that generates nodules. Each is a pass of the network for each nodule.
 NUM_EULER_STEPS = 2
+# For the large networks: choosing a threshold predicts each nodule once per flip.
+SMALL_CROPS = {"crop_vox": [16, 32, 32], "training_crop_vox": None, "flip_axes": []}
 # Studies with many similar experiments, or with the same baselines as others, run only these.
 # test_gpu_jobs.py tries every network.
 FEWER_EXPERIMENTS = {
@@ -107,6 +109,11 @@ def shared_project(tmp_path_factory) -> Path:
     project = copy_project(tmp_path_factory.mktemp("nodule_studies"))
     for path in experiment_paths().values():
         shorten_experiment(project / path.relative_to(ROOT))
+    for name in ("position_unet", "unet_coverage", "augmented", "recipe2021"):
+        change(experiment_file(project, name), SMALL_CROPS)
+    # No setting has the number of generated nodules.
+    rules = project / "workflow/extensions/generation/rules.smk"
+    rules.write_text(rules.read_text().replace(" --out-volumes", " --count 16 --out-volumes"))
     return project
 
 
@@ -140,6 +147,7 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
         "select_nodules": {"min_annotations": 4, "num_patients": 12},
         "split_patients": {"test_fraction": 0.25},
         "run_folds": [0, 1],
+        "train_model": SMALL_CROPS,
         "compare_with_readers": {"opens_test_set": True},
     }
     settings = merge(short_study("lidc", real_data), changes)
