@@ -48,6 +48,8 @@ def read_s(clone: Path, scan: Path, python: str = sys.executable) -> float:
         )
         for name in ("report.html", "finding.sr.dcm"):
             assert (out / name).is_file(), f"{clone} wrote no {name}"
+        has_runtime = b'data-file="wasm.wasm"' in (out / "report.html").read_bytes()
+        assert has_runtime, f"the report is incomplete: run {python} -m quorum fetch"
         return children_s() - started_s
 
 
