@@ -9,7 +9,7 @@ them. It needs the study's tables up to select_nodules, and no images.
 """
 
 import itertools
-import os
+import subprocess
 import sys
 import tempfile
 import time
@@ -36,6 +36,13 @@ TABLES = {
     "slices": "list_series/slices.parquet",
     "contours": "read_annotations/contours.parquet",
 }
+# A child's peak memory starts at its parent's, so a small process starts the command.
+MEASURED_COMMAND = """
+import resource, subprocess, sys
+subprocess.run([sys.executable, "-m", "quorum", *sys.argv[1:]], check=True)
+usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(f"{usage.ru_utime + usage.ru_stime:.1f} CPU s, ru_maxrss {usage.ru_maxrss}")
+"""
 
 
 def monai(folder: Path, structure: str = "GTV-1vis"):
@@ -82,13 +89,9 @@ def nodules(results: Path):
         with tempfile.TemporaryDirectory() as folder:
             write_masks(chosen, Path(folder, "masks"))
             flags = ["compare", f"{folder}/masks", "--out-folder", f"{folder}/out"]
-            process = os.posix_spawn(
-                sys.executable, [sys.executable, "-m", "quorum", *flags], os.environ
-            )
-            usage = os.wait4(process, 0)[2]
+            print(f"{len(chosen)} nodules:", flush=True)
+            subprocess.run([sys.executable, "-c", MEASURED_COMMAND, *flags], check=True)
             ours = pd.read_csv(f"{folder}/out/structures.csv").iloc[0]
-        cpu_s = usage.ru_utime + usage.ru_stime
-        print(f"{len(chosen)} nodules: {cpu_s:.1f} CPU s, ru_maxrss {usage.ru_maxrss}")
 
     rows = pd.DataFrame(row for nodule in drawn for row in overlap_rows(nodule))
     by_nodule = rows.groupby(["kind", "sample_id"])[list(OVERLAP_MEASURES)].mean()

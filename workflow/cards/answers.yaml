@@ -47,6 +47,9 @@ treatments:
 preprocessing:
   section: samples
   text: >-
+    {% if facts.citation and not facts.is_lidc %}
+    The data were prepared by Quorum's data set `{{ study.source.kind }}`.
+    {% endif %}
     {% if not samples.is_whole %}
     Each {{ terms.sample }} was resampled to a cube of {{ samples.shape_vox|shape }} voxels of
     {{ facts.spacing }} (z, y, x); masks keep their volume.
@@ -266,8 +269,8 @@ failures:
 limitations:
   section: answer
   text: >-
-    The models were tested on the data set that they were developed on.
-    {{ 'They have the settings of a quick first run.' if study.make_samples.max_megavoxels }}
+    Testing was internal, on held-out {{ terms.patients }} of the same data set.
+    {{ 'The settings are those of a quick first run.' if study.make_samples.max_megavoxels }}
     {{ facts.data_label.caveat }}
   gap: add the limitations of the data and the reference standard
 

@@ -1,9 +1,14 @@
 """Draw the pictures in docs/images from real runs. Screenshots need Chromium.
 
-python workflow/tools/draw_pictures.py --nodules results/studies/nodules
+python workflow/tools/draw_pictures.py --data data/tests
 """
 
+import io
+import shlex
 import shutil
+import subprocess
+import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -11,12 +16,13 @@ import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
-from playwright.sync_api import sync_playwright
+from PIL import Image
+from playwright.sync_api import Page, sync_playwright
 
 from quorum.agreement.consensus import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, check_name
 from quorum.core.paths import PROJECT
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.export.results_folder import ResultsFolder
@@ -39,40 +45,96 @@ _SHOWN_RANKS = {
 # Contours are easy to tell apart on a nodule of this size.
 _EXAMPLE_DIAMETER_MM = 20
 
+_WIDTH_PX = 1280
+_WEBP_QUALITY = 80
+
+_SCAN = "data/lidc-dicom/LIDC-IDRI-0001"
+_NODULES = "results/studies/nodules"
+_RETINAS = "results/studies/chase-db1"
+_ULTRASOUNDS = "results/studies/busi"
+# By the folder that it writes, each command of `quorum`. No data here may be under CC BY-NC.
+_RUNS = {
+    _NODULES: "train --study nodules",
+    _RETINAS: "train --data data/chase-db1",
+    _ULTRASOUNDS: "train --data data/busi",
+    "results/write_report": "train",
+    "results/reproduce_papers": "train reproduce_papers",
+    "results/cohort": "cohort data/cohort",
+    "agreement": "compare data/chase-db1 --out-folder agreement",
+    "inspection": "inspect data/busi --out-folder inspection",
+    "predictions": f"predict data/new_images --models {_ULTRASOUNDS} --out-folder predictions",
+    "reading": f"read {_SCAN} --out-folder reading",
+    "follow_up": "read data/later --previous data/earlier --out-folder follow_up",
+    "page": "page --out-folder page",
+}
+
+
+@dataclass(frozen=True)
+class _Screenshot:
+    """A page in the folder of one of the `_RUNS`, from its top or from an element's id on."""
+
+    run: str
+    page: str = "index.html"
+    height_px: int = 900
+    anchor: str = ""
+
+
+_SCREENSHOTS = {
+    "report": _Screenshot(_NODULES, "write_report/index.html"),
+    "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1130),
+    "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 620),
+    "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 640),
+    "predict": _Screenshot("predictions", height_px=760),
+    "experiments": _Screenshot("results/write_report", "models.html", 560, "comparisons"),
+    "papers": _Screenshot("results/reproduce_papers"),
+    "compare": _Screenshot("agreement", height_px=935),
+    "inspect": _Screenshot("inspection", height_px=1330),
+    "reading": _Screenshot("reading", "report.html", 600),
+    "follow_up": _Screenshot("follow_up", "report.html"),
+    "worklist": _Screenshot("results/cohort", "write_worklist/page/index.html", 700),
+    "page": _Screenshot("page", height_px=800),
+}
+
 
 def draw_pictures(
     *,
-    nodules: Path | None = None,
-    comparison: Path | None = None,
-    inspection: Path | None = None,
-    reading: Path | None = None,
-    papers: Path | None = None,
+    data: Path,
+    only: Sequence[str] = (),
+    runs: Path = PROJECT / "build" / "pictures",
     out_folder: Path = PROJECT / "docs" / "images",
 ) -> None:
-    """Draw the documentation's pictures of each result that is named.
+    """Run the commands of the guides, and draw their results.
 
     Args:
-        nodules: The results of the study nodules.
-        comparison: The folder that `quorum compare` wrote for CHASE_DB1.
-        inspection: The folder that `quorum inspect` wrote for BUSI.
-        reading: The folder that `quorum read` wrote for LIDC-IDRI-0001.
-        papers: The folder of the rule reproduce_papers.
+        data: The folder of `make test-data`, with these folders added: `busi`, some images of
+            BUSI; `new_images`, some others; `cohort`, a few scans of LIDC-IDRI; `earlier` and
+            `later`, two CTs of one patient.
+        only: The names of the pictures to draw; by default all. `report` includes the nodules.
+        runs: Where the commands run. Results that are there already are reused.
         out_folder: Where to put the pictures.
     """
-    if nodules:
-        held_out = _read_held_out(ResultsFolder(nodules))
+    for name in only:
+        check_name(name, _SCREENSHOTS, "picture", "correct --only")
+    shots = {name: _SCREENSHOTS[name] for name in only or _SCREENSHOTS}
+    runs.mkdir(parents=True, exist_ok=True)
+    (runs / "data").unlink(missing_ok=True)
+    (runs / "data").symlink_to(data.resolve())
+    for shot in shots.values():
+        if not (runs / shot.run / shot.page).exists():
+            command = [sys.executable, "-m", "quorum", *shlex.split(_RUNS[shot.run])]
+            subprocess.run(command, cwd=runs, check=True)
+
+    if "report" in shots:
+        held_out = _read_held_out(ResultsFolder(runs / _NODULES))
         _draw_gallery(held_out).savefig(out_folder / "nodules.png")
         example = min(held_out, key=lambda each: abs(each.diameter_mm - _EXAMPLE_DIAMETER_MM))
         _draw_fifth_reader(example).savefig(out_folder / "fifth_reader.png")
-        _take_screenshot(nodules / "write_report" / "index.html", out_folder / "report.png")
-    if comparison:
-        _take_screenshot(comparison / "index.html", out_folder / "compare.png")
-    if inspection:
-        _take_screenshot(inspection / "index.html", out_folder / "inspect.png", height_px=1330)
-    if reading:
-        _take_screenshot(reading / "report.html", out_folder / "reading.png", height_px=600)
-    if papers:
-        _take_screenshot(papers / "index.html", out_folder / "papers.png")
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
+        for name, shot in shots.items():
+            with browser.new_page(viewport={"width": _WIDTH_PX, "height": shot.height_px}) as tab:
+                picture = _take_screenshot(tab, shot, runs.resolve())
+            picture.save(out_folder / f"{name}.webp", quality=_WEBP_QUALITY)
 
 
 @dataclass(frozen=True)
@@ -196,13 +258,14 @@ def _dice(mask: BoolArray, reference: BoolArray) -> float:
     return float(2 * (mask & reference).sum() / (mask.sum() + reference.sum()))
 
 
-def _take_screenshot(page: Path, picture: Path, height_px: int = 900) -> None:
-    """Write the first screen of a page."""
-    with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
-        tab = browser.new_page(viewport={"width": 1280, "height": height_px})
-        tab.goto(page.resolve().as_uri(), timeout=0)
-        tab.screenshot(path=picture, timeout=0)
+def _take_screenshot(tab: Page, shot: _Screenshot, runs: Path) -> Image.Image:
+    tab.set_default_timeout(0)
+    tab.emulate_media(reduced_motion="reduce")
+    tab.goto(f"{(runs / shot.run / shot.page).as_uri()}#{shot.anchor}")
+    if shot.run == "page":
+        tab.set_input_files("#files", sorted((runs / _SCAN).rglob("*.dcm")))
+        tab.wait_for_selector("body[data-state=done], body[data-state=failed]")
+    return Image.open(io.BytesIO(tab.screenshot()))
 
 
 if __name__ == "__main__":

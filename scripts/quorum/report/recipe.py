@@ -65,9 +65,9 @@ def describe_losses(settings: TrainingConfig) -> str:
 
 def describe_selection(settings: TrainingConfig) -> str:
     """Return a sentence on which weights were kept, and where thresholds were chosen."""
-    chosen = "thresholds"
+    chosen = "any thresholds"
     if settings.task.predicts_masks:
-        chosen = "threshold, temperature and post-processing"
+        chosen = "thresholds and any post-processing"
     if settings.has_validation_fold:
         return (
             "The weights that were best on the validation fold were kept; "
