@@ -24,7 +24,6 @@ lidc_idri:
     Medical Physics 38(2), 915-931, 2011, doi 10.1118/1.3528204.
   num_series: 1018
   size_gb: 128.4
-  fetched_by: "source.kind idc (public bucket) or tcia (NBIA REST API, slower)"
   purpose: four readers' masks of each nodule; the collection that Quorum is made for
   num_shards: 32
 nlst501:
@@ -45,7 +44,6 @@ nlst501:
   num_series: 2505
   num_samples: 501
   size_gb: 54.6
-  fetched_by: "download_images (public bucket)"
   purpose: four independent reads of 501 screening CTs, as an external test; the study nlst501
   num_shards: 24
 nsclc_radiomics:
@@ -63,7 +61,6 @@ nsclc_radiomics:
   num_series: 844
   num_samples: 422
   size_gb: 27.5
-  fetched_by: "download_images (public bucket)"
   purpose: the study lung_tumours; non-commercial use only
   num_shards: 8
 pretrained_series:
@@ -81,7 +78,6 @@ pretrained_series:
   paper: null
   num_series: 20
   size_gb: 1.8
-  fetched_by: "download_images (public bucket)"
   purpose: whole chest CTs whose licences allow weights under Apache-2.0; the studies pretrained_lungs and pretrained_detector
   num_shards: 2
 pasting_series:
@@ -99,7 +95,6 @@ pasting_series:
   paper: null
   num_series: 12
   size_gb: 1.1
-  fetched_by: "download_images (public bucket)"
   purpose: >-
     lungs to paste nodules into, for the study few_nodules: the first twelve patients with slices of
     at most 2.5 mm in whom no reader outlined a nodule
@@ -118,7 +113,6 @@ rider_lung_ct:
   paper: null
   num_series: 561
   size_gb: 42.8
-  fetched_by: "download_images (public bucket)"
   purpose: the same patients scanned twice within minutes, for repeatability
   num_shards: 12
 upenn_gbm:
@@ -140,7 +134,6 @@ upenn_gbm:
   num_series: 4991
   num_samples: 671
   size_gb: 47.7
-  fetched_by: "download_images (public bucket)"
   purpose: brain tumours in four MR channels; segmented by a network, some corrected by radiologists
   num_shards: 40
 nsclc_interobserver:
@@ -158,7 +151,6 @@ nsclc_interobserver:
   num_series: 43
   num_samples: 22
   size_gb: 2.0
-  fetched_by: "download_images (public bucket)"
   purpose: the study interobserver; lung tumours segmented by five people, by hand and semi-automatically; non-commercial use only
   num_shards: 1
 lung_pet_ct_dx:
@@ -175,7 +167,6 @@ lung_pet_ct_dx:
   paper: null
   num_series: 1162
   size_gb: 123.3
-  fetched_by: "download_images (public bucket)"
   purpose: boxes of lung tumours with their histology
   num_shards: 32
 nlst:
@@ -195,7 +186,6 @@ nlst:
     10.1056/NEJMoa1102873.
   num_series: 203111
   size_gb: 11139.6
-  fetched_by: "download_images (public bucket)"
   purpose: 26,000 screened people, for training without masks
   num_shards: 2800
 visible_human:
@@ -212,7 +202,6 @@ visible_human:
   paper: null
   num_series: 11
   size_gb: 2.2
-  fetched_by: "download_images (public bucket)"
   purpose: two whole bodies, for experiments
   num_shards: 1
 

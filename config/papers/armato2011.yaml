@@ -28,4 +28,4 @@ figures:
     published: 928
     unit: count
     measurement: at_least_4
-    note: Likewise. Given the original XML files, the rule count_nodules tries other definitions.
+    note: Likewise.

@@ -1,8 +1,8 @@
 # Use the original XML files as the source, and group annotations by reading session. All else is as in
 # the default. Get the annotations (LIDC-XML-only.zip) and the table of diagnoses at
 # https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx, and put them into data/lidc.
-# To only count nodules, without images:
-#   quorum train count_nodules --study readers
+# To only group the annotations, without images:
+#   quorum train group_annotations --study readers
 pathvars:
   results: results/studies/readers
 

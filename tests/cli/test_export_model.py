@@ -9,13 +9,11 @@ import sys
 from pathlib import Path
 
 import numpy as np
-import onnxruntime
 import pytest
 import SimpleITK as sitk
 import torch
 from model_factory import Cohort, make_cohort
 from needs import ROOT
-from scipy.special import expit
 
 from quorum.cli.export_model import export_model
 from quorum.core.arrays import paste
@@ -31,8 +29,6 @@ from quorum.training.store import load_store
 pytestmark = pytest.mark.integration
 
 TINY_RUN = "train_model/tiny/fold0_seed0"
-# Between onnxruntime's logits and PyTorch's, from the order of float32 sums.
-MAX_DIFFERENCE = 1e-3
 
 
 @pytest.fixture(scope="module")
@@ -105,24 +101,14 @@ def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
     return paste(probability >= operating_point.threshold, start, cubes.shape_vox)
 
 
-def test_the_onnx_model_applies_the_calibrated_temperature_to_its_probability(bundle):
-    temperature = read_json(bundle / "configs/inference.json")["network_def"]["temperature"]
-    session = onnxruntime.InferenceSession(bundle / "models/model.onnx")
-    image = np.random.default_rng(0).uniform(-1, 1, session.get_inputs()[0].shape)
-    logits, probability = session.run(None, {"image": image.astype(np.float32)})
-    assert temperature != 1  # or the next line would pass without the temperature
-    np.testing.assert_allclose(probability, expit(logits / temperature), atol=1e-5)
-
-
 def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):
     names = {path.relative_to(bundle).as_posix() for path in bundle.rglob("*")}
     assert names >= {
         "configs/inference.json",
         "configs/metadata.json",
         "models/model.pt",
-        "models/model.onnx",
+        "models/segmentation.onnx",
         "docs/README.md",
-        "docs/onnx.json",
         "scripts/quorum/networks/strided_unet.py",
         "LICENSE",
     }
@@ -132,12 +118,6 @@ def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):
 def test_a_bundle_says_that_it_was_trained_on_phantoms(bundle):
     assert "PHANTOM" in read_json(bundle / "configs/metadata.json")["name"]
     assert "PHANTOM" in (bundle / "docs/README.md").read_text(encoding="utf-8")
-
-
-def test_a_bundle_records_how_onnx_compares_with_pytorch(bundle):
-    onnx = read_json(bundle / "docs/onnx.json")
-    assert 0 < onnx["max_difference_logit"] < MAX_DIFFERENCE
-    assert onnx["speed_ratio"] > 0
 
 
 def test_a_bundle_contains_no_local_paths(bundle):

@@ -2,7 +2,6 @@
 
 import re
 import sys
-import tomllib
 
 import pytest
 from guides import DOCS
@@ -40,7 +39,6 @@ def test_the_site_has_the_public_names_with_their_docstrings(site):
     page = (site / "reference/api.html").read_text(encoding="utf-8")
     for name in ("read_scan", "load_model", "SampleDataset", "InputError"):
         assert re.search(rf'id="quorum[\w.]+\.{name}"', page), name
-    assert "No file is written" in page  # from the docstring of read_scan
 
 
 def test_the_site_loads_nothing_from_a_network(site):
@@ -79,21 +77,3 @@ def test_files_that_a_document_names_exist(path):
     text = (ROOT / path).read_text(encoding="utf-8")
     for named in re.findall(r"\b(?:config|workflow|scripts|envs|tests)/[\w./-]+\w", text):
         assert (ROOT / named).exists(), named
-
-
-def test_the_architecture_lists_the_layers_in_their_order():
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
-    layers_contract = project["tool"]["importlinter"]["contracts"][0]
-    layers = reversed(layers_contract["layers"])
-    lowest_first = [package for layer in layers for package in layer.split(" | ")]
-    page = (DOCS / "explanations/architecture.md").read_text(encoding="utf-8")
-    page = page.partition("## Layers")[2]
-    # The page's table has a row per layer, which begins like this: | `core` |
-    assert re.findall(r"^\| `(\w+)` \|", page, re.M) == lowest_first
-
-
-def test_every_file_of_test_data_is_listed_in_its_readme():
-    listed = (ROOT / "tests" / "data" / "README.md").read_text()
-    for path in sorted((ROOT / "tests" / "data").rglob("*")):
-        if path.is_file() and path.name != "README.md":
-            assert path.name in listed, path

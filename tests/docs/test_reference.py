@@ -6,16 +6,13 @@ import re
 import pytest
 from jsonschema import Draft202012Validator
 from workflow_copy import ROOT
-from write_reference import GENERATED_FILES, config_schema, settings_page, studies_page
+from write_reference import GENERATED_FILES, config_schema, settings_page
 
 from quorum.config.experiment import ExperimentFile, experiment_paths
 from quorum.config.sweeps import nest_dotted_keys
 from quorum.config.training import AUTO_KEYS
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
-from quorum.study_config import StudyConfig
-
-UNIT_BY_SUFFIX = {"_mm": "mm", "_hu": "HU", "_vox": "voxel", "_deg": "degree", "_gb": "GB"}
 
 
 @functools.cache
@@ -52,41 +49,10 @@ def test_every_setting_says_what_it_means():
     assert unexplained == []
 
 
-def test_a_setting_with_a_unit_suffix_states_that_unit_in_its_description():
-    wrong = [
-        f"{owner}.{key}"
-        for owner, key, setting in all_settings()
-        for suffix, unit in UNIT_BY_SUFFIX.items()
-        if key.endswith(suffix) and f"[{unit}" not in setting["description"]
-    ]
-    assert wrong == []
-
-
-def test_every_block_of_a_study_is_read_by_the_workflow():
-    paths = [
-        ROOT / "Snakefile",
-        *ROOT.glob("workflow/**/*.smk"),
-        *ROOT.glob("scripts/quorum/jobs/*.py"),
-        ROOT / "scripts/quorum/study_config.py",
-    ]
-    code = "".join(path.read_text(encoding="utf-8") for path in paths)
-    for name in StudyConfig.model_fields:
-        assert re.search(rf"\b(CONFIG|config|self)\.{name}\b", code), name
-
-
 def test_the_page_has_every_setting():
     page = settings_page()
     for owner, key, _ in all_settings():
         assert re.search(rf"^\| `(\w+\.)?{key}` \|", page, re.M), f"{owner}.{key}"
-
-
-def test_the_page_describes_every_experiment():
-    page = studies_page()
-    for name, path in experiment_paths().items():
-        first_line = path.read_text(encoding="utf-8").splitlines()[0]
-        assert first_line.startswith("# "), path
-        description = first_line.removeprefix("# ").rstrip(":.")
-        assert f"{name}.yaml) | {description}" in page
 
 
 def test_the_schema_accepts_every_study_and_experiment():

@@ -1,11 +1,12 @@
 """Each network gives the same as ONNX as in PyTorch, or is known not to be exportable."""
 
 import numpy as np
+import onnxruntime
 import pytest
 import torch
 from network_factory import names_of_kind, network_for_crop
 
-from quorum.export.onnx import OnnxComparison, OnnxFailure, export_onnx
+from quorum.export.onnx import trace_onnx
 
 pytestmark = pytest.mark.slow
 
@@ -32,38 +33,12 @@ def largest_jump(network, num_inputs) -> float:
     return 1.1 * max(jumps)
 
 
-def export_and_check(name, folder) -> OnnxComparison | OnnxFailure:
-    """Export a network with random weights; check that it is equivalent, or known to fail."""
+@pytest.mark.parametrize("name", [*names_of_kind("segmenter"), *names_of_kind("classifier")])
+def test_a_network_gives_the_same_logits_as_onnx(name):
     network, num_inputs = network_for_crop(name, CROP_VOX)
-    network.eval()
-    path = folder / f"{name}.onnx"
-    result = export_onnx(network, path, (num_inputs, *CROP_VOX), threads=1)
-
-    if name in WITH_ADAPTIVE_POOLING:
-        assert isinstance(result, OnnxFailure), name
-        assert "_adaptive_avg_pool3d" in result.reason
-        assert not path.exists()
-        return result
-
-    assert isinstance(result, OnnxComparison), f"{name}: {result}"
-    assert path.exists()
-    tolerance = largest_jump(network, num_inputs) if name in DISCONTINUOUS else MAX_DIFFERENCE
-    assert result.max_difference_logit < tolerance, name
-    assert result.max_difference_probability < tolerance, name
-    assert result.speed_ratio > 0
-    return result
-
-
-def test_one_network_is_exported_and_one_with_adaptive_pooling_fails_with_the_reason(tmp_path):
-    assert isinstance(export_and_check("fcn", tmp_path), OnnxComparison)
-    assert isinstance(export_and_check("pspnet", tmp_path), OnnxFailure)
-
-
-def test_every_network_is_exported_or_fails_for_a_known_reason(tmp_path):
-    names = [*names_of_kind("segmenter"), *names_of_kind("classifier")]
-    results = [export_and_check(name, tmp_path) for name in names]
-    # Two programs were really compared, though classifiers can agree to the last digit.
-    differs = [
-        isinstance(result, OnnxComparison) and result.max_difference_logit > 0 for result in results
-    ]
-    assert np.mean(differs) > 0.5
+    generator = torch.Generator().manual_seed(0)
+    traced_image, image = torch.randn(2, 1, num_inputs, *CROP_VOX, generator=generator)
+    session = onnxruntime.InferenceSession(trace_onnx(network, traced_image))
+    (logits,) = session.run(None, {"image": image.numpy()})
+    with torch.inference_mode():
+        np.testing.assert_allclose(logits, network(image), atol=MAX_DIFFERENCE)

@@ -237,7 +237,6 @@ def write_record(folder: Path, experiment: Experiment, data_kind: str) -> Path:
         hardware=HardwareUsage(
             processor="a processor", threads=1, cpu_s=1, peak_memory_mb=1, peak_memory_children_mb=0
         ),
-        not_deterministic="",
         made_by={"versions": {"quorum": "0.1.0", "torch": "2.0.1"}},
     )
     path = folder / f"record-{experiment.name}.json"

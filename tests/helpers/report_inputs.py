@@ -171,7 +171,6 @@ def _nodule_rows(cubes: SampleSet) -> list[Row]:
             values = by_reader[:num_readers]
             row[f"{rating}_values"] = values.tolist()
             row[f"{rating}_median"] = float(np.median(values))
-            row[f"{rating}_spread"] = float(np.ptp(values))
         rows.append(row)
     return rows
 

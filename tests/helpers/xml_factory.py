@@ -18,7 +18,6 @@ from needs import RealData
 
 from quorum.config.cohort import GroupingConfig
 from quorum.core.tables import write_table
-from quorum.steps.compare_sources import compare_sources
 from quorum.steps.group_annotations import group_annotations
 from quorum.steps.read_xml import read_xml
 
@@ -153,24 +152,18 @@ def group_by_reader(folder: Path, series: Path, slices: Path):
 
 
 def real_xml(real_data: RealData) -> dict[str, Path]:
-    """Return the tables of the real XML, made once, with `nodules`, `decisions` and `matches`."""
+    """Return the tables of the real XML, made once, with `nodules` and `decisions`."""
     archive = real_data / "lidc-xml" / "tcia-lidc-xml.tar.xz"
     folder = made_once("real_xml", functools.partial(_make_real_xml, archive))
-    files = XML_TABLES | {name: f"{name}.csv" for name in ("nodules", "decisions", "matches")}
+    files = XML_TABLES | {name: f"{name}.csv" for name in ("nodules", "decisions")}
     return {name: folder / file for name, file in files.items()}
 
 
 def _make_real_xml(archive: Path, folder: Path):
-    """Run read_xml, group_annotations and compare_sources on LIDC-IDRI's archive, into a folder."""
+    """Run read_xml and group_annotations on LIDC-IDRI's archive, into a folder."""
     real = real_tables()
-    paths = _read_xml(archive, real["series"], real["slices"], folder)
+    _read_xml(archive, real["series"], real["slices"], folder)
     group_by_reader(folder, real["series"], real["slices"])
-    compare_sources(
-        annotations=paths["annotations"],
-        contours=paths["contours"],
-        remarks=paths["remarks"],
-        out_matches=folder / "matches.csv",
-    )
 
 
 def _read_xml(xml: Path, series: Path, slices: Path, folder: Path) -> dict[str, Path]:

@@ -13,7 +13,7 @@ from quorum import compare
 pytestmark = pytest.mark.slow
 # Wall times and memory differ between runs.
 COST_COLUMNS = {"duration_s", "training_s", "training_s_mean", "minutes", "total_s", "longest_s"}
-COST_COLUMNS |= {"peak_memory_mb", "max_rss_mb", "energy_j", "total_duration_s"}
+COST_COLUMNS |= {"peak_memory_mb", "max_rss_mb", "total_duration_s"}
 COST_COLUMNS |= {"peak_memory_children_mb", "gpu_peak_memory_mb", "cpu_s"}
 
 

@@ -7,7 +7,7 @@ from score_factory import make_distributions, make_scores, write_runs
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import experiment_paths
-from quorum.config.published import read_published_file, read_published_scores
+from quorum.config.published import read_published_file
 from quorum.core.errors import InputError
 from quorum.core.paths import PROJECT
 from quorum.core.tables import read_table, write_table
@@ -153,7 +153,9 @@ def test_an_experiment_that_resembles_no_paper_is_compared_with_none(tmp_path):
 
 
 def test_experiments_that_papers_name_exist():
-    topics = read_published_scores(PUBLISHED).values()
+    topics = [
+        file.rows for file in map(read_published_file, PUBLISHED) if file.topic != "detection"
+    ]
     names = {name for scores in topics for score in scores for name in score.nearest}
     assert {"unet", "prob_unet"} <= names <= set(experiment_paths())
 
@@ -172,10 +174,10 @@ def test_an_unknown_protocol_is_mentioned_even_without_a_run_of_ours():
 
 def test_a_missing_file_and_a_misspelt_key_are_refused(tmp_path):
     with pytest.raises(InputError, match="can't be read"):
-        read_published_scores([tmp_path / "missing.yaml"])
+        read_published_file(tmp_path / "missing.yaml")
     content = yaml.safe_load(PUBLISHED[-1].read_text())
     content["rows"][0]["valu"] = 0.5
     bad = tmp_path / "bad.yaml"
     bad.write_text(yaml.safe_dump(content))
     with pytest.raises(InputError, match=r"bad\.yaml"):
-        read_published_scores([bad])
+        read_published_file(bad)

@@ -130,7 +130,6 @@ def test_synthetic_annotations_give_nodules_with_their_size_centre_and_ratings(t
     # The factory draws it around z = -60 mm, and all four readers rate it 3.
     assert first["center_z_mm"] == -60.0
     assert first["malignancy_values"] == [3.0] * 4
-    assert first["malignancy_spread"] == 0
 
 
 def test_ratings_follow_the_order_of_annotations_and_missing_ones_stay_nan(tmp_path):
@@ -145,7 +144,7 @@ def test_ratings_follow_the_order_of_annotations_and_missing_ones_stay_nan(tmp_p
     nodule = group(paths, tmp_path / "nodules.csv").iloc[0]
     assert nodule["annotation_ids"] == ["9", "10", "11"]
     np.testing.assert_array_equal(nodule["malignancy_values"], [1, 4, np.nan])
-    assert (nodule["malignancy_median"], nodule["malignancy_spread"]) == (2.5, 3)
+    assert nodule["malignancy_median"] == 2.5
 
 
 def group(paths: dict[str, Path], out) -> pd.DataFrame:

@@ -1,7 +1,6 @@
-"""list_runs: one row per run for every method, and each experiment's mean and spread."""
+"""list_runs: one row per run for every method."""
 
 import json
-import statistics
 
 import pandas as pd
 import pytest
@@ -56,18 +55,17 @@ def make_record(name, *, fold=0, seed=0, **changes) -> RunRecord:
             processor="a CPU", threads=1, cpu_s=2.0, peak_memory_mb=700, peak_memory_children_mb=300
         ),
         git=GitState(commit="abc", is_changed=False),
-        not_deterministic="nothing",
         made_by={"code_digest": "0123"},
     )
 
 
-def tables_of(folder, *records) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """Return the tables `runs` and `run_spread` of some records."""
+def table_of(folder, *records) -> pd.DataFrame:
+    """Return the table `runs` of some records."""
     paths = [folder / f"record{number}.json" for number in range(len(records))]
     for record, path in zip(records, paths, strict=True):
         record.save(path)
-    list_runs(records=paths, out_runs=folder / "runs.csv", out_spread=folder / "spread.csv")
-    return read_table(folder / "runs.csv", "runs"), read_table(folder / "spread.csv", "run_spread")
+    list_runs(records=paths, out_runs=folder / "runs.csv")
+    return read_table(folder / "runs.csv", "runs")
 
 
 def test_a_row_holds_the_runs_settings_costs_and_gains_in_dice(tmp_path):
@@ -75,7 +73,7 @@ def test_a_row_holds_the_runs_settings_costs_and_gains_in_dice(tmp_path):
 
     Its `CALIBRATION` has a Dice of 0.75: 0.70 without flips, and 0.72 without postprocessing.
     """
-    runs, _ = tables_of(tmp_path, make_record("a"))
+    runs = table_of(tmp_path, make_record("a"))
     row = runs.iloc[0]
     assert (row["network"], row["losses"], row["precision"]) == ("strided_unet", "dice:1", "bf16")
     # The total includes 2 s of earlier sessions.
@@ -87,37 +85,19 @@ def test_a_row_holds_the_runs_settings_costs_and_gains_in_dice(tmp_path):
     assert json.loads(row["diff"]) == {"batch_size": 2}
 
 
-def test_a_single_run_has_no_standard_deviation(tmp_path):
-    _, spread = tables_of(tmp_path, make_record("a"))
-    assert spread["validation_dice_sd"].isna().all()
-
-
 def test_a_dice_on_training_samples_is_not_listed(tmp_path):
-    runs, _ = tables_of(tmp_path, make_record("a", has_validation_fold=False))
+    runs = table_of(tmp_path, make_record("a", has_validation_fold=False))
     assert runs[["validation_dice", "gain_flips", "gain_postprocess"]].isna().all(axis=None)
     assert runs["threshold"].tolist() == [CALIBRATION.flipped.threshold]
-
-
-def test_the_spread_is_over_an_experiments_runs(tmp_path):
-    """The two runs of "a" have a Dice of 0.75 and 0.65."""
-    worse = CalibrationSummary(validation_dice=0.65)
-    other_run = make_record("a", fold=1, seed=2).replace(calibration=worse)
-    runs, spread = tables_of(tmp_path, make_record("a"), other_run, make_record("b"))
-    assert len(runs) == 3
-    row = spread.set_index("experiment").loc["a"]
-    assert (row["num_runs"], row["num_folds"], row["num_seeds"]) == (2, 2, 2)
-    assert row["validation_dice_mean"] == pytest.approx(0.7)
-    assert row["validation_dice_sd"] == pytest.approx(statistics.stdev([0.75, 0.65]))
 
 
 def test_a_baseline_has_a_row_too(tmp_path):
     record = make_record("ball", method="ball").replace(
         training=TrainingStatistics(num_parameters=1), calibration=CalibrationSummary()
     )
-    runs, spread = tables_of(tmp_path, record)
+    runs = table_of(tmp_path, record)
     assert runs["method"].tolist() == ["ball"]
     assert runs[["network", "validation_dice", "is_flipped"]].isna().all(axis=None)
-    assert spread["validation_dice_mean"].isna().all()
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}"])
@@ -125,4 +105,4 @@ def test_a_file_that_is_not_a_record_is_refused(tmp_path, text):
     path = tmp_path / "record.json"
     path.write_text(text)
     with pytest.raises(InputError, match=r"record\.json"):
-        list_runs(records=[path], out_runs=tmp_path / "runs.csv", out_spread=tmp_path / "s.csv")
+        list_runs(records=[path], out_runs=tmp_path / "runs.csv")

@@ -8,7 +8,6 @@ from model_factory import SHAPE, TINY, make_cohort
 from needs import ROOT
 
 from quorum.core.errors import InputError
-from quorum.core.tables import read_table
 from quorum.evaluation.analysis_plan import read_frozen_plan
 from quorum.prediction.prediction_files import Predictions, open_predictions
 from quorum.samples.shards import open_shards
@@ -88,22 +87,6 @@ def test_the_held_out_fold_is_predicted_in_crops_around_the_clicks(cohort, tmp_p
             assert not probability.any()
         clicks = file["click_zyx_vox"][()]
     assert np.linalg.norm(clicks[:, 1] - clicks[:, 0], axis=1) == pytest.approx(4)
-
-
-@pytest.mark.parametrize(
-    ("name", "steps"),
-    [("tiny", ["temperature", "flips", "threshold", "component", "holes"]), ("ball", [])],
-)
-def test_gains_are_written_for_each_postprocessing_step_but_not_for_a_baseline(
-    cohort, tmp_path, name, steps
-):
-    predict(cohort, name, tmp_path, out_gains=tmp_path / "gains.csv")
-    gains = read_table(tmp_path / "gains.csv", "gains")
-    assert gains["step"].tolist() == steps
-    assert gains["experiment"].tolist() == [name] * len(steps)
-    samples = open_shards(cohort.shards)
-    is_scored = np.isin(samples.patient_id, PATIENTS_OF_FOLD_0) & ~samples.columns["is_truncated"]
-    assert gains["num_nodules"].tolist() == [is_scored.sum()] * len(steps)
 
 
 def test_the_ball_baseline_predicts_the_same_binary_masks_each_time(cohort, tmp_path):

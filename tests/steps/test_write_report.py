@@ -131,7 +131,7 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
             {**shared, **people[k], "sample_id": f"eye{k}", "consensus_dice": 0.9 - k / 10}
             for k in range(3)
         ],
-        "run_spread": [{**shared, "validation_dice_mean": 0.7654}],
+        "masses_scores": [{**shared, **people[0], "sample_id": "eye0", "synthetic_dice": 0.7654}],
         "runs": [{**shared, "method": "network", "network": "strided_unet", "diff": "{}"}],
         "grid": [{"property": "spacing_mm", "values": [1.0, 1.0, 1.0]}],
         **{name: [shared | {"measure": "hd95_mm"}] for name in ("pairs", "ranks", "spread")},
@@ -157,7 +157,7 @@ def assert_distances_are_in_pixels(pages):
 def assert_models_page_gives_the_dice(page):
     text = without_tags(page)
     assert "The 2D U-Net reaches a Dice of 0.81. 3 images of 3 patients" in text
-    assert "0.765" in text, "from the table `run_spread`, which has no section of its own"
+    assert "0.765" in text, "from the table `masses_scores`, which has no section of its own"
 
 
 def assert_front_page_describes_the_study(page):
@@ -228,7 +228,7 @@ def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
     assert "not a diagnosis" in text
 
 
-def test_the_readers_page_shows_nodule_counts_agreement_and_extreme_cases(phantom, tmp_path):
+def test_the_readers_page_shows_agreement_and_extreme_cases(phantom, tmp_path):
     measures = ("iou", "dice", "alpha_malignancy")
     contour = {"rank": 1, "rows": [1, 1, 5], "columns": [1, 9, 5], "patient_id": "P<1>"}
     tables = {
@@ -237,11 +237,9 @@ def test_the_readers_page_shows_nodule_counts_agreement_and_extreme_cases(phanto
             for m in measures
             for s in ("all", "diameter_mm")
         ],
-        "funnel": [{"branch": "pylidc", "definition": "groups", "num": 2651, "difference": -18}],
         "extremes": [{**contour, "kind": kind, "reader": 1} for kind in ("most", "least")],
     }
     page = with_tables(phantom.inputs, tmp_path, tables)["readers"]
-    assert "2,651 (−18)" in page
     assert "Krippendorff’s α of malignancy" in page
     assert "P&lt;1&gt;" in page, "the patient of the extreme cases, escaped"
 

@@ -1,4 +1,4 @@
-"""What a run's record says: its inputs, its energy, its hardware, and the state of the code."""
+"""What a run's record says: its inputs, its hardware, and the state of the code."""
 
 import subprocess
 import sys
@@ -7,13 +7,9 @@ import pytest
 import torch
 import yaml
 from needs import ROOT
-from terminations import sigterm_in_validation
 
-from quorum.core.errors import Preempted
 from quorum.core.files import sha256_file
-from quorum.training import loop
-from quorum.training.checkpoints import save_checkpoint
-from quorum.training.monitoring import EnergyMeter, git_state
+from quorum.training.monitoring import git_state
 from quorum.training.records import GitState, load_record
 
 
@@ -35,15 +31,13 @@ def test_the_record_holds_the_experiments_changes_and_the_calibration(record_pat
     assert record.calibration.details["flipped"]
 
 
-def test_the_record_holds_the_runs_time_hardware_and_energy(record_path):
+def test_the_record_holds_the_runs_time_and_hardware(record_path):
     record = load_record(record_path)
     assert record.training.training_s > 0
     assert record.total_duration_s == record.duration_s, "the run had a single session"
     assert record.training.num_gpus == int(torch.cuda.is_available())
     assert (record.hardware.gpu_peak_memory_mb is None) == (record.training.num_gpus == 0)
     assert record.hardware.peak_memory_children_mb >= 0  # it is 0 without child processes
-    # Without counters the energy is null, so only its key is certain.
-    assert '"energy_j"' in record_path.read_text()
 
 
 def test_the_record_names_the_split_and_the_cubes(cohort, record_path):
@@ -59,52 +53,6 @@ def test_a_record_is_read_without_torch(record_path):
         "load_record(sys.argv[1]); sys.exit('torch' in sys.modules)"
     )
     subprocess.run([sys.executable, "-c", code, record_path], cwd=ROOT / "scripts", check=True)
-
-
-def write_counter(powercap, name: str, energy_uj: int) -> None:
-    """Write one of RAPL's counters, which wraps around at 10 J."""
-    (powercap / name).mkdir(exist_ok=True)
-    (powercap / name / "energy_uj").write_text(f"{energy_uj}\n")
-    (powercap / name / "max_energy_range_uj").write_text("10000000\n")
-
-
-def test_energy_is_what_the_counters_moved_and_none_without_them(tmp_path):
-    assert EnergyMeter("cpu", tmp_path).spent_j() is None
-    for name in ("intel-rapl:0", "intel-rapl:1", "intel-rapl:0:0"):
-        write_counter(tmp_path, name, 4_000_000)
-    meter = EnergyMeter("cpu", tmp_path)
-    write_counter(tmp_path, "intel-rapl:0", 6_500_000)
-    write_counter(tmp_path, "intel-rapl:1", 1_000_000)  # it wrapped around
-    write_counter(tmp_path, "intel-rapl:0:0", 6_000_000)  # a part of the first package
-    assert meter.spent_j() == pytest.approx((6.5 - 4) + (10 - 4 + 1))
-    assert meter.spent_j() == 0, "each reading counts from the one before"
-
-
-def test_energy_of_all_sessions_is_added_up(cohort, tmp_path, monkeypatch):
-    class SteadyMeter:
-        def __init__(self, device):
-            assert device == ("cuda" if torch.cuda.is_available() else "cpu")
-
-        def spent_j(self):
-            return 3.0
-
-    saved_j = []
-
-    def note_and_save(folder, step, checkpoint):
-        saved_j.append(checkpoint["state"]["energy_j"])
-        save_checkpoint(folder, step, checkpoint)
-
-    monkeypatch.setattr(loop, "EnergyMeter", SteadyMeter)
-    monkeypatch.setattr(loop, "save_checkpoint", note_and_save)
-    experiment = cohort.write_experiment()
-    with sigterm_in_validation(1), pytest.raises(Preempted):
-        cohort.train(experiment, tmp_path)
-    num_in_first_job = len(saved_j)
-    cohort.train(experiment, tmp_path)
-    assert len(saved_j) > num_in_first_job > 0
-    # Each checkpoint adds one reading of 3 J, and the resumed job goes on counting.
-    assert saved_j == [3.0 * (number + 1) for number in range(len(saved_j))]
-    assert load_record(tmp_path / "record.json").training.energy_j == saved_j[-1]
 
 
 def test_git_tells_the_commit_and_whether_files_differ(tmp_path):

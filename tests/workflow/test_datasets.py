@@ -40,7 +40,6 @@ ENTRY = {
     "paper": None,
     "num_series": 12,
     "size_gb": 0.1,
-    "fetched_by": "download_images",
     "purpose": "a test",
     "num_shards": 3,
 }

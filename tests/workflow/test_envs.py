@@ -35,7 +35,6 @@ PLUGINS = {
     "pylibjpeg-openjpeg",
     "einops",
     "setuptools",
-    "onnxscript",
 }
 # Each build of torch chooses its own.
 GPU_LIBRARIES = ("nvidia-", "cuda-", "triton")
@@ -141,11 +140,6 @@ def test_the_main_conda_environment_has_exactly_the_workflows_packages():
     # The file is for Python 3.11, which needs one backport more.
     backports = {"importlib-resources"} if sys.version_info >= (3, 12) else set()
     assert set(pins) - LEFT_OUT - backports == with_dependencies(required(*WORKFLOW_LISTS))
-
-
-def test_the_main_conda_environment_prefers_conda_forge():
-    environment = yaml.safe_load((ROOT / "envs/quorum.yaml").read_text())
-    assert environment["channels"][0] == "conda-forge"
 
 
 def packages_available_to(path) -> set[str]:

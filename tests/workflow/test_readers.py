@@ -14,9 +14,6 @@ from workflow_copy import (
 
 from quorum.core.tables import read_table
 
-COUNTING_RULES = {"count_nodules", "summarize_agreement", "compare_ratings", "label_malignancy"}
-XML_RULES = {"read_xml", "compare_sources"}
-
 
 def rules_of(result) -> set[str]:
     return {job.split(":")[0] for job in planned_jobs(result)}
@@ -32,23 +29,10 @@ def files(project):
     return folder
 
 
-def test_the_default_plans_the_counting_rules_but_not_those_of_the_xml(project):
-    rules = rules_of(snakemake(project, "-n"))
-    assert rules >= COUNTING_RULES
-    assert not rules & XML_RULES
-
-
 def test_the_readers_configuration_reads_the_xml(project, files):
     flags = ("-n", "--configfile", "config/studies/readers.yaml")
     rules = rules_of(snakemake(project, *flags))
-    assert rules >= COUNTING_RULES | XML_RULES
-
-
-@pytest.mark.slow
-def test_with_pylidc_as_the_source_the_xml_is_still_compared(project, files):
-    xml = files / "LIDC-XML-only.zip"
-    rules = rules_of(snakemake(project, "-n", "--config", f"read_annotations={{xml: {xml}}}"))
-    assert rules >= COUNTING_RULES | XML_RULES
+    assert "read_xml" in rules
 
 
 def test_grouping_by_reader_without_the_xml_is_refused(project):

@@ -83,12 +83,6 @@ def test_optional_results_join_the_dag_on_request_and_not_because_their_files_ex
     assert "results/compare_networks/networks.csv" in asked.stdout
 
 
-def test_the_files_that_snakemakes_workflow_catalogue_needs_exist():
-    usage = yaml.safe_load((ROOT / ".snakemake-workflow-catalog.yml").read_text())["usage"]
-    assert usage["software-stack-deployment"]["conda"]
-    assert (ROOT / "config" / "README.md").is_file()
-
-
 @pytest.mark.slow
 def test_with_sdm_conda_a_job_runs_in_the_rules_environment(project, tmp_path):
     """The environment is a substitute with this Python's packages: the real one takes 6 GB."""

@@ -225,15 +225,6 @@ issues:
     slice_spacing_mm:
     series_uid: series
 
-four-readers:
-  caption: Four annotations from fewer than four readers, and vice versa
-  columns:
-    patient_id:
-    is_in_pylidc: four annotations in pylidc
-    is_in_readers: four different readers
-    annotation_ids: annotations
-    reason: why
-
 grid:
   caption: Grid of all {samples}
   columns:
@@ -250,14 +241,6 @@ grouping-decisions:
     iou:
     gap_mm: ['gap, {length}', 2]
     is_open:
-
-inverted-summary:
-  caption: Are some rating scales inverted?
-  columns:
-    statistic:
-    rating:
-    value low high: value (95 % CI)
-    note: meaning
 
 label-counts:
   caption: Suspicion of malignancy, by rule
@@ -464,19 +447,6 @@ reader-agreement-strata:
     alpha_malignancy: α of malignancy
     icc_diameter_mm: ICC of the diameter
 
-reader-funnel:
-  caption: Our counts and published ones
-  meanings_from: funnel
-  columns:
-    branch: source
-    definition:
-    num: count
-    num_by_four: by all four
-    published:
-    difference:
-    is_nearest:
-    note:
-
 readers-agreement:
   caption: Agreement between readers
   columns:
@@ -514,7 +484,6 @@ runs:
     gain_flips: gain by flips
     gain_postprocess: gain by post-processing
     training_s: ['training, s', 0]
-    energy_j: energy, J
     peak_memory_mb: memory, MB
     precision:
     processor:

@@ -124,7 +124,7 @@ rule predict_samples:
         frozen_plan=RUNS.frozen_plan,
     output:
         predictions="<results>/predict_samples/{experiment}/{run}.h5",
-        gains="<results>/predict_samples/{experiment}/{run}.gains.csv",
+        left_out="<results>/predict_samples/{experiment}/{run}.left_out.csv",
     log:
         "<logs>/predict_samples/{experiment}/{run}.log",
     benchmark:
@@ -155,7 +155,7 @@ rule predict_samples:
         " --shards {input.shards:q}"
         " {params.optional}"
         " --out-predictions {output.predictions:q}"
-        " --out-gains {output.gains:q}"
+        " --out-left-out {output.left_out:q}"
         " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"
@@ -243,12 +243,11 @@ ruleorder: predict_baseline > predict_samples
 
 
 rule list_runs:
-    """List all runs with settings, hardware and outcome, and the mean and spread per experiment."""
+    """List all runs with settings, hardware and outcome."""
     input:
         records=RUNS.all_runs("<results>/train_model/{run}/record.json", EXPERIMENTS),
     output:
         runs="<results>/list_runs/runs.csv",
-        spread="<results>/list_runs/spread.csv",
     log:
         "<logs>/list_runs/list_runs.log",
     benchmark:
@@ -263,5 +262,4 @@ rule list_runs:
         "python {params.script:q}"
         " --records {input.records:q}"
         " --out-runs {output.runs:q}"
-        " --out-spread {output.spread:q}"
         " > {log:q} 2>&1"

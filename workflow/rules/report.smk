@@ -22,7 +22,7 @@ if SEGMENTATIONS:
     REPORT_TABLES += [
         *RUNS.scored_runs("<results>/score_predictions/{run}.csv"),
         *RUNS.scored_runs("<results>/score_predictions/{run}.distributions.csv"),
-        *RUNS.all_runs("<results>/predict_samples/{run}.gains.csv"),
+        *RUNS.all_runs("<results>/predict_samples/{run}.left_out.csv"),
         *rules.compare_experiments.output,
         *rules.compare_with_readers.output,
     ]
@@ -36,12 +36,8 @@ if SEGMENTATIONS and PUBLISHED:
 
 REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.external_models)
 
-if XML_FILES:
-    REPORT_TABLES += [
-        rules.read_xml.output.sessions,
-        rules.compare_sources.output.matches,
-        rules.count_nodules.output.four_readers,
-    ]
+if IS_XML:
+    REPORT_TABLES.append(rules.read_xml.output.sessions)
 
 if ENCODERS:
     REPORT_DOCUMENTS.append(rules.export_encoder.output.card)

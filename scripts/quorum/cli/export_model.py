@@ -2,8 +2,6 @@
 
 from pathlib import Path
 
-import torch
-
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder
@@ -22,14 +20,12 @@ def export_model(
     experiment: str = "unet",
     fold: int = 0,
     seed: int = 0,
-    threads: int = 1,
     other_code: bool = False,
 ) -> None:
     """Export a trained network as a self-contained MONAI bundle, and as ONNX.
 
-    The bundle holds the weights (models/model.pt and model.onnx), the network's code (scripts), its
-    configuration (configs), and docs/README.md, which says how to run it. docs/onnx.json has the
-    largest difference between onnxruntime and PyTorch on a crop of noise, and their speed.
+    The bundle holds the weights (models), the network's code (scripts), its
+    configuration (configs), and docs/README.md, which says how to run it.
 
     For an ensemble, export each run and average the probabilities.
 
@@ -41,14 +37,12 @@ def export_model(
         experiment: The run's experiment.
         fold: Its held-out fold.
         seed: Its seed.
-        threads: Number of threads in the comparison of speed.
         other_code: Accept a model that was trained with another version of the code.
 
     Raises:
         InputError: If the run doesn't exist, was trained with other code, or isn't a network that
             segments nodules from the CT alone.
     """
-    torch.set_num_threads(threads)
     run_folder = ResultsFolder(results).trained_run(experiment, fold, seed)
     model = load_model(run_folder / "model.pt", task="segmentation")
     refuse_unfit(model)
@@ -63,8 +57,8 @@ def export_model(
 
     LOG.info("device: cpu (models are always exported there)")
     with atomic_folder(out_bundle) as folder:
-        onnx = write_bundle(model, folder, threads)
-    LOG.info("bundle of %s: %s", experiment, onnx)
+        write_bundle(model, folder)
+    LOG.info("bundle of %s: %s", experiment, out_bundle)
 
 
 def _require_same_code(record: RunRecord) -> None:

@@ -34,8 +34,6 @@ class AnnotationsConfig(Settings):
     xml: str | None = None
     """The collection's original XML files, as a zip, a tar or a folder; empty for none.
 
-    If set, both sources are compared and the readers are counted, whatever `source` is.
-
     Source: TCIA, doi 10.7937/k9/tcia.2015.lo9ql9sx.
     """
 

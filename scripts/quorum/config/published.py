@@ -3,12 +3,11 @@
 The Snakefile imports this module, so it imports nothing slow.
 """
 
-from collections.abc import Iterable
 from pathlib import Path
 from typing import Annotated, Literal, TypeAlias
 
 import yaml
-from pydantic import Field, NonNegativeInt
+from pydantic import Field
 
 from quorum.core.citations import Cited, Text
 from quorum.core.errors import check_name, reading
@@ -85,34 +84,13 @@ class PublishedDetections(Settings):
     """The results."""
 
 
-class PublishedCount(Cited):
-    """A number of nodules or scans that a paper states."""
-
-    what: Text
-    """What was counted."""
-    value: NonNegativeInt
-    """The count."""
-    marked_by_all: NonNegativeInt | None
-    """How many of them all readers marked, if stated."""
-
-
-class PublishedCounts(Settings):
-    """A file of counts in LIDC-IDRI."""
-
-    topic: Literal["counts"]
-    """The kind of results."""
-    rows: tuple[PublishedCount, ...]
-    """The counts."""
-
-
-PublishedFile: TypeAlias = PublishedScores | PublishedDetections | PublishedCounts
+PublishedFile: TypeAlias = PublishedScores | PublishedDetections
 
 _FILE_TYPES: dict[str, type[PublishedFile]] = {
     "segmentation": PublishedScores,
     "distribution": PublishedScores,
     "malignancy": PublishedScores,
     "detection": PublishedDetections,
-    "counts": PublishedCounts,
 }
 
 
@@ -128,13 +106,3 @@ def read_published_file(path: str | Path) -> PublishedFile:
     topic = str(content.get("topic")) if isinstance(content, dict) else "none"
     check_name(topic, list(_FILE_TYPES), "topic", f"correct the key topic in {path}")
     return _FILE_TYPES[topic].parse(content, origin=str(path))
-
-
-def read_published_scores(paths: Iterable[str | Path]) -> dict[ScoreTopic, list[PublishedScore]]:
-    """Return the scores in these files by topic. Files of other topics add nothing."""
-    scores: dict[ScoreTopic, list[PublishedScore]] = {}
-    for path in paths:
-        file = read_published_file(path)
-        if isinstance(file, PublishedScores):
-            scores.setdefault(file.topic, []).extend(file.rows)
-    return scores

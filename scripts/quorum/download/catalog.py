@@ -58,8 +58,6 @@ class IdcCollection(Collection):
     """Number of series of that modality in that release."""
     num_samples: PositiveInt | None = None
     """Number of scans or examinations that these series make up; empty if each series is one."""
-    fetched_by: _Text
-    """How to download it."""
     num_shards: int = Field(ge=1, le=9999)
     """Number of parts to download it in."""
 

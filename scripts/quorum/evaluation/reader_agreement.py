@@ -25,7 +25,7 @@ _SIZES = ("diameter_mm", "volume_mm3")
 _NUM_EXTREMES = 6
 _DECIMALS = 6
 _OVERALL = "all"
-_INVERTED_NOTE = "scale reportedly inverted in about 100 early cases; see compare_ratings"
+_INVERTED_NOTE = "scale reportedly inverted in about 100 early cases"
 _EXISTENCE_NOTE = (
     "over pairs of readers of whom at least one marked it; no true negatives, so no kappa"
 )

@@ -3,7 +3,6 @@
 Source: the MONAI bundle specification, https://docs.monai.io.
 """
 
-import dataclasses
 import importlib.metadata
 import json
 import shutil
@@ -12,9 +11,11 @@ from pathlib import Path
 import torch
 
 from quorum.core.code_digest import import_closure
+from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.logs import LOG
 from quorum.core.paths import PROJECT
-from quorum.export.onnx import OnnxComparison, OnnxFailure, export_onnx
+from quorum.export.screening_models import export_screening_model
 from quorum.report.cards import card_templates
 from quorum.tasks.segmentation.calibration import NoduleCalibration
 from quorum.tasks.segmentation.targets import num_heads
@@ -28,13 +29,12 @@ _TEXT_FILES = (INFERENCE_CONFIG, "configs/metadata.json", "docs/README.md")
 _PARTS_MODULE = "quorum.export.bundle_parts"
 
 
-def write_bundle(model: TrainedModel, folder: Path, threads: int) -> OnnxComparison | OnnxFailure:
-    """Write a model's bundle, and return how its ONNX file compares with PyTorch.
+def write_bundle(model: TrainedModel, folder: Path) -> None:
+    """Write a model's bundle, with an ONNX file if the model can be exported.
 
     Args:
         model: A network that segments a nodule around a click, and sees only the CT.
         folder: An empty folder.
-        threads: How many onnxruntime may use in the comparison.
 
     Raises:
         InputError: If the weights don't fit the network.
@@ -50,18 +50,10 @@ def write_bundle(model: TrainedModel, folder: Path, threads: int) -> OnnxCompari
     # The names that the weights have in `bundle_parts.ProbabilityNetwork`.
     torch.save(network.state_dict(prefix="network."), models_folder / "model.pt")
 
-    crop_vox = model.settings.crop_vox
-    onnx = export_onnx(
-        network, models_folder / "model.onnx", (1, *crop_vox), threads, calibration.temperature
-    )
-    onnx_report = {
-        "is_exported": isinstance(onnx, OnnxComparison),
-        **dataclasses.asdict(onnx),
-        "threads": threads,
-        "crop_vox": crop_vox,
-    }
-    write_text(folder / "docs" / "onnx.json", json.dumps(onnx_report, indent=2) + "\n")
-    return onnx
+    try:
+        export_screening_model(model, models_folder)
+    except InputError as error:
+        LOG.warning("warning: the bundle has no ONNX file: %s", error.what)
 
 
 def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Path) -> None:

@@ -8,7 +8,7 @@ from typing import NamedTuple, Self, get_args
 from markupsafe import Markup
 
 from quorum import __version__
-from quorum.config.published import PublishedDetections, PublishedFile, PublishedScores
+from quorum.config.published import PublishedDetections, PublishedFile
 from quorum.core import advice
 from quorum.pages.formatting import capitalize, format_number
 from quorum.pages.templating import open_templates, read_style
@@ -127,10 +127,8 @@ def _context_rows(file: PublishedFile) -> list[ContextRow]:
         return [
             ContextRow(data, row.method, "CPM", row.cpm, row.source, row.url) for row in file.rows
         ]
-    if isinstance(file, PublishedScores):
-        data = f"{file.topic}, {', '.join(file.data_sets) or 'LIDC-IDRI'}"
-        return [
-            ContextRow(data, row.method, row.metric, row.value, row.source, row.url)
-            for row in file.rows
-        ]
-    return []
+    data = f"{file.topic}, {', '.join(file.data_sets) or 'LIDC-IDRI'}"
+    return [
+        ContextRow(data, row.method, row.metric, row.value, row.source, row.url)
+        for row in file.rows
+    ]

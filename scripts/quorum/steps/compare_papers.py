@@ -4,14 +4,11 @@ from pathlib import Path
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.published import (
-    PublishedCounts,
-    PublishedDetections,
     PublishedScores,
     read_published_file,
 )
 from quorum.config.types import Consensus
 from quorum.core.bootstrap import Bootstrap
-from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.comparison import read_runs, require_same_cohort
@@ -67,14 +64,6 @@ def compare_papers(
     for file in files:
         if isinstance(file, PublishedScores):
             rows += [ours.compare(paper, file.topic) for paper in file.rows]
-        elif isinstance(file, PublishedDetections):
+        else:
             rows += [detection_row(paper) for paper in file.rows]
     write_table(rows, out_papers, "papers")
-
-    num_counts = sum(len(file.rows) for file in files if isinstance(file, PublishedCounts))
-    log_counts(
-        "published numbers",
-        came_in=len(rows) + num_counts,
-        dropped={"counts, compared by count_nodules": num_counts},
-        went_out=len(rows),
-    )

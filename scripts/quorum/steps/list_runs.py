@@ -14,17 +14,15 @@ from quorum.training.records import RunRecord, load_record
 
 
 @step
-def list_runs(*, records: list[Path], out_runs: Path, out_spread: Path) -> None:
-    """List all runs, and the mean and spread per experiment.
+def list_runs(*, records: list[Path], out_runs: Path) -> None:
+    """List all runs with their settings and costs.
 
     The gains of flips and post-processing are differences in Dice on the validation fold, which was
-    also used to choose them, so they are optimistic. The spread covers folds and seeds together; it
-    is empty if there is only one run.
+    also used to choose them, so they are optimistic.
 
     Args:
         records: The `record.json` of each run.
         out_runs: Table `runs` to write, one row per run.
-        out_spread: Table `run_spread` to write, one row per experiment.
 
     Raises:
         InputError: If a file is no record.
@@ -32,7 +30,6 @@ def list_runs(*, records: list[Path], out_runs: Path, out_spread: Path) -> None:
     rows = [_run_row(load_record(path)) for path in records]
     runs = pd.DataFrame(rows, columns=column_names("runs"))
     write_table(runs, out_runs, "runs")
-    write_table(_spread(runs), out_spread, "run_spread")
     log_counts("runs", came_in=len(records), went_out=len(runs))
 
 
@@ -56,7 +53,6 @@ def _run_row(record: RunRecord) -> Row:
         "training_s": training.training_s,
         "duration_s": record.duration_s,
         "total_duration_s": record.total_duration_s,
-        "energy_j": training.energy_j,
         "num_gpus": training.num_gpus,
         **record.hardware.model_dump(exclude={"threads"}),
         "commit": record.git.commit if record.git else None,
@@ -85,21 +81,3 @@ def _calibration_columns(record: RunRecord) -> Row:
         # The choices were made on training samples, where every Dice is too high.
         excluded |= {"validation_dice", "gain_flips", "gain_postprocess"}
     return record.calibration.model_dump(exclude=excluded)
-
-
-def _spread(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the table `run_spread`: each experiment's runs, validation Dice and training time.
-
-    The Dice has its mean and standard deviation over the runs, and the time its mean.
-    """
-    numbers = runs.astype({"validation_dice": float, "training_s": float})
-    spread = numbers.groupby(["experiment", "data_kind"], sort=False).agg(
-        num_runs=("fold", "size"),
-        num_folds=("fold", "nunique"),
-        num_seeds=("seed", "nunique"),
-        validation_dice_mean=("validation_dice", "mean"),
-        validation_dice_sd=("validation_dice", "std"),
-        training_s_mean=("training_s", "mean"),
-        diff=("diff", "first"),
-    )
-    return spread.reset_index()[column_names("run_spread")]

@@ -25,12 +25,10 @@ from quorum.prediction.predict import (
 from quorum.prediction.prediction_files import ENSEMBLE, PredictionAttributes, PredictionsWriter
 from quorum.samples.shards import NODULE, SampleSet, open_shards
 from quorum.splits.split import TEST_PART, fold_name, samples_of
-from quorum.tasks.segmentation.ablation import GAIN_COLUMNS, clinical_gains, measure_gains
-from quorum.tasks.segmentation.calibration import NoduleCalibration
 from quorum.training.ablation import leave_inputs_out
 from quorum.training.added_inputs import add_positions
 from quorum.training.model_files import TrainedModel, load_models
-from quorum.training.store import StreamedStore, load_store
+from quorum.training.store import StreamedStore
 
 
 @step
@@ -43,7 +41,7 @@ def predict_samples(
     slices: Path | None = None,
     frozen_plan: Path | None = None,
     out_predictions: Path,
-    out_gains: Path | None = None,
+    out_left_out: Path | None = None,
     config: PredictionConfig,
     threads: int = 1,
 ) -> None:
@@ -71,8 +69,8 @@ def predict_samples(
         slices: Table `slices`; only needed if the position is an input.
         frozen_plan: The analysis plan of freeze_plan. With it, the test set is predicted.
         out_predictions: HDF5 file to write; `quorum.prediction.prediction_files` has its layout.
-        out_gains: Table `gains` to write: what each step after the network, and each clinical
-            input, adds on the held-out fold. It is empty for baselines and for the test set.
+        out_left_out: Table `left_out` to write: the held-out Dice without each input. It is
+            empty without clinical data, and for the test set.
         config: The clicks and flips.
         threads: Number of threads.
 
@@ -125,48 +123,26 @@ def predict_samples(
                 if sampler and column == 0:
                     writer.put_samples(row, box, sampler.sample(index, box))
 
-    if out_gains:
-        # On the test set nothing is measured, which gives an empty table.
-        measured_indices = [] if frozen else indices
-        gains = held_out_gains(first_model, samples, measured_indices, allow_flips=config.flips)
-        gains = gains.assign(
-            experiment=planned.name,
-            data_kind=samples.data_kind,
-            fold=attributes["fold"],
-            seed=attributes["seed"],
-        )
-        write_table(gains, out_gains, "gains")
+    if out_left_out:
+        is_ablated = planned.settings.clinical and not (frozen or first_model.is_baseline)
+        rows = _ablate_inputs(first_model, samples, indices) if is_ablated else []
+        write_table(rows, out_left_out, "left_out")
     dropped = {"without masks, or in another part": len(samples) - len(indices)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(indices))
 
 
-def held_out_gains(
-    model: TrainedModel, samples: SampleSet, indices: list[int], *, allow_flips: bool
-) -> pd.DataFrame:
-    """Return how much flips, post-processing and each clinical input improve a model's results.
-
-    They are measured on the samples at `indices`, except truncated nodules. The table has the
-    `GAIN_COLUMNS`, and is empty for a baseline.
-    """
-    gains = pd.DataFrame(columns=GAIN_COLUMNS)
-    if "is_truncated" in samples.columns:
-        indices = [index for index in indices if not samples.columns["is_truncated"][index]]
-    if model.is_baseline or not indices:
-        return gains
-
+def _ablate_inputs(model: TrainedModel, samples: SampleSet, indices: list[int]) -> pd.DataFrame:
+    """Return the table `left_out` of a model with clinical data."""
     task = model.create_task()
     predict, device = load_predictor_for(model, samples)
-    # Only models of whole images name their structures; the others segment nodules.
-    is_of_whole_images = bool(model.run.structures)
-    open_store = StreamedStore if is_of_whole_images else load_store
-    store = open_store(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
-    if not is_of_whole_images:
-        calibration = model.calibration_as(NoduleCalibration)
-        gains = measure_gains(predict, store, model.run, calibration, allow_flips=allow_flips)
-    if model.settings.clinical:
-        measures = leave_inputs_out(task, predict, store)
-        gains = pd.concat([gains, clinical_gains(measures, len(store))])
-    return gains
+    store = StreamedStore(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
+    return leave_inputs_out(task, predict, store).assign(
+        experiment=model.run.experiment.name,
+        fold=model.run.fold,
+        seed=model.run.seed,
+        data_kind=samples.data_kind,
+        num_samples=len(store),
+    )
 
 
 def _make_segmenter(

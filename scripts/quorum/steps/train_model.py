@@ -68,7 +68,7 @@ def train_model(
             of download_weights.
         out_model: `model.pt` to write; `quorum.load_model` reads it.
         out_history: Table `history` to write, one row per step.
-        out_record: `record.json` to write: settings, digests, versions, hardware, time and energy.
+        out_record: `record.json` to write: settings, digests, versions, hardware and time.
         out_tensorboard: Folder for the history as TensorBoard files, written during training.
         fold: The held-out fold, from 0; `num_folds` for a final model that trains on all.
         num_folds: Number of folds in `splits`.

@@ -161,7 +161,6 @@ def finish_training(trainer: Trainer) -> TrainingResult:
         speed=SpeedRecord(**asdict(trainer.speed), compiling=trainer.compile_trial),
         training_s=round(sum(row["duration_s"] for row in state.history), 3),
         earlier_sessions_s=round(trainer.earlier_sessions_s, 3),
-        energy_j=state.energy_j,
         data_sha256=store_digest(*trainer.stores),
     )
     model = TrainedModel(trainer.task.run, network.cpu().state_dict(), calibration)

@@ -21,7 +21,7 @@ from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import progress
 from quorum.training.batches import BatchKey, Draw, Stream
 from quorum.training.checkpoints import list_checkpoints, save_checkpoint
-from quorum.training.monitoring import EnergyMeter, TensorBoardWriter
+from quorum.training.monitoring import TensorBoardWriter
 from quorum.training.optimizers import learning_rate
 from quorum.training.precision import Speed, choose_speed
 from quorum.training.processes import ProcessGroup
@@ -105,7 +105,6 @@ class Trainer:
         self.earlier_sessions_s = self.state.spent_s
         self._started_s = time.monotonic()
         self._saved_s = self._started_s
-        self._energy = EnergyMeter(self.device.type)
         self._current_step = Step(0, [])
 
     @property
@@ -253,9 +252,6 @@ class Trainer:
         self._saved_s = time.monotonic()
         if self.checkpoint_folder is None or not self.group.is_main:
             return
-        spent_j = self._energy.spent_j()
-        if spent_j is not None:
-            self.state.energy_j = (self.state.energy_j or 0.0) + spent_j
         self.state.spent_s = self.earlier_sessions_s + time.monotonic() - self._started_s
         save_checkpoint(self.checkpoint_folder, self.state.step, self.state_dict())
 

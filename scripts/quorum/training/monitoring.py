@@ -1,6 +1,5 @@
 """Measure what a run uses, and show its curves in TensorBoard."""
 
-import ctypes
 import platform
 import re
 import subprocess
@@ -8,7 +7,6 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
-from typing import NamedTuple
 
 import torch
 
@@ -16,12 +14,9 @@ from quorum.training.records import GitState, HardwareUsage, HistoryRow
 
 # ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
 _GIT_TIMEOUT_S = 60.0
-_POWERCAP = Path("/sys/class/powercap")
 # See getrusage(2).
 _MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
 _MEGABYTE = 10**6
-_MICROJOULE = 1e-6
-_MILLIJOULE = 1e-3
 _NOT_CURVES = ("step", "epoch", "duration_s")
 
 
@@ -100,81 +95,9 @@ class TensorBoardWriter:
             path.rename(path.with_name(f"events.out.tfevents.{number}"))
 
 
-class _Counter(NamedTuple):
-    energy_j: float
-    wraps_at_j: float
-
-
-class EnergyMeter:
-    """Reads the energy counters of processors (RAPL) and GPUs (NVML), if the hardware has any."""
-
-    def __init__(self, device: str, powercap: Path = _POWERCAP) -> None:
-        self._device = device
-        self._powercap = powercap
-        self._last = self._read_counters()
-
-    def spent_j(self) -> float | None:
-        """Return the energy since the last call or the start [J]; None without a counter."""
-        before = self._last
-        self._last = self._read_counters()
-        # A counter that is lower than before has wrapped around once.
-        increases_j = [
-            (counter.energy_j - before[name].energy_j) % counter.wraps_at_j
-            for name, counter in self._last.items()
-            if name in before
-        ]
-        return sum(increases_j) if increases_j else None
-
-    def _read_counters(self) -> dict[str, _Counter]:
-        counters = _processor_counters(self._powercap)
-        if self._device == "cuda":
-            counters |= _gpu_counters()
-        return counters
-
-
 def _processor_name() -> str:
     if sys.platform == "linux":
         cpu_info = Path("/proc/cpuinfo").read_text(encoding="utf-8")
         if match := re.search(r"^model name\s*: *(.*\S)", cpu_info, re.MULTILINE):
             return match[1]
     return platform.processor() or platform.machine()
-
-
-def _processor_counters(powercap: Path) -> dict[str, _Counter]:
-    """Return Linux's energy counter of each processor that this user may read, by its name."""
-    counters = {}
-    for domain in sorted(powercap.glob("intel-rapl:*")):
-        # intel-rapl:0 is a whole processor. Its parts, such as intel-rapl:0:0, would count twice.
-        if domain.name.count(":") != 1:
-            continue
-        try:
-            energy_uj = int((domain / "energy_uj").read_bytes())
-            range_uj = int((domain / "max_energy_range_uj").read_bytes())
-        except (OSError, ValueError):
-            continue
-        counters[domain.name] = _Counter(energy_uj * _MICROJOULE, range_uj * _MICROJOULE)
-    return counters
-
-
-def _gpu_counters() -> dict[str, _Counter]:
-    """Return the energy counter of each GPU, by its name; none without NVIDIA's library."""
-    try:
-        nvml = ctypes.CDLL("libnvidia-ml.so.1")
-    except OSError:
-        return {}
-    # NVML's functions return 0 on success.
-    num_gpus = ctypes.c_uint()
-    if nvml.nvmlInit_v2() or nvml.nvmlDeviceGetCount_v2(ctypes.byref(num_gpus)):
-        return {}
-    counters = {}
-    wraps_at_j = _MILLIJOULE * 2**64
-    for index in range(num_gpus.value):
-        handle = ctypes.c_void_p()
-        if nvml.nvmlDeviceGetHandleByIndex_v2(index, ctypes.byref(handle)):
-            continue
-        energy_mj = ctypes.c_ulonglong()
-        if nvml.nvmlDeviceGetTotalEnergyConsumption(handle, ctypes.byref(energy_mj)):
-            continue
-        counters[f"gpu{index}"] = _Counter(energy_mj.value * _MILLIJOULE, wraps_at_j)
-    nvml.nvmlShutdown()
-    return counters

@@ -82,8 +82,6 @@ class TrainingStatistics(Settings):
     """Time in the steps themselves [s]."""
     earlier_sessions_s: float = 0.0
     """Time of the interrupted jobs before the last one, up to their last checkpoints [s]."""
-    energy_j: float | None = None
-    """Energy used [J]; empty if the hardware has no counter."""
     data_sha256: str | None = None
     """Digest of the training and validation samples."""
     strategy: dict[str, JsonValue] = Field(default_factory=dict)
@@ -135,8 +133,6 @@ class RunRecord(Settings):
     """The machine of the last job."""
     git: GitState | None = None
     """The state of the code; empty outside a clone."""
-    not_deterministic: str
-    """What may differ between two machines or two runs."""
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
 

@@ -9,7 +9,6 @@ import pandas as pd
 from pydantic import JsonValue
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.core.provenance import current_provenance
@@ -117,7 +116,6 @@ def write_run(
         duration_s=round(duration_s, 1),
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PACKAGE),
-        not_deterministic=_not_deterministic(run.settings),
         made_by=cast(dict[str, JsonValue], current_provenance()),
     )
     record.save(out_record)
@@ -138,11 +136,3 @@ def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
     return history.assign(
         experiment=run.experiment.name, fold=run.fold, seed=run.seed, data_kind=run.data_kind
     )
-
-
-def _not_deterministic(settings: TrainingConfig) -> str:
-    """Return, in words for the record, what may differ if the run is repeated."""
-    if settings.method != "network":
-        return "nothing"
-    always = "the weights' last digits between machines, thread counts and releases of torch"
-    return always if settings.is_deterministic else f"{always}, and on a GPU between two runs"

@@ -50,8 +50,6 @@ class TrainerState:
     """Number of validations since the best."""
     spent_s: float = 0.0
     """Time up to the last checkpoint [s]."""
-    energy_j: float | None = None
-    """Energy up to the last checkpoint [J]; None without a counter."""
 
     def is_validation_due(self, settings: TrainingConfig) -> bool:
         """Return whether the step that was just completed still has to be validated.

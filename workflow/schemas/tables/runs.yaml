@@ -22,7 +22,6 @@ columns:
   - {name: duration_s, dtype: number, unit: s, nullable: false, meaning: time of the last attempt}
   - {name: total_duration_s, dtype: number, unit: s, nullable: true, meaning: "time of all attempts: the last one, and earlier ones up to their last checkpoint"}
   - {name: cpu_s, dtype: number, unit: s, nullable: true, meaning: "processor time of the last attempt, of all its processes and threads"}
-  - {name: energy_j, dtype: number, unit: J, nullable: true, meaning: "energy from the devices' counters, including other processes; empty if there are none"}
   - {name: peak_memory_mb, dtype: integer, unit: MB, nullable: false, meaning: peak resident memory of the process}
   - {name: peak_memory_children_mb, dtype: integer, unit: MB, nullable: true, meaning: "peak resident memory of the largest child process (data loading, other GPUs)"}
   - {name: precision, dtype: string, unit: null, nullable: true, meaning: fp32 or bf16}

@@ -96,5 +96,4 @@ def _describe_ratings(groups: DataFrameGroupBy) -> pd.DataFrame:
         values = by_nodule.obj.to_numpy(dtype=float, na_value=np.nan)
         columns[f"{rating}_values"] = [values[rows].tolist() for rows in groups.indices.values()]
         columns[f"{rating}_median"] = by_nodule.median()
-        columns[f"{rating}_spread"] = by_nodule.max() - by_nodule.min()
     return pd.DataFrame(columns)

@@ -31,14 +31,10 @@ _SHRINK_FACTOR = 0.9
 _MIN_TOLERANCE = 0.1
 
 
-def group_like_pylidc(tables: AnnotationTables, *, is_in_mm: bool = False) -> Grouping:
+def group_like_pylidc(tables: AnnotationTables) -> Grouping:
     """Group the annotations of all series.
 
     If a series keeps a group of more than four, all of its annotations are unresolved.
-
-    Args:
-        tables: The annotations and their geometry.
-        is_in_mm: Measure distances in mm, as if pylidc didn't mix the units.
     """
     thickness_mm = tables.series.set_index("series_uid")["slice_thickness_mm"].to_dict()
     slice_z_mm = z_by_series(tables.slices)
@@ -46,10 +42,7 @@ def group_like_pylidc(tables: AnnotationTables, *, is_in_mm: bool = False) -> Gr
     is_unresolved = np.zeros(len(tables.annotations), bool)
     for series in marks_by_series(tables):
         uid = series.series_uid
-        if is_in_mm:
-            points = [mark.points_mm for mark in series.marks]
-        else:
-            points = [voxel_points(mark.contours, slice_z_mm[uid]) for mark in series.marks]
+        points = [voxel_points(mark.contours, slice_z_mm[uid]) for mark in series.marks]
         series_labels, is_resolved = group_series(points, thickness_mm[uid])
         labels[series.table_rows] = series_labels
         is_unresolved[series.table_rows] = not is_resolved

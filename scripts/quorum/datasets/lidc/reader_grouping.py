@@ -89,8 +89,6 @@ def group_readers(
     marks: Iterable[Mark],
     slice_z_mm: FloatArray,
     overrides: Sequence[Override] = (),
-    *,
-    join_pieces: bool = True,
 ) -> SeriesGroups:
     """Group the marks of one series into nodules. Their order doesn't matter.
 
@@ -98,8 +96,6 @@ def group_readers(
         marks: The marks.
         slice_z_mm: The ascending z of the series' slices.
         overrides: Reviewed decisions, about this series or any other.
-        join_pieces: Whether to merge a reader's pieces and drop duplicates (the module's step 3).
-            It is only turned off to measure its effect.
 
     Raises:
         InputError: If an override can't be followed.
@@ -119,7 +115,7 @@ def group_readers(
         has_reader_twice = len({mark.session for mark in members}) < len(members)
         if has_reader_twice or relevant:
             cluster = _Cluster(members, _links_within(links, indices), slice_z_mm, relevant)
-            groups.extend(cluster.resolve(join_pieces=join_pieces))
+            groups.extend(cluster.resolve())
         else:
             members.sort(key=lambda mark: mark.session)
             groups.nodules.append([mark.annotation_id for mark in members])
@@ -191,17 +187,13 @@ class _Cluster:
         self._overrides = overrides
         self._decisions: list[Decision] = []
 
-    def resolve(self, *, join_pieces: bool) -> SeriesGroups:
+    def resolve(self) -> SeriesGroups:
         """Separate the cluster into nodules.
 
-        With `join_pieces`, a reader's duplicates are dropped and their pieces joined first.
-        Without, each mark stands alone.
+        A reader's duplicates are dropped and their pieces joined first.
         """
         indices = list(range(len(self._ids)))
-        if join_pieces:
-            units = self._join_pieces(self._drop_duplicates(indices))
-        else:
-            units = [(k,) for k in indices]
+        units = self._join_pieces(self._drop_duplicates(indices))
         groups, doubtful_units = self._join_readers(units)
         return SeriesGroups(
             nodules=[self._annotation_ids(group) for group in groups],

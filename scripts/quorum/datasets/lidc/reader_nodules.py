@@ -73,7 +73,7 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
 
 
 def group_by_reader(
-    tables: AnnotationTables, overrides: Sequence[Override] = (), *, join_pieces: bool = True
+    tables: AnnotationTables, overrides: Sequence[Override] = ()
 ) -> tuple[Grouping, pd.DataFrame]:
     """Group the annotations of all series with `group_readers`.
 
@@ -97,7 +97,7 @@ def group_by_reader(
     decisions = []
     for series in marks_by_series(tables):
         uid = series.series_uid
-        groups = group_readers(series.marks, slice_z_mm[uid], overrides, join_pieces=join_pieces)
+        groups = group_readers(series.marks, slice_z_mm[uid], overrides)
         decisions += [(uid, series.patient_id, *decision) for decision in groups.decisions]
         for label, nodule in enumerate(groups.nodules):
             for annotation_id in nodule:

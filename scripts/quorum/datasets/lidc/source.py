@@ -48,10 +48,8 @@ class LidcNodulesConfig(SourceConfig):
         "agreement": "compare_readers/agreement.csv",
         "scanners": "summarize_series/series.csv",
         "decisions": "group_annotations/decisions.csv",
-        "funnel": "count_nodules/funnel.csv",
         "readers": "summarize_agreement/summary.csv",
         "extremes": "summarize_agreement/extremes.csv",
-        "scales": "compare_ratings/summary.csv",
         "labels": "label_malignancy/label_counts.csv",
         "diagnoses": "label_malignancy/diagnoses.csv",
     }

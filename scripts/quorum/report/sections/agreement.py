@@ -1,4 +1,4 @@
-"""Nodule counts by every published definition, and the readers' agreement beyond overlap."""
+"""The readers' agreement beyond overlap."""
 
 import math
 
@@ -7,9 +7,7 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.patches import Polygon, Rectangle
 
-from quorum.pages import charts
 from quorum.pages.figures import SOFT_INK, Figure, open_canvas, series_color
-from quorum.pages.formatting import Record, format_number, python_rows
 from quorum.report import SECTIONS
 from quorum.report.section import Content, Section
 
@@ -19,36 +17,34 @@ _CAPTION_PX = 36.0
 _NUM_TILE_COLUMNS = 3
 _RIM_VOX = 4.0
 _SCALE_BAR_MM = 5
-_EXTRA_TABLES = ("four_readers", "grouping_decisions", "label_counts", "inverted_summary")
+_EXTRA_TABLES = ("grouping_decisions", "label_counts")
 
 
 @SECTIONS.register
 class AgreementInDepth(Section):
-    """Our counts and the published ones, agreement on ratings and sizes, and extreme nodules."""
+    """Agreement on ratings and sizes, and extreme nodules."""
 
-    title = "Counts, ratings and agreement in depth"
+    title = "Ratings and agreement in depth"
     pages = {"readers": 20}
-    required_tables = ("reader_agreement", "funnel", "extremes")
+    required_tables = ("reader_agreement", "extremes")
     depends_on_images = False
 
     def build(self) -> Content:
-        """Return the tables, the counts as bars, and the contours of the extreme nodules."""
+        """Return the tables, and the contours of the extreme nodules."""
         agreement = self.tables["reader_agreement"]
         tables = [
             self.table("reader-agreement", agreement[agreement["stratum"] == "all"]),
             self.table("reader-agreement-strata", _by_stratum(agreement)),
-            self.table("reader-funnel", self.tables["funnel"]),
         ]
         for name in _EXTRA_TABLES:
             if name in self.tables:
                 tables.append(self.table(name.replace("_", "-"), self.tables[name]))
 
-        counts = [_count_bar(row) for row in python_rows(self.tables["funnel"])]
-        figures = [charts.bars("reader-funnel", "Nodules by every published definition", counts)]
+        figures = []
         for kind, contours in self.tables["extremes"].groupby("kind", sort=False):
             figures.append(_draw_nodules(contours, kind))
         values = {"diagnoses": self._diagnoses(), "has_xml": "xml_sessions" in self.tables}
-        return Content("ratings, sizes, published counts", tables, figures, values)
+        return Content("ratings, sizes, extreme cases", tables, figures, values)
 
     def _diagnoses(self) -> str:
         if "diagnoses" not in self.tables:
@@ -65,17 +61,6 @@ def _by_stratum(agreement: pd.DataFrame) -> pd.DataFrame:
         row = {"stratum": stratum, "level": level, "num_nodules": int(group["num_nodules"].max())}
         rows.append(row | dict(zip(group["measure"], group["value"], strict=True)))
     return pd.DataFrame(rows)
-
-
-def _count_bar(row: Record) -> charts.Bar:
-    """Return the bar for one count of nodules, a row of the table `funnel`.
-
-    If a count was published, the bar's text also gives our difference from it.
-    """
-    text = format_number(row["num"])
-    if row["difference"] is not None:
-        text += f" ({row['difference']:+d})".replace("-", "−")
-    return charts.Bar(f"{row['branch']}: {row['definition']}", row["num"], text)
 
 
 def _draw_nodules(contours: pd.DataFrame, kind: str) -> Figure:

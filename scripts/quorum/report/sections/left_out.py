@@ -12,8 +12,10 @@ class InputAblation(Section):
     pages = {"models": 27}
     required_tables = ("left_out",)
 
-    def build(self) -> Content:
+    def build(self) -> Content | None:
         """Return each measure, averaged over the runs, with each input left out in turn."""
+        if self.tables["left_out"].empty:
+            return None
         groups = self.tables["left_out"].groupby(["experiment", "measure", "left_out"], sort=False)
         rows = groups["value"].agg(["mean", "min", "max", "size"]).reset_index()
         return Content(tables=[self.table("left-out", rows)])
