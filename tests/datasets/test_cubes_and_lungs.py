@@ -7,7 +7,7 @@ import SimpleITK as sitk
 from chest_factory import NODULE_LPS_MM, write_chest
 
 from quorum.datasets.cubes_and_lungs import images
-from quorum.datasets.lidc_scans import ScanRecipe
+from quorum.datasets.lidc_scans.recipe import ScanRecipe
 from quorum.datasets.luna16.tables import COORDINATES, Luna16Reference
 from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ListedSample

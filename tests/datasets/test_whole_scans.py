@@ -11,8 +11,8 @@ from dicom_factory import write_series
 
 from quorum.core.errors import Dropped, InputError
 from quorum.core.paths import CONFIG
-from quorum.datasets.lidc_scans import ScanRecipe
 from quorum.datasets.lidc_scans.labels import listed_nodules
+from quorum.datasets.lidc_scans.recipe import ScanRecipe
 from quorum.datasets.lidc_scans.scans import read_lung_scan
 from quorum.datasets.pasted_nodules.donors import choose_donors
 from quorum.download.catalog import read_series_list

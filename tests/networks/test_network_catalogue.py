@@ -14,7 +14,7 @@ from quorum.config.experiment import experiment_paths
 from quorum.config.network import NETWORKS
 from quorum.networks import HasClassMap, HasSegmentationLoss
 from quorum.networks.blocks.settings import Activation
-from quorum.networks.blocks.stack_settings import BlockKind
+from quorum.networks.blocks.stack_layout import BlockKind
 from quorum.tasks.segmentation.loss import total_loss
 
 VOLUME = (32, 64, 64)

@@ -12,6 +12,8 @@ from network_factory import build
 
 import quorum.networks
 from quorum.config.network import NETWORKS
+from quorum.config.training import TrainingConfig
+from quorum.core.code_digest import import_closure
 from quorum.core.errors import InputError
 from quorum.networks.compact_unet.model import channels_to_space, space_to_channels
 from quorum.networks.segnet.model import unpool
@@ -152,3 +154,8 @@ def test_the_compact_unets_blocks_are_a_pixel_unshuffle():
     blocks = space_to_channels(image, (2, 2))
     assert torch.equal(blocks, torch.pixel_unshuffle(image, 2))
     assert torch.equal(channels_to_space(blocks, (2, 2)), image)
+
+
+def test_a_networks_layers_are_among_the_code_that_reruns_its_training():
+    settings = TrainingConfig.parse({"network": {"name": "fcn"}}, "test")
+    assert "quorum.networks.fcn.model" in import_closure(*settings.plugin_modules())

@@ -11,13 +11,13 @@ from quorum.core.errors import InputError
 from quorum.datasets.medmnist.files import LabelledImages, read_part
 from quorum.datasets.medmnist.sets import SETS
 from quorum.papers.paper import find_paper
-from quorum.papers.protocols.medmnist_resnet import ResNetVariant
 from quorum.papers.protocols.medmnist_resnet.experiment import (
     RunPredictions,
     score_baselines,
     summarize_runs,
 )
 from quorum.papers.protocols.medmnist_resnet.network import make_resnet
+from quorum.papers.protocols.medmnist_resnet.settings import ResNetVariant
 from quorum.papers.protocols.medmnist_resnet.training import ResNetTraining, learning_rate
 
 BREAST = find_paper("yang2023_breast").protocol

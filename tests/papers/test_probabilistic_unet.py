@@ -11,7 +11,6 @@ from simulated_gpu import simulated_gpu
 from quorum.core.errors import InputError
 from quorum.papers import resuming
 from quorum.papers.paper import find_paper
-from quorum.papers.protocols.probabilistic_unet import Augmentation
 from quorum.papers.protocols.probabilistic_unet import training as unet_training
 from quorum.papers.protocols.probabilistic_unet.augmentation import random_crops
 from quorum.papers.protocols.probabilistic_unet.crops import read_crops
@@ -21,6 +20,7 @@ from quorum.papers.protocols.probabilistic_unet.experiment import (
     train_and_score,
 )
 from quorum.papers.protocols.probabilistic_unet.network import KohlUNet
+from quorum.papers.protocols.probabilistic_unet.settings import Augmentation
 from quorum.papers.protocols.probabilistic_unet.training import UNetTraining, learning_rate
 
 PAPER = find_paper("kohl2019").protocol

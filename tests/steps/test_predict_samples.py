@@ -8,6 +8,7 @@ from model_factory import SHAPE, TINY, make_cohort
 from needs import ROOT
 
 from quorum.core.errors import InputError
+from quorum.core.tables import read_table
 from quorum.evaluation.analysis_plan import read_frozen_plan
 from quorum.prediction.prediction_files import Predictions, open_predictions
 from quorum.samples.shards import open_shards
@@ -209,3 +210,11 @@ def test_a_second_click_does_not_change_the_sampled_masks(sampled):
         assert np.array_equal(
             one_click.read("samples", sample_id), two_clicks.read("samples", sample_id)
         )
+
+
+def test_each_clinical_input_is_omitted_in_turn(cohort, tmp_path):
+    experiment = cohort.write_experiment("clinical", clinical=["diameter_mm"], max_steps=2)
+    cohort.train(experiment, cohort.folder / "clinical0")
+    predict(cohort, "clinical", tmp_path, out_left_out=tmp_path / "left_out.csv")
+    rows = read_table(tmp_path / "left_out.csv", "left_out")
+    assert rows["left_out"].tolist() == ["nothing", "image", "diameter_mm"]

@@ -34,11 +34,10 @@ from quorum.report import (
     CARD_FILES,
     CARD_TEMPLATES,
     NIIVUE,
-    REPORT_TEMPLATES,
     SECTIONS,
     SUMMARIES,
-    report_template_folders,
 )
+from quorum.report.folders import REPORT_TEMPLATES, report_template_folders
 
 CONFIG = STUDY.config
 DATA = DataInputs(STUDY, checkpoints)

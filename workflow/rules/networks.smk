@@ -20,6 +20,7 @@ rule compare_networks:
     params:
         script=script("compare_networks"),
         code=step_code("compare_networks", *plugin_modules(NETWORKS)),
+        layers=module_code(*expand("{package}.model", package=plugin_modules(NETWORKS))),
         flags=as_flags(settings=CONFIG.train_model.as_written()),
     shell:
         "python {params.script:q}"

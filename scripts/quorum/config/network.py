@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from abc import abstractmethod
+import importlib
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Literal, Self, TypeAlias
 
@@ -35,7 +35,7 @@ NetworkKind: TypeAlias = Literal["segmenter", "classifier", "encoder", "detector
 class NetworkConfig(Settings):
     """An architecture. Each network subclasses this, with settings of its own.
 
-    A subclass sets `source` and implements `make_module`. If it halves the image, it also
+    A subclass sets `source` and supplies `make_module`. If it halves the image, it also
     implements `total_stride`.
 
     Attributes:
@@ -70,12 +70,21 @@ class NetworkConfig(Settings):
     dimensions: Dimensions = 3
     """Number of spatial dimensions. Unless it is given, a crop of one slice makes it 2."""
 
-    @abstractmethod
+    @classmethod
+    def code_modules(cls) -> list[str]:
+        """Return the dotted names of its module, and of its package's `model`, if it has one."""
+        return [cls.__module__, f"{cls.__module__}.model"]
+
     def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         """Return the network's layers, in 2D or 3D as `dimensions` says.
 
-        An implementation imports torch inside this method. Callers use `build` instead.
+        By default, they come from `create(config, num_inputs, num_outputs)` in the module `model`
+        of the network's package. A network in a single file overrides this method, and imports
+        torch inside it. Callers use `build` instead.
         """
+        model = importlib.import_module(f"{type(self).__module__}.model")
+        network: nn.Module = model.create(self, num_inputs, num_outputs)
+        return network
 
     def total_stride(self) -> int | Shape:
         """Return the factor by which the deepest level is coarser than the input.

@@ -322,10 +322,14 @@ class TrainingConfig(Settings):
 
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""
-        plugins = [type(self.network), *map(LOSSES.get, self.losses)]
+        plugins: list[type] = [LOSSES.get(name) for name in self.losses]
         if self.strategy is not None:
             plugins.append(type(self.strategy))
-        return [self.task.code_module(), *(plugin.__module__ for plugin in plugins)]
+        return [
+            self.task.code_module(),
+            *self.network.code_modules(),
+            *(plugin.__module__ for plugin in plugins),
+        ]
 
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
         """Return these settings with some of them changed, as by an experiment's file.

@@ -85,8 +85,8 @@ def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Pa
 
 def _copy_code(model: TrainedModel, folder: Path) -> None:
     """Copy the network's modules, `bundle_parts`, and all that they import from Quorum."""
-    network_module = type(model.settings.network).__module__
-    for module, source in import_closure(_PARTS_MODULE, network_module).items():
+    files = import_closure(_PARTS_MODULE, *model.settings.network.code_modules())
+    for module, source in files.items():
         stem = folder.joinpath(*module.split("."))
         target = stem / source.name if source.name == "__init__.py" else stem.with_suffix(".py")
         target.parent.mkdir(parents=True, exist_ok=True)

@@ -129,7 +129,7 @@ class Axis:
         )
 
     def index_range(self, low_mm: float, high_mm: float) -> Range:
-        """Return the range of the voxels whose centre is in [low_mm, high_mm]."""
+        """Return the range of the voxels whose centre is within [low_mm, high_mm]."""
         start = int(np.searchsorted(self.centers_mm, low_mm - _TOLERANCE_MM, side="left"))
         stop = int(np.searchsorted(self.centers_mm, high_mm + _TOLERANCE_MM, side="right"))
         return start, max(start, stop)

@@ -18,7 +18,8 @@ To add a network, add a file such as `shallow.py`, here or in an extension's `ne
             return Layers(self.dimensions).Conv(num_inputs, num_outputs, size, padding="same")
 
 Dry runs import that file, so it imports torch only in `make_module`. A network with layers of its
-own is a package, with the settings in `__init__.py` and the layers in `model.py`.
+own is a package, with the settings in `__init__.py` and the layers in `model.py`, whose function
+`create(config, num_inputs, num_outputs)` replaces `make_module`.
 
 The protocols below are what some networks can do besides `forward`; ask with `isinstance`. Their
 inputs are those of `forward`: (batch, channel, z, y, x), with z = 1 in 2D. An implementation starts

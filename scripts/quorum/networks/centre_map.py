@@ -5,9 +5,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
+from quorum.networks.blocks.settings import Channels
 
 if TYPE_CHECKING:
     from torch import nn

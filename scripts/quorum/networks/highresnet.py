@@ -5,9 +5,7 @@ from typing import TYPE_CHECKING
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
+from quorum.networks.blocks.settings import Dropout
 
 if TYPE_CHECKING:
     from torch import nn

@@ -6,10 +6,7 @@ from pydantic import Field
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-    Dropout,
-)
+from quorum.networks.blocks.settings import Channels, Dropout
 
 if TYPE_CHECKING:
     from torch import nn

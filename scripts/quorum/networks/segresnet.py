@@ -6,9 +6,7 @@ from pydantic import Field, PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
+from quorum.networks.blocks.settings import Dropout
 
 if TYPE_CHECKING:
     from torch import nn

@@ -9,9 +9,7 @@ from typing_extensions import override
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape
 from quorum.core.errors import InputError
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
+from quorum.networks.blocks.settings import Dropout
 
 if TYPE_CHECKING:
     from torch import nn

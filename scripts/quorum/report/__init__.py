@@ -10,7 +10,6 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.core.extensions import find_extensions
 from quorum.core.paths import WORKFLOW
 from quorum.core.registry import Registry
 
@@ -18,7 +17,6 @@ if TYPE_CHECKING:
     from quorum.report.section import Section
     from quorum.report.summary import Summary
 
-REPORT_TEMPLATES = WORKFLOW / "report"
 CARD_TEMPLATES = WORKFLOW / "cards"
 
 SECTIONS: "Registry[Section]" = Registry("section", "report.sections")
@@ -37,12 +35,3 @@ NIIVUE_VERSION = "0.69.0"
 NIIVUE_SHA256 = "47b896b77ec4a5be3ef1949c33ad393b6f45629921f326c279000bcf51bdb4af"
 NIIVUE = Path(sys.prefix, "share", "niivue", NIIVUE_VERSION, "niivue.umd.js")
 """Where an environment stores NiiVue, the 3D viewer."""
-
-
-def report_template_folders() -> list[Path]:
-    """Return `workflow/report`, then each extension's `report/templates`, which is laid out alike.
-
-    An extension's folder can hold `sections/<name>.html.j2` and `tables.yaml`.
-    """
-    folders = [extension.package_folder / "report" / "templates" for extension in find_extensions()]
-    return [REPORT_TEMPLATES, *(folder for folder in folders if folder.is_dir())]

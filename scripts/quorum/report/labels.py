@@ -6,7 +6,7 @@ from quorum.agreement.measures import MEASURES
 from quorum.core.settings import Settings
 from quorum.evaluation.comparison import split_measure
 from quorum.pages.formatting import format_count, plural
-from quorum.report import REPORT_TEMPLATES
+from quorum.report.folders import REPORT_TEMPLATES
 from quorum.samples.shards import MM, PIXEL, LengthUnit
 
 

@@ -15,8 +15,8 @@ from quorum.pages.templating import open_templates, read_style
 from quorum.papers.measuring import Measurement
 from quorum.papers.paper import Figure, FigureKind, Unit
 from quorum.papers.verdicts import Reproduction, Status
-from quorum.report import REPORT_TEMPLATES
 from quorum.report.environment import read_asset
+from quorum.report.folders import REPORT_TEMPLATES
 
 # A figure's axis reaches this many tolerances to each side of the published number.
 _TOLERANCES_PER_SIDE = 4

@@ -18,7 +18,7 @@ from quorum.pages.formatting import (
     format_interval,
     python_rows,
 )
-from quorum.report import report_template_folders
+from quorum.report.folders import report_template_folders
 from quorum.report.labels import LABELS, LIDC_TERMS, Terms
 
 _MIN_ROWS_TO_SORT = 5

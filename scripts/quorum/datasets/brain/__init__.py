@@ -2,33 +2,11 @@
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import NamedTuple
 
+from quorum.datasets.brain.regions import REGIONS
 from quorum.datasets.folder import CaseSource
 from quorum.samples.sample import ListedSample
 from quorum.samples.source import DATASETS, INDEX_TABLE
-
-
-class Region(NamedTuple):
-    """A region of a tumour.
-
-    Attributes:
-        name: What BraTS calls it.
-        labels: Its values in NIfTI masks. Necrosis is 1, oedema 2, and enhancing tumour 4 or,
-            since BraTS 2023, 3.
-        segment_pattern: A regular expression for its segments' names in DICOM SEG.
-    """
-
-    name: str
-    labels: tuple[int, ...]
-    segment_pattern: str
-
-
-REGIONS = (
-    Region("whole tumour", (1, 2, 3, 4), "necro|edema|enhanc"),
-    Region("tumour core", (1, 3, 4), "necro|enhanc"),
-    Region("enhancing tumour", (3, 4), "(?<!non.)enhanc"),
-)
 
 
 @DATASETS.register

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from quorum.core.errors import DropReason, InputError
-from quorum.datasets.brain import REGIONS
+from quorum.datasets.brain.regions import REGIONS
 from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
 from quorum.images.folder.layouts.dicom import DicomIndex, index_folder, segments_by_series
 from quorum.images.folder.names import plain_name

@@ -12,8 +12,8 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.tables import read_table
 from quorum.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.datasets._nodule_boxes import NoduleBoxes
-from quorum.datasets.lidc_scans import Ball, ScanRecipe
 from quorum.datasets.lidc_scans.labels import balls_on_grid
+from quorum.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.datasets.lidc_scans.scans import LungScan, read_lung_scan
 from quorum.datasets.luna16.tables import UNKNOWN_DIAMETER_MM, Luna16Reference, balls_of
 from quorum.datasets.node21.cubes import open_cube

@@ -8,15 +8,16 @@ database: a detector that finds these has false positives.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, ClassVar
 
 from pydantic import Field, PositiveFloat
 
 from quorum.core.errors import DropReason, check_name
 from quorum.core.paths import CONFIG
 from quorum.datasets import DETECTION_FIELDS
+from quorum.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.samples.fields import SampleField
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 from quorum.samples.source import DATASETS, INDEX_TABLE, SourceConfig
@@ -24,20 +25,11 @@ from quorum.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
 
-Ball: TypeAlias = tuple[float, float, float, PositiveFloat]
-"""x, y, z (LPS) and diameter [mm]."""
 
 _NOT_IN_ROOT = DropReason(
     "not in source.root",
     "it is in source.series_list; add its scan to the root, or correct source.lungs",
 )
-
-
-@dataclass(frozen=True)
-class ScanRecipe:
-    """Where a scan is: a folder of DICOM files, an archive of one, or a volume."""
-
-    path: Path
 
 
 @DATASETS.register

@@ -12,13 +12,13 @@ from quorum.core import archives
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import Dropped, InputError
 from quorum.datasets._nodule_boxes import SPACING_MM, NoduleBoxes
-from quorum.datasets.lidc_scans import Ball, ScanRecipe
 from quorum.datasets.lidc_scans.labels import (
     balls_on_grid,
     lidc_nodules,
     listed_nodules,
     read_pylidc,
 )
+from quorum.datasets.lidc_scans.recipe import Ball, ScanRecipe
 from quorum.images import volume_files
 from quorum.images.geometry import Geometry
 from quorum.images.scans import ScanIndex

@@ -4,32 +4,17 @@ The subsets are the folds. They divide scans, not patients, so here each scan st
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
 from quorum.datasets import DETECTION_FIELDS
+from quorum.datasets.luna16.recipe import Luna16Recipe
 from quorum.samples.fields import SampleField
 from quorum.samples.sample import ListedSample, Sample
 from quorum.samples.source import DATASETS, SourceConfig
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
-
-
-@dataclass(frozen=True)
-class Luna16Recipe:
-    """A scan's .mhd file, and its findings, each as x, y, z (LPS) and diameter [mm].
-
-    Attributes:
-        path: The file.
-        nodules: Those of the reference.
-        doubtful: The nodules of 3 mm or more that fewer than three readers marked.
-    """
-
-    path: Path
-    nodules: list[list[float]]
-    doubtful: list[list[float]]
 
 
 @DATASETS.register

@@ -9,7 +9,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.datasets._nodule_boxes import SPACING_MM
 from quorum.datasets.lidc_scans.labels import balls_on_grid
 from quorum.datasets.lidc_scans.scans import LungScan
-from quorum.datasets.luna16 import Luna16Recipe
+from quorum.datasets.luna16.recipe import Luna16Recipe
 from quorum.datasets.luna16.tables import balls_of, read_reference
 from quorum.samples.sample import ListedSample
 from quorum.screening.lungs.segmentation import read_lungs

@@ -7,7 +7,6 @@ This module follows the published description, and has never met the real files.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
@@ -17,23 +16,6 @@ from quorum.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
-
-NUM_READS = 4
-
-
-@dataclass(frozen=True)
-class NoduleRecipe:
-    """Where a nodule's masks are.
-
-    Attributes:
-        series_uid: The CT series.
-        seg_paths: Each read's SEG file, relative to the root.
-        segment_numbers: The nodule's segment in each of these files.
-    """
-
-    series_uid: str
-    seg_paths: tuple[str, ...]
-    segment_numbers: tuple[int, ...]
 
 
 @DATASETS.register

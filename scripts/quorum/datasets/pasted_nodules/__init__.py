@@ -7,16 +7,13 @@ lungs nor nodules.
 
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
+from typing import TYPE_CHECKING, ClassVar
 
-from pydantic import Field, NonNegativeInt
-
-from quorum.config.types import expand_path
-from quorum.core.errors import InputError
 from quorum.datasets import DETECTION_FIELDS, ONLY_TRAINED
-from quorum.datasets.lidc_scans import LidcScansConfig, ScanRecipe
+from quorum.datasets.lidc_scans.recipe import ScanRecipe
+from quorum.datasets.pasted_nodules.settings import CopyRecipe, NodulePool, PastingSettings
 from quorum.samples.fields import TEXT, SampleField
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 from quorum.samples.source import DATASETS
@@ -24,30 +21,13 @@ from quorum.samples.source import DATASETS
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
 
-NodulePool: TypeAlias = Literal["all", "few", "generated"]
-"""Which nodules a copy gets; see `PastedNodulesConfig.generated`."""
 
 # What is read of a folder of nodules.
 _NODULE_FILES = ("volumes.csv", "images/*", "masks/*")
 
 
-@dataclass(frozen=True)
-class CopyRecipe(ScanRecipe):
-    """A scan as it is, or one of its copies.
-
-    Attributes:
-        scan_index: The scan's position among all scans. It decides whose nodules it gets.
-        is_copy: Whether nodules are pasted into it.
-        nodules_from: Which nodules.
-    """
-
-    scan_index: int
-    is_copy: bool = True
-    nodules_from: NodulePool = "all"
-
-
 @DATASETS.register
-class PastedNodulesConfig(LidcScansConfig):
+class PastedNodulesConfig(PastingSettings):
     """Copies of whole scans, with the nodules of `cut_outs` pasted into them.
 
     The scans are those of `lungs`. Without a `root`, those of `series_list` are downloaded.
@@ -57,28 +37,6 @@ class PastedNodulesConfig(LidcScansConfig):
     citation: ClassVar[str] = (
         "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; pasting: Dwibedi 2017 (1708.01642)"
     )
-
-    cut_outs: str | None = None
-    """Folder of the nodules to paste, as the rule cut_out_nodules writes it.
-
-    It has `images`, `masks`, and volumes.csv with the columns file, patient_id and annotation_ids.
-    """
-    spacing_mm: float = Field(default=2.0, ge=2.0, le=2.0)
-    """Edge length of the voxels [mm]. Nodules are only pasted on this grid."""
-    copies: NonNegativeInt = 20
-    """Number of copies of each scan."""
-    num_nodules: NonNegativeInt = 20
-    """Number of nodules to paste into a copy."""
-    generated: str | None = None
-    """Folder of generated nodules, to see what they are worth; empty for none.
-
-    It has `images`, `masks`, and volumes.csv with the columns file, texture, and patient_id, which
-    names every patient that the generator learned from. There are then copies of three kinds: with
-    `all` nodules except those patients'; with these `few` only; and with the few and `generated`
-    ones, in equal numbers. Only the first kind is scored.
-    """
-    seed: NonNegativeInt = 0
-    """Seed of the choice of nodules and of their places."""
 
     @property
     def downloaded_collection(self) -> str | None:
@@ -104,20 +62,6 @@ class PastedNodulesConfig(LidcScansConfig):
             for pattern in _NODULE_FILES
             for path in sorted(folder.glob(pattern))
         ]
-
-    def require_cut_outs_table(self) -> Path:
-        """Return the path of the table that lists the nodules to paste.
-
-        Raises:
-            InputError: If `cut_outs` is empty, or doesn't exist.
-        """
-        if not self.cut_outs:
-            raise InputError(
-                "source.cut_outs is empty",
-                "the folder of the nodules to paste",
-                "set it to one that the rule cut_out_nodules has written",
-            )
-        return expand_path(self.cut_outs, "source.cut_outs") / "volumes.csv"
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return a sample for each scan, followed by those of its copies.

@@ -10,15 +10,15 @@ from quorum.core.arrays import BoolArray
 from quorum.core.seeding import seeded_rng
 from quorum.datasets._nodule_boxes import VOXEL_MM
 from quorum.datasets.lidc_scans.scans import LungScan, read_lung_scan
-from quorum.datasets.pasted_nodules import CopyRecipe, PastedNodulesConfig
 from quorum.datasets.pasted_nodules.donors import choose_donors
 from quorum.datasets.pasted_nodules.patches import Patch, make_patch, paste_patches
+from quorum.datasets.pasted_nodules.settings import CopyRecipe, PastingSettings
 from quorum.images.scans import ScanIndex
 from quorum.samples.sample import ListedSample, Sample
 from quorum.screening.lungs.segmentation import find_lungs
 
 
-def make_sample(config: PastedNodulesConfig, listed: ListedSample, images: ScanIndex) -> Sample:
+def make_sample(config: PastingSettings, listed: ListedSample, images: ScanIndex) -> Sample:
     """Return a scan as it is, or its copy with pasted nodules, by its recipe.
 
     The result depends only on the settings and on the sample's id. `images` has the shard's series,

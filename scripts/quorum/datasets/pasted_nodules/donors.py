@@ -10,7 +10,7 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.tables import read_foreign_csv
 from quorum.datasets.lidc_scans.labels import read_pylidc
-from quorum.datasets.pasted_nodules import CopyRecipe, NodulePool, PastedNodulesConfig
+from quorum.datasets.pasted_nodules.settings import CopyRecipe, NodulePool, PastingSettings
 
 _GENERATED_COLUMNS = ["file", "patient_id", "texture"]
 
@@ -23,7 +23,7 @@ class Donor(NamedTuple):
 
 
 def choose_donors(
-    config: PastedNodulesConfig, recipe: CopyRecipe, rng: np.random.Generator
+    config: PastingSettings, recipe: CopyRecipe, rng: np.random.Generator
 ) -> list[Donor]:
     """Draw the nodules for one copy at random, none of them twice.
 
@@ -45,7 +45,7 @@ def choose_donors(
     return donors
 
 
-def _eligible_donors(config: PastedNodulesConfig, pool: NodulePool, scan_index: int) -> list[Donor]:
+def _eligible_donors(config: PastingSettings, pool: NodulePool, scan_index: int) -> list[Donor]:
     """Return the nodules of a pool that may be pasted into the copies of one scan.
 
     The pool `generated` has the generator's nodules, `few` the cut-outs of the patients that the

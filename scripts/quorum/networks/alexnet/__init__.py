@@ -1,18 +1,9 @@
 """AlexNet."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
-from quorum.networks.blocks.settings import (
-    Channels,
-    DenseHeadConfig,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels, DenseHeadConfig
 
 
 @NETWORKS.register
@@ -30,9 +21,3 @@ class AlexNetConfig(DenseHeadConfig):
     """Channels of each convolution."""
     grid: PositiveInt = 2
     """Positions along each axis to which the last features are averaged."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.alexnet.model import make_alexnet
-
-        return make_alexnet(self, num_inputs, num_outputs)

@@ -13,7 +13,7 @@ _FIRST_KERNELS = ((11, 4), (5, 1))
 _LATER_KERNEL = (3, 1)
 
 
-def make_alexnet(config: AlexNetConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
+def create(config: AlexNetConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
     """Return layers from images (batch, channel, z, y, x) to logits (batch, num_outputs)."""
     layers = Layers(config.dimensions)
     network = nn.Sequential()

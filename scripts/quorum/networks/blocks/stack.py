@@ -10,13 +10,13 @@ from quorum.networks.blocks.convolution import ACTIVATIONS, Backbone, Layers
 from quorum.networks.blocks.heads import AveragingClassifier
 from quorum.networks.blocks.inception import Inception, InceptionWidths
 from quorum.networks.blocks.octave import OctaveUnit
-from quorum.networks.blocks.stack_settings import StackConfig
+from quorum.networks.blocks.stack_layout import StackLayout
 
 
 class Stack(nn.Sequential, Backbone):
     """Blocks in a row. A call returns the features of the last one."""
 
-    def __init__(self, config: StackConfig, num_inputs: int) -> None:
+    def __init__(self, config: StackLayout, num_inputs: int) -> None:
         super().__init__()
         widths = pairwise([num_inputs, *config.channels])
         for (num_in, num_out), stride in zip(widths, config.strides, strict=True):
@@ -42,14 +42,14 @@ class Stack(nn.Sequential, Backbone):
 
 
 def stack_classifier(
-    config: StackConfig, num_inputs: int, num_outputs: int
+    config: StackLayout, num_inputs: int, num_outputs: int
 ) -> AveragingClassifier[Stack]:
     """Return a stack with a head that has a class map."""
     stack = Stack(config, num_inputs)
     return AveragingClassifier(stack, config.channels[-1], num_outputs, config.dimensions)
 
 
-def _make_block(config: StackConfig, num_in: int, num_out: int, stride: int) -> nn.Module:
+def _make_block(config: StackLayout, num_in: int, num_out: int, stride: int) -> nn.Module:
     """Return one block of the kind `config.block`, which shrinks its input by `stride`."""
     if config.block in ("inception", "octave"):
         return _make_pooled_block(config, num_in, num_out, stride)
@@ -68,7 +68,7 @@ def _make_block(config: StackConfig, num_in: int, num_out: int, stride: int) -> 
     return unit
 
 
-def _make_pooled_block(config: StackConfig, num_in: int, num_out: int, stride: int) -> nn.Module:
+def _make_pooled_block(config: StackLayout, num_in: int, num_out: int, stride: int) -> nn.Module:
     """Return a block that has no stride of its own, followed by pooling."""
     layers = Layers(config.dimensions)
     unit: nn.Module

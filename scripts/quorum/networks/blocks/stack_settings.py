@@ -1,43 +1,24 @@
 """The settings of networks that begin with a stack of like blocks, and so can share weights."""
 
 from math import prod
-from typing import TYPE_CHECKING, Literal, TypeAlias
+from typing import TYPE_CHECKING
 
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NetworkConfig
 from quorum.networks import FeatureSourceConfig
-from quorum.networks.blocks.settings import Activation, Channels, Dropout, check_strides
+from quorum.networks.blocks.settings import Channels, Dropout, check_strides
+from quorum.networks.blocks.stack_layout import BlockKind, StackLayout
 
 if TYPE_CHECKING:
     from quorum.networks.blocks.convolution import Backbone
 
-BlockKind: TypeAlias = Literal["residual", "attention", "inception", "octave", "plain"]
 
-
-class StackConfig(NetworkConfig):
+class StackConfig(StackLayout):
     """A network that begins with a stack of blocks of one kind."""
 
     allows_one_voxel = True
-
-    channels: Channels = (16, 32, 64)
-    """Channels of each block."""
-    strides: tuple[PositiveInt, ...] = (2, 2, 1)
-    """Stride of each block."""
-    block: BlockKind = "residual"
-    """The kind of block.
-
-    One `plain` convolution; a `residual` unit; the same with channel `attention`; an `inception`
-    block with several kernel sizes; or `octave` convolutions at two resolutions.
-
-    Source: He 2016, arXiv 1512.03385; Hu 2018, arXiv 1709.01507; Szegedy 2015, arXiv 1409.4842;
-    Chen 2019, arXiv 1904.05049.
-    """
-    activation: Activation = "relu"
-    """The activation function."""
-    dropout: Dropout = 0.1
-    """Probability of dropout."""
 
     @override
     def total_stride(self) -> int:

@@ -1,15 +1,9 @@
 """Contrastive learning."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveFloat, PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
 from quorum.networks.blocks.stack_settings import ConvEncoderConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -26,9 +20,3 @@ class ContrastiveConfig(ConvEncoderConfig):
     """The cosine similarities are divided by this before the softmax."""
     width: PositiveInt = 64
     """Length of the projections that are compared."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.contrastive.model import ContrastiveEncoder
-
-        return ContrastiveEncoder(self, num_inputs)

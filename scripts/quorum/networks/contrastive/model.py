@@ -46,6 +46,11 @@ class ContrastiveEncoder(ConvEncoder):
         return first_codes, loss
 
 
+def create(config: ContrastiveConfig, num_inputs: int, num_outputs: int) -> ContrastiveEncoder:
+    """Return the network."""
+    return ContrastiveEncoder(config, num_inputs)
+
+
 def random_view(image: Tensor) -> Tensor:
     """Return a randomly augmented copy of images (batch, channel, z, y, x), without z in 2D.
 

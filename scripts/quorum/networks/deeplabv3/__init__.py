@@ -1,14 +1,11 @@
 """DeepLabv3+."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field, PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -32,9 +29,3 @@ class DeepLabConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 8  # the encoder halves the resolution three times
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.deeplabv3.model import DeepLab
-
-        return DeepLab(self, num_inputs, num_outputs)

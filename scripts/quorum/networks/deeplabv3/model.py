@@ -47,3 +47,8 @@ class DeepLab(nn.Module):
         context = resize_to(self.merge(torch.cat(branches, dim=1)), fine.shape[2:])
         decoded = self.decode(torch.cat([context, fine], dim=1))
         return resize_to(self.score(decoded), image.shape[2:])
+
+
+def create(config: DeepLabConfig, num_inputs: int, num_outputs: int) -> DeepLab:
+    """Return the network."""
+    return DeepLab(config, num_inputs, num_outputs)

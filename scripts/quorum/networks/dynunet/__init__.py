@@ -1,6 +1,6 @@
 """nnU-Net's U-Net."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field
 from typing_extensions import override
@@ -8,9 +8,6 @@ from typing_extensions import override
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape
 from quorum.networks.blocks.settings import Channels, check_strides, multiply_strides
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -34,9 +31,3 @@ class DynUNetConfig(NetworkConfig):
     def total_stride(self) -> Shape:
         check_strides(self.name, self.channels, self.strides, between_levels=False)
         return multiply_strides(self.strides)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.dynunet.model import DynUNet
-
-        return DynUNet(self, num_inputs, num_outputs)

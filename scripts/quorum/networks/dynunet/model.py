@@ -37,3 +37,8 @@ class DynUNet(nets.DynUNet):  # type: ignore[misc]
             # MONAI has stacked the logits of the levels: (batch, level, output, z, y, x).
             return list(logits.unbind(1))
         return logits
+
+
+def create(config: DynUNetConfig, num_inputs: int, num_outputs: int) -> DynUNet:
+    """Return the network."""
+    return DynUNet(config, num_inputs, num_outputs)

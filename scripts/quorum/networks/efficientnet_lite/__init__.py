@@ -1,16 +1,9 @@
 """EfficientNet-Lite0."""
 
-from typing import TYPE_CHECKING
-
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Dropout
 
 
 @NETWORKS.register
@@ -28,9 +21,3 @@ class EfficientNetLiteConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 32  # the padding in MONAI's blocks requires sides that can be halved this often
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.efficientnet_lite.model import make_efficientnet_lite
-
-        return make_efficientnet_lite(self, num_inputs, num_outputs)

@@ -24,9 +24,7 @@ _LAST_WIDTH = 1280
 _BATCH_NORM_MOMENTUM = 0.1
 
 
-def make_efficientnet_lite(
-    config: EfficientNetLiteConfig, num_inputs: int, num_outputs: int
-) -> nn.Module:
+def create(config: EfficientNetLiteConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return MONAI's layers up to the pooling, with a head that classifies each position.
 
     The head then averages over the positions, so it also gives a heat map.

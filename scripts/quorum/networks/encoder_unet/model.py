@@ -23,3 +23,8 @@ class EncoderUNet(nn.Module):
         """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
         features = self.decoder(self.features.levels(image))
         return resize_to(self.head(features), image.shape[2:])
+
+
+def create(config: EncoderUNetConfig, num_inputs: int, num_outputs: int) -> EncoderUNet:
+    """Return the network."""
+    return EncoderUNet(config, num_inputs, num_outputs)

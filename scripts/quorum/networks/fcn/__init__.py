@@ -1,17 +1,12 @@
 """FCN-8s."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -28,9 +23,3 @@ class FCNConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 32  # five poolings by two
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.fcn.model import FCN
-
-        return FCN(self, num_inputs, num_outputs)

@@ -42,3 +42,8 @@ class FCN(nn.Module):
         stride_16 = stride_16 + self.twofold[0](stride_32)
         stride_8 = stride_8 + self.twofold[1](stride_16)
         return self.eightfold(stride_8)
+
+
+def create(config: FCNConfig, num_inputs: int, num_outputs: int) -> FCN:
+    """Return the network."""
+    return FCN(config, num_inputs, num_outputs)

@@ -1,17 +1,7 @@
 """GoogLeNet."""
 
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
-
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Activation,
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Activation, Dropout
 
 
 @NETWORKS.register
@@ -30,9 +20,3 @@ class GoogLeNetConfig(NetworkConfig):
     """The activation function."""
     dropout: Dropout = 0.4
     """Probability of dropout before the head."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.googlenet.model import make_googlenet
-
-        return make_googlenet(self, num_inputs, num_outputs)

@@ -28,7 +28,7 @@ _STAGES = (
 )
 
 
-def make_googlenet(config: GoogLeNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+def create(config: GoogLeNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return the classifier, which has a class map."""
     layers = Layers(config.dimensions)
 

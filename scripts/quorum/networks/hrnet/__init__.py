@@ -1,17 +1,10 @@
 """HRNet."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -29,9 +22,3 @@ class HRNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** len(self.channels)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.hrnet.model import HRNet
-
-        return HRNet(self, num_inputs, num_outputs)

@@ -43,6 +43,11 @@ class HRNet(nn.Module):
         return resize_to(self.score(merged), image.shape[2:])
 
 
+def create(config: HRNetConfig, num_inputs: int, num_outputs: int) -> HRNet:
+    """Return the network."""
+    return HRNet(config, num_inputs, num_outputs)
+
+
 class _ParallelBlocks(nn.ModuleList):
     """A residual block on each branch."""
 

@@ -1,20 +1,9 @@
 """LeNet-5."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
-from quorum.networks.blocks.settings import (
-    Activation,
-    Channels,
-    DenseHeadConfig,
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Activation, Channels, DenseHeadConfig, Dropout
 
 
 @NETWORKS.register
@@ -36,9 +25,3 @@ class LeNetConfig(DenseHeadConfig):
     """The activation function."""
     dropout: Dropout = 0.0
     """Probability of dropout after each hidden dense layer."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.lenet.model import make_lenet
-
-        return make_lenet(self, num_inputs, num_outputs)

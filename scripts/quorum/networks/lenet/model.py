@@ -9,7 +9,7 @@ from quorum.networks.blocks.heads import dense_head
 from quorum.networks.lenet import LeNetConfig
 
 
-def make_lenet(config: LeNetConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
+def create(config: LeNetConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
     """Return layers from images (batch, channel, z, y, x) to logits (batch, num_outputs)."""
     layers = Layers(config.dimensions)
     network = nn.Sequential()

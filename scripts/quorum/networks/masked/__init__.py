@@ -1,15 +1,9 @@
 """A masked autoencoder."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import Field
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
 from quorum.networks.blocks.stack_settings import ConvEncoderConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -24,9 +18,3 @@ class MaskedAutoencoderConfig(ConvEncoderConfig):
 
     hidden: float = Field(default=0.6, ge=0, lt=1)
     """Share of the blocks that are hidden; 0 for a plain autoencoder."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.masked.model import MaskedAutoencoder
-
-        return MaskedAutoencoder(self, num_inputs)

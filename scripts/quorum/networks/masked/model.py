@@ -37,3 +37,8 @@ class MaskedAutoencoder(ConvEncoder):
         errors = (predicted_blocks - blocks).square().mean(1, keepdim=True)
         weights = hidden_blocks if self.share_hidden else torch.ones_like(errors)
         return spatial_mean(features), (errors * weights).sum() / weights.sum().clamp(min=1)
+
+
+def create(config: MaskedAutoencoderConfig, num_inputs: int, num_outputs: int) -> MaskedAutoencoder:
+    """Return the network."""
+    return MaskedAutoencoder(config, num_inputs)

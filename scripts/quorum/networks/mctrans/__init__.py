@@ -1,17 +1,10 @@
 """MCTrans."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    UNetChannels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import UNetChannels
 
 
 @NETWORKS.register
@@ -39,9 +32,3 @@ class MCTransConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** (len(self.channels) - 1)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.mctrans.model import MCTrans
-
-        return MCTrans(self, num_inputs, num_outputs)

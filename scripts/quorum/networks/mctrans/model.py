@@ -76,3 +76,8 @@ class MCTrans(nn.Module):
             level + leave(to_volume(part, level.shape[2:]))
             for level, leave, part in zip(levels, self.leave, parts, strict=True)
         ]
+
+
+def create(config: MCTransConfig, num_inputs: int, num_outputs: int) -> MCTrans:
+    """Return the network."""
+    return MCTrans(config, num_inputs, num_outputs)

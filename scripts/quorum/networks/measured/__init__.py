@@ -1,17 +1,9 @@
 """A classifier of what is measured in a mask."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Dropout
 
 
 @NETWORKS.register
@@ -32,9 +24,3 @@ class MeasuredConfig(NetworkConfig):
     """Number of hidden units."""
     dropout: Dropout = 0.1
     """Probability of dropout of the hidden units."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.measured.model import MeasuredClassifier
-
-        return MeasuredClassifier(self, num_outputs)

@@ -86,6 +86,11 @@ class MeasuredClassifier(nn.Module):
         return weights @ is_above.transpose(1, 2)
 
 
+def create(config: MeasuredConfig, num_inputs: int, num_outputs: int) -> MeasuredClassifier:
+    """Return the network."""
+    return MeasuredClassifier(config, num_outputs)
+
+
 def _total(maps: Tensor) -> Tensor:
     """Return the sums (batch,) of maps (batch, ...), plus 1 so that their logarithm is finite."""
     return maps.flatten(1).sum(1) + 1

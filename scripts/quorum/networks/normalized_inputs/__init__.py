@@ -1,16 +1,9 @@
 """Segmentation with a learned normalisation of the image."""
 
-from typing import TYPE_CHECKING
-
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -29,9 +22,3 @@ class NormalizedInputsConfig(NetworkConfig):
     def total_stride(self) -> int:
         num_levels = max(len(self.normaliser_channels), len(self.channels))
         return 2 ** (num_levels - 1)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.normalized_inputs.model import make_network
-
-        return make_network(self, num_inputs, num_outputs)

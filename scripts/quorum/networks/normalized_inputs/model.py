@@ -10,7 +10,7 @@ from quorum.networks.blocks.tensors import resize_to
 from quorum.networks.normalized_inputs import NormalizedInputsConfig
 
 
-def make_network(config: NormalizedInputsConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+def create(config: NormalizedInputsConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return the normaliser followed by the residual network, which sees its output image."""
     layers = Layers(config.dimensions)
     return nn.Sequential(

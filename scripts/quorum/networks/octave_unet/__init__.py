@@ -1,17 +1,10 @@
 """Octave U-Net."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import Field
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -29,9 +22,3 @@ class OctaveUNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** len(self.channels)  # between the levels, and once for the low frequency
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.octave_unet.model import OctaveUNet
-
-        return OctaveUNet(self, num_inputs, num_outputs)

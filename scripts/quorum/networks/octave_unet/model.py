@@ -47,6 +47,11 @@ class OctaveUNet(nn.Module):
         return self.score_fine(features.fine) + low_logits
 
 
+def create(config: OctaveUNetConfig, num_inputs: int, num_outputs: int) -> OctaveUNet:
+    """Return the network."""
+    return OctaveUNet(config, num_inputs, num_outputs)
+
+
 def _join(coarse: Tensor, skip: Tensor) -> Tensor:
     """Upsample maps (batch, channel, z, y, x) to a skip's size, and concatenate the two."""
     return torch.cat([resize_to(coarse, skip.shape[2:]), skip], dim=1)

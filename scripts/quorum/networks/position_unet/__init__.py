@@ -1,17 +1,10 @@
 """A U-Net that knows where its crop lies."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -33,9 +26,3 @@ class PositionUNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** (len(self.channels) - 1)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.position_unet.model import PositionUNet
-
-        return PositionUNet(self, num_inputs, num_outputs)

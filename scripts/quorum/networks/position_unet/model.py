@@ -41,3 +41,8 @@ class PositionUNet(nn.Module):
         embedding = spread_like(self.embed(position), deepest)
         joined = self.join(torch.cat([deepest, embedding], dim=1))
         return self.score(self.up([*skips, joined]))
+
+
+def create(config: PositionUNetConfig, num_inputs: int, num_outputs: int) -> PositionUNet:
+    """Return the network."""
+    return PositionUNet(config, num_inputs, num_outputs)

@@ -1,17 +1,10 @@
 """The probabilistic U-Net."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import NonNegativeFloat, NonNegativeInt, PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -46,9 +39,3 @@ class ProbabilisticUNetConfig(NetworkConfig):
     def total_stride(self) -> int:
         num_halvings = max(len(self.channels) - 1, len(self.latent_channels))
         return 2**num_halvings
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.prob_unet.model import ProbabilisticUNet
-
-        return ProbabilisticUNet(self, num_inputs, num_outputs)

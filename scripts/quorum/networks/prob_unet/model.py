@@ -86,6 +86,11 @@ class ProbabilisticUNet(nn.Module):
         return self.score(self.join(joined))
 
 
+def create(config: ProbabilisticUNetConfig, num_inputs: int, num_outputs: int) -> ProbabilisticUNet:
+    """Return the network."""
+    return ProbabilisticUNet(config, num_inputs, num_outputs)
+
+
 class _Gaussian(nn.Module):
     """A normal distribution of the latent variables, predicted from an image."""
 

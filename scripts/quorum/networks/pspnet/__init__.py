@@ -1,14 +1,11 @@
 """PSPNet."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field, PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -26,9 +23,3 @@ class PSPNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 4  # the encoder halves the resolution twice
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.pspnet.model import PSPNet
-
-        return PSPNet(self, num_inputs, num_outputs)

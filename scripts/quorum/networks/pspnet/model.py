@@ -38,3 +38,8 @@ class PSPNet(nn.Module):
         context = [resize_to(pool(features), features.shape[2:]) for pool in self.pyramid]
         merged = self.merge(torch.cat([features, *context], dim=1))
         return resize_to(self.score(merged), image.shape[2:])
+
+
+def create(config: PSPNetConfig, num_inputs: int, num_outputs: int) -> PSPNet:
+    """Return the network."""
+    return PSPNet(config, num_inputs, num_outputs)

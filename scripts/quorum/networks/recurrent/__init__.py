@@ -1,15 +1,9 @@
 """A recurrent encoder over slices."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
 from quorum.networks.blocks.stack_settings import ConvEncoderConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -26,9 +20,3 @@ class RecurrentConfig(ConvEncoderConfig):
     # ASSUME: neighbouring slices at 1 mm are too similar to learn from (choice).
     slice_step: PositiveInt = 4
     """Distance between the slices that it reads [slices]."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.recurrent.model import RecurrentEncoder
-
-        return RecurrentEncoder(self, num_inputs)

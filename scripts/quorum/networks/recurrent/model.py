@@ -54,3 +54,8 @@ class RecurrentEncoder(ConvEncoder):
         features = spatial_mean(self.features(slices.flatten(0, 1)))
         states, _ = self.memory(features.unflatten(0, slices.shape[:2]))
         return states
+
+
+def create(config: RecurrentConfig, num_inputs: int, num_outputs: int) -> RecurrentEncoder:
+    """Return the network."""
+    return RecurrentEncoder(config, num_inputs)

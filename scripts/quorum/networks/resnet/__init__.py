@@ -1,17 +1,11 @@
 """ResNet."""
 
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Activation,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Activation
 
 
 @NETWORKS.register
@@ -33,9 +27,3 @@ class ResNetConfig(NetworkConfig):
     """The activation function."""
     has_imagenet_inputs: bool = False
     """Whether inputs are standardised as for ImageNet, which weights from there expect."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.resnet.model import make_resnet
-
-        return make_resnet(self, num_inputs, num_outputs)

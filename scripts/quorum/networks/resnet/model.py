@@ -15,7 +15,7 @@ _IMAGENET_MEAN = (0.485, 0.456, 0.406)
 _IMAGENET_STD = (0.229, 0.224, 0.225)
 
 
-def make_resnet(config: ResNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+def create(config: ResNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return MONAI's layers up to the pooling, with a head that has a class map."""
     resnet = getattr(nets, f"resnet{config.depth}")(
         spatial_dims=config.dimensions,

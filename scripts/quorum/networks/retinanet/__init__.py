@@ -1,14 +1,11 @@
 """RetinaNet."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field, PositiveFloat, PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -37,9 +34,3 @@ class RetinaNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 4  # the coarser level is at a quarter of the resolution
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.retinanet.model import RetinaNet
-
-        return RetinaNet(self, num_inputs)

@@ -148,6 +148,11 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
         return torch.cat(rows, dim=1).float()
 
 
+def create(config: RetinaNetConfig, num_inputs: int, num_outputs: int) -> RetinaNet:
+    """Return the network."""
+    return RetinaNet(config, num_inputs)
+
+
 class _FeaturePyramid(nn.Module):
     """Features at a half and a quarter of the resolution."""
 

@@ -1,16 +1,9 @@
 """SegNet."""
 
-from typing import TYPE_CHECKING
-
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -27,9 +20,3 @@ class SegNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** len(self.channels)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.segnet.model import SegNet
-
-        return SegNet(self, num_inputs, num_outputs)

@@ -35,6 +35,11 @@ class SegNet(nn.Module):
         return self.score(features)
 
 
+def create(config: SegNetConfig, num_inputs: int, num_outputs: int) -> SegNet:
+    """Return the network."""
+    return SegNet(config, num_inputs, num_outputs)
+
+
 def unpool(maxima: Tensor, indices: Tensor) -> Tensor:
     """Return maps of twice the size, with the maxima where they were before pooling, else 0.
 

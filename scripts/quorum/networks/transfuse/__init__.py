@@ -1,18 +1,12 @@
 """TransFuse."""
 
 from math import lcm
-from typing import TYPE_CHECKING
 
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -36,9 +30,3 @@ class TransFuseConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return lcm(2 ** len(self.channels), self.patch)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.transfuse.model import TransFuse
-
-        return TransFuse(self, num_inputs, num_outputs)

@@ -49,6 +49,11 @@ class TransFuse(nn.Module):
         return resize_to(self.score(self.up(fused)), image.shape[2:])
 
 
+def create(config: TransFuseConfig, num_inputs: int, num_outputs: int) -> TransFuse:
+    """Return the network."""
+    return TransFuse(config, num_inputs, num_outputs)
+
+
 class _BiFusion(nn.Module):
     """Joins both branches: their product, and each after its own kind of attention."""
 

@@ -1,18 +1,12 @@
 """U-Net++."""
 
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 from pydantic import Field
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels, Dropout
 
 
 @NETWORKS.register
@@ -34,9 +28,3 @@ class UNetPlusPlusConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 16  # four poolings by two
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.unetplusplus.model import UNetPlusPlus
-
-        return UNetPlusPlus(self, num_inputs, num_outputs)

@@ -28,3 +28,8 @@ class UNetPlusPlus(BasicUNetPlusPlus):  # type: ignore[misc]
         if self.training and self.deep_supervision:
             return logits_final_first
         return logits_final_first[0]
+
+
+def create(config: UNetPlusPlusConfig, num_inputs: int, num_outputs: int) -> UNetPlusPlus:
+    """Return the network."""
+    return UNetPlusPlus(config, num_inputs, num_outputs)

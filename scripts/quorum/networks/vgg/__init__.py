@@ -1,19 +1,10 @@
 """VGG."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS
-from quorum.networks.blocks.settings import (
-    Channels,
-    DenseHeadConfig,
-    check_same_length,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels, DenseHeadConfig, check_same_length
 
 
 @NETWORKS.register
@@ -41,9 +32,3 @@ class VGGConfig(DenseHeadConfig):
     def total_stride(self) -> int:
         check_same_length(self.name, channels=self.channels, num_convolutions=self.num_convolutions)
         return 2 ** len(self.channels)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.vgg.model import make_vgg
-
-        return make_vgg(self, num_inputs, num_outputs)

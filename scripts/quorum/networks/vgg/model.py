@@ -7,7 +7,7 @@ from quorum.networks.blocks.heads import dense_head
 from quorum.networks.vgg import VGGConfig
 
 
-def make_vgg(config: VGGConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
+def create(config: VGGConfig, num_inputs: int, num_outputs: int) -> nn.Sequential:
     """Return layers from images (batch, channel, z, y, x) to logits (batch, num_outputs)."""
     layers = Layers(config.dimensions)
     network = nn.Sequential()

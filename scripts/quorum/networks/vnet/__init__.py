@@ -1,16 +1,9 @@
 """V-Net."""
 
-from typing import TYPE_CHECKING
-
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Dropout
 
 
 @NETWORKS.register
@@ -28,9 +21,3 @@ class VNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 16  # four strides of two
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.vnet.model import make_vnet
-
-        return make_vnet(self, num_inputs, num_outputs)

@@ -10,7 +10,7 @@ from quorum.networks.vnet import VNetConfig
 _FIRST_WIDTH = 16
 
 
-def make_vnet(config: VNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+def create(config: VNetConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return MONAI's V-Net, which repeats its input channels until there are 16.
 
     If `num_inputs` doesn't divide 16, a 1 x 1 x 1 convolution to 16 channels comes first.
@@ -18,7 +18,7 @@ def make_vnet(config: VNetConfig, num_inputs: int, num_outputs: int) -> nn.Modul
     layers = Layers(config.dimensions)
     if _FIRST_WIDTH % num_inputs != 0:
         widen = layers.Conv(num_inputs, _FIRST_WIDTH, 1)
-        return nn.Sequential(widen, make_vnet(config, _FIRST_WIDTH, num_outputs))
+        return nn.Sequential(widen, create(config, _FIRST_WIDTH, num_outputs))
 
     network = VNet(
         spatial_dims=config.dimensions,

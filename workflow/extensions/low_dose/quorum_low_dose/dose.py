@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 from skimage.transform import iradon, iradon_sart, radon
 
 from quorum.core.arrays import Array, BoolArray, FloatArray
-from quorum_low_dose.datasets.low_dose import Kernel
+from quorum_low_dose.kernels import Kernel
 
 # Attenuation at 70 keV (NIST XCOM).
 _WATER_PER_MM = 0.0193

@@ -14,7 +14,7 @@ from quorum.datasets.luna16.tables import (
     read_series_uids,
 )
 from quorum.papers.measuring import Measurement, Measurements
-from quorum.papers.protocols.luna16_submission import Luna16Submission
+from quorum.papers.protocols.luna16_submission.settings import SubmissionSettings
 from quorum.tasks.detection.froc import (
     FALSE_POSITIVE_RATES,
     Luna16Tables,
@@ -26,14 +26,14 @@ from quorum.tasks.detection.froc import (
 _BOOTSTRAP = Bootstrap(resamples=1000)
 
 
-def score_submission(folder: Path, protocol: Luna16Submission) -> Measurements:
+def score_submission(folder: Path, protocol: SubmissionSettings) -> Measurements:
     """Return the protocol's measurements for the files in a folder."""
     reference = read_reference(folder)
     return score_candidates(read_submission(folder, protocol, reference), reference)
 
 
 def read_submission(
-    folder: Path, protocol: Luna16Submission, reference: Luna16Reference
+    folder: Path, protocol: SubmissionSettings, reference: Luna16Reference
 ) -> pd.DataFrame:
     """Return the protocol's candidates in a folder, with their series' UIDs."""
     candidates = read_findings(folder / protocol.submission, "probability", protocol.separator)

@@ -15,10 +15,10 @@ from quorum.core.logs import log_counts, progress
 from quorum.datasets.lidc.marks import AnnotationTables
 from quorum.images.contours import Contour, contours_by_annotation
 from quorum.papers.measuring import Measurement, Measurements
-from quorum.papers.protocols.malignancy_from_ratings import (
+from quorum.papers.protocols.malignancy_from_ratings.settings import (
     Classifier,
     FeatureSet,
-    MalignancyFromRatings,
+    RatingStudySettings,
 )
 from quorum.screening.measurements.rating_scales import MIDDLE, RATINGS
 
@@ -41,7 +41,7 @@ class _Scores(NamedTuple):
 
 
 def run_experiment(
-    tables: AnnotationTables, first_release: Collection[str], protocol: MalignancyFromRatings
+    tables: AnnotationTables, first_release: Collection[str], protocol: RatingStudySettings
 ) -> Measurements:
     """Count the annotations, and train and test each classifier of malignancy on random splits.
 
@@ -132,7 +132,7 @@ def upper_bound(
 
 
 def draw_splits(
-    units: pd.Series, protocol: MalignancyFromRatings
+    units: pd.Series, protocol: RatingStudySettings
 ) -> Iterator[tuple[IntArray, IntArray]]:
     """Yield the indices of training and test samples. Samples of one unit stay together."""
     splitter = GroupShuffleSplit(
@@ -167,7 +167,7 @@ def _count_conflicts(samples: pd.DataFrame, outcome: str, name: str) -> Measurem
 
 
 def _score_splits(
-    samples: pd.DataFrame, classifier: Classifier, protocol: MalignancyFromRatings
+    samples: pd.DataFrame, classifier: Classifier, protocol: RatingStudySettings
 ) -> Iterator[_Scores]:
     """Yield the test scores of a classifier that is fitted anew on each random split."""
     columns = [column for name in classifier.features for column in _COLUMNS[name]]
@@ -191,7 +191,7 @@ def _score_splits(
 
 
 def _make_model(
-    classifier: Classifier, protocol: MalignancyFromRatings, seed: int
+    classifier: Classifier, protocol: RatingStudySettings, seed: int
 ) -> RandomForestClassifier | LogisticRegression:
     if classifier.model == "forest":
         return RandomForestClassifier(

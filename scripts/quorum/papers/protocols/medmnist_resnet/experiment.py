@@ -12,7 +12,7 @@ from quorum.core.logs import LOG
 from quorum.datasets.medmnist.files import LabelledImages, read_part
 from quorum.datasets.medmnist.sets import PARTS, SETS, Part
 from quorum.papers.measuring import Measurement, Measurements
-from quorum.papers.protocols.medmnist_resnet import MedMnistResNet, ResNetVariant
+from quorum.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
 from quorum.papers.protocols.medmnist_resnet.training import ResNetTraining
 from quorum.papers.resuming import checkpoint_key, train_or_resume
 
@@ -26,7 +26,7 @@ class RunPredictions(NamedTuple):
     last_epoch: FloatArray
 
 
-def train_and_score(protocol: MedMnistResNet, files: Path, checkpoints: Path) -> Measurements:
+def train_and_score(protocol: ResNetSettings, files: Path, checkpoints: Path) -> Measurements:
     """Train each network with each seed, and return their test scores and the baselines'.
 
     `files` is the folder of the set's file, and `checkpoints` that of the runs' checkpoints.
@@ -84,7 +84,7 @@ def summarize_runs(runs: Sequence[RunPredictions], is_positive: BoolArray) -> Me
 
 
 def _run(
-    protocol: MedMnistResNet,
+    protocol: ResNetSettings,
     variant: ResNetVariant,
     seed: int,
     parts: dict[Part, LabelledImages],

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from quorum.networks.blocks.convolution import Layers
-from quorum.papers.protocols.medmnist_resnet import Convolution, ResNetVariant
+from quorum.papers.protocols.medmnist_resnet.settings import Convolution, ResNetVariant
 
 NUM_CHANNELS = 3
 """The networks read RGB; grey is repeated."""
@@ -63,7 +63,7 @@ class _ResidualBlock(nn.Module):
 
 
 class _AcsConvolution(nn.Module):
-    """Flat kernels, of which a third each are in axial, coronal and sagittal planes."""
+    """Flat kernels, of which a third each is in axial, coronal and sagittal planes."""
 
     def __init__(self, num_in: int, num_out: int, kernel: int, stride: int) -> None:
         super().__init__()

@@ -16,8 +16,8 @@ from torch.optim.optimizer import StateDict
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.datasets.medmnist.files import LabelledImages
-from quorum.papers.protocols.medmnist_resnet import MedMnistResNet, ResNetVariant
 from quorum.papers.protocols.medmnist_resnet.network import NUM_CHANNELS, make_resnet
+from quorum.papers.protocols.medmnist_resnet.settings import ResNetSettings, ResNetVariant
 from quorum.training.devices import choose_device
 
 _WHITE = 255
@@ -35,7 +35,7 @@ class ResNetTraining:
 
     def __init__(
         self,
-        protocol: MedMnistResNet,
+        protocol: ResNetSettings,
         variant: ResNetVariant,
         seed: int,
         *,
@@ -118,7 +118,7 @@ class ResNetTraining:
         return inputs.squeeze(2) if self._variant.convolution == "2d" else inputs
 
 
-def learning_rate(protocol: MedMnistResNet, epoch: int) -> float:
+def learning_rate(protocol: ResNetSettings, epoch: int) -> float:
     """Return the learning rate of an epoch (from 0)."""
     num_decays = sum(epoch >= milestone for milestone in protocol.decay_after_epochs)
     return protocol.learning_rate * _DECAY_FACTOR**num_decays

@@ -7,7 +7,7 @@ from torch.nn import functional
 
 from quorum.core.arrays import FloatArray
 from quorum.networks.blocks.warping import affine_sources, voxel_coordinates, warp
-from quorum.papers.protocols.probabilistic_unet import RELEASED_PX, Augmentation
+from quorum.papers.protocols.probabilistic_unet.settings import RELEASED_PX, Augmentation
 
 _ELASTIC_POINTS = 5
 

@@ -12,15 +12,13 @@ from quorum.core.bootstrap import Bootstrap
 from quorum.core.logs import LOG, progress
 from quorum.evaluation.distributions import energy_distance, iou_distances
 from quorum.papers.measuring import Measurement, Measurements
-from quorum.papers.protocols.probabilistic_unet import RELEASED_PX, ProbabilisticUNetProtocol
 from quorum.papers.protocols.probabilistic_unet.crops import Crops, read_crops
+from quorum.papers.protocols.probabilistic_unet.settings import RELEASED_PX, UNetSettings
 from quorum.papers.protocols.probabilistic_unet.training import UNetTraining
 from quorum.papers.resuming import checkpoint_key, train_or_resume
 
 
-def train_and_score(
-    protocol: ProbabilisticUNetProtocol, files: Path, checkpoints: Path
-) -> Measurements:
+def train_and_score(protocol: UNetSettings, files: Path, checkpoints: Path) -> Measurements:
     """Train the network with each seed, and return its test scores and the parts' sizes.
 
     `files` is the folder of the tar archives, and `checkpoints` that of the runs' checkpoints.

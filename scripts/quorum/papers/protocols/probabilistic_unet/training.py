@@ -10,10 +10,10 @@ from torch.optim.optimizer import StateDict
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.papers.protocols.probabilistic_unet import NUM_READERS, ProbabilisticUNetProtocol
 from quorum.papers.protocols.probabilistic_unet.augmentation import random_crops
 from quorum.papers.protocols.probabilistic_unet.crops import Crops
 from quorum.papers.protocols.probabilistic_unet.network import KohlUNet
+from quorum.papers.protocols.probabilistic_unet.settings import NUM_READERS, UNetSettings
 from quorum.training.devices import choose_device
 
 _STEPS_PER_ROUND = 200
@@ -27,7 +27,7 @@ class UNetTraining:
         num_rounds: How often `train_round` is called for all steps.
     """
 
-    def __init__(self, protocol: ProbabilisticUNetProtocol, seed: int, train: Crops) -> None:
+    def __init__(self, protocol: UNetSettings, seed: int, train: Crops) -> None:
         self._protocol = protocol
         self._seed = seed
         self._train = train
@@ -106,7 +106,7 @@ class UNetTraining:
         return torch.from_numpy(values.astype(np.float32)).to(self._device)
 
 
-def learning_rate(protocol: ProbabilisticUNetProtocol, step: int) -> float:
+def learning_rate(protocol: UNetSettings, step: int) -> float:
     """Return the learning rate of a step (from 0). Each rate gets an equal share of the steps."""
     stage = step * len(protocol.learning_rates) // protocol.num_steps
     return protocol.learning_rates[stage]

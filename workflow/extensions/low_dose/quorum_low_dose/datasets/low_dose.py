@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, Literal, TypeAlias
+from typing import TYPE_CHECKING, ClassVar
 
 from pydantic import Field, NonNegativeInt, PositiveInt
 
@@ -12,12 +12,11 @@ from quorum.datasets.phantom_lungs import PhantomLungsConfig
 from quorum.samples.fields import GRID, SampleField
 from quorum.samples.sample import ImageSize, ListedSample, Sample
 from quorum.samples.source import DATASETS, SourceConfig
+from quorum_low_dose.kernels import Kernel
 
 if TYPE_CHECKING:
     from quorum.samples.context import ReadContext
 
-Kernel: TypeAlias = Literal["sharp", "soft", "iterative"]
-"""Filtered back-projection with a ramp or a Hann filter, or SART."""
 
 _LOW_DOSE_FIELD = SampleField("low_dose", "int16", GRID, "HU", "the same at a low dose")
 

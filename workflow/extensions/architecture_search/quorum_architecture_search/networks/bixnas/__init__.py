@@ -1,7 +1,7 @@
 """BiX-Net, and its skip connections."""
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Literal, NamedTuple, Self, TypeAlias
+from typing import Literal, NamedTuple, Self, TypeAlias
 
 from pydantic import NonNegativeInt
 from typing_extensions import override
@@ -9,10 +9,6 @@ from typing_extensions import override
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.core.errors import InputError
 from quorum.networks.blocks.settings import UNetChannels
-
-if TYPE_CHECKING:
-    from torch import nn
-
 
 SkipTable: TypeAlias = tuple[tuple[tuple[NonNegativeInt, ...], ...], ...]
 """For each iteration, and each level that receives skips: the levels that they come from."""
@@ -94,12 +90,6 @@ class BiXNetConfig(NetworkConfig):
     def total_stride(self) -> int:
         self._check_skips()
         return 2 ** (len(self.channels) - 1)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_architecture_search.networks.bixnas.model import BiXNet
-
-        return BiXNet(self, num_inputs, num_outputs)
 
     def _check_skips(self) -> None:
         """Raise an `InputError` if the tables have the wrong shape, or name impossible skips."""

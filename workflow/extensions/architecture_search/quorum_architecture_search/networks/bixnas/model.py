@@ -104,5 +104,10 @@ class BiXNet(nn.Module):
         return self.decoder_skips if kind == "decoder_skips" else self.encoder_skips
 
 
+def create(config: BiXNetConfig, num_inputs: int, num_outputs: int) -> BiXNet:
+    """Return the network."""
+    return BiXNet(config, num_inputs, num_outputs)
+
+
 def _projection_name(skip: Skip) -> str:
     return f"{skip.source}_{skip.target}"

@@ -1,15 +1,11 @@
 """A conditional U-Net for inpainting."""
 
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import Annotated, TypeAlias
 
 from pydantic import Field
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-
-if TYPE_CHECKING:
-    from torch import nn
-
 
 NUM_IMAGE_CHANNELS = 2
 """The first inputs: the image with noise in a gap, and the gap. The condition follows them."""
@@ -37,9 +33,3 @@ class InpaintingUNetConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 2 ** (len(self.channels) - 1)
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_generation.networks.inpainting_unet.model import ConditionalUNet
-
-        return ConditionalUNet(self, num_inputs, num_outputs)

@@ -63,6 +63,11 @@ class ConditionalUNet(nn.Module):
         return self.last(features)
 
 
+def create(config: InpaintingUNetConfig, num_inputs: int, num_outputs: int) -> ConditionalUNet:
+    """Return the network."""
+    return ConditionalUNet(config, num_inputs, num_outputs)
+
+
 class _FiLMBlock(nn.Module):
     """Two convolutions, whose features are scaled and shifted by the condition."""
 

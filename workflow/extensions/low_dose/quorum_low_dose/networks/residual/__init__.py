@@ -1,16 +1,7 @@
 """A residual denoiser."""
 
-from typing import TYPE_CHECKING
-
-from typing_extensions import override
-
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -23,9 +14,3 @@ class ResidualDenoiserConfig(NetworkConfig):
 
     channels: Channels = (16, 16, 16)
     """Channels of each hidden layer."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_low_dose.networks.residual.model import make_denoiser
-
-        return make_denoiser(self, num_inputs, num_outputs)

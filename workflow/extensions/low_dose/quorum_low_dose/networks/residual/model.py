@@ -8,7 +8,7 @@ from quorum.networks.blocks.convolution import Layers
 from quorum_low_dose.networks.residual import ResidualDenoiserConfig
 
 
-def make_denoiser(config: ResidualDenoiserConfig, num_inputs: int, num_outputs: int) -> nn.Module:
+def create(config: ResidualDenoiserConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return the network. Its first prediction is zero, so it starts by changing nothing."""
     layers = Layers(config.dimensions)
     network = nn.Sequential()

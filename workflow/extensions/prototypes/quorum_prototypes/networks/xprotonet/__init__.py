@@ -1,15 +1,9 @@
 """XProtoNet."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS
 from quorum.networks.blocks.stack_settings import StackConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -28,9 +22,3 @@ class XProtoNetConfig(StackConfig):
     """Number of prototypes for each of the two classes."""
     width: PositiveInt = 64
     """Number of features of a prototype."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_prototypes.networks.xprotonet.model import XProtoNet
-
-        return XProtoNet(self, num_inputs, num_outputs)

@@ -92,3 +92,8 @@ class XProtoNet(nn.Module):
         pooled = torch.einsum("bpn,bwn->bpw", maps.flatten(2), described.flatten(2))
         similarities = functional.cosine_similarity(pooled, self.prototypes, dim=2)
         return Evidence(add_depth(maps), pooled, similarities)
+
+
+def create(config: XProtoNetConfig, num_inputs: int, num_outputs: int) -> XProtoNet:
+    """Return the network."""
+    return XProtoNet(config, num_inputs, num_outputs)

@@ -1,18 +1,9 @@
 """A dense autoencoder."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import Field, NonNegativeFloat, PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Activation,
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Activation, Channels
 
 
 @NETWORKS.register
@@ -32,9 +23,3 @@ class AutoencoderConfig(NetworkConfig):
     """Weight of the penalty on units whose mean activation differs from `activity`."""
     activity: float = Field(default=0.05, gt=0, lt=1)
     """The mean activation that `sparsity` asks for."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_textbook.networks.autoencoder.model import Autoencoder
-
-        return Autoencoder(self, num_inputs)

@@ -75,3 +75,8 @@ class Autoencoder(Encoder):
         when_on = wanted * (wanted / means).log()
         when_off = (1 - wanted) * ((1 - wanted) / (1 - means)).log()
         return (when_on + when_off).sum()
+
+
+def create(config: AutoencoderConfig, num_inputs: int, num_outputs: int) -> Autoencoder:
+    """Return the network."""
+    return Autoencoder(config, num_inputs)

@@ -1,17 +1,9 @@
 """Boltzmann machines."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Channels,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Channels
 
 
 @NETWORKS.register
@@ -39,9 +31,3 @@ class BoltzmannConfig(NetworkConfig):
     """
     num_sweeps: PositiveInt = 1
     """Sweeps of Gibbs sampling per step: the k of CD-k."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_textbook.networks.boltzmann.model import BoltzmannMachine
-
-        return BoltzmannMachine(self, num_inputs)

@@ -185,3 +185,8 @@ class BoltzmannMachine(Encoder):
     def _lower_given(self, upper_states: Tensor, rbm: int) -> Tensor:
         """Return the probabilities (batch, unit) of an RBM's lower layer, given its upper one."""
         return (upper_states @ self.weights[rbm].T + self.lower[rbm]).sigmoid()
+
+
+def create(config: BoltzmannConfig, num_inputs: int, num_outputs: int) -> BoltzmannMachine:
+    """Return the network."""
+    return BoltzmannMachine(config, num_inputs)

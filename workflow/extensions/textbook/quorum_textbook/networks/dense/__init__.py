@@ -1,18 +1,9 @@
 """Dense layers only."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
-from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.networks.blocks.settings import (
-    Activation,
-    Dropout,
-)
-
-if TYPE_CHECKING:
-    from torch import nn
+from quorum.networks.blocks.settings import Activation, Dropout
 
 
 @NETWORKS.register
@@ -37,9 +28,3 @@ class DenseConfig(NetworkConfig):
     """The activation function of the hidden layers."""
     dropout: Dropout = 0.0
     """Probability of dropout after each hidden layer."""
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum_textbook.networks.dense.model import DenseClassifier
-
-        return DenseClassifier(self, num_inputs, num_outputs)

@@ -25,3 +25,8 @@ class DenseClassifier(nn.Module):
         for layer in self.down:
             values = self.dropout(self.activation(layer(values)))
         return self.last(values)
+
+
+def create(config: DenseConfig, num_inputs: int, num_outputs: int) -> DenseClassifier:
+    """Return the network."""
+    return DenseClassifier(config, num_inputs, num_outputs)

@@ -18,7 +18,7 @@ from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.papers.measuring import Measurement, Measurements
 from quorum_textbook.datasets.digits.files import read_mnist
-from quorum_textbook.papers.protocols.sigmoid_network import SigmoidNetwork
+from quorum_textbook.papers.protocols.sigmoid_network.settings import SigmoidNetworkSettings
 
 _NUM_CLASSES = 10
 # The book's file of MNIST holds the bytes divided by this.
@@ -68,7 +68,7 @@ class SigmoidLayers:
             self.biases[layer] -= delta.sum(axis=0)
 
 
-def train_and_score(folder: Path, protocol: SigmoidNetwork) -> Measurements:
+def train_and_score(folder: Path, protocol: SigmoidNetworkSettings) -> Measurements:
     """Return the protocol's measurements, given the folder of MNIST's four files."""
     train = _read_part(folder, "train", protocol.num_training_digits)
     test = _read_part(folder, "test")
@@ -93,7 +93,7 @@ def _read_part(folder: Path, part: str, num_digits: int | None = None) -> _Part:
     return _Part(images.reshape(len(images), -1) / _GREY_LEVELS, digits.labels[:num_digits])
 
 
-def _run(train: _Part, test: _Part, protocol: SigmoidNetwork, seed: int) -> list[int]:
+def _run(train: _Part, test: _Part, protocol: SigmoidNetworkSettings, seed: int) -> list[int]:
     """Train one network, and return how many test digits it gets right after each epoch."""
     generator = np.random.default_rng(seed)
     num_digits, num_pixels = train.pixels.shape
