@@ -147,7 +147,7 @@ def test_a_bundle_runs_by_itself_and_segments_as_the_model_does(cohort, model, b
     flipped = sitk.Flip(image, (True, True, False))
     sitk.WriteImage(flipped, tmp_path / "patient.nii.gz")
     # A bundle that was trained on phantoms accepts only images that are labelled as phantoms.
-    with pytest.raises(RuntimeError, match=r"^error: the weights were trained on phantom images"):
+    with pytest.raises(RuntimeError, match=r"^error: the weights were trained on simulated images"):
         run_bundle(bundle, tmp_path / "patient.nii.gz", click_lps_mm, tmp_path / "out")
 
     flipped.SetMetaData("ITK_FileNotes", "PHANTOM image")

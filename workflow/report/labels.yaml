@@ -33,7 +33,7 @@ codes:
     surface_dice_1mm: surface Dice at 1 {length_unit}
   reference: &reference
     consensus: consensus of all readers
-    latent: the phantom’s true surface
+    latent: the simulated true surface
     others: the other readers
     readers: each single reader
     staple: the readers, if STAPLE and majority vote differ

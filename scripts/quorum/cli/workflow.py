@@ -38,7 +38,7 @@ def train(
     full log is in .snakemake/log.
 
     Args:
-        study: One of the bundled studies, such as `nodules`. The default trains on phantoms.
+        study: One of the bundled studies, such as `nodules`. The default simulates its images.
         data: A folder of your own images, to train on these.
         wait_s: How long to wait for jobs that a killed run left behind [s].
         snakemake_flags: The flags for Snakemake.

@@ -18,7 +18,7 @@ class ShardsConfig(Settings):
 
 
 class SimulationConfig(Settings):
-    """The simulated scanner that makes phantoms."""
+    """The simulated scanner."""
 
     noise_hu: NonNegativeFloat = 25.0
     """Standard deviation of the correlated noise [HU]."""

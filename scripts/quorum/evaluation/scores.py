@@ -35,14 +35,14 @@ def reference_masks(
     """Return all reference masks of a sample by name. All arrays are (z, y, x).
 
     They are `consensus`; `reader1` and so on; with at least two readers, `others1`, the majority
-    without reader 1, and so on; and for a phantom, `latent`.
+    without reader 1, and so on; and for a simulation, `latent`.
 
     Args:
         readers: The readers' masks.
         num_readers: How many readers segmented the sample.
         reader_indices: Which readers did, from 0; by default the first ones.
         staple: STAPLE's probability, if that is the consensus.
-        latent: A phantom's true mask.
+        latent: The simulated true mask.
         consensus: How the readers' masks are combined.
     """
     if reader_indices is None:

@@ -11,6 +11,7 @@ from pathlib import Path
 import torch
 
 from quorum.core.code_digest import import_closure
+from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
@@ -62,6 +63,7 @@ def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Pa
     operating_point = calibration.operating_point()
     context = {
         "run": model.run,
+        "label": label_of(model.run.data_kind),
         "settings": settings,
         "plugin_module": type(settings.network).__module__,
         "num_outputs": num_heads(settings.target),

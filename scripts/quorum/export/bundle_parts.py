@@ -20,6 +20,7 @@ from monai.transforms.transform import MapTransform
 from torch import Tensor, nn
 
 from quorum.config.network import NETWORKS
+from quorum.core.data_kinds import label_of, prefix_in
 from quorum.core.errors import InputError
 from quorum.tasks.segmentation.postprocessing import postprocess_probability
 
@@ -58,19 +59,19 @@ class ProbabilityNetwork(nn.Module):
 
 
 class CheckDataKindd:
-    """Refuse patients' images if the weights were trained on phantoms, and vice versa."""
+    """Refuse patients' images if the weights were trained on simulated ones, and vice versa."""
 
     def __init__(self, data_kind: str) -> None:
-        self.trained_on = "phantom" if data_kind == "phantom" else "patient"
+        self.trained_on = "simulated" if label_of(data_kind).is_simulated else "patient"
 
     def __call__(self, data: _Data) -> _Data:
         """Return the data unchanged. Its `image` must still be a path.
 
         Raises:
-            InputError: If the image is a phantom and the weights are from patients, or vice versa.
+            InputError: If the image is simulated and the weights are from patients, or vice versa.
         """
         path = str(data["image"])
-        image_kind = "phantom" if _is_phantom(path) else "patient"
+        image_kind = "simulated" if _is_simulated(path) else "patient"
         if image_kind != self.trained_on:
             raise InputError(
                 f"the weights were trained on {self.trained_on} images, "
@@ -173,9 +174,9 @@ def run(evaluator: Evaluator) -> None:
         raise SystemExit(f"error: {cause}") from None
 
 
-def _is_phantom(path: str) -> bool:
+def _is_simulated(path: str) -> bool:
     """Return whether a file is NIfTI whose header says that it is a simulated image."""
     if ".nii" not in path:
         return False
     header: Any = nibabel.load(path).header
-    return bytes(header["descrip"]).startswith(b"PHANTOM")
+    return bool(prefix_in(bytes(header["descrip"]).decode(errors="replace")))

@@ -17,6 +17,7 @@ from pydicom import uid
 from pydicom.dataset import Dataset, FileDataset
 from pydicom.filereader import read_dataset
 
+from quorum.core.data_kinds import DataKind, label_of
 from quorum.images.jpeg_decoder import register_jpeg_decoder
 from quorum.images.limits import (
     PARSE_ERRORS,
@@ -142,7 +143,7 @@ class SliceHeader:
     sop_class_uid: str
     sop_instance_uid: str
     modality: str
-    is_phantom: bool
+    data_kind: DataKind
     image_type: tuple[str, ...]
     instance_number: int | None
     acquisition: tuple[str, ...]
@@ -292,9 +293,9 @@ def count_expected_images(images: Sequence[SliceHeader]) -> int:
     """Return how many images a series should have, judging by their InstanceNumbers.
 
     The count starts at 1, unless the lowest number exceeds the number of images: then it starts at
-    that number. A phantom gives 0, because it simulates only a part of a series.
+    that number. A simulated series gives 0, because it is only a slab.
     """
-    if images[0].is_phantom:
+    if label_of(images[0].data_kind).is_simulated:
         return 0
     # ASSUME: numbers from 1 on count a series' slices; others may count a whole examination.
     numbers = [image.instance_number or 0 for image in images]
@@ -329,10 +330,11 @@ def whole_number(header: Dataset, keyword: str) -> int | None:
     return int(number) if math.isfinite(number) else None
 
 
-def is_phantom(header: Dataset) -> bool:
-    """Return whether a file is a phantom, by QualityControlImage or description."""
+def data_kind_of(header: Dataset) -> DataKind:
+    """Return whether a file is a phantom or a scan, by QualityControlImage or description."""
     description = str(header.get("SeriesDescription", "")).upper()
-    return "PHANTOM" in description or str(header.get("QualityControlImage", "")).upper() == "YES"
+    is_quality_control = str(header.get("QualityControlImage", "")).upper() == "YES"
+    return "phantom" if is_quality_control or "PHANTOM" in description else "scan"
 
 
 def referenced_series_uid(header: Dataset) -> str:
@@ -396,7 +398,7 @@ def _slice_header(
         sop_class_uid=str(header.get("SOPClassUID", "")),
         sop_instance_uid=str(header.get("SOPInstanceUID", "")),
         modality=str(header.get("Modality", "")),
-        is_phantom=is_phantom(header),
+        data_kind=data_kind_of(header),
         image_type=_texts(image_type),
         instance_number=whole_number(header, "InstanceNumber") if frame is None else frame + 1,
         acquisition=tuple(map(str, acquisition)),

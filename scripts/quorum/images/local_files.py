@@ -25,7 +25,7 @@ from quorum.core.table_schemas import column_names
 from quorum.images.dicom_files import (
     MASK_MODALITIES,
     STACK_MODALITIES,
-    is_phantom,
+    data_kind_of,
     read_dicom,
     read_headers,
     read_identity,
@@ -108,7 +108,7 @@ def read_index(
     Args:
         root: The folder.
         annotated_uids: If given, only the CT slices and volumes of these series are used, and no
-            phantoms. Otherwise, all DICOM images and masks are.
+            simulated ones. Otherwise, all DICOM images and masks are.
         threads: The number of files to read at a time.
     """
     root = Path(root)
@@ -246,8 +246,8 @@ def _require_image_or_mask(header: Dataset) -> None:
 
 def _require_annotated_ct(header: Dataset, annotated_uids: Set[str]) -> None:
     """Raise a BadFile unless a DICOM file is a real CT image of one of these series."""
-    if is_phantom(header):
-        raise BadFile("phantom", "phantoms are never used as patient data")
+    if (data_kind := data_kind_of(header)) != "scan":
+        raise BadFile(data_kind, "it is no image of a patient")
     modality = str(header.get("Modality", "none"))
     if modality != "CT":
         raise BadFile("other modality", modality)
@@ -272,7 +272,7 @@ def _dicom_file(root: Path, name: str, header: Dataset) -> ImageFile:
         path=name,
         kind="dicom",
         num_bytes=(root / name).stat().st_size,
-        data_kind="phantom" if is_phantom(header) else "scan",
+        data_kind=data_kind_of(header),
         sop_instance_uid=instance_uid,
         modality=_text_or_none(header, "Modality"),
         patient_id=_text_or_none(header, "PatientID"),

@@ -136,7 +136,7 @@ class Scan:
 
     @property
     def images_uid(self) -> str:
-        """The UID in the files, or a volume file's name. A phantom has its own UID."""
+        """The UID in the files, or a volume file's name. A simulated series has its own."""
         return str(self.first_row["images_uid"])
 
     @property
@@ -146,18 +146,13 @@ class Scan:
         return data_kind
 
     @property
-    def is_phantom(self) -> bool:
-        """Whether the images are simulated."""
-        return self.data_kind == "phantom"
-
-    @property
     def is_dicom(self) -> bool:
         """Whether the images are DICOM slices, and not a volume file."""
         return bool(self.first_row["kind"] == "dicom")
 
     @property
     def latent_path(self) -> str | None:
-        """The file with a phantom's true surfaces, if there is one."""
+        """The file with a simulation's true surfaces, if there is one."""
         path = self.first_row["latent"]
         return path if isinstance(path, str) else None
 

@@ -12,6 +12,7 @@ import pandas as pd
 from pydicom.uid import UID
 
 from quorum.core.arrays import FloatArray
+from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
 from quorum.images.dicom_files import (
     STACK_MODALITIES,
@@ -37,7 +38,7 @@ from quorum.images.settings import ImageChecksConfig
 from quorum.images.slice_selection import SliceSelection, select_slices
 
 LATENT_NAME = "latent.h5"
-"""The file beside a phantom's slices that holds its true surfaces."""
+"""The file beside simulated slices that holds their true surfaces."""
 
 NO_NODULES = pd.DataFrame(columns=["sample_id", "center_z_mm", "min_z_mm", "max_z_mm"], dtype=float)
 """The `nodules` of an axial CT that nobody annotated."""
@@ -124,8 +125,8 @@ def _why_other_images(images: list[SliceHeader], images_uid: str, data_kind: str
     for image in images:
         if image.info.series_uid != stored_uid(images_uid):
             return f"another series: {image.path} belongs to {image.info.series_uid[:70]}"
-    if any(image.is_phantom != (data_kind == "phantom") for image in images):
-        return f"phantom: its files are not marked as {data_kind}"
+        if image.data_kind != data_kind:
+            return f"{image.data_kind}: its files are not marked as {data_kind}"
     return None
 
 
@@ -321,7 +322,7 @@ def _slice_rows(stack: Stack, file: pd.Series, root: str | Path, *, is_tilted: b
     shifts_px = stack.shifts_px().tolist()
     right, down = perpendicular_directions(*np.reshape(stack.headers[0].orientation, (2, 3)))
     latent_path = str(Path(file.path).with_name(LATENT_NAME))
-    has_latent = file.data_kind == "phantom" and local_path(root, latent_path).is_file()
+    has_latent = label_of(file.data_kind).is_simulated and local_path(root, latent_path).is_file()
     series_columns: Row = {
         "images_uid": file.images_uid,
         "series_uid": file.series_uid,

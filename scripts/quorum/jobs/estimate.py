@@ -43,7 +43,7 @@ from quorum.training.auto_settings import STEP_VOXELS
 
 PREDICTION_MB = 0.3
 """Size of predict_samples' file per cube and click."""
-PHANTOM_SERIES_MB = 30.0
+SIMULATED_SERIES_MB = 30.0
 """Size of a simulated series. Measured: 28.0 MB for 53 slices."""
 
 # The nodules that at least so many readers marked, and their series. Counted with pylidc 0.2.3.
@@ -305,7 +305,7 @@ def seconds_per_item(rule: str, costs: pd.DataFrame) -> float:
     rows = costs[costs["rule"] == measured_rule]
     if rule == "train_model":
         # The steps of the default study, from which others are scaled.
-        rows = rows[(rows["item"] == "step") & (rows["data_kind"] == "phantom")]
+        rows = rows[(rows["item"] == "step") & (rows["data_kind"] == StudyConfig().source.kind)]
     # Snakemake samples a job's CPU time every 30 s and misses the rest, so wall time counts too.
     return float(rows[["cpu_s_per_item", "wall_s_per_item"]].to_numpy(float).max(initial=0))
 
@@ -361,7 +361,7 @@ def measure_workload(study: Study, num_jobs: Counter[str]) -> Workload:
     # Only simulated and downloaded images take new space on the disk.
     shard_mb = 0.0
     if config.source.series_rule == "simulate_images":
-        shard_mb = series_per_shard * PHANTOM_SERIES_MB
+        shard_mb = series_per_shard * SIMULATED_SERIES_MB
     elif collection and collection.size_gb:
         # Only of LIDC-IDRI's nodules is a part of the collection downloaded.
         is_partial = config.source.is_lidc_nodules

@@ -71,7 +71,7 @@ class Study:
         Raises:
             InputError: If a setting is wrong, or settings contradict each other.
         """
-        source = DATASETS.parse(content.get("source", {"kind": "phantom"}))
+        source = DATASETS.parse(content.get("source", StudyConfig().source))
         _require_manual_files(source)
         if source.root or source.series_rule == "find_images":
             source.require_root()
@@ -177,7 +177,7 @@ class Study:
 
     @property
     def simulated_width_mm(self) -> float | None:
-        """How much of a phantom around each nodule is needed [mm]; None for whole images."""
+        """How much around each nodule must be simulated [mm]; None for whole images."""
         samples = self.config.make_samples
         if self.config.source.keep_dicom or not (samples.shape_vox and samples.spacing_mm):
             return None

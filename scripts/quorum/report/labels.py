@@ -99,7 +99,7 @@ class Terms:
         )
 
     def count(self, data_kind: str, num_samples: int, num_patients: int | None = None) -> str:
-        """Return for example `121 simulated nodules of 60 phantoms`."""
+        """Return for example `121 nodules of 60 patients`."""
         noun = f"{LABELS.sample_adjectives.get(data_kind, '')} {self.sample}".strip()
         samples = format_count(num_samples, noun)
         if num_patients is None or self.patient == self.sample:

@@ -18,7 +18,7 @@ from quorum.pages.pictures import (
 from quorum.report.inputs import ReportInputs
 
 _NUM_READER_COLORS = 8
-TRUE_SURFACE = "phantom’s true surface"
+TRUE_SURFACE = "simulated true surface"
 
 
 class Layer(NamedTuple):
@@ -100,7 +100,7 @@ def sample_classes(scores: pd.DataFrame, column: str) -> pd.Series:
 
 
 def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Contour]:
-    """Return a sample's contours of each reader, of a phantom's truth, and of the consensus."""
+    """Return a sample's contours of each reader, of a simulation's truth, and of the consensus."""
     samples = inputs.require_samples()
     contours = []
     if samples.num_readers[index] > 1:
@@ -110,7 +110,7 @@ def _reference_contours(inputs: ReportInputs, index: int, view: View) -> list[Co
             path = contour_path(np.asarray((readers >> reader & 1).any(axis=0)), view)
             classes = f"{reader_color_class(reader)} by{reader + 1}"
             contours.append(Contour(classes, samples.legend.reader_name(reader), path))
-    # Only phantoms have the array `latent`: the true shape of their nodule.
+    # Only simulated samples have the array `latent`: the true shape of their nodule.
     if "latent" in samples.arrays:
         path = contour_path(samples.array("latent", index), view)
         contours.append(Contour("latent", TRUE_SURFACE, path))

@@ -67,7 +67,7 @@ class Section(ABC):
         required_tables: The schemas without whose tables the section is left out.
         optional_tables: Those that it also reads, if the study has them.
         depends_on_images: False if it is about real patients or about the run, even if the images
-            are phantoms. Then it isn't labelled as phantom data.
+            are simulated. Then it doesn't carry their label.
         is_folded: Whether it starts folded. The first section of a page never does.
         inputs: Everything that the report reads.
         tables: The study's tables by schema.

@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from quorum.core.data_kinds import DATA_KINDS
 from quorum.samples.sample import MAX_READERS
 
 GRID = "z y x"
@@ -62,7 +63,7 @@ COMMON_FIELDS = (
     SampleField("reader_bits", "uint8", (), "", "bit k set: reader k + 1 is one of them"),
     SampleField("sample_id", TEXT, (), "", "stable name; for a nodule, its sample_id"),
     SampleField("patient_id", TEXT, (), "", "PatientID"),
-    SampleField("data_kind", TEXT, (), "", "phantom, scan, cut_out or pasted"),
+    SampleField("data_kind", TEXT, (), "", ", ".join(DATA_KINDS)),
 )
 """The fields of every shard. A data set adds its own, or replaces one of the same name."""
 

@@ -179,14 +179,14 @@ def common_kind(kinds: Iterable[str], paths: Iterable[str | Path]) -> DataKind |
         paths: Their shards, for the error message.
 
     Raises:
-        InputError: If phantoms are mixed with real images.
+        InputError: If simulated and real images are mixed.
     """
     distinct_kinds = set(kinds)
     if not distinct_kinds:
         return "empty"
     if len({label_of(kind).is_simulated for kind in distinct_kinds}) > 1:
         raise InputError(
-            f"the shards {', '.join(map(str, paths))} mix phantoms with real images",
+            f"the shards {', '.join(map(str, paths))} mix simulated and real images",
             "only one of the two",
             "keep the results of each source in a separate folder",
         )

@@ -60,7 +60,7 @@ def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
 
     Raises:
         InputError: If a shard is damaged, if the shards differ in spacing or fields, or if they
-            mix phantoms with real images.
+            mix simulated and real images.
     """
     return SampleSet([paths] if isinstance(paths, str | Path) else paths)
 

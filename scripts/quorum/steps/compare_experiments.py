@@ -46,7 +46,7 @@ def compare_experiments(
     are compared with the same reference on the same nodules, so every difference is paired. The
     95 % confidence intervals are from a percentile bootstrap over patients, with the same seed for
     every row. Truncated nodules are reported separately. Tests flip the sign of each patient's
-    differences. Phantoms and cut-out volumes get numbers, but no conclusions.
+    differences. Simulated and cut-out images get numbers, but no conclusions.
 
     Source: Efron and Tibshirani 1993, An Introduction to the Bootstrap, chapter 13; Holm 1979.
 

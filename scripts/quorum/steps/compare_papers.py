@@ -33,7 +33,7 @@ def compare_papers(
     95 % interval over patients. An energy distance is compared with that of a network that samples
     masks, and with the diversity of our readers. If a paper reports its readers' agreement, the
     definition that comes closest among our readers is named: it shows which comparison was meant.
-    Phantom results are never compared with papers.
+    Results on simulated images are never compared with papers.
 
     This is context, not a reproduction: of most of these papers only the abstract or a quotation
     was read, and `unknown` marks a detail that wasn't found there. See the rule reproduce_papers.

@@ -39,7 +39,8 @@ def compare_with_readers(
     above minus the margin. Truncated nodules are left out.
 
     Only the first access to the test set, by the network that the plan names, gets a verdict.
-    Phantoms, cut-out volumes, cross-validation, and too few seeds, patients or readers get none.
+    Simulated or cut-out images, cross-validation, and too few seeds, patients or readers get
+    none.
 
     Subgroups are the plan's, if the samples have its columns; otherwise thirds of each number, and
     the values of each text.

@@ -40,7 +40,7 @@ def find_images(
         root: A folder in any layout (NBIA Data Retriever's, idc-index's, LUNA16's, flat). Only the
             few header elements that identify a file are read.
         series: Table `series`. If given, only the CT images of these annotated series are used,
-            and no phantoms.
+            and no simulated ones.
         volumes: A CSV file that lists volumes, relative to the root. If given, only these are used.
         out_files: Table `files` to write.
         out_unused: Table `unused_files` to write, with the reasons.

@@ -48,7 +48,7 @@ def score_predictions(
 
     The model's mask is where its probability reaches the threshold chosen on the validation fold.
     It is compared with the consensus, each reader, the majority of the readers with each one left
-    out, and a phantom's true surface; for clicks farther from a nodule's centre, only with the
+    out, and the simulated true surface; for clicks farther from a nodule's centre, only with the
     consensus. Readers are compared with the majority of the others, the consensus, and each other.
 
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).

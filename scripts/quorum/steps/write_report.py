@@ -36,7 +36,7 @@ def write_report(
     """Write the report: HTML pages that work offline.
 
     Each registered section is shown if its tables exist. All numbers come from the inputs. Results
-    on phantoms are always labelled as such.
+    on simulated images are always labelled as such.
 
     Args:
         study: The study's settings.

@@ -32,7 +32,7 @@ def write_summary(
     It shows the mean Dice of each model and of the radiologist left out, both against the majority
     of the other readers; the fifth-reader test; the last network's Dice by diameter; and its
     nodules at the 10th, 50th and 90th percentile of the Dice. No nodule is picked by hand.
-    Phantoms are labelled.
+    Simulated images are labelled.
 
     Args:
         study: The study's settings.

@@ -23,7 +23,7 @@ columns:
   - {name: p_non_inferior, dtype: number, unit: null, nullable: true, meaning: "one-sided: (1 + resampled means at or below -margin) / (resamples + 1), from the same resamples as the interval; below 0.025 if low is above -margin (to within two resamples)"}
   - {name: is_above_margin, dtype: boolean, unit: null, nullable: true, meaning: "low is above -margin; a calculation, not a verdict"}
   - {name: verdict, dtype: string, unit: null, nullable: false, meaning: "not_inferior, not_shown, or none; the same for all endpoints"}
-  - {name: no_verdict_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no verdict: phantom images, cut-out volumes, not the test set, an exploratory test-set access, fewer than 3 seeds, an analysis plan other than the frozen one, too few patients"}
+  - {name: no_verdict_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no verdict: simulated images, cut-out volumes, not the test set, an exploratory test-set access, fewer than 3 seeds, an analysis plan other than the frozen one, too few patients"}
   - {name: access, dtype: integer, unit: null, nullable: true, meaning: "number of this access to the test set, over all experiments; missing for cross-validation"}
   - {name: plan_sha256, dtype: string, unit: null, nullable: false, meaning: digest of the analysis plan}
   - {name: num_resamples, dtype: integer, unit: null, nullable: false, meaning: bootstrap resamples of patients}

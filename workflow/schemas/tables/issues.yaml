@@ -10,7 +10,7 @@ columns:
   - {name: reason, dtype: string, unit: null, nullable: true, meaning: "why it was excluded, how it was repaired, or other remarks"}
   - {name: uncovered_nodules, dtype: strings, unit: null, nullable: true, meaning: "ids of nodules whose contours lie outside the image data, so no cube can be made"}
   - {name: num_files, dtype: integer, unit: null, nullable: false, meaning: files found}
-  - {name: num_expected, dtype: integer, unit: null, nullable: true, meaning: "files in the public index; missing for volumes, and for phantoms, which only cover a slab"}
+  - {name: num_expected, dtype: integer, unit: null, nullable: true, meaning: "files in the public index; missing for volumes, and for simulated images, which only cover a slab"}
   - {name: num_slices, dtype: integer, unit: null, nullable: true, meaning: "slices used, one per position; for volumes, the sum"}
   - {name: num_missing, dtype: integer, unit: null, nullable: true, meaning: "slices missing within the series, from steps that are a multiple of the median"}
   - {name: num_doubled, dtype: integer, unit: null, nullable: true, meaning: slices left out because another one has the same position}

@@ -20,5 +20,5 @@ columns:
   - {name: correction, dtype: string, unit: null, nullable: false, meaning: "correction method: holm, or the analysis plan's, by its name in statsmodels"}
   - {name: num_tests, dtype: integer, unit: null, nullable: false, meaning: number of tests corrected together}
   - {name: is_different, dtype: boolean, unit: null, nullable: true, meaning: p_adjusted below the analysis plan's two-sided level; missing if no claim is made}
-  - {name: no_claim_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no claim: phantom images, cut-out volumes, too few patients"}
+  - {name: no_claim_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no claim: simulated images, cut-out volumes, too few patients"}
   - data_kind

@@ -27,5 +27,5 @@ columns:
   - {name: our_reader_definition, dtype: string, unit: null, nullable: true, meaning: "the definition of agreement among our readers that is closest to reader_values: pairs, others (three) or all (four, including itself); for an energy distance: diversity, 1 - IoU of distinct pairs of readers"}
   - {name: our_reader_value, dtype: number, unit: null, nullable: true, meaning: our readers' result by that definition}
   - {name: differences, dtype: string, unit: null, nullable: false, meaning: differences between the protocols; details that we haven't read are unknown}
-  - {name: no_value_reason, dtype: string, unit: null, nullable: true, meaning: "why we have no result: phantom images, no run of this task, no such experiment"}
-  - {name: data_kind, nullable: true, meaning: "for our run: phantom, scan or cut_out; missing if there is none"}
+  - {name: no_value_reason, dtype: string, unit: null, nullable: true, meaning: "why we have no result: simulated images, no run of this task, no such experiment"}
+  - {name: data_kind, nullable: true, meaning: "the kind of images of our run; missing if there is none"}

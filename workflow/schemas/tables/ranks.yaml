@@ -15,5 +15,5 @@ columns:
   - {name: rank_high, dtype: number, unit: null, nullable: true, meaning: 97.5th percentile}
   - {name: share_first, dtype: number, unit: null, nullable: true, meaning: "fraction of the resamples in which it ranks first, with ties split"}
   - {name: kendall_tau, dtype: number, unit: null, nullable: true, meaning: mean rank correlation (Kendall's tau-b) between the order in the resamples and in the full data; the same in every row of a measure}
-  - {name: is_claim, dtype: boolean, unit: null, nullable: false, meaning: "false for phantom images and cut-out volumes: their order says nothing about patients' scans"}
+  - {name: is_claim, dtype: boolean, unit: null, nullable: false, meaning: "false for simulated images and cut-out volumes: their order says nothing about patients' scans"}
   - data_kind

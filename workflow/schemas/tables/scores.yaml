@@ -9,7 +9,7 @@ columns:
   - structure
   - {name: offset_mm, dtype: number, unit: mm, nullable: false, meaning: distance of the click from the centre of one reader's mask; 0 for readers and whole images}
   - {name: subject, dtype: string, unit: null, nullable: false, meaning: "owner of the scored mask: model, reader1, reader2, .."}
-  - {name: reference, dtype: string, unit: null, nullable: false, meaning: "mask to compare with: consensus, reader1, .., others1, .. (majority of all readers except that one), latent (the phantom's true surface); a reader is part of the consensus, so this comparison is never shown next to a model's"}
+  - {name: reference, dtype: string, unit: null, nullable: false, meaning: "mask to compare with: consensus, reader1, .., others1, .. (majority of all readers except that one), latent (the simulated true surface); a reader is part of the consensus, so this comparison is never shown next to a model's"}
   - measures
   - {name: is_hit, dtype: boolean, unit: null, nullable: false, meaning: IoU of at least 0.1; also true if both masks are empty}
   - {name: readers_distance_mm, dtype: number, unit: mm, nullable: true, meaning: "median surface distance (ASSD, native grid) of the readers' pairs over the run's training patients; missing if there are none"}

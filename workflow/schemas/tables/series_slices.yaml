@@ -34,4 +34,4 @@ columns:
   - {name: padding_limit, dtype: integer, unit: null, nullable: true, meaning: "PixelPaddingRangeLimit as a stored value, with the pixels' signedness"}
   - {name: is_cut_out, dtype: boolean, unit: null, nullable: false, meaning: whether the volume was cut out of its series}
   - data_kind
-  - {name: latent, dtype: string, unit: null, nullable: true, meaning: "path of the phantom's true surfaces; missing for real data"}
+  - {name: latent, dtype: string, unit: null, nullable: true, meaning: "path of the simulated true surfaces; missing for real data"}

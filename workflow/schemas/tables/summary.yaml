@@ -14,5 +14,5 @@ columns:
   - {name: median, dtype: number, unit: "the measure's", nullable: true, meaning: "median over nodules, which is robust to penalties"}
   - {name: low, unit: "the measure's", meaning: lower end of the mean's 95 % interval}
   - {name: high, unit: "the measure's"}
-  - {name: is_quotable, dtype: boolean, unit: null, nullable: false, meaning: "may be used as a main result: never for phantoms, surface distances of cut-out volumes, or truncated nodules"}
+  - {name: is_quotable, dtype: boolean, unit: null, nullable: false, meaning: "may be used as a main result: never for simulated images, surface distances of cut-out volumes, or truncated nodules"}
   - data_kind

@@ -47,7 +47,7 @@ _NUM_VESSEL_PLACES = 40
 _MIN_VESSEL_PLACES = 3
 _MAX_TRIED_PLACES = 1000
 _MIN_PATTERNED_SHARE = 0.5
-"""Lungs with vessels at fewer of the places, as in phantoms, can't identify anyone."""
+"""Lungs with vessels at fewer of the places can't identify anyone."""
 _MIN_PATTERN_VOXELS = 500
 _MIN_PATTERN_HU = 20.0
 """The standard deviation of a patch that shows more than noise."""

@@ -5,6 +5,7 @@ import dataclasses
 from collections.abc import Iterator
 from pathlib import Path
 
+from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.files import (
     atomic_folder,
@@ -82,7 +83,7 @@ def _write_regions(result: ScanReading, folder: Path) -> None:
     for segmented in result.regions:
         prediction = segmented.prediction
         region = prediction.region
-        note = f"PHANTOM, {region.name}" if result.scan.is_phantom else region.name
+        note = label_of(result.scan.data_kind).prefix + region.name
         volumes = {
             "image": prediction.image,
             "probability": prediction.probability,

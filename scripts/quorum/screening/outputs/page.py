@@ -23,6 +23,7 @@ from pydantic.alias_generators import to_camel
 from pydicom.datadict import keyword_dict
 
 from quorum import __version__
+from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.npm import fetch_packages
@@ -206,20 +207,21 @@ def _page_context(
     """Return the variables of page/index.html, which names some networks and runs the embedded."""
     models = [network.metadata for network in credited]
     whole_image_model = models[0] if isinstance(models[0], WholeImageMetadata) else None
-    is_phantom = any(model.data_kind == "phantom" for model in models)
+    labels = [label_of(model.data_kind) for model in models]
+    simulated_tag = next((label.tag for label in labels if label.is_simulated), "")
     networks = {to_camel(network.metadata.role): network for network in embedded}
     graphs = {f"{name}.onnx": network.path.read_bytes() for name, network in networks.items()}
     constants = shared_constants()
     constants["MODELS"] = {
         name: _in_camel_case(network.metadata) for name, network in networks.items()
     }
-    constants["IS_TRAINED_ON_PHANTOMS"] = is_phantom
+    constants["IS_TRAINED_ON_SIMULATIONS"] = bool(simulated_tag)
     workers = {f"{name}.js": bundle_script(name, constants).encode() for name in _WORKERS}
     files = {**graphs, **other_files, **workers}
     style = "".join(sheet.read_text(encoding="utf-8") for sheet in _STYLE_SHEETS)
     return {
         "version": __version__,
-        "is_phantom": is_phantom,
+        "simulated_tag": simulated_tag,
         "has_earlier_scan": False,
         "is_for_nodules": whole_image_model is None,
         "known_misses": KNOWN_MISSES,

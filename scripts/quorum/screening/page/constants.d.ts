@@ -70,7 +70,7 @@ export interface Models {
 
 export const MODELS: Models;
 /** Whether any of the models was trained on simulated scans. */
-export const IS_TRAINED_ON_PHANTOMS: boolean;
+export const IS_TRAINED_ON_SIMULATIONS: boolean;
 
 // Opening a scan: see quorum.screening.outputs.page_input_constants
 

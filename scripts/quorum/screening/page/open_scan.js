@@ -7,7 +7,7 @@ import { RoughChest } from "./anatomy.js";
 import { readUnpacked } from "./bytes.js";
 import {
   GEOMETRY_DOUBTS,
-  IS_TRAINED_ON_PHANTOMS,
+  IS_TRAINED_ON_SIMULATIONS,
   MODELS,
   SERIES_WORDS,
   SHAPE_IN_DOUBT,
@@ -157,7 +157,7 @@ async function openBestSeries(allSeries, assets) {
  */
 async function openSeries({ info, images, selection }, assets) {
   const [first] = selection.slices;
-  if (isPhantom(first) && !IS_TRAINED_ON_PHANTOMS) {
+  if (isPhantom(first) && !IS_TRAINED_ON_SIMULATIONS) {
     throw new Error("it is a phantom, and these networks are for patients");
   }
   const { volume, repairs } = regularVolume(await readDicomStack(selection, EXPECTS_HU, assets));

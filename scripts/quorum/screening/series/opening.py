@@ -119,7 +119,7 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
         series_uid=series_uid,
         images_uid=first.info.series_uid,
         kind="dicom",
-        data_kind="phantom" if first.is_phantom else "scan",
+        data_kind=first.data_kind,
     )
     return Scan(
         Raster(volume.geometry),

@@ -13,7 +13,7 @@ from typing import NamedTuple, Protocol
 import pandas as pd
 from pydicom.dataset import Dataset
 
-from quorum.core.data_kinds import DataKind
+from quorum.core.data_kinds import DataKind, label_of
 from quorum.core.errors import Dropped, DropReason
 from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_identity
 from quorum.images.dicom_masks import Segment, list_segments
@@ -92,8 +92,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
     segments = segments_by_series(masks, query.root)
 
     is_by_class = has_classes(query.root)
-    # Real patients, as opposed to phantoms.
-    has_patients = bool((index.images["data_kind"] != "phantom").any())
+    has_patients = bool((index.images["data_kind"] == "scan").any())
     is_slice = index.images["modality"].isin(STACK_MODALITIES)
     cases = []
     for series_uid, files in index.images[is_slice].groupby("series_uid", sort=False):
@@ -276,13 +275,13 @@ def _with_mask_files(cases: Sequence[Case], root: Path) -> list[Case]:
 
 
 def _why_dropped(case: Case, *, has_patients: bool) -> DropReason | None:
-    """Return why a series can't be used, or None. Phantoms can't among real patients."""
+    """Return why a series can't be used, or None. Simulated ones can't among real patients."""
     if not case.masks and not case.category:
         if case.is_series:
             return DropReason("no mask", "no SEG, RTSTRUCT or mask file segments it")
         return DropReason("no class", "a picture needs a mask, a folder per class, or a CSV")
-    if case.data_kind == "phantom" and has_patients:
-        return DropReason("phantom", "marked as a phantom, among patients")
+    if label_of(case.data_kind).is_simulated and has_patients:
+        return DropReason(case.data_kind, f"marked as a {case.data_kind}, among patients")
     return None
 
 
