@@ -1,6 +1,7 @@
 """Export networks as ONNX."""
 
 import contextlib
+import copy
 import io
 import logging
 import warnings
@@ -24,7 +25,7 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
     stream = io.BytesIO()
     with _silenced_exporter():
         torch.onnx.export(
-            module.eval(),
+            _with_affine_norms(module.eval()),
             (example,),
             stream,  # type: ignore[arg-type]
             dynamo=False,
@@ -33,6 +34,16 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
             dynamic_axes={"image": [2, 3, 4]} if has_dynamic_size else None,
         )
     return stream.getvalue()
+
+
+def _with_affine_norms(module: nn.Module) -> nn.Module:
+    """Return an equivalent copy. Without weights, the tracer may not know a norm's channels."""
+    module = copy.deepcopy(module)
+    for layer in module.modules():
+        if isinstance(layer, nn.InstanceNorm2d | nn.InstanceNorm3d) and not layer.affine:
+            layer.weight = nn.Parameter(torch.ones(layer.num_features))
+            layer.bias = nn.Parameter(torch.zeros(layer.num_features))
+    return module
 
 
 @contextlib.contextmanager
