@@ -57,7 +57,7 @@ for (const [name, base64] of Object.entries(files)) {
 
 def write_opener(path: Path) -> None:
     """Write a page with only the modules that open a scan, and two inputs for files."""
-    constants = shared_constants() | {"MODELS": {}, "IS_TRAINED_ON_PHANTOMS": False}
+    constants = shared_constants() | {"MODELS": {}, "IS_TRAINED_ON_SIMULATIONS": False}
     constants["MAX_UNPACKED_BYTES"] = MAX_UNPACKED_BYTES
     libraries = fetch_packages(PAGE / "packages.yaml")
     files = {file.name: file.read_bytes() for file in libraries if file.stem in FORMAT_LIBRARIES}

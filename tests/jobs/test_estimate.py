@@ -18,8 +18,8 @@ from quorum.jobs import estimate
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import Plan, plan_run
 from quorum.jobs.estimate import (
-    PHANTOM_SERIES_MB,
     PREDICTION_MB,
+    SIMULATED_SERIES_MB,
     Estimate,
     StepTimes,
     estimate_run,
@@ -185,7 +185,7 @@ def test_phantoms_take_disk_space_and_local_files_are_already_there(tmp_path):
     phantoms_gb = measure_workload(phantoms, Counter()).peak_disk_gb
     local_gb = measure_workload(local_files, Counter()).peak_disk_gb
     num_patients = phantoms.config.select_nodules.num_patients
-    assert phantoms_gb - local_gb == pytest.approx(num_patients * PHANTOM_SERIES_MB / 1e3)
+    assert phantoms_gb - local_gb == pytest.approx(num_patients * SIMULATED_SERIES_MB / 1e3)
 
 
 def test_an_unlisted_download_is_estimated_from_the_catalogue():

@@ -1,12 +1,14 @@
 """What users of Snakemake expect of any workflow."""
 
+import os
 import re
 import shutil
+from pathlib import Path
 
 import pytest
 import yaml
 from needs import require
-from workflow_copy import ROOT, failed_logs, planned_jobs, snakemake
+from workflow_copy import ROOT, TINY, failed_logs, planned_jobs, snakemake, tiny
 
 IMPORTING_SNAKEFILE = """\
 module quorum:
@@ -84,23 +86,22 @@ def test_optional_results_join_the_dag_on_request_and_not_because_their_files_ex
 
 
 @pytest.mark.slow
-def test_with_sdm_conda_a_job_runs_in_the_rules_environment(project, tmp_path):
-    """The environment is a substitute with this Python's packages: the real one takes 6 GB."""
+def test_the_first_study_runs_in_the_environment_that_conda_builds(project, tmp_path):
+    """With few patients and steps. SNAKEMAKE_CONDA_PREFIX keeps the environment for next time."""
     require(shutil.which("conda") is not None, "conda is not installed")
-    environment = {"channels": ["conda-forge"], "dependencies": ["coreutils"]}
-    (project / "envs/quorum.yaml").write_text(yaml.safe_dump(environment))
-    # The step is replaced by one that writes its environment's path as its output.
-    (project / "scripts/freeze_plan.py").write_text(
-        "import os, sys, quorum\n"
-        "open(sys.argv[sys.argv.index('--out-plan') + 1], 'w').write(os.environ['CONDA_PREFIX'])\n"
-    )
-    target = "results/freeze_plan/plan.json"
-    flags = ["--cores", "1", "--sdm", "conda", "--conda-prefix", tmp_path / "envs"]
-    result = snakemake(project, *flags, "--", target)
-    assert result.returncode == 0, result.stdout + failed_logs(project)
-    assert (project / target).read_text().startswith(str(tmp_path / "envs"))
+    prefix = Path(os.environ.get("SNAKEMAKE_CONDA_PREFIX", tmp_path / "envs"))
+    (project / "config/tiny.yaml").write_text(TINY)
+    # Snakemake's own Python has the same packages, so the training has to say which one runs it.
+    script = project / "scripts/train_model.py"
+    script.write_text("import sys; print(sys.prefix)\n" + script.read_text())
+
+    flags = ["--sdm", "conda", "--conda-prefix", prefix]
+    result = tiny(project, *flags)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+    assert str(prefix) in (project / "results/logs/train_model/unet/fold0_seed0.log").read_text()
+    assert (project / "results/write_report/index.html").is_file()
 
     # An extension's script finds its package only if Snakemake keeps PYTHONPATH.
     flags.append("--conda-not-block-search-path-envvars")
-    result = snakemake(project, *flags, "--", "results/learn_gates/gates.csv")
+    result = tiny(project, *flags, "--", "results/learn_gates/gates.csv")
     assert result.returncode == 0, result.stdout + failed_logs(project)

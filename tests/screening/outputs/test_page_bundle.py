@@ -15,7 +15,7 @@ from quorum.screening.measurements.calipers import PLANES, place_calipers
 from quorum.screening.outputs.page_bundle import bundle_script
 from quorum.screening.outputs.page_constants import shared_constants
 
-CONSTANTS_OF_EACH_PAGE = {"MODELS": {}, "IS_TRAINED_ON_PHANTOMS": False}
+CONSTANTS_OF_EACH_PAGE = {"MODELS": {}, "IS_TRAINED_ON_SIMULATIONS": False}
 
 
 def test_python_provides_the_constants_that_are_declared():
