@@ -16,8 +16,8 @@ from quorum.agreement.structure import DrawnStructure
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_folder
-from quorum.images.folder.masks import Mask
 from quorum.images.geometry import Geometry
+from quorum.images.mask import Mask
 
 SPACING_XYZ_MM = (0.5, 0.8, 2.5)  # a voxel has 1 mm³
 

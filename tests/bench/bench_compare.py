@@ -25,10 +25,10 @@ from quorum.agreement.structure import DrawnStructure
 from quorum.core.tables import read_table
 from quorum.evaluation.reader_overlap import OVERLAP_MEASURES, drawn_nodules, overlap_rows
 from quorum.images.folder.description import describe_folder
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.reading import read_masks
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
+from quorum.images.mask import Mask
 
 TABLES = {
     "nodules": "select_nodules/nodules.csv",

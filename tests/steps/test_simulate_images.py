@@ -17,10 +17,10 @@ from quorum.config.samples import SimulationConfig
 from quorum.core.errors import InputError
 from quorum.core.seeding import seeded_rng
 from quorum.core.tables import read_table
+from quorum.datasets.lidc.latent import Latent, read_latent, write_latent
 from quorum.datasets.lidc.nodules import Nodule
 from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, make_chest
 from quorum.datasets.phantom.dicom import decimal_string, phantom_uid
-from quorum.datasets.phantom.latent import Latent, read_latent, write_latent
 from quorum.datasets.phantom.nodules import (
     WALL_CONTACT_MM,
     Tissue,

@@ -26,6 +26,7 @@ DISTRIBUTIONS = {
     "sklearn": "scikit-learn",
     "mlflow": "mlflow-skinny",
     "pywt": "pywavelets",
+    "snakemake_interface_executor_plugins": "snakemake",
 }
 # Loaded by pydicom, tifffile, Snakemake, MONAI and pylidc, never by name here.
 PLUGINS = {

@@ -12,8 +12,8 @@ from quorum.agreement.measures import GridMask, MaskPair
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.images.folder.masks import Mask
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.mask import Mask
 
 TOUCHING = np.ones((3, 3, 3), bool)
 """Voxels of one lesion share a face, an edge or a corner."""

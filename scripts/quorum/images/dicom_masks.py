@@ -15,9 +15,9 @@ from pydicom.pixels.utils import iter_pixels
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped
 from quorum.images.dicom_files import frame_value, open_header, read_dicom
-from quorum.images.folder.masks import Mask
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile, check_bounds, count_frames
+from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.whole_series import even_slices
 

@@ -15,8 +15,8 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.reading import read_masks
+from quorum.images.mask import Mask
 
 # ASSUME: something is odd if at most a quarter of the cases have it, and a size if it is three
 # times above or below the median and outside Tukey's far fences (choice).

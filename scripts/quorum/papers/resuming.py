@@ -8,7 +8,7 @@ from torch.optim.optimizer import StateDict
 
 from quorum.core.code_digest import code_digest
 from quorum.core.logs import LOG
-from quorum.papers.protocols import PaperProtocol
+from quorum.core.settings import Settings
 from quorum.training.checkpoints import find_checkpoint, save_checkpoint
 
 # ASSUME: losing two minutes is no loss (choice); a checkpoint of 200 MB takes a second.
@@ -28,7 +28,7 @@ class ResumableTraining(Protocol):
         """Restore what `state_dict` returned."""
 
 
-def checkpoint_key(protocol: PaperProtocol, run: str) -> dict[str, object]:
+def checkpoint_key(protocol: Settings, run: str) -> dict[str, object]:
     """Return what identifies the checkpoints of one of a protocol's runs: settings and code."""
     code = code_digest(type(protocol).__module__)
     return {"protocol": protocol.to_dict(), "code": code, "run": run}

@@ -12,8 +12,8 @@ import scipy  # Loads its parts on first use.
 from quorum.agreement.consensus import reader_indices
 from quorum.core.arrays import BoolArray, ReaderBits
 from quorum.core.errors import InputError
-from quorum.images.folder.masks import Mask
 from quorum.images.geometry import Geometry, flip_array, tight_box
+from quorum.images.mask import Mask
 from quorum.images.resampling import resample_all
 from quorum.samples.sample import Sample
 

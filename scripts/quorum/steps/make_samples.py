@@ -16,9 +16,9 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.images.folder.masks import Mask
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.mask import Mask
 from quorum.images.scans import ScanIndex
 from quorum.samples.agreement import reader_agreement
 from quorum.samples.context import ReadContext

@@ -6,8 +6,8 @@ from numpy.typing import ArrayLike
 from quorum.config.samples import SamplesConfig
 from quorum.core.arrays import Array, FloatArray, paste
 from quorum.core.errors import Dropped
+from quorum.datasets.lidc.latent import read_latent
 from quorum.datasets.lidc.nodules import Nodule
-from quorum.datasets.phantom.latent import read_latent
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.scans import Raster, Scan, ScanIndex, choose_scan
 from quorum.samples.cubes import cube_grid, cut_cube, pad_readers

@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import FloatArray
-from quorum.datasets.phantom.latent import Attachment
+from quorum.datasets.lidc.latent import Attachment
 from quorum.datasets.phantom.slab import Slab
 
 # ASSUME: the chest's width is 0.88 of the field of view, its depth 0.70 of its width (field of view

@@ -9,8 +9,8 @@ import numpy as np
 from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
+from quorum.datasets.lidc.latent import Attachment, Latent
 from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, wall_normal
-from quorum.datasets.phantom.latent import Attachment, Latent
 from quorum.datasets.phantom.slab import Slab
 from quorum.images.contours import Contour, annotation_mask, contour_box
 

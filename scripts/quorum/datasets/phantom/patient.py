@@ -8,10 +8,10 @@ from numpy.typing import NDArray
 
 from quorum.core.arrays import FloatArray
 from quorum.core.seeding import seeded_rng
+from quorum.datasets.lidc.latent import Latent
 from quorum.datasets.lidc.nodules import Nodule
 from quorum.datasets.phantom import scanner
 from quorum.datasets.phantom.chest import Chest, fit_chest, make_chest
-from quorum.datasets.phantom.latent import Latent
 from quorum.datasets.phantom.nodules import Body, Tissue, make_body, place_site, sample_latent
 from quorum.datasets.phantom.slab import AXIAL_PIXELS, NODE_STEP_PX, WHOLE_SLICE, Slab
 from quorum.datasets.phantom.vessels import Tubes, grow_vessels

@@ -12,8 +12,8 @@ from quorum.config.samples import SimulationConfig
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.seeding import seeded_rng
+from quorum.datasets.lidc import latent
 from quorum.datasets.lidc.nodules import Nodule
-from quorum.datasets.phantom import latent
 from quorum.datasets.phantom.dicom import SliceFile, series_header, write_slices
 from quorum.datasets.phantom.patient import make_patient, needed_slices, needed_window, scan_patient
 from quorum.datasets.phantom.slab import Slab

@@ -10,9 +10,9 @@ from scipy.special import expit
 from quorum.core.arrays import FloatArray
 from quorum.core.seeding import seeded_rng
 from quorum.datasets._nodule_boxes import SPACING_MM, VOXEL_MM, NoduleBoxes
+from quorum.datasets.lidc.latent import Latent
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.datasets.phantom.chest import Chest, Site, lung_distance, make_chest
-from quorum.datasets.phantom.latent import Latent
 from quorum.datasets.phantom.nodules import Body, Tissue, attenuation, place_site
 from quorum.datasets.phantom.scanner import lung_texture, render_slices, to_pixels
 from quorum.datasets.phantom.slab import Slab

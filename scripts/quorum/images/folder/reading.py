@@ -15,11 +15,11 @@ from quorum.images.dicom_masks import read_segments
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.grids import channels_on_grid, enclosing_grid, has_spacing, labels_on_grid
 from quorum.images.folder.label_files import distinct_values, read_labels
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.names import image_suffix
 from quorum.images.geometry import Geometry
 from quorum.images.legend import COLOURS, HU, Legend, format_label
 from quorum.images.limits import BadFile
+from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
 from quorum.images.usable_files import read_usable_geometry, read_usable_image

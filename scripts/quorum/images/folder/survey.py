@@ -14,9 +14,9 @@ from quorum.images.folder.cases import Case
 from quorum.images.folder.copies import Fingerprint, central_slices, fingerprint
 from quorum.images.folder.grids import has_spacing, labels_on_grid, to_canonical
 from quorum.images.folder.label_files import LabelFile, NamedLabel, distinct_values, read_labels
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.reading import grid_file, open_scans, read_grid
 from quorum.images.geometry import Geometry
+from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.usable_files import read_usable_image
 from quorum.images.whole_series import axial_geometry

@@ -1,14 +1,9 @@
 """A detector that judges each place by its near surroundings."""
 
-from typing import TYPE_CHECKING
-
 from pydantic import PositiveInt
 from typing_extensions import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
-
-if TYPE_CHECKING:
-    from torch import nn
 
 
 @NETWORKS.register
@@ -35,9 +30,3 @@ class LocalDetectorConfig(NetworkConfig):
     @override
     def total_stride(self) -> int:
         return 4
-
-    @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        from quorum.networks.local_detector.model import LocalDetector
-
-        return LocalDetector(self, num_inputs)

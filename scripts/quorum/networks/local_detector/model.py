@@ -89,6 +89,11 @@ class LocalDetector(nn.Module):
         return loss / len(logits)
 
 
+def create(config: LocalDetectorConfig, num_inputs: int, num_outputs: int) -> LocalDetector:
+    """Return the network."""
+    return LocalDetector(config, num_inputs)
+
+
 def _peak_loss(logits: Tensor, distances_vox: Tensor, radius_vox: float) -> Tensor:
     """Return the cross-entropies of a nodule's score and of its place, given the cells near it."""
     core_vox = max(radius_vox / 2, _MIN_CORE_VOX)

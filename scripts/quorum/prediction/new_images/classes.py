@@ -11,8 +11,8 @@ from torch import Tensor, nn
 from quorum.core.arrays import BoolArray, FloatArray, paste
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
-from quorum.images.folder.masks import Mask
 from quorum.images.image_files import write_volume
+from quorum.images.mask import Mask
 from quorum.networks import HasClassMap
 from quorum.pages.pictures import display_levels
 from quorum.prediction.explain import ClassMap, grad_cam

@@ -16,9 +16,9 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.folder.label_files import WHITE
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.writing import MaskWriter, NewMask
 from quorum.images.legend import Structure
+from quorum.images.mask import Mask
 from quorum.prediction.loading import load_predictor
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage

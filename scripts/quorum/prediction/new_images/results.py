@@ -6,7 +6,7 @@ from typing import NamedTuple
 from markupsafe import Markup
 
 from quorum.core.tables import Row
-from quorum.images.folder.masks import Mask
+from quorum.images.mask import Mask
 
 
 class Prediction(NamedTuple):
