@@ -39,7 +39,7 @@ def test_the_command_line_writes_the_table(tmp_path, capsys):
     write(folder / "train_model/unet/fold0_seed0.tsv", wall_s=200, memory=900, cpu_s=100)
     record = tmp_path / "train_model" / "unet" / "fold0_seed0" / "record.json"
     record.parent.mkdir(parents=True)
-    record.write_text('{"num_steps": 50}')
+    record.write_text('{"training": {"num_steps": 50}}')
     summarize_benchmarks(results=[tmp_path], out_costs=tmp_path / "costs.csv")
     costs = read_table(tmp_path / "costs.csv", "costs").set_index("experiment")
     assert costs.loc["unet", "item"] == "step"

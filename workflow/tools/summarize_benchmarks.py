@@ -109,7 +109,9 @@ def _count_items(results: Path, rule: str, experiment: str, job: str) -> int:
         return int(splits.loc[splits["part"] == fold, "num_nodules"].sum())
     if item == "step":
         record = results / "train_model" / experiment / job / "record.json"
-        return int(json.loads(record.read_bytes())["num_steps"]) if record.is_file() else 1
+        if record.is_file():
+            return int(json.loads(record.read_bytes())["training"]["num_steps"])
+        return 1
     if item:
         # The remaining rules with an item have one job per shard, which is named like the shard.
         shards = read_table(results / "plan_shards" / "shards.csv", "shard_sizes").set_index(
