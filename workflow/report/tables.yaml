@@ -381,6 +381,18 @@ radiomics-stability:
     icc low high: [ICC (95 % CI), 2]
     num_folds: used by the models of so many folds
 
+rankings:
+  caption: Rankings of the test cases
+  columns:
+    experiment: model
+    ranking:
+    aurc: AURC
+    gain low high: over that of agreement (95 % CI)
+    num_worst: worst tenth
+    num_worst_found: ['of these, in the first fifth', 1]
+    num_cases: '{samples}'
+    num_patients:
+
 ranks:
   caption: Ranks
   columns:

@@ -166,6 +166,38 @@ rule compare_with_readers:
         " > {log:q} 2>&1"
 
 
+rule score_ranking:
+    """Measure on the test set whether the runs' disagreement points to poor results."""
+    input:
+        models=RUNS.models_of,
+        scores=RUNS.test_scores,
+        predictions=RUNS.test_masks,
+    output:
+        cases="<results>/score_ranking/{experiment}/cases.csv",
+        rankings="<results>/score_ranking/{experiment}/rankings.csv",
+    log:
+        "<logs>/score_ranking/{experiment}.log",
+    benchmark:
+        "<benchmarks>/score_ranking/{experiment}.tsv"
+    localrule: True
+    conda:
+        "../../envs/quorum.yaml"
+    params:
+        script=script("score_ranking"),
+        code=step_code("score_ranking"),
+        optional=optional_inputs("predictions"),
+        flags=as_flags(CONFIG.compare_experiments),
+    shell:
+        "python {params.script:q}"
+        " --models {input.models:q}"
+        " --scores {input.scores:q}"
+        " {params.optional}"
+        " --out-cases {output.cases:q}"
+        " --out-rankings {output.rankings:q}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
 rule score_external_model:
     """Score a model that was trained elsewhere on all nodules, beside their readers."""
     input:

@@ -13,6 +13,7 @@ if EXPERIMENTS:
         rules.list_runs.output.runs,
         *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
         *expand("<results>/score_experiment/{experiment}", experiment=OTHER_TASKS),
+        *expand(rules.score_ranking.output, experiment=RUNS.ranked_experiments()),
         *RUNS.explanations("sanity.csv"),
         *RUNS.explanations("tests.csv"),
         *RUNS.explanations("evidence.csv"),

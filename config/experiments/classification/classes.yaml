@@ -1,4 +1,4 @@
-# The classes of any data set, predicted from the image, or from its centre if it is large.
+# The classes of any data set, predicted from the image.
 task: {name: classification, label: class}
 network: {name: class_map}
 training_crop_vox: null

@@ -4,6 +4,8 @@ from pathlib import Path
 from typing import ClassVar
 
 from quorum.config.augmentation import AugmentationName
+from quorum.config.types import Shape
+from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 
@@ -33,6 +35,10 @@ class TaskConfig(Settings):
         """Return the dotted name of the module that trains and scores."""
         return f"{cls.__module__}.task"
 
+    def input_vox(self, crop_vox: Shape) -> Shape:
+        """Return the size (z, y, x) that a crop has when the network gets it."""
+        return crop_vox
+
     def mask_experiment(self) -> str | None:
         """Return the experiment of the same study whose predicted masks scoring needs, if any."""
         return None
@@ -44,6 +50,32 @@ class TaskConfig(Settings):
     def rater_model(self) -> Path | None:
         """Return the file of another study's rating model that scoring needs, if any."""
         return None
+
+
+class ImageLevelTaskConfig(TaskConfig):
+    """A task with one answer per image. With `crop_vox: auto`, its crop is the whole image."""
+
+    downsampling: Shape = (1, 1, 1)
+    """How many voxels along z, y and x are averaged into one input of the network.
+
+    With `crop_vox: auto`, large images are downsampled unless it is set to more than 1.
+    """
+
+    def input_vox(self, crop_vox: Shape) -> Shape:
+        """Return the size of a crop after downsampling.
+
+        Raises:
+            InputError: If a side isn't a multiple of its factor.
+        """
+        sides = list(zip(crop_vox, self.downsampling, strict=True))
+        if any(side % factor for side, factor in sides):
+            raise InputError(
+                f"a crop of {list(crop_vox)} voxels can't be downsampled",
+                f"multiples of {list(self.downsampling)}",
+                "change crop_vox or task.downsampling",
+            )
+        z, y, x = (side // factor for side, factor in sides)
+        return z, y, x
 
 
 TASKS: ConfigRegistry[TaskConfig] = ConfigRegistry("task", "tasks")

@@ -168,6 +168,11 @@ def check_sanity(
     return SanityCheck(_scaled(trained_maps), _scaled(changed_maps), rows)
 
 
+def resize_map(values: FloatArray, shape_vox: Sequence[int]) -> FloatArray:
+    """Return a map (z, y, x) in another size, as between a crop and its downsampled copy."""
+    return nn.functional.adaptive_avg_pool3d(torch.tensor(values)[None], list(shape_vox))[0].numpy()
+
+
 def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray | None:
     """Return Grad-CAM (z, y, x) for the mean logit in a mask; None if no convolution has a map.
 

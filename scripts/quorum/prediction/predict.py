@@ -9,11 +9,14 @@ import torch
 
 from quorum.baselines.rules import apply_baseline, load_case
 from quorum.config.evaluation import PredictionConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.networks import SamplesMasks
 from quorum.prediction.loading import LoadedNetwork, load_predictor_for
+from quorum.prediction.quality import dice_between_runs
 from quorum.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.samples.shards import SampleSet
+from quorum.screening.masks.postprocessing import threshold_mask
 from quorum.tasks.segmentation.calibration import (
     NoduleCalibration,
     OperatingPoint,
@@ -24,6 +27,7 @@ from quorum.tasks.segmentation.postprocessing import (
     NONE,
     STEPS,
     choice_of,
+    postprocess_mask,
     postprocess_probability,
     steps_of,
 )
@@ -32,7 +36,7 @@ from quorum.training.batches import plain_draw
 from quorum.training.crops import crop_batch
 from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel
-from quorum.training.store import load_store
+from quorum.training.store import Store, load_store
 
 # A baseline predicts 0 or 1.
 _BASELINE_OPERATING_POINT = OperatingPoint(threshold=0.5)
@@ -47,6 +51,8 @@ class PredictedMask(NamedTuple):
     """What the models saw: z0 y0 x0 z1 y1 x1, half-open."""
     probability: FloatArray
     """Inside that box, after post-processing: float32 (z, y, x)."""
+    dice_between_runs: float | None
+    """None for a single run."""
 
 
 class NoduleSegmenter:
@@ -85,15 +91,27 @@ class NoduleSegmenter:
         probabilities = np.stack([output.probabilities for output in outputs])
         means = probabilities.mean(0, dtype=np.float64).astype(np.float32)
         boxes, _, images = outputs[0]  # all members see the same crops
-        for click, box, mean, image in zip(clicks, boxes, means, images, strict=True):
+        by_click = zip(clicks, boxes, means, images, probabilities.swapaxes(0, 1), strict=True)
+        for click, box, mean, image, by_run in by_click:
+            point = click - box[:3]  # counted from the crop's first voxel
             probability = postprocess_probability(
                 mean,
                 image,
                 choice=self.postprocess,
                 threshold=self.threshold,
-                point=click - box[:3],  # counted from the crop's first voxel
+                point=point,
             )
-            yield PredictedMask(click, box, probability)
+            yield PredictedMask(click, box, probability, self._agreement(by_run, point))
+
+    def _agreement(self, probabilities: FloatArray, point: FloatArray) -> float | None:
+        """Return the Dice between the runs' own masks, from their probabilities (run, z, y, x)."""
+        if len(self._members) == 1:
+            return None
+        masks = []
+        for member, probability in zip(self._members, probabilities, strict=True):
+            mask = threshold_mask(probability, member.operating_point.threshold)
+            masks.append(postprocess_mask(mask, member.operating_point.postprocess, point))
+        return dice_between_runs(masks)
 
 
 class WholeImageSegmenter:
@@ -118,26 +136,19 @@ class WholeImageSegmenter:
         self._networks = networks
         self._samples = samples
         calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
-        self.threshold: FloatArray = np.mean(
-            [calibration.thresholds for calibration in calibrations], axis=0
-        )
-
-    def probability(self, index: int) -> FloatArray:
-        """Return the probabilities in an image: (structure, z, y, x)."""
-        store = load_store(self._samples, [index], device=self._networks[0].device)
-        probabilities = [
-            sliding_window_probability(network.predict, store, self._settings)
-            for network in self._networks
-        ]
-        mean: FloatArray = np.mean(probabilities, axis=0)
-        return mean
+        self._thresholds = np.array([calibration.thresholds for calibration in calibrations])
+        self.threshold: FloatArray = self._thresholds.mean(0)
 
     def segment(self, index: int) -> Iterator[PredictedMask]:
         """Yield an image's prediction for each structure; it is 0 where the image has no data."""
+        store = load_store(self._samples, [index])
+        means, agreements = segment_whole_image(
+            self._networks, self._thresholds, store, self._settings
+        )
         is_covered = self._samples.coverage(index) > 0
         no_click = np.full(3, np.nan)
-        for probability in self.probability(index):
-            yield PredictedMask(no_click, _whole_box(self._samples), probability * is_covered)
+        for mean, agreement in zip(means, agreements, strict=True):
+            yield PredictedMask(no_click, _whole_box(self._samples), mean * is_covered, agreement)
 
 
 class MaskSampler:
@@ -169,6 +180,32 @@ class MaskSampler:
         with torch.inference_mode():
             logits = self._network.sample(inputs, torch_generator)
         return (logits[:, 0] > 0).cpu().numpy()
+
+
+def segment_whole_image(
+    networks: Sequence[LoadedNetwork],
+    thresholds: FloatArray,
+    store: Store,
+    settings: TrainingConfig,
+) -> tuple[FloatArray, list[float | None]]:
+    """Return the mean probability (structure, z, y, x), and each structure's Dice between runs.
+
+    Args:
+        networks: Those of the runs.
+        thresholds: (run, structure).
+        store: The image as its only sample, on the CPU.
+        settings: Those of their experiment.
+    """
+    is_covered = store.arrays["coverage"][0].numpy() > 0
+    store = store.to(networks[0].device)
+    total = np.zeros((thresholds.shape[1], *store.shape_vox), np.float32)
+    masks_by_run = []
+    for network, own_thresholds in zip(networks, thresholds, strict=True):
+        probabilities = sliding_window_probability(network.predict, store, settings)
+        total += probabilities
+        masks_by_run.append((probabilities >= own_thresholds[:, None, None, None]) & is_covered)
+    agreements = [dice_between_runs(masks) for masks in zip(*masks_by_run, strict=True)]
+    return total / len(networks), agreements
 
 
 def num_sampled_masks(model: TrainedModel) -> int:

@@ -18,7 +18,8 @@ from a reader's centre; whole images have none.
     samples        uint8    (n, draws, z, y, x)  only for probabilistic models: sampled masks,
                                                  0 or 1, from the first click
 
-An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed are -1.
+An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed are -1. It also has
+`dice_between_runs`, float64 (n, masks), if there are several runs.
 """
 
 import json
@@ -158,6 +159,12 @@ class PredictionsWriter:
             self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
         self._file["click_zyx_vox"][row, column] = click
         self._file["inside_crop"][row, column] = box
+
+    def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
+        """Store how well an ensemble's runs agree on a mask of `put`."""
+        shape = self._file["inside_crop"].shape[:2]
+        dataset = self._file.require_dataset("dice_between_runs", shape, np.float64)
+        dataset[row, column] = dice_between_runs
 
     def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
         """Store a nodule's sampled masks, (draws, z, y, x), which lie inside a box as for `put`."""

@@ -17,7 +17,14 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.prediction.explain import ClassMap, HeatMaps, ListsEvidence, PooledLogit, check_sanity
+from quorum.prediction.explain import (
+    ClassMap,
+    HeatMaps,
+    ListsEvidence,
+    PooledLogit,
+    check_sanity,
+    resize_map,
+)
 from quorum.prediction.explanation_files import (
     METHOD_LABELS,
     ExplanationAttributes,
@@ -130,7 +137,7 @@ class _Target(NamedTuple):
     start: IntArray
     """The crop's first voxel, (z, y, x)."""
     mask: BoolArray
-    """The voxels of the crop over which the logit is averaged."""
+    """The voxels of the network's input over which the logit is averaged."""
     output: int | None = None
     """The index of the classifier's output to explain; None for a segmenter."""
 
@@ -198,7 +205,7 @@ def _positive_nodules(
     # A crop moves by at most a fraction of its size, and never beyond the sample's cube.
     max_shift = np.minimum(central_start, crop_vox // _MAX_SHIFT_DIVISOR)
     generator = np.random.default_rng(config.seed)
-    everywhere = np.ones(crop_vox, bool)
+    everywhere = np.ones(model.settings.task.input_vox(model.settings.crop_vox), bool)
     targets = []
     for sample_id in _choose_nodules(sorted(output_by_sample_id), config):
         start = central_start + generator.integers(-max_shift, max_shift + 1)
@@ -298,16 +305,21 @@ class _Explainer:
         index = self._samples.index_of[target.sample_id]
         consensus = self._samples.consensus(index, self._model.run.consensus)[0]
         # Seen from the crop, the whole cube starts at minus the crop's start.
-        in_crop = paste(consensus, -target.start, target.mask.shape)
+        in_crop = paste(consensus, -target.start, self._model.settings.crop_vox)
+        in_input = resize_map(in_crop.astype(np.float32), target.mask.shape) > 0
         classifier = PooledLogit(network, target.mask)
-        rows = measure_maps(classifier, inputs, maps, in_crop, seed=self._config.seed)
+        rows = measure_maps(classifier, inputs, maps, in_input, seed=self._config.seed)
         is_mask_an_input = self._task.num_inputs() > self._task.num_image_channels()
         return [row for row in rows if not is_mask_an_input or row["test"] in _TESTS_WITHOUT_MASK]
 
     def _on_cube(self, maps: HeatMaps, start: IntArray) -> HeatMaps:
         """Return a crop's maps (z, y, x) at `start` in the whole cube, with zeros around them."""
         shape_vox = self._samples.shape_vox
-        return {method: paste(heat_map, start, shape_vox) for method, heat_map in maps.items()}
+        crop_vox = self._model.settings.crop_vox
+        return {
+            method: paste(resize_map(heat_map, crop_vox), start, shape_vox)
+            for method, heat_map in maps.items()
+        }
 
 
 def _write_maps(

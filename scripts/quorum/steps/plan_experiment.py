@@ -34,7 +34,8 @@ def plan_experiment(
     """Write an experiment's full settings, checked before any training.
 
     Settings that are `auto` are chosen from the samples: a crop with equal sides in mm, no pooling
-    across thick slices, a batch size for a CPU, and the intensity range inside the masks.
+    across thick slices, a batch size for a CPU, and the intensity range inside the masks. A
+    classifier's crop is the whole image, downsampled if it is large.
 
     Source: settings written as data before training, as in nnU-Net (Isensee 2021,
     10.1038/s41592-020-01008-z).
@@ -58,15 +59,13 @@ def plan_experiment(
 
 def _warn_of_central_crop(experiment: Experiment, samples: SampleStatistics) -> None:
     crop_vox = experiment.settings.crop_vox
-    sides = zip(crop_vox, samples.median_vox, strict=True)
+    sides = zip(crop_vox, samples.shape_vox, strict=True)
     share_seen = math.prod(min(crop / whole, 1) for crop, whole in sides)
     if share_seen < _MIN_SHARE_SEEN:
         LOG.warning(
-            "warning: the classifier %s predicts from a central crop of %s voxels, %.0f %% of a "
-            "typical image; to show it more, increase make_samples.spacing_mm (now %s) "
-            "or train_model.crop_vox",
+            "warning: the classifier %s predicts from a central crop of %s voxels, %.0f %% of the "
+            "largest images; resize these, or set train_model.crop_vox and task.downsampling",
             experiment.name,
             list(crop_vox),
             100 * share_seen,
-            [round(float(step), 2) for step in samples.spacing_mm],
         )

@@ -117,8 +117,10 @@ def predict_samples(
     ):
         # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
-            for column, (click, box, probability) in enumerate(segmenter.segment(index)):
+            for column, (click, box, probability, agreement) in enumerate(segmenter.segment(index)):
                 writer.put(row, column, click=click, box=box, probability=probability)
+                if agreement is not None:
+                    writer.put_agreement(row, column, agreement)
                 # Masks are drawn for the first click only.
                 if sampler and column == 0:
                     writer.put_samples(row, box, sampler.sample(index, box))

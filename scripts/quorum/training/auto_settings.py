@@ -8,6 +8,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.config.network import NetworkConfig
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import IntensityConfig, TrainingConfig
 from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.errors import InputError
@@ -27,6 +28,11 @@ _MAX_SPACING_RATIO = 2
 _SHIFT_SHARE = 0.036
 _NOISE_SHARE = 0.014
 _NUM_TRIED_CROPS = 500
+# ASSUME: a classifier's crop is at most twice as wide as the median image, so that one very large
+# image doesn't leave the others mostly padding (choice).
+_MAX_SIDE_OVER_MEDIAN = 2
+# ASSUME: an image that is a tenth too large for a crop keeps its resolution (choice).
+_SIZE_TOLERANCE = 1.1
 
 
 @dataclass(frozen=True)
@@ -78,16 +84,30 @@ def resolve_auto(settings: TrainingConfig, samples: SampleStatistics | None) -> 
             strides=choose_strides(widest_vox, samples.spacing_mm, network.num_strides)
         )
     crop_vox = np.array(settings.crop_vox)
-    if "crop_vox" in auto:
+    task = settings.task
+    if "crop_vox" in auto and isinstance(task, ImageLevelTaskConfig):
+        if max(task.downsampling) == 1 and settings.training_crop_vox is None:
+            task = task.replace(downsampling=_choose_downsampling(samples))
+        factors = np.array(task.downsampling)
+        whole_vox = np.minimum(shape_vox, _MAX_SIDE_OVER_MEDIAN * np.array(samples.median_vox))
+        crop_vox = factors * _nearest_supported_crop(
+            whole_vox / factors, shape_vox // factors, network
+        )
+    elif "crop_vox" in auto:
         crop_vox = _nearest_supported_crop(widest_vox, shape_vox, network)
     if "network.grid" in auto:
         # As fine as the crop, so that the network gets every pixel, and no averages.
-        network = network.replace(grid=int(crop_vox.max()))
+        network = network.replace(grid=max(task.input_vox(tuple(crop_vox.tolist()))))
     window = samples.window if "hu_window" in auto else settings.hu_window
     intensity = _choose_intensity(settings, window_width=window[1] - window[0])
 
     settings = settings.replace(
-        auto=(), network=network, crop_vox=crop_vox.tolist(), hu_window=window, intensity=intensity
+        auto=(),
+        task=task,
+        network=network,
+        crop_vox=crop_vox.tolist(),
+        hu_window=window,
+        intensity=intensity,
     )
     if "max_shift_vox" in auto:
         # Half of the spare voxels, rounded up: the crop can then reach both ends of the sample.
@@ -139,6 +159,19 @@ def choose_strides(
     return strides
 
 
+def _choose_downsampling(samples: SampleStatistics) -> list[int]:
+    """Return the factors (z, y, x) that make the median image as small as a crop may be."""
+    median_vox = np.array(samples.median_vox)
+    max_voxels = MAX_2D_CROP_VOXELS if median_vox[0] == 1 else MAX_CROP_VOXELS
+    factors = np.ones(3, int)
+    while np.prod(median_vox / factors) > _SIZE_TOLERANCE * max_voxels:
+        is_long = median_vox / factors >= 2 * _MIN_SIDE_VOX
+        spacing_mm = np.where(is_long, factors * samples.spacing_mm, np.inf)
+        # The finest axes come first, so thick slices stay.
+        factors += np.isclose(spacing_mm, spacing_mm.min(), rtol=0.01)
+    return [int(factor) for factor in factors]
+
+
 def _nearest_supported_crop(
     wanted_vox: FloatArray, shape_vox: IntArray, network: NetworkConfig
 ) -> IntArray:
@@ -170,7 +203,7 @@ def _choose_batch_size(settings: TrainingConfig) -> int:
 
     The result is kept between `_MIN_BATCH_SIZE` and `_MAX_BATCH_SIZE`.
     """
-    size = STEP_VOXELS // math.prod(settings.train_crop_vox)
+    size = STEP_VOXELS // math.prod(settings.task.input_vox(settings.train_crop_vox))
     if settings.task.predicts_masks:
         size //= 2
     return min(max(size, _MIN_BATCH_SIZE), _MAX_BATCH_SIZE)

@@ -26,8 +26,8 @@ def complete_experiment(
     settings = settings.replace(network=network)
 
     network.check_inputs(settings.inputs)
-    network.check_crop(settings.crop_vox)
-    network.check_crop(settings.train_crop_vox)
+    network.check_crop(settings.task.input_vox(settings.crop_vox))
+    network.check_crop(settings.task.input_vox(settings.train_crop_vox))
     sides = zip(settings.train_crop_vox, settings.crop_vox, strict=True)
     if any(training_side > side for training_side, side in sides):
         raise InputError(

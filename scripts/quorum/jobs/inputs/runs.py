@@ -79,6 +79,30 @@ class RunInputs:
         networks = [name for name in experiments if self.settings_of(name).method == "network"]
         return self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
 
+    def ranked_experiments(self) -> list[str]:
+        """Return the networks for masks or classes of which several runs predict the test set."""
+        if not self._config.compare_with_readers.opens_test_set:
+            return []
+        return [
+            name
+            for name in self.experiments
+            if name in self.segmentations or self.settings_of(name).task.name == "classification"
+            if self.settings_of(name).method == "network"
+            if len(self.all_runs("{run}", [name])) > 1
+        ]
+
+    def test_scores(self, wildcards: Wildcards) -> str:
+        """Return an experiment's scores on the opened test set."""
+        if wildcards.experiment in self.segmentations:
+            return f"<results>/score_predictions/{wildcards.experiment}/ensemble.csv"
+        return f"<results>/score_experiment/{wildcards.experiment}"
+
+    def test_masks(self, wildcards: Wildcards) -> Paths:
+        """Return an ensemble's masks of the test set, or no input if its task predicts none."""
+        if wildcards.experiment in self.segmentations:
+            return f"<results>/predict_samples/{wildcards.experiment}/ensemble.h5"
+        return []
+
     def experiment_files(self) -> list[str]:
         """Return the files of all experiments, whether or not the study runs them."""
         return [project_file(path) for path in experiment_paths().values()]

@@ -15,10 +15,11 @@ from quorum.images.image_files import write_volume
 from quorum.images.mask import Mask
 from quorum.networks import HasClassMap
 from quorum.pages.pictures import display_levels
-from quorum.prediction.explain import ClassMap, grad_cam
+from quorum.prediction.explain import ClassMap, grad_cam, resize_map
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
 from quorum.prediction.new_images.results import Prediction
+from quorum.prediction.quality import share_of_runs_agreeing
 from quorum.tasks.classification.calibration import ClassificationCalibration
 from quorum.tasks.classification.task import ClassificationTask, pool_logits
 from quorum.training.crops import center_crops
@@ -44,7 +45,7 @@ class CalibratedClassifier(nn.Module):
 
     def forward(self, inputs: Tensor) -> Tensor:
         """Return probabilities (batch, output), on the CPU, of crops (batch, channel, z, y, x)."""
-        logits = pool_logits(self.network(inputs)).cpu()
+        logits = pool_logits(self.network(self.task.downsample(inputs))).cpu()
         return self.task.probability_tensor(logits, torch.tensor(self.calibration.class_weights))
 
 
@@ -71,7 +72,8 @@ class EnsembleClassifier:
             by_run = torch.cat([member(crop.inputs) for member in self._members]).numpy()
         mean = by_run.mean(0)
         is_called = self._task.call_classes(mean[None], self._thresholds.mean(0))[0]
-        agrees = (self._task.call_classes(by_run, self._thresholds) == is_called).all(1)
+        calls_by_run = self._task.call_classes(by_run, self._thresholds)
+        agreement = share_of_runs_agreeing(calls_by_run, is_called)
 
         rows = [
             {"image": image.case.name, **row, "share_seen": round(share_seen, 3)}
@@ -84,10 +86,8 @@ class EnsembleClassifier:
         if not self._task.is_exclusive:
             evidence += f" (threshold {self._thresholds[:, output].mean():.2f})"
         remarks = [", ".join(called) or "none of the labels", evidence]
-        agreement = None
-        if len(agrees) > 1:
-            agreement = round(float(agrees.mean()), 3)
-            remarks[0] += f"; {agrees.sum()} of {len(agrees)} runs agree"
+        if agreement is not None:
+            remarks[0] += f"; {agreement * len(by_run):.0f} of {len(by_run)} runs agree"
         if share_seen < _MIN_SHARE_SEEN:
             remarks.append(f"the classifier saw only the central {share_seen:.0%} of the image")
 
@@ -123,11 +123,11 @@ class EnsembleClassifier:
         """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum."""
         maps = []
         for member in self._members:
-            run_map = _explain(member.network, inputs, output)
+            run_map = _explain(member.network, self._task.downsample(inputs), output)
             if run_map is None:
                 return None
             maps.append(run_map)
-        mean = np.mean(maps, axis=0).clip(min=0)
+        mean = resize_map(np.mean(maps, axis=0).clip(min=0), inputs.shape[2:])
         start = np.subtract(image.store.shape_vox, mean.shape) // 2
         heat = image.to_own_grid(paste(mean, start, image.store.shape_vox))
         return heat / (float(heat.max()) or 1)

@@ -1,7 +1,6 @@
 """Segment new images with an ensemble, and write the masks."""
 
 import colorsys
-import itertools
 import math
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,7 +10,6 @@ from typing import Literal, TypeAlias
 import numpy as np
 from PIL import Image
 
-from quorum.agreement.consensus import dice
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
@@ -23,8 +21,8 @@ from quorum.prediction.loading import load_predictor
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
 from quorum.prediction.new_images.results import Prediction
+from quorum.prediction.predict import segment_whole_image
 from quorum.tasks.segmentation.calibration import WholeImageCalibration
-from quorum.tasks.segmentation.whole_images import sliding_window_probability
 
 DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
 
@@ -48,7 +46,7 @@ class EnsembleSegmenter:
         self._networks = [load_predictor(model) for model in ensemble.models]
         self._thresholds = np.array(
             [model.calibration_as(WholeImageCalibration).thresholds for model in ensemble.models]
-        )[..., None, None, None]
+        )
         run = ensemble.run
         numbered = (Structure(name, (k,), k) for k, name in enumerate(run.structures, start=1))
         self._legend = replace(run.legend, structures=run.legend.structures or tuple(numbered))
@@ -57,9 +55,11 @@ class EnsembleSegmenter:
 
     def predict(self, image: NewImage, folder: Path) -> Prediction:
         """Segment an image, and write its files into `masks` and `dicom` in a folder."""
-        mean, agreements = self._run_networks(image)
+        mean, agreements = segment_whole_image(
+            self._networks, self._thresholds, image.store, self.ensemble.run.settings
+        )
         probabilities = image.to_own_grid(mean)
-        are_inside = probabilities >= self._thresholds.mean(0)
+        are_inside = probabilities >= self._thresholds.mean(0)[:, None, None, None]
         if self._has_labels:
             are_inside = self._with_one_label_per_voxel(are_inside)
         masks = [Mask.of(is_inside) for is_inside in are_inside]
@@ -93,20 +93,6 @@ class EnsembleSegmenter:
             )
         lowest = min((value for value in agreements if value is not None), default=None)
         return Prediction(rows, lowest, remarks, dict(zip(self.contour_names, masks, strict=True)))
-
-    def _run_networks(self, image: NewImage) -> tuple[FloatArray, list[float | None]]:
-        """Return the mean probability (structure, z, y, x), and each structure's agreement."""
-        is_covered = image.store.arrays["coverage"][0].numpy() > 0
-        store = image.store.to(self._networks[0].device)
-        settings = self.ensemble.run.settings
-        total = np.zeros((len(self.contour_names), *store.shape_vox), np.float32)
-        masks_by_run = []
-        for network, thresholds in zip(self._networks, self._thresholds, strict=True):
-            probabilities = sliding_window_probability(network.predict, store, settings)
-            total += probabilities
-            masks_by_run.append((probabilities >= thresholds) & is_covered)
-        agreements = [_pairwise_dice(masks) for masks in zip(*masks_by_run, strict=True)]
-        return total / len(self._networks), agreements
 
     def _with_one_label_per_voxel(self, masks: BoolArray) -> BoolArray:
         """Return masks (structure, z, y, x) as a label map holds them.
@@ -145,15 +131,6 @@ class EnsembleSegmenter:
         is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
         if image.suffix == ".png" and self._has_labels and is_dark:
             _add_palette(folder / "masks" / f"{safe_file_name(name)}.png", labels)
-
-
-def _pairwise_dice(masks: Sequence[BoolArray]) -> float | None:
-    """Return the mean Dice of all pairs; None for one mask. Two empty masks agree fully.
-
-    Source: Roy 2019, Bayesian QuickNAT (arXiv 1811.09800); Zenk 2025 (arXiv 2406.03323).
-    """
-    values = [dice(first, second) for first, second in itertools.combinations(masks, 2)]
-    return round(float(np.nan_to_num(values, nan=1).mean()), 3) if values else None
 
 
 def _add_palette(path: Path, labels: Sequence[int]) -> None:

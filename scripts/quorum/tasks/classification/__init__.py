@@ -4,14 +4,17 @@ from typing import Annotated, Literal, Self, TypeAlias
 
 from pydantic import Field, model_validator
 
-from quorum.config.task import TASKS, TaskConfig
+from quorum.config.task import TASKS, ImageLevelTaskConfig
 
 Label: TypeAlias = str | Annotated[tuple[str, ...], Field(min_length=1)]
 Cost: TypeAlias = Literal["cross_entropy", "squared"]
 
+MULTI_LABEL = "several"
+"""Stands in the tables' column `label` if the task has several labels, which aren't exclusive."""
+
 
 @TASKS.register
-class ClassificationConfig(TaskConfig):
+class ClassificationConfig(ImageLevelTaskConfig):
     """Predict the class of each sample, or several labels of it."""
 
     name: str = "classification"

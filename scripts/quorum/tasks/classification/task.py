@@ -10,13 +10,14 @@ import numpy as np
 import pandas as pd
 import torch
 from torch import Tensor
-from torch.nn.functional import binary_cross_entropy_with_logits, cross_entropy
+from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits, cross_entropy
 
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.bootstrap import weighted_auc
 from quorum.core.table_schemas import column_names
 from quorum.samples.shards import SampleSet
-from quorum.tasks.classification import ClassificationConfig, Cost, Label, measures
+from quorum.tasks.classification import MULTI_LABEL, ClassificationConfig, Cost, Label, measures
 from quorum.tasks.classification.calibration import (
     ClassificationCalibration,
     choose_threshold,
@@ -32,9 +33,6 @@ from quorum.training.task import AnyTask, Metrics, Task
 
 if TYPE_CHECKING:
     from quorum.training.loop import Trainer
-
-MULTI_LABEL = "several"
-"""Stands in the tables' column `label` if the task has several labels, which aren't exclusive."""
 
 # A class that all training samples have would get the weight 0, whose logarithm is infinite.
 _MIN_CLASS_WEIGHT = 1e-3
@@ -100,7 +98,15 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     def make_batch(self, store: Store, draw: Draw) -> ClassificationBatch:
         """Return the crops of a draw, with their labels."""
         inputs = crop_batch(store, draw, self.settings.train_crop_vox, self.settings).inputs
-        return ClassificationBatch(inputs, store.columns["target"][draw.sample].to(inputs.device))
+        target = store.columns["target"][draw.sample].to(inputs.device)
+        return ClassificationBatch(self.downsample(inputs), target)
+
+    def downsample(self, crops: Tensor) -> Tensor:
+        """Return crops (batch, channel, z, y, x) as the network gets them."""
+        config = self.settings.task
+        if isinstance(config, ImageLevelTaskConfig) and max(config.downsampling) > 1:
+            return avg_pool3d(crops, config.downsampling)
+        return crops
 
     def loss(self, trainer: "Trainer", batch: ClassificationBatch) -> Tensor:
         """Return the cost, with the classes balanced."""
@@ -158,8 +164,8 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
 
     def predict_logits(self, predict: Predict, store: Store) -> Tensor:
         """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
-        batches = center_crops(store, self.settings)
-        return torch.cat([pool_logits(predict(batch.inputs)).cpu() for batch in batches])
+        batches = (self.downsample(crops.inputs) for crops in center_crops(store, self.settings))
+        return torch.cat([pool_logits(predict(inputs)).cpu() for inputs in batches])
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the loss, and the mean AUROC over the outputs."""

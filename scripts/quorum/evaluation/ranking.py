@@ -1,0 +1,113 @@
+"""How well a ranking of cases puts the poor results first: the area under the risk-coverage curve.
+
+Cases are accepted from the most trusted to the least. The curve is the mean risk of the accepted
+cases against their share. Its area, the AURC, is the mean risk for a random order; lower is better.
+Tied cases count as the mean over all their orders.
+
+Source: Geifman 2019 (arXiv 1805.08206); for masks, Zenk 2025 (arXiv 2406.03323).
+"""
+
+import math
+
+import numpy as np
+import pandas as pd
+from scipy.stats import rankdata
+
+from quorum.core.arrays import FloatArray
+from quorum.core.bootstrap import MIN_PATIENTS, Bootstrap, Estimate
+from quorum.core.tables import Row
+
+AGREEMENT = "agreement"
+SIZE = "size"
+CHANCE = "chance"
+IDEAL = "ideal"
+
+
+def trust_by_ranking(cases: pd.DataFrame) -> dict[str, FloatArray]:
+    """Return how much each ranking trusts rows of the table `ranked_cases`."""
+    trust = {
+        AGREEMENT: cases["expected_quality"].to_numpy(float),
+        SIZE: cases["size"].to_numpy(float, na_value=np.nan),
+        CHANCE: np.zeros(len(cases)),
+        IDEAL: -cases["risk"].to_numpy(float),
+    }
+    return {name: values for name, values in trust.items() if np.isfinite(values).all()}
+
+
+def risk_coverage_curve(trust: FloatArray, risk: FloatArray) -> FloatArray:
+    """Return the mean risk of the 1, 2, .. n most trusted cases. All arrays are (n,)."""
+    _, levels, counts = np.unique(-trust, return_inverse=True, return_counts=True)
+    ordered_risk = np.repeat(np.bincount(levels, risk) / counts, counts)
+    return np.cumsum(ordered_risk) / np.arange(1, len(risk) + 1)
+
+
+def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return the measures of the table `rankings` for one experiment's `ranked_cases`."""
+    risk = cases["risk"].to_numpy(float)
+    num_checked = math.ceil(len(cases) / 5)
+    num_worst = min(math.ceil(len(cases) / 10), np.count_nonzero(risk))
+    among_worst = _chance_among_lowest(-risk, num_worst)
+    weights = bootstrap.weights(cases["patient_id"])
+
+    areas = {}
+    rows: list[Row] = []
+    for name, trust in trust_by_ranking(cases).items():
+        curves = (risk_coverage_curve(trust.repeat(drawn), risk.repeat(drawn)) for drawn in weights)
+        # Rounded, so that equal rankings differ by exactly 0.
+        areas[name] = np.round([curve.mean() for curve in curves], 10)
+        rows.append(
+            {
+                "ranking": name,
+                "aurc": areas[name][0],
+                "num_worst_found": _chance_among_lowest(trust, num_checked) @ among_worst,
+                "num_worst": num_worst,
+                "num_checked": num_checked,
+                "num_cases": len(cases),
+                "num_patients": cases["patient_id"].nunique(),
+            }
+        )
+        if name in (SIZE, CHANCE):
+            gain = Estimate.from_resamples(areas[name] - areas[AGREEMENT])
+            rows[-1] |= {"gain": gain.value, "low": gain.low, "high": gain.high}
+    return rows
+
+
+def describe_ranking(rankings: pd.DataFrame) -> str:
+    """Return in a few sentences whether the ranking works, from one experiment's `rankings`."""
+    rows = rankings.set_index("ranking")
+    own = rows.loc[AGREEMENT]
+    cases = f"{own['num_cases']} test cases that no fold learned from"
+    if own["num_worst"] == 0:
+        return f"The ranking can't be judged: all {cases} are right."
+    others = [name for name in (SIZE, CHANCE) if name in rows.index]
+    areas = " and ".join(f"{rows.loc[name, 'aurc']:.3f} by {name}" for name in others)
+    return (
+        f"{_verdict(rows)} On {cases}, its AURC is {own['aurc']:.3f}, beside {areas}; "
+        f"lower is better. The most doubtful {own['num_checked']} held "
+        f"{round(own['num_worst_found'], 1):g} of the worst {own['num_worst']}."
+    )
+
+
+def _verdict(rows: pd.DataFrame) -> str:
+    if pd.isna(rows.loc[CHANCE, "low"]):
+        return f"The ranking can't be judged on fewer than {MIN_PATIENTS} patients."
+    if rows.loc[CHANCE, "gain"] <= 0:
+        return "The ranking doesn't work here: it is no better than chance."
+    if rows.loc[CHANCE, "low"] <= 0:
+        return "The ranking isn't shown to work: its gain over chance may be luck."
+    if SIZE not in rows.index:
+        return "The ranking works better than chance."
+    if rows.loc[SIZE, "low"] > 0:
+        return "The ranking works better than chance, and than checking small masks first."
+    comparison = "worse" if rows.loc[SIZE, "high"] < 0 else "not clearly better"
+    return (
+        f"The ranking works better than chance, but {comparison} than checking small masks first."
+    )
+
+
+def _chance_among_lowest(values: FloatArray, count: int) -> FloatArray:
+    """Return each value's probability of being among the `count` lowest, if ties are drawn."""
+    num_lower = rankdata(values, "min") - 1
+    num_tied = rankdata(values, "max") - num_lower
+    chance: FloatArray = np.clip((count - num_lower) / num_tied, 0, 1)
+    return chance

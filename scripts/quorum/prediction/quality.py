@@ -1,0 +1,34 @@
+"""The expected quality of an ensemble's result: how well its runs agree, from 0 to 1.
+
+New images are ranked by it, and `quorum.evaluation.ranking` measures how well that works.
+"""
+
+import itertools
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+
+import numpy as np
+
+from quorum.agreement.consensus import dice
+from quorum.core.arrays import BoolArray
+from quorum.core.files import sha256_file, sha256_text
+
+
+def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
+    """Return the mean Dice of all pairs of masks; None for one. Two empty masks agree fully.
+
+    Source: Roy 2019, Bayesian QuickNAT (arXiv 1811.09800); Zenk 2025 (arXiv 2406.03323).
+    """
+    values = [dice(first, second) for first, second in itertools.combinations(masks, 2)]
+    return round(float(np.nan_to_num(values, nan=1).mean()), 3) if values else None
+
+
+def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float | None:
+    """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
+    agrees = (calls_by_run == calls).all(axis=1)
+    return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
+
+
+def ensemble_digest(model_files: Iterable[Path]) -> str:
+    """Return a SHA-256 that ties a measured ranking to its models, wherever their files are."""
+    return sha256_text(" ".join(sorted(map(sha256_file, model_files))))

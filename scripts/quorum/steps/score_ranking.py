@@ -1,0 +1,103 @@
+"""The step of the rule score_ranking."""
+
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+
+from quorum.config.evaluation import BootstrapConfig
+from quorum.core.bootstrap import Bootstrap
+from quorum.core.errors import InputError
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.comparison import central_clicks, model_against
+from quorum.evaluation.ranking import compare_rankings
+from quorum.prediction.prediction_files import Predictions
+from quorum.prediction.quality import ensemble_digest, share_of_runs_agreeing
+from quorum.tasks.classification import MULTI_LABEL
+
+_CASE = ["experiment", "data_kind", "sample_id", "patient_id"]
+
+
+@step
+def score_ranking(
+    *,
+    models: list[Path],
+    scores: Path,
+    predictions: Path | None = None,
+    out_cases: Path,
+    out_rankings: Path,
+    config: BootstrapConfig,
+) -> None:
+    """Measure on the test set whether the runs' disagreement points to an ensemble's poor results.
+
+    That is the order in which `quorum predict` shows new images. It is compared with showing the
+    smallest predicted masks first, and with a random order.
+
+    Source: the area under the risk-coverage curve, Zenk 2025 (arXiv 2406.03323).
+
+    Args:
+        models: The `model.pt` of each run of the ensemble.
+        scores: On the test set: for masks, table `scores`; for classes, score_experiment's folder.
+        predictions: For masks, the ensemble's file of predict_samples.
+        out_cases: Table `ranked_cases` to write.
+        out_rankings: Table `rankings` to write.
+        config: The bootstrap.
+
+    Raises:
+        InputError: If the results aren't those of several runs on the same cases.
+    """
+    if predictions:
+        cases = _segmented_cases(read_table(scores, "scores"), Predictions(predictions))
+    else:
+        table = read_table(scores / "classifier_scores.csv", "classifier_scores")
+        cases = _classified_cases(table, len(models))
+    write_table(cases.sort_values(["expected_quality", "sample_id"]), out_cases, "ranked_cases")
+
+    ensemble = cases[["experiment", "data_kind"]].iloc[0].to_dict()
+    ensemble["models_sha256"] = ensemble_digest(models)
+    rows = compare_rankings(cases, Bootstrap(config.bootstrap_resamples, config.seed))
+    write_table([ensemble | row for row in rows], out_rankings, "rankings")
+
+
+def _segmented_cases(scores: pd.DataFrame, predictions: Predictions) -> pd.DataFrame:
+    """Return each case with the worst risk, size and agreement of its structures."""
+    if "dice_between_runs" not in predictions.arrays:
+        raise _no_ensemble()
+    rows = model_against(central_clicks(scores))
+    # Two empty masks have no Dice, and are right.
+    rows = rows.assign(risk=1 - rows["dice"].fillna(1))
+    cases = rows.groupby(_CASE, as_index=False).agg(
+        risk=("risk", "max"), size=("volume_mm3", "min")
+    )
+    cases["expected_quality"] = [
+        predictions.read("dice_between_runs", sample_id, predictions.central).min()
+        for sample_id in cases["sample_id"]
+    ]
+    return cases
+
+
+def _classified_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
+    """Return each case with whether the runs' mean probabilities give a wrong answer."""
+    is_exclusive = scores["class"].nunique() > 1 and scores["label"].iloc[0] != MULTI_LABEL
+    cases = []
+    for names, rows in scores.groupby(_CASE):
+        calls_by_run = rows.pivot(index=["fold", "seed"], columns="class", values="is_called")
+        if len(calls_by_run) < max(num_runs, 2):
+            raise _no_ensemble()
+        means = rows.groupby("class")[["probability", "threshold", "is_true"]].mean()
+        probability, threshold, truth = means.to_numpy(float).T
+        calls = probability >= (probability.max() if is_exclusive else threshold)
+        case = dict(zip(_CASE, names, strict=True))
+        case["risk"] = float((calls != truth).any())
+        case["expected_quality"] = share_of_runs_agreeing(calls_by_run.to_numpy(bool), calls)
+        cases.append(case)
+    return pd.DataFrame(cases).assign(size=np.nan)
+
+
+def _no_ensemble() -> InputError:
+    return InputError(
+        "the results aren't an ensemble's",
+        "those of several runs on the test set",
+        "train several folds, and set compare_with_readers.opens_test_set",
+    )
