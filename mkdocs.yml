@@ -59,6 +59,7 @@ nav:
           - guides/deidentify.md
       - Train:
           - guides/own-images.md
+          - guides/predict.md
           - guides/describe-a-folder.md
           - guides/public-data.md
           - guides/compare-settings.md

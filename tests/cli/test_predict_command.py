@@ -4,6 +4,7 @@ import json
 
 import numpy as np
 import onnxruntime
+import pandas as pd
 import pydicom
 import pytest
 import SimpleITK as sitk
@@ -17,21 +18,22 @@ from quorum.agreement.consensus import dice
 from quorum.cli import main
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
+from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
-from quorum.core.tables import read_table
+from quorum.core.tables import read_table, write_table
+from quorum.evaluation.ranking import compare_rankings
 from quorum.images.dicom_masks import read_segments
 from quorum.images.folder.reading import open_scans
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.prediction.loading import LoadedNetwork
 from quorum.prediction.new_images.listing import list_images
 from quorum.prediction.new_images.reading import read_new_image
+from quorum.prediction.quality import ensemble_digest
 from quorum.tasks.classification.calibration import ClassificationCalibration
 from quorum.tasks.segmentation.calibration import (
-    NoduleCalibration,
-    OperatingPoint,
     WholeImageCalibration,
 )
-from quorum.training.model_files import TrainedModel, pretrained_path
+from quorum.training.model_files import TrainedModel
 from quorum.training.task import create_task
 
 # A bright box on dark ground, off-centre along every axis.
@@ -61,9 +63,7 @@ def make_run(crop_vox=(8, 16, 16), hu_window=(-1000, 400), **changes):
 
 def segment(images, run, num_models=1, **options):
     """Run the step with models of some folds of a run; return the folder that it writes."""
-    calibration = WholeImageCalibration(thresholds=[0.5] * max(len(run.structures), 1))
-    if not run.structures:
-        calibration = NoduleCalibration(temperature=1, plain=OperatingPoint(threshold=0.5))
+    calibration = WholeImageCalibration(thresholds=[0.5] * len(run.structures))
     paths = [images.parent / f"fold{fold}.pt" for fold in range(num_models)]
     # The weights are substitutes: `answer_with_brightness` replaces the network.
     for fold, path in enumerate(paths):
@@ -257,7 +257,6 @@ def test_named_channels_come_in_the_order_of_training(images):
     ("changes", "phrase"),
     [
         ({"data_kind": "phantom"}, "trained on phantom data"),
-        ({"structures": []}, "needs a click on each nodule"),
         ({"num_channels": 2}, "it has 1, but the model was trained on 2"),
     ],
 )
@@ -301,10 +300,28 @@ def test_images_unlike_those_of_training_are_refused(images, channel, offset, sp
         segment(images, make_run(legend=Legend((channel,))))
 
 
-@pytest.mark.parametrize(("task", "phrase"), [("rating", "rates"), ("detection", "detects")])
-def test_models_for_nodules_are_sent_to_the_ct_reader(images, tmp_path, task, phrase):
-    with pytest.raises(InputError, match=f"{phrase} nodules.*quorum read"):
-        predict(images=images, models=[pretrained_path(task)], out_folder=tmp_path / "out")
+def test_an_examinations_series_are_joined_only_if_their_names_are_the_channels(images):
+    series = {"p1/a": "T1", "p1/t2": "tse", "p1/c": "T2 FLAIR", "p2/t1": "", "p2/b": "T2 FLAIR"}
+    for number, (folder, description) in enumerate(series.items()):
+        write_series(
+            images / folder,
+            range(14),
+            bright_box() + 1000,
+            Modality="MR",
+            SeriesDescription=description,
+            SeriesInstanceUID=f"1.2.{number}",
+            StudyInstanceUID=f"1.3.{folder[1]}",
+            FrameOfReferenceUID=f"1.4.{folder[1]}",
+        )
+    legend = Legend((Channel("T2", "relative"), Channel("T1", "relative")))
+    out = segment(images, make_run(hu_window=(0, 1000), num_channels=2, legend=legend))
+    cases = read_table(out / "cases.csv", "predicted_cases").set_index("image")
+    assert cases.loc["p1", "source"] == "1.2.1; 1.2.0"
+    assert cases.loc["p2", "reason"] == "unclear channels"
+    mask = sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/p1.nii.gz"))
+    assert dice(mask == 1, bright_box() > 0) > 0.9
+    (referenced,) = pydicom.dcmread(out / "dicom/p1.dcm").ReferencedSeriesSequence
+    assert referenced.SeriesInstanceUID == "1.2.1"
 
 
 def save_folds(results, run, calibration):
@@ -371,6 +388,57 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
         predict(images=images, models=[results], out_folder=out, threads=1)
 
 
+def test_each_fold_scales_the_clinical_data_in_its_own_way(images, tmp_path):
+    grey = write_photograph(images / "x.png")
+    for name in "uyz":
+        write_photograph(images / f"{name}.png")
+    crop = torch.tensor(grey[None, None, None, 7:23, 17:33], dtype=torch.float32)
+
+    def with_channels(image, values):
+        constants = torch.tensor(values).reshape(1, -1, 1, 1, 1).expand(-1, -1, 1, 16, 16)
+        return torch.cat([image, constants], 1)
+
+    expected = 0
+    calibration = ClassificationCalibration(class_weights=[1], thresholds=[0.5])
+    # The channels of a man of 70: has an image, has an age, its z-score, and each known sex.
+    folds = [(50, ["f", "m"], [1, 1, 2, 0, 1]), (60, ["m"], [1, 1, 1, 1])]
+    for fold, (mean, sexes, channels) in enumerate(folds):
+        clinical = {"age": {"mean": mean, "spread": 10}, "sex": {"values": sexes}}
+        run = classifier_run(["sick"]).replace(fold=fold, clinical=clinical)
+        network = create_task(run).build_network(seed=fold).eval()
+        TrainedModel(run, network.state_dict(), calibration).save(tmp_path / f"m/{fold}/model.pt")
+        expected += network(with_channels(crop / 127.5 - 1, channels)).sigmoid().item() / 2
+
+    out = tmp_path / "out"
+    with pytest.raises(InputError, match="columns image, age, sex"):
+        predict(images=images, models=[tmp_path / "m"], out_folder=out, threads=1)
+    (images / "table.csv").write_text("image,age,sex\nu.png,,\nx.png,70,m\ny.png,70,male\n")
+    predict(images=images, models=[tmp_path / "m"], out_folder=out, threads=1)
+    table = read_table(out / "classes.csv", "classified_images").set_index("image")
+    assert table.loc["x", "probability"] == pytest.approx(expected, abs=1e-4)
+    reasons = read_table(out / "cases.csv", "predicted_cases").set_index("image")["reason"]
+    assert reasons.dropna().to_dict() == {"y": "other clinical data", "z": "no clinical data"}
+
+    export_onnx(models=[tmp_path / "m"], out_folder=tmp_path / "onnx")
+    session = onnxruntime.InferenceSession(tmp_path / "onnx/classes_ensemble.onnx")
+    for name, values in (("x", [70, 1]), ("u", [np.nan, np.nan])):
+        (output,) = session.run(None, {"image": with_channels(crop, values).numpy()})
+        assert output.item() == pytest.approx(table.loc[name, "probability"], abs=1e-4)
+
+
+def test_the_page_quotes_a_measured_ranking_only_for_the_same_runs(images, tmp_path):
+    write_photograph(images / "x.png")
+    segment(images, photograph_run(), num_models=2)
+    cases = pd.DataFrame({"patient_id": range(20), "risk": np.linspace(0, 1, 20), "size": 1})
+    rows = compare_rankings(cases.assign(expected_quality=cases["risk"]), Bootstrap(100))
+    digest = ensemble_digest(tmp_path.glob("*.pt"))
+    table = pd.DataFrame(rows).assign(experiment="tiny", data_kind="scan", models_sha256=digest)
+    write_table(table, tmp_path / "score_ranking/tiny/rankings.csv", "rankings")
+    for num_models in (2, 3):
+        page = segment(images, photograph_run(), num_models) / "index.html"
+        assert ("no better than chance" in page.read_text(encoding="utf-8")) == (num_models == 2)
+
+
 class BrightnessClassifier(torch.nn.Module):
     """Its logit is the crop's mean brightness. It has no class map, so it gets Grad-CAM."""
 
@@ -394,7 +462,7 @@ def test_two_classes_are_named_and_the_heat_is_on_the_evidence(
 ):
     monkeypatch.setattr(TrainedModel, "load_network", lambda *_: network())
     run = make_run(crop_vox=(16, 32, 32), classes=["sick"])
-    run = run.with_settings(task={"name": "classification", "label": "class"})
+    run = run.with_settings(task={"name": "classification", "downsampling": (1, 2, 2)})
     calibration = ClassificationCalibration(
         class_weights=[1], thresholds=[0.2], negative_class="well"
     )

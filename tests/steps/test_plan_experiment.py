@@ -29,20 +29,20 @@ def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     assert written["settings"]["task"] == {"name": "segmentation", "favours_ground_glass": False}
 
 
-def write_grid(path, shape_vox):
+def write_grid(path, shape_vox, median_vox=None):
     grid = {
         "spacing_mm": [1.0, 1.0, 1.0],
         "shape_vox": shape_vox,
-        "median_vox": shape_vox,
+        "median_vox": median_vox or shape_vox,
         "window": [0, 255],
     }
     rows = [{"property": name, "values": values, "why": "a test"} for name, values in grid.items()]
     write_table(rows, path, "grid")
 
 
-@pytest.mark.parametrize(("side", "warns"), [(512, True), (224, False)])
-def test_a_classifier_that_sees_only_the_centre_says_so(tmp_path, caplog, side, warns):
-    write_grid(tmp_path / "grid.csv", [1, side, side])
+@pytest.mark.parametrize(("side", "warns"), [(2048, True), (1000, False)])
+def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, caplog, side, warns):
+    write_grid(tmp_path / "grid.csv", [1, side, side], median_vox=[1, 512, 512])
     classifier = {"task": {"name": "classification"}, "network": {"name": "class_map"}}
     settings = TINY | classifier | {"crop_vox": "auto"}
     plan_experiment(
@@ -51,7 +51,7 @@ def test_a_classifier_that_sees_only_the_centre_says_so(tmp_path, caplog, side, 
         out_experiment=tmp_path / "flat.yaml",
     )
     assert ("warning: the classifier flat" in caplog.text) == warns
-    assert ("25 % of a typical image" in caplog.text) == warns
+    assert ("25 % of the largest images" in caplog.text) == warns
 
 
 def test_settings_given_as_auto_are_chosen_from_the_samples_grid(tmp_path):

@@ -11,6 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.evaluation.analysis_plan import read_frozen_plan
 from quorum.prediction.prediction_files import Predictions, open_predictions
+from quorum.prediction.quality import dice_between_runs
 from quorum.samples.shards import open_shards
 from quorum.steps.freeze_plan import freeze_plan
 from quorum.training.model_files import load_model
@@ -154,6 +155,8 @@ def test_an_ensemble_predicts_the_mean_of_its_members_and_records_its_origin(
     for sample_id in ensemble.sample_id:
         mean = np.mean([run.probability(sample_id) for run in members], axis=0)
         assert np.allclose(ensemble.probability(sample_id), mean, atol=1e-3)
+        expected = dice_between_runs([run.masks(sample_id, 0) for run in members])
+        assert ensemble.read("dice_between_runs", sample_id, 0) == pytest.approx(expected, abs=0.01)
 
 
 def test_an_ensemble_with_a_repeated_run_or_mixed_experiments_is_refused(cohort, tmp_path):

@@ -73,3 +73,20 @@ def test_explicit_settings_are_kept_and_the_automatic_ones_follow_them(settings)
 def test_auto_needs_the_table_of_the_images(settings):
     with pytest.raises(InputError, match=r"auto for .*crop_vox, "):
         resolve_auto(settings, None)
+
+
+@pytest.mark.parametrize(
+    ("spacing_mm", "shape_vox", "downsampling"),
+    [
+        ((1, 1, 1), (1, 224, 224), (1, 1, 1)),
+        ((1, 1, 1), (1, 960, 1024), (1, 4, 4)),
+        ((5, 1, 1), (32, 256, 256), (1, 4, 4)),
+    ],
+)
+def test_a_classifier_sees_the_whole_image(settings, spacing_mm, shape_vox, downsampling):
+    changes = load_yaml(CONFIG / "experiments/classification/classes.yaml")
+    chosen = resolve_auto(
+        settings.with_changes(changes, "a test"), samples_of(spacing_mm, shape_vox)
+    )
+    assert chosen.crop_vox == shape_vox
+    assert chosen.task.downsampling == downsampling

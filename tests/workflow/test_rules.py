@@ -26,6 +26,7 @@ RULES = {
 }
 # What the default run doesn't make, so that each rule is requested once.
 OTHER_TARGETS = [
+    "score_ranking/unet/rankings.csv",
     "search_skips/fold0_seed0.yaml",
     "compare_networks/networks.csv",
     "learn_gates/gates.csv",

@@ -6,9 +6,13 @@ from pathlib import Path
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.export.ensembles import export_ensemble
+from quorum.export.ensembles import export_ensemble, is_for_ct_reader
 from quorum.export.screening_models import export_screening_model, metadata_class, why_unfit
-from quorum.prediction.new_images.ensembles import group_runs, why_not_applicable
+from quorum.prediction.new_images.ensembles import (
+    group_runs,
+    is_same_experiment,
+    why_not_applicable,
+)
 from quorum.screening.models.metadata import WholeImageMetadata
 from quorum.training.model_files import TrainedModel, load_model
 
@@ -29,26 +33,29 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     Raises:
         InputError: If there is no model, or one can't be exported, such as one with a CRF.
     """
-    path_by_role: dict[str, Path] = {}
-    of_whole_images = []
+    by_role: dict[str, TrainedModel] = {}
+    members = []
     for location in models:
         found = _newest_first(location) if location.is_dir() else [(location, load_model(location))]
         for path, model in found:
-            if why_not_applicable(model) is None:
-                of_whole_images.append(model)
+            is_applicable = why_not_applicable(model) is None
+            if is_applicable and not is_for_ct_reader(model):
+                members.append((path, model))
                 if why_unfit(model, is_whole=True):
                     continue
             role = metadata_class(model).role
-            if role in path_by_role:
-                LOG.info("skipped %s: %s is the model for %s", path, path_by_role[role], role)
-                continue
-            path_by_role[role] = path
-            print(f"{export_screening_model(model, out_folder)}: from {path}")
-    of_whole_images.sort(key=lambda model: (model.run.fold, model.run.seed))
-    for ensemble in group_runs(of_whole_images):
-        folds = ", ".join(str(model.run.fold) for model in ensemble.models)
-        print(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
-    if not path_by_role and not of_whole_images:
+            if role not in by_role:
+                by_role[role] = model
+                print(f"{export_screening_model(model, out_folder)}: from {path}")
+            if not is_same_experiment(model.run, by_role[role].run):
+                LOG.info("skipped %s for %s.onnx, which has a model", path, role)
+            elif is_applicable and is_for_ct_reader(model):
+                members.append((path, model))
+    for ensemble in group_runs(sorted(members, key=lambda member: member[0])):
+        if len(ensemble.models) > 1 or not is_for_ct_reader(ensemble.models[0]):
+            folds = ", ".join(str(model.run.fold) for model in ensemble.models)
+            print(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
+    if not by_role and not members:
         raise InputError(
             f"{', '.join(map(str, models))} holds no network that can be exported",
             "one for nodules, or one that segments or classifies whole images",
@@ -66,7 +73,7 @@ def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
             LOG.warning("skipped: %s", error.what)
             continue
         reason = why_unfit(model, is_whole=metadata_class(model) is WholeImageMetadata)
-        if reason and why_not_applicable(model):
+        if reason and (why_not_applicable(model) or is_for_ct_reader(model)):
             LOG.info("skipped %s: it %s", path, reason)
         elif SWEEP_SEPARATOR in model.run.experiment.name or model.settings.training_patients:
             LOG.info("skipped %s: it was trained only for comparison", path)

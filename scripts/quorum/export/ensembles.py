@@ -1,4 +1,4 @@
-"""Export an ensemble that classifies or segments whole images as one ONNX file."""
+"""Export an ensemble as one ONNX file."""
 
 import json
 from dataclasses import asdict
@@ -13,10 +13,14 @@ from torch import Tensor, nn
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, safe_file_name
 from quorum.export.onnx import trace_onnx
+from quorum.export.screening_models import ScreeningGraph, example_images, model_metadata
 from quorum.prediction.new_images.classes import CalibratedClassifier
-from quorum.prediction.new_images.ensembles import Ensemble
+from quorum.prediction.new_images.clinical import known_categories
+from quorum.prediction.new_images.ensembles import Ensemble, is_for_nodules, kind_of
 from quorum.tasks.segmentation.whole_images import structure_probabilities
 from quorum.training.augmentation import normalize
+from quorum.training.model_files import TrainedModel
+from quorum.training.run_spec import CategoricalColumn
 
 # Rounding changes a probability by far less; a trace that has frozen a branch, by more.
 _MAX_ERROR = 1e-3
@@ -25,20 +29,23 @@ _MAX_ERROR = 1e-3
 def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
     """Write `<experiment>_ensemble.onnx` in a folder, checked against PyTorch; return its path.
 
-    Its input is one crop (1, channel, z, y, x), with the values of `to_network_scale`. Its output
-    is the runs' mean probability: (1, class), or (1, structure, z, y, x). Its metadata, in JSON,
-    are `outputs`, `thresholds`, `spacing_zyx_mm` and `channels`.
+    Its input is one crop (1, channel, z, y, x), with the values of `to_network_scale`. Each
+    clinical column follows as a constant channel: its number, or the index of its category; nan if
+    unknown. Its output is the runs' mean probability: (1, class), or (1, structure, z, y, x). Its
+    metadata, in JSON, are `outputs`, `thresholds`, `spacing_zyx_mm`, `channels` and `clinical`.
+
+    Networks of the CT reader keep their inputs and outputs. `runs` has the metadata of each.
 
     Raises:
         InputError: If the network can't be expressed in ONNX.
     """
-    run = ensemble.run
-    graph = _EnsembleGraph(ensemble).eval()
-    noise = torch.empty(2, 1, run.num_channels, *run.settings.crop_vox)
-    generator = torch.Generator().manual_seed(0)
-    traced_image, other_image = noise.uniform_(*run.settings.hu_window, generator=generator)
+    graph = _MeanGraph(ensemble).eval()
+    traced_image, other_image = _example_inputs(ensemble)
+    has_dynamic_size = traced_image.shape != other_image.shape
     try:
-        proto = onnx.load_from_string(trace_onnx(graph, traced_image))
+        proto = onnx.load_from_string(
+            trace_onnx(graph, traced_image, has_dynamic_size=has_dynamic_size)
+        )
     except RuntimeError as error:
         raise _refusal(ensemble, str(error).partition("\n")[0]) from error
     onnx.helper.set_model_props(proto, _metadata(ensemble))
@@ -56,32 +63,81 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
     return path
 
 
-class _EnsembleGraph(nn.Module):
+def is_for_ct_reader(model: TrainedModel) -> bool:
+    """Return whether a model is for nodules, and has a role in `quorum.screening`."""
+    return is_for_nodules(model) and kind_of(model) != "classes"
+
+
+class _MeanGraph(nn.Module):
     def __init__(self, ensemble: Ensemble) -> None:
         super().__init__()
-        self.ensemble = ensemble
         self.members = nn.ModuleList(
-            CalibratedClassifier(model) if ensemble.is_classifier else model.load_network()
+            ScreeningGraph(model) if is_for_ct_reader(model) else _RunGraph(model, ensemble)
             for model in ensemble.models
         )
 
     def forward(self, image: Tensor) -> Tensor:
-        run = self.ensemble.run
-        inputs = normalize(image.clone(), run.settings.hu_window)
-        outputs = [member(inputs).float() for member in self.members]
-        if not self.ensemble.is_classifier:
-            outputs = [structure_probabilities(logits, len(run.structures)) for logits in outputs]
-        return torch.stack(outputs).mean(0)
+        return torch.stack([member(image) for member in self.members]).mean(0)
+
+
+class _RunGraph(nn.Module):
+    """One run of a classifier, or of a segmenter of whole images."""
+
+    def __init__(self, model: TrainedModel, ensemble: Ensemble) -> None:
+        super().__init__()
+        self.run = model.run
+        self.categories = _categories(ensemble)
+        self.is_classifier = ensemble.kind == "classes"
+        self.network = CalibratedClassifier(model) if self.is_classifier else model.load_network()
+
+    def forward(self, image: Tensor) -> Tensor:
+        run = self.run
+        inputs = normalize(image[:, : run.num_channels].clone(), run.settings.hu_window)
+        if run.clinical:
+            inputs = torch.cat([inputs, self._encode_clinical(image[:, run.num_channels :])], 1)
+        output: Tensor = self.network(inputs).float()
+        return (
+            output if self.is_classifier else structure_probabilities(output, len(run.structures))
+        )
+
+    def _encode_clinical(self, columns: Tensor) -> Tensor:
+        """Do what `encode_clinical` does, in operations that ONNX has."""
+        channels = [torch.ones_like(columns[:, 0])]
+        for index, (name, encoding) in enumerate(self.run.clinical.items()):
+            values = columns[:, index]
+            if isinstance(encoding, CategoricalColumn):
+                channels += [values == self.categories[name].index(one) for one in encoding.values]
+            else:
+                z_scores = (values - encoding.mean) / encoding.spread
+                channels += [~values.isnan(), z_scores.nan_to_num()]
+        return torch.stack([channel.float() for channel in channels], 1)
+
+
+def _example_inputs(ensemble: Ensemble) -> tuple[Tensor, Tensor]:
+    if is_for_ct_reader(ensemble.models[0]):
+        return example_images(ensemble.models[0])
+    run = ensemble.run
+    noise = torch.empty(2, 1, run.num_channels + len(run.clinical), *run.settings.crop_vox)
+    noise.uniform_(*run.settings.hu_window, generator=torch.Generator().manual_seed(0))
+    return noise[0], noise[1]
+
+
+def _categories(ensemble: Ensemble) -> dict[str, list[str]]:
+    runs = [model.run for model in ensemble.models]
+    return {name: known_categories(runs, name) for name in ensemble.run.clinical}
 
 
 def _metadata(ensemble: Ensemble) -> dict[str, str]:
+    if is_for_ct_reader(ensemble.models[0]):
+        return {"runs": json.dumps([model_metadata(model).to_dict() for model in ensemble.models])}
     run = ensemble.run
     thresholds = [model.calibration.model_dump()["thresholds"] for model in ensemble.models]
     values = {
-        "outputs": run.classes if ensemble.is_classifier else run.structures,
+        "outputs": run.classes if ensemble.kind == "classes" else run.structures,
         "thresholds": np.mean(thresholds, axis=0).tolist(),
         "spacing_zyx_mm": run.spacing_zyx_mm,
         "channels": [asdict(channel) for channel in run.legend.channels],
+        "clinical": _categories(ensemble),
     }
     return {key: json.dumps(value) for key, value in values.items()}
 

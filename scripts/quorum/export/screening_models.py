@@ -55,10 +55,10 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
     kind = metadata_class(model)
     refuse_unfit(model, is_whole=kind is WholeImageMetadata)
     graph = ScreeningGraph(model).eval()
-    traced_image, other_image = _example_images(model)
+    traced_image, other_image = example_images(model)
     with torch.no_grad():
         expected = graph(other_image)[0].numpy()
-    metadata = _metadata(model)
+    metadata = model_metadata(model)
 
     path = folder / f"{kind.role}.onnx"
     with atomic_file(path) as temporary:
@@ -170,7 +170,7 @@ class ScreeningGraph(nn.Module):
                 return logits
 
 
-def _example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
+def example_images(model: TrainedModel) -> tuple[Tensor, Tensor]:
     """Return inputs of noise: to trace the graph, and to check it, at a new size if it may."""
     settings = model.settings
     shapes = [settings.crop_vox, settings.crop_vox]
@@ -196,7 +196,8 @@ def _shape_divisor(model: TrainedModel) -> int:
     return model.settings.network.crop_divisors()[0]
 
 
-def _metadata(model: TrainedModel) -> Metadata:
+def model_metadata(model: TrainedModel) -> Metadata:
+    """Return how to apply a model's `ScreeningGraph`."""
     run = model.run
     kind = metadata_class(model)
     fields: dict[str, object] = {

@@ -1,6 +1,6 @@
 """Segment a study's samples with one run or an ensemble: around clicks, or in whole images."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, cast
 
@@ -9,8 +9,7 @@ import torch
 
 from quorum.baselines.rules import apply_baseline, load_case
 from quorum.config.evaluation import PredictionConfig
-from quorum.config.training import TrainingConfig
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.networks import SamplesMasks
 from quorum.prediction.loading import LoadedNetwork, load_predictor_for
 from quorum.prediction.quality import dice_between_runs
@@ -32,11 +31,12 @@ from quorum.tasks.segmentation.postprocessing import (
     steps_of,
 )
 from quorum.tasks.segmentation.whole_images import sliding_window_probability
+from quorum.training.added_inputs import with_clinical
 from quorum.training.batches import plain_draw
 from quorum.training.crops import crop_batch
 from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel
-from quorum.training.store import Store, load_store
+from quorum.training.store import MemoryStore, load_store
 
 # A baseline predicts 0 or 1.
 _BASELINE_OPERATING_POINT = OperatingPoint(threshold=0.5)
@@ -132,19 +132,19 @@ class WholeImageSegmenter:
     def __init__(
         self, models: Sequence[TrainedModel], networks: Sequence[LoadedNetwork], samples: SampleSet
     ) -> None:
-        self._settings = models[0].settings
+        self._models = models
         self._networks = networks
         self._samples = samples
         calibrations = [model.calibration_as(WholeImageCalibration) for model in models]
-        self._thresholds = np.array([calibration.thresholds for calibration in calibrations])
-        self.threshold: FloatArray = self._thresholds.mean(0)
+        self.threshold: FloatArray = np.mean(
+            [calibration.thresholds for calibration in calibrations], axis=0
+        )
 
     def segment(self, index: int) -> Iterator[PredictedMask]:
         """Yield an image's prediction for each structure; it is 0 where the image has no data."""
         store = load_store(self._samples, [index])
-        means, agreements = segment_whole_image(
-            self._networks, self._thresholds, store, self._settings
-        )
+        clinical = _clinical_columns(self._samples, index, self._models[0])
+        means, agreements = segment_whole_image(self._models, self._networks, store, clinical)
         is_covered = self._samples.coverage(index) > 0
         no_click = np.full(3, np.nan)
         for mean, agreement in zip(means, agreements, strict=True):
@@ -183,27 +183,29 @@ class MaskSampler:
 
 
 def segment_whole_image(
+    models: Sequence[TrainedModel],
     networks: Sequence[LoadedNetwork],
-    thresholds: FloatArray,
-    store: Store,
-    settings: TrainingConfig,
+    store: MemoryStore,
+    clinical: Mapping[str, Array],
 ) -> tuple[FloatArray, list[float | None]]:
     """Return the mean probability (structure, z, y, x), and each structure's Dice between runs.
 
     Args:
-        networks: Those of the runs.
-        thresholds: (run, structure).
+        models: Runs of one experiment.
+        networks: Their networks.
         store: The image as its only sample, on the CPU.
-        settings: Those of their experiment.
+        clinical: The image's columns (1,) that the runs use.
     """
     is_covered = store.arrays["coverage"][0].numpy() > 0
     store = store.to(networks[0].device)
-    total = np.zeros((thresholds.shape[1], *store.shape_vox), np.float32)
+    total = np.zeros(store.arrays["readers"].shape[1:], np.float32)
     masks_by_run = []
-    for network, own_thresholds in zip(networks, thresholds, strict=True):
-        probabilities = sliding_window_probability(network.predict, store, settings)
+    for model, network in zip(models, networks, strict=True):
+        inputs = with_clinical(store, clinical, model.run.clinical)
+        probabilities = sliding_window_probability(network.predict, inputs, model.settings)
         total += probabilities
-        masks_by_run.append((probabilities >= own_thresholds[:, None, None, None]) & is_covered)
+        thresholds = np.array(model.calibration_as(WholeImageCalibration).thresholds)
+        masks_by_run.append((probabilities >= thresholds[:, None, None, None]) & is_covered)
     agreements = [dice_between_runs(masks) for masks in zip(*masks_by_run, strict=True)]
     return total / len(networks), agreements
 
@@ -236,6 +238,7 @@ class _Network:
     """A network in an ensemble. It sees a crop around each click, kept inside the stored cube."""
 
     def __init__(self, model: TrainedModel, samples: SampleSet, *, allow_flips: bool) -> None:
+        self._model = model
         self._settings = model.settings
         self._samples = samples
         self._network = load_predictor_for(model, samples)
@@ -246,9 +249,11 @@ class _Network:
         """Return the probabilities in the crop around each of a nodule's clicks (click, zyx)."""
         crop_vox = self._settings.crop_vox
         starts = crop_starts(clicks, crop_vox, self._samples.shape_vox)
+        store = load_store(self._samples, [index], device=self._network.device)
+        clinical = _clinical_columns(self._samples, index, self._model)
         probabilities, images = crop_probability(
             self._network.predict,
-            load_store(self._samples, [index], device=self._network.device),
+            with_clinical(store, clinical, self._model.run.clinical),
             starts=starts,
             settings=self._settings,
             flips=flip_sets(self._settings.flip_axes if self.operating_point.is_flipped else ()),
@@ -285,3 +290,7 @@ class _Baseline:
 def _whole_box(samples: SampleSet) -> IntArray:
     """Return the box z0 y0 x0 z1 y1 x1 [voxels] that covers a whole sample."""
     return np.array([0, 0, 0, *samples.shape_vox])
+
+
+def _clinical_columns(samples: SampleSet, index: int, model: TrainedModel) -> dict[str, Array]:
+    return {name: samples.columns[name][[index]] for name in model.run.clinical}

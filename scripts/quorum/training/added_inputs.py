@@ -12,6 +12,7 @@ samples), a text has one for each value in the training samples. Zeros mean unkn
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -27,7 +28,7 @@ from quorum.core.tables import read_table
 from quorum.samples.shards import SampleSet
 from quorum.training.batches import Draw
 from quorum.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
-from quorum.training.store import Store
+from quorum.training.store import MemoryStore, Store
 
 # ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the
 # chest, about 200 mm from the skin (choice; the cubes come without lung masks). A chest CT covers
@@ -140,12 +141,27 @@ def add_clinical(samples: SampleSet, clinical: Mapping[str, ClinicalColumn]) -> 
 
     Channel 0 is the has-image flag, which is 1. The channels of the encoded columns follow.
     """
+    if clinical:
+        samples.columns["clinical"] = encode_clinical(samples.columns, clinical)
+
+
+def encode_clinical(
+    columns: Mapping[str, Array], clinical: Mapping[str, ClinicalColumn]
+) -> FloatArray:
+    """Return the channels of `add_clinical` for columns (n,): float32 (n, channel)."""
+    encoded = [_encode_column(columns[name], encoding) for name, encoding in clinical.items()]
+    has_image = np.ones((len(encoded[0]), 1))
+    return np.concatenate([has_image, *encoded], 1).astype(np.float32)
+
+
+def with_clinical(
+    store: MemoryStore, columns: Mapping[str, Array], clinical: Mapping[str, ClinicalColumn]
+) -> MemoryStore:
+    """Return a store with its samples' `columns` in one run's encoding; folds differ in theirs."""
     if not clinical:
-        return
-    channels: list[Array] = [np.ones((len(samples), 1))]
-    for name, encoding in clinical.items():
-        channels.append(_encode_column(samples.columns[name], encoding))
-    samples.columns["clinical"] = np.concatenate(channels, 1).astype(np.float32)
+        return store
+    channels = torch.from_numpy(encode_clinical(columns, clinical))
+    return replace(store, columns=store.columns | {"clinical": channels})
 
 
 def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:

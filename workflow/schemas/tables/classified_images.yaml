@@ -10,3 +10,4 @@ columns:
   - {name: lowest_probability, dtype: number, unit: null, nullable: false, meaning: "lowest of any run"}
   - {name: highest_probability, dtype: number, unit: null, nullable: false, meaning: "highest of any run"}
   - {name: share_seen, dtype: number, unit: null, nullable: false, meaning: "share of the image inside the classifier's central crop"}
+  - {name: finding, dtype: integer, nullable: true, meaning: "for a classifier of nodules, the number in boxes.csv"}

@@ -3,6 +3,7 @@ made_by: predict
 meaning: "one row per new image, the most doubtful first and the excluded last"
 columns:
   - {name: image, dtype: string, unit: null, nullable: false, meaning: "name of the image"}
-  - {name: expected_quality, dtype: number, unit: null, nullable: true, meaning: "the runs' lowest agreement on a structure or the class, from 0 to 1; not validated; missing for one run"}
+  - {name: expected_quality, dtype: number, unit: null, nullable: true, meaning: "the runs' lowest agreement on any of its results, from 0 to 1; missing for one run"}
   - {name: reason, dtype: string, unit: null, nullable: true, meaning: "why it has no prediction"}
   - {name: detail, dtype: string, unit: null, nullable: true, meaning: "more on that reason"}
+  - {name: source, dtype: string, nullable: true, meaning: "its files, or the UIDs of its series, in the order of the channels"}

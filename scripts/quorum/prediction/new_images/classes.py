@@ -1,5 +1,6 @@
 """Classify new images with an ensemble, and write heat maps."""
 
+from collections.abc import Mapping
 from pathlib import Path
 
 import matplotlib as mpl
@@ -8,7 +9,7 @@ import torch
 from PIL import Image
 from torch import Tensor, nn
 
-from quorum.core.arrays import BoolArray, FloatArray, paste
+from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.image_files import write_volume
@@ -22,10 +23,12 @@ from quorum.prediction.new_images.results import Prediction
 from quorum.prediction.quality import share_of_runs_agreeing
 from quorum.tasks.classification.calibration import ClassificationCalibration
 from quorum.tasks.classification.task import ClassificationTask, pool_logits
+from quorum.training.added_inputs import with_clinical
 from quorum.training.crops import center_crops
 from quorum.training.devices import choose_device
 from quorum.training.model_files import TrainedModel
 
+_TABLE = "classified_images"
 _HOT_REGION = "heat map, at half of its maximum"
 _MAX_OPACITY = 0.6
 # ASSUME: a rim of a tenth of the image may go unseen without a remark (choice).
@@ -50,10 +53,8 @@ class CalibratedClassifier(nn.Module):
 
 
 class EnsembleClassifier:
-    """Classifies an image's central crop, as in evaluation, with the runs' mean probability."""
+    """Classifies an image as in evaluation, with the runs' mean probability."""
 
-    table = "classified_images"
-    file_name = "classes.csv"
     contour_names = (_HOT_REGION,)
 
     def __init__(self, ensemble: Ensemble) -> None:
@@ -63,13 +64,16 @@ class EnsembleClassifier:
         self._task = self._members[0].task
         self._thresholds = np.array([member.calibration.thresholds for member in self._members])
 
-    def predict(self, image: NewImage, folder: Path) -> Prediction:
+    def predict(self, image: NewImage, clinical: Mapping[str, Array], folder: Path) -> Prediction:
         """Classify an image, and write its file into `heat_maps` in a folder."""
         run = self.ensemble.run
-        crop = next(center_crops(image.store.to(self._device), run.settings))
-        share_seen = int(crop.is_valid.sum()) / int(image.store.arrays["coverage"].count_nonzero())
+        store = image.store.to(self._device)
+        stores = [with_clinical(store, clinical, one.run.clinical) for one in self.ensemble.models]
+        crops = [next(center_crops(one, run.settings)) for one in stores]
+        share_seen = int(crops[0].is_valid.sum()) / int(store.arrays["coverage"].count_nonzero())
+        inputs = dict(zip(self._members, (crop.inputs for crop in crops), strict=True))
         with torch.no_grad():
-            by_run = torch.cat([member(crop.inputs) for member in self._members]).numpy()
+            by_run = torch.cat([member(crop) for member, crop in inputs.items()]).numpy()
         mean = by_run.mean(0)
         is_called = self._task.call_classes(mean[None], self._thresholds.mean(0))[0]
         calls_by_run = self._task.call_classes(by_run, self._thresholds)
@@ -91,12 +95,14 @@ class EnsembleClassifier:
         if share_seen < _MIN_SHARE_SEEN:
             remarks.append(f"the classifier saw only the central {share_seen:.0%} of the image")
 
-        heat = self._heat_map(image, crop.inputs, output)
+        heat = self._heat_map(image, inputs, output)
         if heat is None:
-            return Prediction(rows, agreement, [*remarks, "the network gives no heat map"], {})
+            return Prediction(
+                _TABLE, rows, agreement, [*remarks, "the network gives no heat map"], {}
+            )
         _write_heat_map(folder / "heat_maps", image, heat, run.classes[output])
         remarks.append(f"heat map for {run.classes[output]}{'' if heat.any() else ': empty'}")
-        return Prediction(rows, agreement, remarks, {_HOT_REGION: Mask.of(heat >= 0.5)})
+        return Prediction(_TABLE, rows, agreement, remarks, {_HOT_REGION: Mask.of(heat >= 0.5)})
 
     def _class_rows(self, by_run: FloatArray, is_called: BoolArray) -> list[Row]:
         """Return a row per class, from probabilities (run, output) and the calls (output,)."""
@@ -119,15 +125,17 @@ class EnsembleClassifier:
             for index, name in enumerate(classes)
         ]
 
-    def _heat_map(self, image: NewImage, inputs: Tensor, output: int) -> FloatArray | None:
+    def _heat_map(
+        self, image: NewImage, inputs: Mapping[CalibratedClassifier, Tensor], output: int
+    ) -> FloatArray | None:
         """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum."""
         maps = []
-        for member in self._members:
-            run_map = _explain(member.network, self._task.downsample(inputs), output)
+        for member, crop in inputs.items():
+            run_map = _explain(member.network, self._task.downsample(crop), output)
             if run_map is None:
                 return None
             maps.append(run_map)
-        mean = resize_map(np.mean(maps, axis=0).clip(min=0), inputs.shape[2:])
+        mean = resize_map(np.mean(maps, axis=0).clip(min=0), self.ensemble.run.settings.crop_vox)
         start = np.subtract(image.store.shape_vox, mean.shape) // 2
         heat = image.to_own_grid(paste(mean, start, image.store.shape_vox))
         return heat / (float(heat.max()) or 1)

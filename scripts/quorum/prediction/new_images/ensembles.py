@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Literal, TypeAlias
 
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
@@ -12,10 +13,13 @@ from quorum.tasks.classification.calibration import ClassificationCalibration
 from quorum.training.model_files import TrainedModel, load_model
 from quorum.training.run_spec import RunSpec
 
-_CHEST_CT_TASKS = {
-    "detection": "detects nodules in segmented lungs",
-    "masses": "finds masses in segmented lungs",
-    "rating": "rates nodules, and needs their masks",
+Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
+
+_KIND_BY_TASK: dict[str, Kind] = {
+    "segmentation": "masks",
+    "rating": "ratings",
+    "detection": "boxes",
+    "masses": "masses",
 }
 
 
@@ -24,6 +28,7 @@ class Ensemble:
     """The runs of one experiment on one data set. They differ in fold or seed."""
 
     models: list[TrainedModel]
+    files: list[Path]
 
     @property
     def run(self) -> RunSpec:
@@ -36,13 +41,15 @@ class Ensemble:
         return self.run.experiment.name
 
     @property
-    def is_classifier(self) -> bool:
-        """Whether it predicts classes instead of masks."""
-        return isinstance(self.models[0].calibration, ClassificationCalibration)
+    def kind(self) -> Kind:
+        """What it predicts."""
+        kind = kind_of(self.models[0])
+        assert kind is not None, "only applicable models form ensembles"
+        return kind
 
 
 def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
-    """Return an ensemble for masks, one for classes, or both.
+    """Return at most one ensemble of each kind: all for whole images, or all for nodules.
 
     Args:
         locations: Each is a model.pt, or a folder. In folders, unsuitable models are skipped.
@@ -57,7 +64,7 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
             model = load_model(path)
             reason = why_not_applicable(model)
             if reason is None:
-                models.append(model)
+                models.append((path, model))
             elif location.is_dir():
                 skipped.add(f"{model.run.experiment.name} {reason}")
             else:
@@ -68,28 +75,29 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
         LOG.warning("skipped: %s", remark)
 
     ensembles = group_runs(models)
-    if len({ensemble.is_classifier for ensemble in ensembles}) < len(ensembles):
+    is_mixed = len({is_for_nodules(model) for _, model in models}) > 1
+    if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
         raise InputError(
             f"the models are of {len(ensembles)} experiments ({', '.join(names)})",
-            "at most one for masks and one for classes",
+            "one for each task, all for whole images or all for nodules",
             "give --models the folders of those that you want, which are in train_model",
         )
     return ensembles
 
 
-def group_runs(models: Iterable[TrainedModel]) -> list[Ensemble]:
-    """Return the ensemble of each experiment.
+def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
+    """Return the ensemble of each experiment, given models with their files.
 
     Raises:
         InputError: If a run comes twice, or runs of one name have other settings or data.
     """
     ensembles: dict[str, Ensemble] = {}
-    for model in models:
+    for path, model in models:
         name = model.run.experiment.name
-        members = ensembles.setdefault(name, Ensemble([])).models
-        for other in members:
-            is_alike = other.run.replace(fold=model.run.fold, seed=model.run.seed) == model.run
+        ensemble = ensembles.setdefault(name, Ensemble([], []))
+        for other in ensemble.models:
+            is_alike = is_same_experiment(model.run, other.run)
             if other.run == model.run or not is_alike:
                 fault = "include one twice" if is_alike else "have different settings or data"
                 raise InputError(
@@ -97,30 +105,50 @@ def group_runs(models: Iterable[TrainedModel]) -> list[Ensemble]:
                     "the folds and seeds of one study, each once",
                     "name one study's results, or single model.pt files",
                 )
-        members.append(model)
+        ensemble.models.append(model)
+        ensemble.files.append(path)
     return list(ensembles.values())
 
 
 def why_not_applicable(model: TrainedModel) -> str | None:
-    """Return why a model can't segment or classify a whole image by itself, if so."""
+    """Return why a model can't be applied to new images, if so."""
     run = model.run
-    task = model.settings.task.name
-    is_classifier = isinstance(model.calibration, ClassificationCalibration)
     if model.is_baseline:
         return f"is the baseline {model.settings.method}"
-    if task != "segmentation" and not is_classifier:
-        return _CHEST_CT_TASKS.get(task, f"has learned the task {task}")
+    if kind_of(model) is None:
+        return f"has learned the task {model.settings.task.name}"
     if label_of(run.data_kind).is_simulated:
         return f"was trained on {run.data_kind} data"
-    if run.clinical:
-        return "needs clinical data"
+    if run.clinical and is_for_nodules(model):
+        return "needs clinical data of each nodule"
     if model.settings.inputs != "image":
         return f"uses {model.settings.inputs}, not only the image"
-    # Cubes around nodules are CT, and name neither structures nor channels.
-    is_of_nodules = run.image_unit == HU and not run.legend.channels
-    if not run.structures and (is_of_nodules or not is_classifier):
-        return "needs a click on each nodule"
     return None
+
+
+def kind_of(model: TrainedModel) -> Kind | None:
+    """Return what a model predicts; None for other tasks, such as learning features."""
+    if isinstance(model.calibration, ClassificationCalibration):
+        return "classes"
+    return _KIND_BY_TASK.get(model.settings.task.name)
+
+
+def is_for_nodules(model: TrainedModel) -> bool:
+    """Return whether a model searches lungs or looks at one nodule, instead of a whole image."""
+    run = model.run
+    match kind_of(model):
+        case "masks":
+            return not run.structures
+        case "classes":
+            # Cubes around nodules are CT, and name neither structures nor channels.
+            return run.image_unit == HU and not run.structures and not run.legend.channels
+    return True
+
+
+def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:
+    """Return whether two runs differ only in their fold and seed, and what follows from these."""
+    # Each run scales the clinical data by its own training samples.
+    return other.replace(fold=run.fold, seed=run.seed, clinical=run.clinical) == run
 
 
 def _model_files(location: Path) -> list[Path]:
@@ -141,6 +169,6 @@ def _model_files(location: Path) -> list[Path]:
 def _refusal(what: str) -> InputError:
     return InputError(
         what,
-        "a network that segments or classifies whole images",
-        "choose another model; those for nodules go through `quorum export onnx` to `quorum read`",
+        "a network that predicts masks, classes, ratings or boxes",
+        "choose another model",
     )

@@ -1,11 +1,15 @@
 """List new images: one file, or all image files and DICOM series below a folder."""
 
+import os
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+import pandas as pd
+
 from quorum.core.errors import DropReason, InputError, reading
+from quorum.core.logs import LOG
 from quorum.images.dicom_files import STACK_MODALITIES, read_identity
 from quorum.images.folder.cases import Case
 from quorum.images.folder.label_files import looks_like_mask
@@ -45,12 +49,12 @@ def list_images(location: Path, run: RunSpec) -> list[Case]:
     if not location.exists():
         raise InputError(f"{location} doesn't exist", _EXPECTED, _FIX)
     if location.is_dir():
-        cases = _list_files(root, run) + _list_dicom(root)
+        cases = _list_files(root, run) + _list_dicom(root, run)
         cases += stray_cases(root, cases, "name it like the other channels' files")
     elif stem := image_stem(location):
         cases = [_case(stem, [location])]
     else:
-        cases = _cases_of_dicom_file(location)
+        cases = _cases_of_dicom_file(location, run)
     if not cases:
         raise InputError(f"{location} holds no images", _EXPECTED, _FIX)
 
@@ -125,25 +129,66 @@ def _numbered_channels(paths: Sequence[Path], num_channels: int) -> list[Case]:
     return cases
 
 
-def _list_dicom(root: Path) -> list[Case]:
-    """Return the series, named after their folders, and single pictures such as X-rays."""
+def _list_dicom(root: Path, run: RunSpec) -> list[Case]:
+    """Return the series, or examinations with one per channel, and pictures such as X-rays."""
     index = index_folder(root)
     is_slice = index.images["modality"].isin(STACK_MODALITIES)
-    cases = []
-    for uid, files in index.images[is_slice].groupby("series_uid"):
-        paths = tuple(files["path"])
-        name = "_".join(Path(paths[0]).parent.parts) or root.resolve().name
-        modality = files["modality"].iloc[0]
-        cases.append(Case(name, name, (str(uid),), (paths,), channel_names=(modality,)))
+    names = tuple(channel.name for channel in run.legend.channels)
+    if len(names) > 1 and names != COLOURS:
+        examinations = index.images[is_slice].groupby(["patient_id", "study_uid"], dropna=False)
+        cases = [_join_series(root, files, names) for _, files in examinations]
+    else:
+        series = index.images[is_slice].groupby("series_uid")
+        cases = [_series_case(root, [files]) for _, files in series]
     for path in index.images.loc[~is_slice, "path"]:
         cases.append(_case("_".join(Path(path).parts).removesuffix(".dcm"), [root / path]))
     unused = [file for file in index.unused if not image_stem(Path(file.path))]
     return cases + unreadable_cases(root, unused, index.images.loc[is_slice, "path"])
 
 
-def _cases_of_dicom_file(path: Path) -> list[Case]:
+def _series_case(root: Path, series: Sequence[pd.DataFrame]) -> Case:
+    """Return the case of some series' rows of the table `files`, named after their folder."""
+    first_files = [files.iloc[0] for files in series]
+    folder = os.path.commonpath([Path(file["path"]).parent for file in first_files])
+    name = "_".join(Path(folder).parts) or root.resolve().name
+    return Case(
+        name,
+        patient=name,
+        images=tuple(str(file["series_uid"]) for file in first_files),
+        series_files=tuple(tuple(files["path"]) for files in series),
+        channel_names=tuple(file["modality"] for file in first_files),
+    )
+
+
+def _join_series(root: Path, examination: pd.DataFrame, channels: Sequence[str]) -> Case:
+    """Return a case with the one series whose folder, description or modality is each channel.
+
+    Only whole names count: `T1 post` and `T2 FLAIR` are neither T1 nor T2.
+    """
+    series = [files for _, files in examination.groupby("series_uid")]
+    chosen: list[pd.DataFrame] = []
+    for channel in channels:
+        matches = [files for files in series if channel.lower() in _series_names(files.iloc[0])]
+        if len(matches) != 1 or any(matches[0] is files for files in chosen):
+            remedy = f"put one series each into folders named {', '.join(channels)}"
+            dropped = DropReason("unclear channels", f"no single series is {channel}; {remedy}")
+            return replace(_series_case(root, series), dropped=dropped)
+        chosen.append(matches[0])
+    case = _series_case(root, chosen)
+    if num_unused := len(series) - len(chosen):
+        LOG.warning("skipped: %d series of %s that the model doesn't use", num_unused, case.name)
+    return case
+
+
+def _series_names(file: pd.Series) -> set[str]:
+    modality = "PET" if file["modality"] == "PT" else file["modality"]
+    names = (Path(file["path"]).parent.name, file["description"], modality)
+    return {str(name).strip().lower() for name in names}
+
+
+def _cases_of_dicom_file(path: Path, run: RunSpec) -> list[Case]:
     with reading(path, _EXPECTED, _FIX, BadFile):
         header = read_identity(path)
     if header.get("Modality") in STACK_MODALITIES:
-        return [case for case in _list_dicom(path.parent) if path.name in case.all_files()]
+        return [case for case in _list_dicom(path.parent, run) if path.name in case.all_files()]
     return [_case(path.name.removesuffix(".dcm"), [path])]

@@ -2,25 +2,27 @@
 
 import colorsys
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Literal, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 from PIL import Image
 
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.images.folder.label_files import WHITE
 from quorum.images.folder.writing import MaskWriter, NewMask
-from quorum.images.legend import Structure
+from quorum.images.geometry import Geometry
+from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.images.scans import Scan
 from quorum.prediction.loading import load_predictor
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
-from quorum.prediction.new_images.results import Prediction
+from quorum.prediction.new_images.results import Prediction, lowest
 from quorum.prediction.predict import segment_whole_image
 from quorum.tasks.segmentation.calibration import WholeImageCalibration
 
@@ -31,14 +33,32 @@ _MM3_PER_ML = 1000
 _HUE_STEP = 0.381966
 
 
+class MaskFiles(NamedTuple):
+    """How the masks of an image are written."""
+
+    name: str
+    geometry: Geometry
+    suffix: str
+    scan: Scan | None
+    dicom_format: DicomFormat
+
+    def write(self, folder: Path, legend: Legend, masks: Sequence[NewMask]) -> None:
+        """Write into `masks` in a folder and, for a series, into `dicom`."""
+        formats = {"masks": self.suffix}
+        if masks and self.scan and self.dicom_format != "none":
+            formats["dicom"] = self.dicom_format.upper()
+        for subfolder, file_format in formats.items():
+            writer = MaskWriter(
+                self.name, legend, self.geometry, file_format, self.scan, is_model=True
+            )
+            writer.write_masks(folder / subfolder, masks, "Quorum prediction")
+
+
 class EnsembleSegmenter:
     """Segments with the runs' mean probability, at their mean threshold.
 
     Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
     """
-
-    table = "segmented_images"
-    file_name = "structures.csv"
 
     def __init__(self, ensemble: Ensemble, dicom_format: DicomFormat) -> None:
         self.ensemble = ensemble
@@ -53,10 +73,10 @@ class EnsembleSegmenter:
         self._has_labels = all(structure.values for structure in self._legend.structures)
         self.contour_names = [structure.name for structure in self._legend.structures]
 
-    def predict(self, image: NewImage, folder: Path) -> Prediction:
+    def predict(self, image: NewImage, clinical: Mapping[str, Array], folder: Path) -> Prediction:
         """Segment an image, and write its files into `masks` and `dicom` in a folder."""
         mean, agreements = segment_whole_image(
-            self._networks, self._thresholds, image.store, self.ensemble.run.settings
+            self.ensemble.models, self._networks, image.store, clinical
         )
         probabilities = image.to_own_grid(mean)
         are_inside = probabilities >= self._thresholds.mean(0)[:, None, None, None]
@@ -91,8 +111,8 @@ class EnsembleSegmenter:
                     "dice_between_runs": agreement,
                 }
             )
-        lowest = min((value for value in agreements if value is not None), default=None)
-        return Prediction(rows, lowest, remarks, dict(zip(self.contour_names, masks, strict=True)))
+        contours = dict(zip(self.contour_names, masks, strict=True))
+        return Prediction("segmented_images", rows, lowest(agreements), remarks, contours)
 
     def _with_one_label_per_voxel(self, masks: BoolArray) -> BoolArray:
         """Return masks (structure, z, y, x) as a label map holds them.
@@ -117,15 +137,11 @@ class EnsembleSegmenter:
         ):
             start = np.array([side.start for side in mask.box])
             new_masks.append(NewMask(structure, mask.inside, values[mask.box], start))
-        formats = {"masks": image.suffix}
-        if image.scan and self._dicom_format != "none":
-            formats["dicom"] = self._dicom_format.upper()
         name = image.case.name
-        for subfolder, file_format in formats.items():
-            writer = MaskWriter(
-                name, self._legend, image.original.geometry, file_format, image.scan, is_model=True
-            )
-            writer.write_masks(folder / subfolder, new_masks, "Quorum prediction")
+        files = MaskFiles(
+            name, image.original.geometry, image.suffix, image.scan, self._dicom_format
+        )
+        files.write(folder, self._legend, new_masks)
 
         labels = [structure.label for structure in self._legend.structures]
         is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE

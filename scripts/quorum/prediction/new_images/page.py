@@ -1,6 +1,7 @@
 """The page of predictions, with the most doubtful first."""
 
 import bisect
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -8,13 +9,14 @@ from pathlib import Path
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
-from quorum.images.folder.reading import CaseMasks
+from quorum.images.folder.cases import Case
+from quorum.images.folder.masks import Mask
+from quorum.images.folder.reading import CaseImage, CaseMasks
 from quorum.images.legend import Legend, Structure
 from quorum.inspection.planes import contour_classes, draw_masks
 from quorum.pages.templating import open_templates, read_style
-from quorum.prediction.new_images.ensembles import Ensemble
-from quorum.prediction.new_images.reading import NewImage
-from quorum.prediction.new_images.results import CaseResult, Prediction
+from quorum.prediction.new_images.ensembles import Ensemble, is_for_nodules
+from quorum.prediction.new_images.results import CasePredictions, CaseResult, lowest
 
 _TEMPLATES = Path(__file__).parent / "templates"
 
@@ -27,39 +29,50 @@ class ReviewPage:
         self._legend = Legend(structures=tuple(map(Structure, contour_names)))
         self._max_pictured = max_pictured
 
-    def add(self, image: NewImage, predictions: Sequence[Prediction]) -> None:
-        """Add an image with each ensemble's prediction."""
-        agreements = [one.agreement for one in predictions if one.agreement is not None]
-        remarks = [remark for one in predictions for remark in one.remarks]
-        case = CaseResult(image.case.name, min(agreements, default=None), remarks)
+    def add(self, name: str, results: CasePredictions) -> None:
+        """Add an image with its predictions."""
+        remarks = [remark for one in results.predictions for remark in one.remarks]
+        case = CaseResult(name, lowest(one.agreement for one in results.predictions), remarks)
         rank = bisect.bisect(self.cases, _review_order(case), key=_review_order)
         if rank < self._max_pictured:
-            case = case._replace(pictures=self._draw(image, predictions))
+            case = case._replace(pictures=results.draw())
         self.cases.insert(rank, case)
         if len(self.cases) > self._max_pictured:
             self.cases[self._max_pictured] = self.cases[self._max_pictured]._replace(pictures=())
 
-    def render(self, ensembles: Sequence[Ensemble], excluded: Mapping[str, DropReason]) -> str:
-        """Return the page as HTML."""
+    def render(
+        self,
+        ensembles: Sequence[Ensemble],
+        excluded: Mapping[str, DropReason],
+        *,
+        verdicts: Mapping[str, str],
+        files: Sequence[str],
+    ) -> str:
+        """Return the page as HTML. `verdicts` say how well each experiment's ranking worked."""
         template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
         return template.render(
             style=read_style() + read_style("gallery.css"),
             ensembles=ensembles,
             cases=self.cases,
+            verdicts=verdicts,
+            files=files,
+            has_nodules=is_for_nodules(ensembles[0].models[0]),
             excluded=excluded,
             classes=contour_classes(self._legend),
             is_ranked=any(case.expected_quality is not None for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
         )
 
-    def _draw(self, image: NewImage, predictions: Sequence[Prediction]) -> list[Markup]:
-        drawn = {
-            name: {"predicted": mask} for one in predictions for name, mask in one.contours.items()
-        }
-        masks = CaseMasks(image.original.geometry, drawn, None, image.suffix, image.scan)
-        legend = replace(self._legend, channels=image.case.legend.channels)
-        return draw_masks(replace(image.case, legend=legend), image.original.values, masks)
+
+def draw_contours(
+    case: Case, image: CaseImage, contours: Mapping[str, Mask], all_names: Sequence[str]
+) -> list[Markup]:
+    """Return an image's planes with some of the page's contours."""
+    drawn = {name: {"predicted": mask} for name, mask in contours.items()}
+    masks = CaseMasks(image.geometry, drawn, ignored=None, file_format="", scan=None)
+    legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
+    return draw_masks(replace(case, legend=legend), image.values, masks)
 
 
 def _review_order(case: CaseResult) -> tuple[float, str]:
-    return case.expected_quality or 0, case.name
+    return math.inf if case.expected_quality is None else case.expected_quality, case.name

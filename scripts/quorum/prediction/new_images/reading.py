@@ -2,6 +2,7 @@
 
 import tempfile
 from dataclasses import dataclass, replace
+from itertools import zip_longest
 from pathlib import Path
 
 import numpy as np
@@ -85,17 +86,22 @@ def read_new_image(case: Case, root: Path, run: RunSpec) -> NewImage:
         raise Dropped("other channels", detail)
     if not run.legend.channels and original.values.dtype == np.uint8:
         case = replace(case, legend=Legend(_plain_channels(run, EIGHT_BIT)))
-    modality = case.channel_names[0] if scans else None
-    for channel, values in zip(case.legend.channels, original.values, strict=True):
+    modalities = case.channel_names if len(scans) == run.num_channels else ()
+    for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
         require_like(channel, ChannelValues.of(values), modality)
     geometry = _as_trained(original.geometry, run)
     _require_like_spacing(case, geometry, run)
     if 1 in geometry.shape and 1 not in run.settings.crop_vox:
         raise Dropped("single slice", "the model was trained on volumes")
 
-    sample = image_sample(case, original._replace(geometry=geometry))
+    return prepare_image(case, original, scans[0] if scans else None, run)
+
+
+def prepare_image(case: Case, original: CaseImage, scan: Scan | None, run: RunSpec) -> NewImage:
+    """Return an image that suits a run, with the scale and the grid of its training."""
+    geometry = _as_trained(original.geometry, run)
+    sample = image_sample(replace(case, labels={}), original._replace(geometry=geometry))
     store, store_grid = _to_store(to_grid(sample, run.spacing_zyx_mm), run)
-    scan = scans[0] if scans else None
     return NewImage(case, original, scan, store, store_grid, axial_geometry(geometry).canonical())
 
 

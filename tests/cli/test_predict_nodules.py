@@ -1,0 +1,86 @@
+"""quorum predict with models for nodules: boxes, masks, ratings and classes in a chest CT."""
+
+import dataclasses
+
+import numpy as np
+import onnxruntime
+import pydicom
+import pytest
+import SimpleITK as sitk
+from chest_factory import NODULE_LPS_MM, write_chest
+from model_factory import tiny_run_spec
+
+from quorum.cli.export_onnx import export_onnx
+from quorum.cli.predict import predict
+from quorum.core.tables import read_table
+from quorum.tasks.classification.calibration import ClassificationCalibration
+from quorum.training.model_files import TrainedModel, load_model, pretrained_path
+from quorum.training.task import create_task
+
+pytestmark = pytest.mark.slow
+
+
+def save_two_folds(model, results):
+    """Save a model as fold 0, and with its last bias raised as fold 1."""
+    last_bias = [name for name in model.weights if name.endswith("bias")][-1]
+    for fold in range(2):
+        weights = model.weights | {last_bias: model.weights[last_bias] + 0.5 * fold}
+        copy = dataclasses.replace(model, run=model.run.replace(fold=fold), weights=weights)
+        copy.save(results / model.run.experiment.name / f"fold{fold}/model.pt")
+
+
+def untrained_classifier():
+    run = tiny_run_spec(task={"name": "classification"}, network={"name": "class_map"})
+    run = run.replace(data_kind="scan", classes=["suspicious"])
+    calibration = ClassificationCalibration(class_weights=[1], thresholds=[0.5])
+    return TrainedModel(run, create_task(run).build_network(seed=0).state_dict(), calibration)
+
+
+def test_a_clicked_nodule_is_segmented_rated_and_classified_on_its_own_grid(tmp_path):
+    results = tmp_path / "results"
+    save_two_folds(untrained_classifier(), results)
+    for task in ("segmentation", "rating"):
+        save_two_folds(load_model(pretrained_path(task)), results)
+    path = write_chest(tmp_path / "chest.nii.gz")
+    sagittal = sitk.DICOMOrient(sitk.ReadImage(path), "PIR")
+    sitk.WriteImage(sagittal, path)
+    out = tmp_path / "out"
+    predict(images=path, models=[results], out_folder=out, point_lps_mm=[NODULE_LPS_MM], threads=1)
+
+    (box,) = read_table(out / "boxes.csv", "predicted_boxes").itertuples()
+    assert box.box_lps_mm == pytest.approx([60, -10, -10, 80, 10, 10], abs=4)
+    assert 0.8 < box.dice_between_runs < 1
+    mask = sitk.ReadImage(out / "masks/chest.nii.gz")
+    assert mask.GetDirection() == pytest.approx(sagittal.GetDirection())
+    shapes = sitk.LabelShapeStatisticsImageFilter()
+    shapes.Execute(mask)
+    assert shapes.GetCentroid(1) == pytest.approx(NODULE_LPS_MM, abs=2)
+    ratings = read_table(out / "ratings.csv", "predicted_ratings").set_index("rating")
+    assert len(ratings) == 9
+    suspicion = ratings.loc["malignancy"]
+    assert suspicion["lowest"] < suspicion["mean"] < suspicion["highest"]
+    assert read_table(out / "classes.csv", "classified_images")["finding"].tolist() == [1]
+    assert (out / "heat_maps/chest_finding1_suspicious.nii.gz").is_file()
+
+    export_onnx(models=[results], out_folder=tmp_path / "onnx")
+    assert len(list(tmp_path.glob("onnx/*_ensemble.onnx"))) == 3
+
+
+def test_detectors_put_a_box_around_a_real_nodule(real_data, tmp_path):
+    results = tmp_path / "results"
+    save_two_folds(load_model(pretrained_path("detection")), results)
+    out = tmp_path / "out"
+    predict(
+        images=real_data / "lidc-dicom/LIDC-IDRI-0001", models=[results], out_folder=out, threads=1
+    )
+    boxes = read_table(out / "boxes.csv", "predicted_boxes")
+    low, high = np.reshape(boxes["box_lps_mm"][0], (2, 3))
+    assert (low + high) / 2 == pytest.approx([56, 86, -116], abs=5), "where the readers drew it"
+    segments = pydicom.dcmread(out / "dicom/LIDC-IDRI-0001.dcm").SegmentSequence
+    assert len(segments) == boxes["diameter_mm"].count()
+
+    export_onnx(models=[results], out_folder=tmp_path / "onnx")
+    (path,) = tmp_path.glob("onnx/*_ensemble.onnx")
+    image = np.zeros((1, 1, 32, 48, 64), np.float32)
+    (heat,) = onnxruntime.InferenceSession(path).run(None, {"image": image})
+    assert heat.shape[-1] == 2 * heat.shape[-3], "it takes lungs of any size"
