@@ -44,6 +44,8 @@ from quorum.training.task import AnyTask
 
 # ASSUME: after shifts by up to a quarter of the crop, most nodules are still inside (choice).
 _MAX_SHIFT_DIVISOR = 4
+# Each patch takes a pass of the network: with small ones, a whole image takes minutes.
+_MAX_PATCHES_PER_SIDE = 16
 # If the mask is an input, finding it proves nothing: only these tests remain.
 _TESTS_WITHOUT_MASK = ("deletion", "insertion")
 
@@ -255,13 +257,14 @@ class _Explainer:
         if target.output is not None:
             network = ClassMap(network, target.output)
             untrained = ClassMap(untrained, target.output)
+        min_patch_vox = np.array(target.mask.shape) // _MAX_PATCHES_PER_SIDE
         check = check_sanity(
             network,
             untrained,
             inputs,
             target.mask,
             methods=self._config.methods,
-            patch_vox=self._config.patch_vox,
+            patch_vox=np.maximum(self._config.patch_vox, min_patch_vox).tolist(),
         )
         tests = []
         if target.output is not None:
