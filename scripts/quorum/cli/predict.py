@@ -29,7 +29,7 @@ from quorum.prediction.new_images.page import ReviewPage
 from quorum.prediction.new_images.results import FILE_BY_TABLE, CaseResult
 from quorum.prediction.new_images.whole_images import WholeImagePredictor
 from quorum.prediction.quality import ensemble_digest
-from quorum.screening.masks.regions import Point
+from quorum.screening.points import Point
 
 _NUM_CPUS = os.cpu_count() or 1
 _MAX_PRINTED_CASES = 5

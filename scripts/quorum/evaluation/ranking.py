@@ -45,7 +45,7 @@ def compare_rankings(cases: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return the measures of the table `rankings` for one experiment's `ranked_cases`."""
     risk = cases["risk"].to_numpy(float)
     num_checked = math.ceil(len(cases) / 5)
-    num_worst = min(math.ceil(len(cases) / 10), np.count_nonzero(risk))
+    num_worst = min(math.ceil(len(cases) / 10), int(np.count_nonzero(risk)))
     among_worst = _chance_among_lowest(-risk, num_worst)
     weights = bootstrap.weights(cases["patient_id"])
 

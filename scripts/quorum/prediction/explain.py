@@ -170,7 +170,8 @@ def check_sanity(
 
 def resize_map(values: FloatArray, shape_vox: Sequence[int]) -> FloatArray:
     """Return a map (z, y, x) in another size, as between a crop and its downsampled copy."""
-    return nn.functional.adaptive_avg_pool3d(torch.tensor(values)[None], list(shape_vox))[0].numpy()
+    z, y, x = shape_vox
+    return nn.functional.adaptive_avg_pool3d(torch.tensor(values)[None], (z, y, x))[0].numpy()
 
 
 def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray | None:

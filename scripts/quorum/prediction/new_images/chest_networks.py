@@ -15,7 +15,6 @@ from quorum.prediction.quality import dice_between_runs
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.findings import Finding
-from quorum.screening.masks.regions import Point
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.models.loading import Models, load_models
 from quorum.screening.models.metadata import (
@@ -26,6 +25,7 @@ from quorum.screening.models.metadata import (
     SegmentationMetadata,
 )
 from quorum.screening.models.network import Network
+from quorum.screening.points import Point
 from quorum.screening.reading import ScanReading
 
 _Metadata = TypeVar("_Metadata", bound=Metadata)
@@ -101,10 +101,7 @@ def detection_agreements(reading: ScanReading) -> list[float]:
         for network in several_runs(reading.models.detection)
     ]
     masses = [
-        [
-            mass.segmentation.measurements.center_lps_mm
-            for mass in find_masses(network, reading.scan)
-        ]
+        [mass.center_lps_mm for mass in find_masses(network, reading.scan)]
         for network in several_runs(reading.models.masses)
     ]
     return [f1_between_runs(marks) for marks in (nodules, masses) if marks]

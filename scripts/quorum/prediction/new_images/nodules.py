@@ -33,11 +33,11 @@ from quorum.prediction.new_images.page import draw_contours
 from quorum.prediction.new_images.reading import prepare_image
 from quorum.prediction.new_images.results import CasePredictions, Prediction, lowest
 from quorum.screening.findings import Finding
-from quorum.screening.masks.regions import Point
 from quorum.screening.measurements.rating_scales import SCALES
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.measurements.size import NoduleMask
 from quorum.screening.models.loading import Models
+from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
 from quorum.screening.series.opening import open_files, open_series
 from quorum.screening.settings import ReadingConfig

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.arrays import Array
 from quorum.core.logs import LOG
 from quorum.images.folder.cases import Case
 from quorum.prediction.new_images.classes import EnsembleClassifier
@@ -29,7 +30,7 @@ class WholeImagePredictor:
             Dropped: If it doesn't suit one of them. Then nothing is written.
         """
         images = [read_new_image(case, root, ensemble.run) for ensemble in self._ensembles]
-        clinical = {}
+        clinical: dict[str, Array] = {}
         for ensemble in self._ensembles:
             clinical |= clinical_columns(case, [model.run for model in ensemble.models])
         predictions = [
