@@ -33,9 +33,9 @@ from quorum.prediction.new_images.page import draw_contours
 from quorum.prediction.new_images.reading import prepare_image
 from quorum.prediction.new_images.results import CasePredictions, Prediction, lowest
 from quorum.screening.findings import Finding
+from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.rating_scales import SCALES
 from quorum.screening.measurements.ratings import rate_nodule
-from quorum.screening.measurements.size import NoduleMask
 from quorum.screening.models.loading import Models
 from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
@@ -149,9 +149,15 @@ def _box(reading: ScanReading, finding: Finding) -> Prediction:
         remark += f" of {row['diameter_mm']} mm"
     if finding.probability is not None:
         row["probability"] = round(finding.probability, 3)
-        remark += f", detected with probability {finding.probability:.2f}"
+        remark += f", detection score {finding.probability:.2f}"
     if agreement is not None:
         remark += f"; Dice between runs {agreement:.2f}"
+    if finding.segmentation is None or finding.is_indeterminate:
+        remark += "; the segmenter of nodules failed"
+        if finding.is_indeterminate:
+            remark += ", so the mask is from the network for masses"
+        if several_runs(reading.models.segmentation):
+            agreement = 0
     return Prediction("predicted_boxes", [row], agreement, [remark], {})
 
 
