@@ -66,6 +66,21 @@ def test_a_clicked_nodule_is_segmented_rated_and_classified_on_its_own_grid(tmp_
     assert len(list(tmp_path.glob("onnx/*_ensemble.onnx"))) == 3
 
 
+def test_a_chest_without_findings_gets_an_empty_mask_and_a_photograph_a_reason(tmp_path):
+    model = load_model(pretrained_path("detection"))
+    calibration = model.calibration.replace(intercept=-100)
+    dataclasses.replace(model, calibration=calibration).save(tmp_path / "model.pt")
+    images = tmp_path / "images"
+    images.mkdir()
+    write_chest(images / "chest.nii.gz")
+    sitk.WriteImage(sitk.Image(8, 8, sitk.sitkUInt8), images / "photograph.png")
+    out = tmp_path / "out"
+    predict(images=images, models=[tmp_path / "model.pt"], out_folder=out, threads=1)
+    assert read_table(out / "boxes.csv", "predicted_boxes").empty
+    assert not sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/chest.nii.gz")).any()
+    assert read_table(out / "cases.csv", "predicted_cases")["reason"][1] == "no usable chest CT"
+
+
 def test_detectors_put_a_box_around_a_real_nodule(real_data, tmp_path):
     results = tmp_path / "results"
     save_two_folds(load_model(pretrained_path("detection")), results)

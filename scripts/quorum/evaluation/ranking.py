@@ -77,6 +77,8 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
     rows = rankings.set_index("ranking")
     own = rows.loc[AGREEMENT]
     cases = f"{own['num_cases']} test cases that no fold learned from"
+    if own["num_patients"] < MIN_PATIENTS:
+        return f"The ranking can't be judged: the test set has fewer than {MIN_PATIENTS} patients."
     if own["num_worst"] == 0:
         return f"The ranking can't be judged: all {cases} are right."
     others = [name for name in (SIZE, CHANCE) if name in rows.index]
@@ -89,8 +91,6 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
 
 
 def _verdict(rows: pd.DataFrame) -> str:
-    if pd.isna(rows.loc[CHANCE, "low"]):
-        return f"The ranking can't be judged on fewer than {MIN_PATIENTS} patients."
     if rows.loc[CHANCE, "gain"] <= 0:
         return "The ranking doesn't work here: it is no better than chance."
     if rows.loc[CHANCE, "low"] <= 0:

@@ -14,11 +14,11 @@ from quorum.core.tables import Row
 from quorum.images.folder import reading as folder_reading
 from quorum.images.folder.cases import Case
 from quorum.images.folder.grids import from_canonical
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.reading import CaseImage
 from quorum.images.folder.writing import NewMask
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure
+from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.images.whole_series import axial_geometry
@@ -37,6 +37,7 @@ from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.rating_scales import SCALES
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import Models
+from quorum.screening.outputs.console import progress_bar
 from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
 from quorum.screening.series.opening import open_files, open_series
@@ -82,7 +83,11 @@ class NodulePredictor:
         if case.dropped:
             raise Dropped(*case.dropped)
         try:
-            reading = self._reader.read(_open(case, root), points_lps_mm=self._points_lps_mm)
+            scan = _open(case, root)
+            with progress_bar() as on_stage:
+                reading = self._reader.read(
+                    scan, points_lps_mm=self._points_lps_mm, on_stage=on_stage
+                )
             self._write_masks(case, root, reading.findings, folder)
         except InputError as error:
             raise Dropped("no usable chest CT", error.what) from error
