@@ -73,6 +73,13 @@ def test_a_2d_safetensors_file_for_colour_starts_a_3d_network_for_grey(tmp_path)
     torch.testing.assert_close(stem, published["conv1.weight"].sum(1, keepdim=True))
 
 
+def test_a_3d_network_for_imagenets_inputs_runs_with_channels_last():
+    network = build("resnet", depth=10, has_imagenet_inputs=True).eval()
+    image = torch.randn(1, 1, 8, 8, 8)
+    expected = network(image)
+    torch.testing.assert_close(network.to(memory_format=torch.channels_last_3d)(image), expected)
+
+
 @pytest.mark.parametrize("path", ["runs/model.pt", "a/b.safetensors", "./a/b", "../a", "a/b/c"])
 def test_a_path_is_not_taken_for_a_name_on_the_hub(path):
     assert not starting_from(path).start_from.is_published

@@ -51,7 +51,8 @@ class _ImageNetInputs(nn.Module):
         if num_inputs != len(_IMAGENET_MEAN):
             mean = mean.mean()
             std = std.mean()
-        per_channel = [-1] + [1] * dimensions
+        # With the batch axis, since the memory format for volumes fits no tensor of four axes.
+        per_channel = [1, -1] + [1] * dimensions
         self.mean = nn.Buffer(mean.reshape(per_channel), persistent=False)
         self.std = nn.Buffer(std.reshape(per_channel), persistent=False)
 
