@@ -44,6 +44,8 @@ FEW_STEPS = {
     "checkpoint_every_steps": 1,
     "schedule": {"warmup_steps": 1},
 }
+# Choosing a threshold predicts each nodule once per flip, and cleans its mask once per threshold.
+SMALL_CROPS = {"crop_vox": [16, 32, 32], "training_crop_vox": None, "flip_axes": []}
 # With these settings a study runs all its rules, but each does little.
 QUICK = {
     "train_model": FEW_STEPS,

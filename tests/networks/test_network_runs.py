@@ -93,9 +93,14 @@ def test_an_experiment_of_each_network_trains_and_predicts(cohort, tmp_path, nam
         "validate_every_steps": 2,
         "batch_size": 2,
         "flip_axes": [],
+        "crop_vox": small_crop(name),
+        "training_crop_vox": None,
         "speed": {"precision": precision, "is_channels_last": "auto", "is_compiled": False},
     }
     experiment = StudyConfig().experiment(name)
+    experiment.settings.network.check_crop(experiment.settings.train_crop_vox)
+    if hasattr(experiment.settings.network, "image_vox"):
+        short["network"] = {"image_vox": small_crop(name)}
     experiment = experiment.replace(settings=experiment.settings.with_changes(short, "the test"))
     path = tmp_path / "experiment.yaml"
     path.write_text(yaml.safe_dump(complete_experiment(experiment).to_dict()))

@@ -18,6 +18,7 @@ from workflow_copy import (
     ON_SMALL_SIMULATED_GPU,
     QUICK,
     ROOT,
+    SMALL_CROPS,
     assert_trained_on_gpu,
     change,
     copy_project,
@@ -54,8 +55,6 @@ COHORT = {
 }
 # Of the flow that generates nodules. Each is a pass of the network for each nodule.
 NUM_EULER_STEPS = 2
-# For the large networks: choosing a threshold predicts each nodule once per flip.
-SMALL_CROPS = {"crop_vox": [16, 32, 32], "training_crop_vox": None, "flip_axes": []}
 # Studies with many similar experiments, or with the same baselines as others, run only these.
 # test_gpu_jobs.py tries every network.
 FEWER_EXPERIMENTS = {

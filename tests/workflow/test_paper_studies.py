@@ -9,6 +9,7 @@ from chest_factory import NODULE_LPS_MM, write_chest
 from workflow_copy import (
     FEW_STEPS,
     ON_SIMULATED_GPU,
+    SMALL_CROPS,
     assert_trained_on_gpu,
     change,
     failed_logs,
@@ -161,7 +162,7 @@ def test_the_recipe_runs_from_dicom_files_to_its_figures(project):
         "run_folds": [0],
     }
     change(project / "config/studies/recipe2021.yaml", few_phantoms)
-    small_network = {"network": {"channels": [4, 8], "strides": [2]}, "batch_size": 2}
+    small_network = SMALL_CROPS | {"network": {"channels": [4, 8], "strides": [2]}}
     change(project / "config/experiments/recipes/recipe2021.yaml", FEW_STEPS | small_network)
     reuse_annotations(project / "results/studies/recipe2021")
     (figure,) = run_paper(project, "recipe2021").itertuples()

@@ -12,6 +12,7 @@ from workflow_copy import (
     ON_SMALL_SIMULATED_GPU,
     QUICK,
     ROOT,
+    SMALL_CROPS,
     assert_trained_on_gpu,
     change,
     experiment_file,
@@ -144,7 +145,7 @@ def test_the_study_of_sites_reports_on_three_manufacturers_and_federated_trainin
     change(config, QUICK | {"select_nodules": {"num_patients": 80}})
     for name in load_yaml(config)["experiments"]:
         path = experiment_file(project, name)
-        change(path, FEW_STEPS)
+        change(path, FEW_STEPS | SMALL_CROPS)
         if name == "sites_private":
             change(path, {"batch_size": MIN_BATCH_SIZE})
         if "rounds" in load_yaml(path).get("strategy", {}):
