@@ -80,17 +80,17 @@ class _Screenshot:
 
 
 _SCREENSHOTS = {
-    "report": _Screenshot(_NODULES, "write_report/index.html"),
+    "report": _Screenshot(_NODULES, "write_report/index.html", 860),
     "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1130),
-    "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 620),
+    "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 535),
     "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 640),
     "predict": _Screenshot("predictions", height_px=760),
-    "experiments": _Screenshot("results/write_report", "models.html", 560, "comparisons"),
+    "experiments": _Screenshot("results/write_report", "models.html", 490, "comparisons"),
     "papers": _Screenshot("results/reproduce_papers"),
     "compare": _Screenshot("agreement", height_px=935),
     "inspect": _Screenshot("inspection", height_px=1330),
     "reading": _Screenshot("reading", "report.html", 600),
-    "follow_up": _Screenshot("follow_up", "report.html"),
+    "follow_up": _Screenshot("follow_up", "report.html", 630),
     "worklist": _Screenshot("results/cohort", "write_worklist/page/index.html", 700),
     "page": _Screenshot("page", height_px=800),
 }

@@ -8,6 +8,7 @@ from markupsafe import Markup
 from quorum.report import SECTIONS
 from quorum.report.sample_pictures import draw_sample
 from quorum.report.section import Content, Section
+from quorum.splits.split import TEST_PART
 
 _QUANTILES = {"a good result": 0.9, "a typical result": 0.5, "a poor result": 0.1}
 
@@ -55,6 +56,8 @@ class Examples(Section):
         if results is None:
             return {}
         results = results[results["experiment"] == self.inputs.shown_experiment]
+        # The report has no masks of the test set.
+        results = results[results["part"] != TEST_PART]
         # The same Dice as in the main result: with the other readers, if there are any.
         column = "model_dice" if results["model_dice"].notna().any() else "consensus_dice"
         dice = results.groupby("sample_id")[column].mean().dropna()
