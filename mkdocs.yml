@@ -64,6 +64,7 @@ nav:
           - guides/public-data.md
           - guides/compare-settings.md
           - guides/classifier.md
+          - guides/write-up.md
           - guides/notebook.md
           - guides/reproduce-papers.md
       - Run:

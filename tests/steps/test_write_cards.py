@@ -258,4 +258,5 @@ def test_own_images_get_their_own_facts_and_gaps_and_nothing_of_lidc(tmp_path):
         assert not re.findall(r"LIDC|nodule|radiologist|\bHU\b|<script", path.read_text()), path
     status = pd.read_csv(cards / "checklists.csv").set_index("topic")["status"]
     assert status["Ethical approval"] == status["Data sources"] == "for the authors"
+    assert status["Level at which partitions are disjoint"] == "for the authors", "one image each"
     assert status["Training approach"] == "reported"

@@ -71,7 +71,7 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
     text = without_tags(read_pages(phantom.folder)[page])
     assert (
         f"unet reaches a Dice of {model['value']:.2f}, a radiologist {reader['value']:.2f}. "
-        f"{model['num_nodules']} simulated nodules of {model['num_patients']} phantoms"
+        f"Scored on {model['num_nodules']} simulated nodules of {model['num_patients']} phantoms"
     ) in text
 
 
@@ -194,7 +194,7 @@ def test_a_report_on_digits_never_speaks_of_patients(digit_pages):
 def test_a_classifiers_accuracy_is_shown_beside_that_of_a_constant_answer(digit_pages):
     text = without_tags(digit_pages["index"]).replace("\N{NO-BREAK SPACE}", " ")
     assert "net finds the right class in 83 % of cases, always answering “0” in 33 %" in text
-    assert "2 of 12 wrong by net" in text
+    assert "2 of 12 wrong by net" in without_tags(digit_pages["models"])
 
 
 def test_wrongly_classified_samples_come_first(digit_pages):

@@ -138,7 +138,7 @@ disjoint:
   section: splits
   text: >-
     No {{ terms.patient }} was in two parts.
-    {% if terms.patient == terms.sample %}
+    {% if not facts.citation and samples.patient_id|unique|list|length == samples|length %}
     {{ gap('each %s counted as one patient; confirm that no patient has several' % terms.sample) }}
     {% endif %}
 

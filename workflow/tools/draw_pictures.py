@@ -62,7 +62,7 @@ _RUNS = {
     "results/cohort": "cohort data/cohort",
     "agreement": "compare data/chase-db1 --out-folder agreement",
     "inspection": "inspect data/busi --out-folder inspection",
-    "predictions": f"predict data/new_images --models {_ULTRASOUNDS} --out-folder predictions",
+    "predictions": f"predict data/new_images --models {_RETINAS} --out-folder predictions",
     "reading": f"read {_SCAN} --out-folder reading",
     "follow_up": "read data/later --previous data/earlier --out-folder follow_up",
     "page": "page --out-folder page",
@@ -107,7 +107,7 @@ def draw_pictures(
 
     Args:
         data: The folder of `make test-data`, with these folders added: `busi`, some images of
-            BUSI; `new_images`, some others; `cohort`, a few scans of LIDC-IDRI; `earlier` and
+            BUSI; `new_images`, two retinas; `cohort`, a few scans of LIDC-IDRI; `earlier` and
             `later`, two CTs of one patient.
         only: The names of the pictures to draw; by default all. `report` includes the nodules.
         runs: Where the commands run. Results that are there already are reused.

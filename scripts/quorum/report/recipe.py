@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from pathlib import PurePath
 
+from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import TrainingConfig
 from quorum.images.intensities import FULL_SCALE, PHYSICAL_SCALE, SCALING_PERCENTILES
 from quorum.images.legend import RELATIVE, Channel
@@ -29,9 +30,13 @@ def describe_training(settings: TrainingConfig) -> str:
 def describe_crops(settings: TrainingConfig) -> str:
     """Return the size of the crops in training, such as `256 × 256 pixels`."""
     depth, *plane = settings.train_crop_vox
+    size = f"{format_shape(settings.train_crop_vox)} voxels (z, y, x)"
     if depth == 1:
-        return f"{format_shape(plane)} pixels"
-    return f"{format_shape(settings.train_crop_vox)} voxels (z, y, x)"
+        size = f"{format_shape(plane)} pixels"
+    task = settings.task
+    if isinstance(task, ImageLevelTaskConfig) and max(task.downsampling) > 1:
+        size += f", downsampled by {format_shape(task.downsampling)} (z, y, x)"
+    return size
 
 
 def describe_scaling(channel: Channel) -> str:
