@@ -50,7 +50,7 @@ def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, o
         config=BootstrapConfig(),
     )
     pair = {"experiment_a": "threshold", "experiment_b": "unet", "correction": "holm"}
-    write_filled(folder / "pairs.csv", "pairs", [pair])
+    write_filled(folder / "pairs.csv", "pairs", [pair | {"data_kind": data_kind}])
     tables = [
         *paths.values(),
         *scores,
@@ -98,7 +98,7 @@ def _write_cohort_tables(folder: Path, cubes: SampleSet) -> dict[str, Path]:
             }
         ],
         "dropped_samples": [],
-        "explanation_sanity": [{"sample_id": cubes.sample_id[0]}],
+        "explanation_sanity": [{"sample_id": cubes.sample_id[0], "data_kind": cubes.data_kind}],
     }
     return {
         table: write_filled(folder / f"{table}.csv", table, rows)

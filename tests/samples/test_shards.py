@@ -405,7 +405,7 @@ def test_phantoms_beside_real_images_are_refused(tmp_path):
         make_small(tmp_path / "a.h5", 1),
         make_small(tmp_path / "b.h5", 1, data_kind="scan", first=1),
     ]
-    with pytest.raises(InputError, match="mix phantoms"):
+    with pytest.raises(InputError, match="mix simulated and real"):
         open_shards(paths)
 
 

@@ -94,7 +94,7 @@ def test_baselines_alone_need_no_predictions(tmp_path):
 def test_predictions_of_another_cohort_or_none_are_refused(tmp_path):
     inputs = summary_inputs(tmp_path)
     other_cohort = make_shard(tmp_path / "other.h5", num_nodules=2, shape=SHAPE, first=40)
-    with pytest.raises(InputError, match="samples that are in no shard"):
+    with pytest.raises(InputError, match="samples that are not in the shards"):
         write_summary(**inputs | {"shards": [other_cohort]})
     other_run = write_predictions(tmp_path, open_shards(inputs["shards"]), name="other")
     with pytest.raises(InputError, match="the predictions of unet are missing"):

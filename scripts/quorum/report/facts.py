@@ -114,10 +114,11 @@ class StudyFacts:
         experiments: In the order of the configuration.
 
     Raises:
-        InputError: If it segments, but nothing was scored.
+        InputError: If the results are of different studies, or no mask was scored.
     """
 
     def __init__(self, inputs: ReportInputs, records: Sequence[Path]) -> None:
+        inputs.check()
         self.inputs = inputs
         self.study = inputs.study
         self.tables = inputs.tables
