@@ -210,7 +210,7 @@ def test_the_image_on_which_folds_disagree_comes_first(images, monkeypatch):
 
 
 def test_every_file_gets_a_mask_or_a_reason(images):
-    for name in ("a.png", "a.tif", "a_mask.png", "deeper/a.png", "b.bmp"):
+    for name in ("a.png", "a.tif", "a_mask.png", "deeper/a.png", "b.webp"):
         write_photograph(images / name)
     (images / "0.png").write_bytes(b"damaged")
     out = segment(images, photograph_run())

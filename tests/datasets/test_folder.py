@@ -218,7 +218,7 @@ def test_images_outside_the_folders_of_classes_are_counted_once(tmp_path, caplog
     touch_files(root, "benign/p1.png", "benign/p2.png", "benign/p2_mask.png")
     touch_files(root, "benign/p2_mask_1.png", "malignant/p3.png", "malignant/p4_mask.png")
     touch_files(root, "malignant/p5.png")
-    touch_files(root, "benign/batch2/new.png", "malignant/old.BMP", "p5.png")
+    touch_files(root, "benign/batch2/new.png", "malignant/old.WEBP", "p5.png")
     touch_files(root, ".cache/a.png", "benign/._p1.png", "__MACOSX/benign/p1.png", "notes.txt")
     touch_files(root, "results/data/report/figure.png")
     source = FolderSource(kind="folder", root=str(root), patient=r"p\d")

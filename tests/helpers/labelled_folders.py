@@ -1,13 +1,16 @@
 """Small folders with a known truth, written by other programs than Quorum. All are synthetic."""
 
 import json
+import re
 from pathlib import Path
 
 import nibabel
 import nrrd
 import numpy as np
+import pytest
 from PIL import Image
 
+from quorum.core.errors import InputError
 from quorum.datasets.folder.samples import read_case
 from quorum.images.folder.description import describe_folder
 from quorum.images.folder.reading import read_masks
@@ -94,6 +97,13 @@ def describe(root: Path, needs_images=True, **settings):
     description = describe_folder(root, FolderSettings(**settings), needs_images=needs_images)
     assert not description.excluded, description.excluded[0].dropped
     return description
+
+
+def follow_advice(root: Path, question: str, choice=0, needs_images=True) -> None:
+    """Check that a folder is refused, and write the line that the message offers."""
+    with pytest.raises(InputError, match=question) as error:
+        describe_folder(root, needs_images=needs_images)
+    (root / "quorum.yaml").write_text(re.findall("`(.*?)`", error.value.fix)[choice])
 
 
 def samples_in(root: Path, **settings):

@@ -20,6 +20,7 @@ _REMEDY_BY_REASON = {
     "other position": _SAME_GRID,
     "other size": _SAME_GRID,
     "series excluded": "use complete series, or relax the limits in the block check_images",
+    "time series": "save each time point as an image and a mask of its own",
     "unclear mask": "save the masks without loss, with one whole number per structure",
     "unknown labels": _NAME_STRUCTURES,
     "unusable file": "export the files again, as DICOM, NIfTI or PNG",

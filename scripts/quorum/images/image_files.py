@@ -1,7 +1,7 @@
 """Read any image file as an array with geometry, with any number of channels.
 
-Photographs (.png, .jpg, .tif, .gif) are read by Pillow, which detects truncated files; volumes
-(.nii, .nii.gz, .nrrd, .mha, .mhd) by `volume_files`; single DICOM pictures, such as X-rays, under
+Photographs (PNG, JPEG, TIFF, ...) are read by Pillow, which detects truncated files; volumes
+(NIfTI, NRRD, MetaImage) by `volume_files`; single DICOM pictures, such as X-rays, under
 any name by `dicom_pixels`. For DICOM series, see `scans`.
 """
 
@@ -21,11 +21,11 @@ from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
 from quorum.images.volume_files import ImageHeader
 
-PHOTOGRAPH_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".gif")
+PHOTOGRAPH_SUFFIXES = (".png", ".jpg", ".jpeg", ".tif", ".tiff", ".gif", ".bmp", ".pgm", ".ppm")
 SUFFIXES = (*PHOTOGRAPH_SUFFIXES, *volume_files.SUFFIXES)
 
 _EXPECTED = f"a complete image file ({', '.join(SUFFIXES)}, or DICOM)"
-_PHOTOGRAPH_FORMATS = ("PNG", "JPEG", "TIFF", "GIF")
+_PHOTOGRAPH_FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "PPM")
 # Pillow's modes that are used as they are, and those that are converted.
 _PLAIN_MODES = {"L", "RGB", "I", "F", "I;16", "I;16L", "I;16B", "I;16N"}
 _CONVERTED_MODES = {"1": "L", "LA": "L", "P": "RGB", "PA": "RGB", "RGBA": "RGB", "CMYK": "RGB"}

@@ -1,4 +1,4 @@
-"""Read the geometry and voxels of volume files (.mhd, .mha, .nii, .nii.gz, .nrrd).
+"""Read the geometry and voxels of volume files (.mhd, .mha, .nii, .nii.gz, .nrrd, .nhdr).
 
 SimpleITK reads them, and nibabel the voxels of NIfTI files.
 """
@@ -8,6 +8,9 @@ import io
 import math
 import os
 import re
+import shutil
+import tempfile
+import weakref
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
@@ -28,8 +31,9 @@ if TYPE_CHECKING:
     from nibabel import Nifti1Header
 
 _NIFTI_SUFFIXES = (".nii.gz", ".nii")
-SUFFIXES = (".mhd", ".mha", *_NIFTI_SUFFIXES, ".nrrd")
-_TEXT_HEADER_SUFFIXES = (".mhd", ".mha", ".nrrd")
+NRRD_SUFFIXES = (".nrrd", ".nhdr")
+_TEXT_HEADER_SUFFIXES = (".mhd", ".mha", *NRRD_SUFFIXES)
+SUFFIXES = (*_NIFTI_SUFFIXES, *_TEXT_HEADER_SUFFIXES)
 
 # Four channels of 1,000 slices of 512 x 512.
 MAX_VALUES = 1 << 30
@@ -39,7 +43,7 @@ _MAX_HEADER_BYTES = 1 << 16
 _BLOCK_BYTES = 1 << 20
 _GZIP_MAGIC = b"\x1f\x8b"
 
-# How a .mhd, .mha or .nrrd header names the file with its voxels.
+# How a MetaImage or NRRD header names the file with its voxels.
 _DATA_FILE_LINE = re.compile(
     r"^\s*(?:ElementDataFile\s*[=:]|data ?file\s*:)[ \t]*(.*?)[ \t]*$", re.IGNORECASE | re.MULTILINE
 )
@@ -232,6 +236,9 @@ def _open_volume(path: Path) -> sitk.ImageFileReader:
     if not is_nifti(path):
         _check_data_file(path)
     reader = sitk.ImageFileReader()
+    if path.name.lower().endswith(".nrrd") and _has_layers_without_kind(path):
+        path = _copy_with_kinds(path)
+        weakref.finalize(reader, path.unlink)
     reader.SetFileName(str(path))
     try:
         reader.ReadImageInformation()
@@ -244,6 +251,26 @@ def _open_volume(path: Path) -> sitk.ImageFileReader:
             raise BadFile("sheared", detail) from error
         raise BadFile("unreadable", _itk_message(error)) from error
     return reader
+
+
+def _has_layers_without_kind(path: Path) -> bool:
+    """Return whether an NRRD file's first axis has no direction, and ITK isn't told why."""
+    header, _, _ = _read_text_header(path).partition("\n\n")
+    is_attached = not _DATA_FILE_KEY.search(header)
+    return is_attached and "\nspace directions: none" in header and "\nkinds:" not in header
+
+
+def _copy_with_kinds(path: Path) -> Path:
+    """Return a temporary copy of an NRRD file whose header calls its first axis a list."""
+    with (
+        open(path, "rb") as source,
+        tempfile.NamedTemporaryFile(suffix=".nrrd", delete=False) as copy,
+    ):
+        while (line := source.readline()).strip():
+            copy.write(line)
+        copy.write(b"kinds: list domain domain domain\n\n")
+        shutil.copyfileobj(source, copy)
+    return Path(copy.name)
 
 
 def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
@@ -270,7 +297,7 @@ def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
 
 
 def detached_data_files(path: Path) -> list[Path]:
-    """Return the files beside a .mhd, .mha or .nrrd header that it names for its voxels.
+    """Return the files beside a MetaImage or NRRD header that it names for its voxels.
 
     There are none for a file of another format, or one that can't be read.
     """
@@ -294,7 +321,7 @@ def _is_beside(name: str, path: Path) -> bool:
 
 
 def _check_data_file(path: Path) -> None:
-    """Raise BadFile unless a .mhd, .mha or .nrrd header keeps its voxels in a safe place.
+    """Raise BadFile unless a MetaImage or NRRD header keeps its voxels in a safe place.
 
     That is the file itself (`LOCAL`, or an attached NRRD), or one file in the same folder.
     Otherwise an untrusted header could make ITK read any file.

@@ -1,7 +1,5 @@
 """A folder means what its files say. What they leave open is asked, with the line to add."""
 
-import re
-
 import numpy as np
 import pytest
 from dicom_factory import make_rtstruct, write_series
@@ -16,6 +14,7 @@ from labelled_folders import (
     ct,
     declare,
     describe,
+    follow_advice,
     made,
     photo,
     samples_in,
@@ -33,13 +32,6 @@ from quorum.images.folder.description import describe_folder
 from quorum.images.folder.reading import read_masks
 
 BOTH = {"label 1": ORGAN.sum(), "label 2": LESION.sum()}
-
-
-def follow_advice(root, question: str, choice=0):
-    """Check that a folder is refused, and write the line that the message offers."""
-    with pytest.raises(InputError, match=question) as error:
-        describe_folder(root)
-    (root / "quorum.yaml").write_text(re.findall("`(.*?)`", error.value.fix)[choice])
 
 
 def test_255_beside_other_labels_is_asked_about_and_can_be_ignored(tmp_path):
@@ -192,10 +184,14 @@ def test_readers_keep_their_names_and_may_skip_cases(tmp_path, image, mask):
 
 def test_files_that_overlap_a_little_are_asked_about(tmp_path):
     for number in range(3):
-        for folder, array in (("images", ct(number)), ("masks_liver", ORGAN), ("masks_cyst", CORE)):
+        for folder, array in (
+            ("images", ct(number)),
+            ("masks_outer", ORGAN),
+            ("masks_inner", CORE),
+        ):
             save(tmp_path / f"{folder}/c{number}.nii", array)
-    follow_advice(tmp_path, "cyst, liver overlap with a median Dice of 0.07", choice=1)
-    assert sizes_in(tmp_path) == [{"liver": ORGAN.sum(), "cyst": CORE.sum()}] * 3
+    follow_advice(tmp_path, "inner, outer overlap with a median Dice of 0.07", choice=1)
+    assert sizes_in(tmp_path) == [{"outer": ORGAN.sum(), "inner": CORE.sum()}] * 3
 
 
 @pytest.mark.parametrize(

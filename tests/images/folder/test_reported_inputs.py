@@ -256,15 +256,15 @@ def test_parts_that_each_number_their_files_from_0(root):
     assert [case.published_part for case in cases].count("test") == 1
 
 
-def test_segments_in_layers_whose_header_lacks_their_kind_are_refused(root):
-    """slicerio 9, Slicer 7738. They could be read, but ITK can't."""
+def test_segments_in_layers_whose_header_lacks_their_kind(root):
+    """slicerio 9, Slicer 7738."""
     save(root / "images/c.nii", ct(0))
     path = root / "masks/c.seg.nrrd"
     save_segments(path, [ORGAN, LESION], {"organ": (0, 1), "lesion": (1, 1)})
     array, header = nrrd.read(str(path))
     del header["kinds"]
     nrrd.write(str(path), array, header)
-    assert [case.dropped.reason for case in describe_folder(root).excluded] == ["unreadable"]
+    assert sizes_in(root) == [NAMED]
 
 
 def test_cvats_export_with_its_labelmap(root):

@@ -1,7 +1,8 @@
 """Add a further folder of masks to a description as one more reader, such as a model."""
 
+import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,7 +13,7 @@ from quorum.images.folder.description import FolderDescription, split_segments
 from quorum.images.folder.label_files import read_labels
 from quorum.images.folder.layouts import dicom
 from quorum.images.folder.names import image_files, image_stem, pairing_key
-from quorum.images.folder.pairing import PairedMask, case_keys, pair_mask, split_key
+from quorum.images.folder.pairing import KeyIndex, PairedMask, case_keys, pair_mask, split_key
 from quorum.images.folder.reading import known_labels
 from quorum.images.folder.segments import match_segment
 from quorum.images.folder.settings import StructureRule
@@ -72,13 +73,15 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
 
     name_of = case_keys(cases)
     paths = image_files(folder)
-    masks = [pair_mask(path, path.parent.relative_to(folder).parts, name_of) for path in paths]
+    index = KeyIndex(name_of)
+    masks = [pair_mask(path, path.parent.relative_to(folder).parts, index) for path in paths]
     lookalikes = _find_lookalikes([mask for mask in masks if mask.key in name_of], description)
     strays = []
     for path, key, tags in masks:
         if key in name_of and path not in lookalikes:
             found[name_of[key]].append(MaskSource(str(path), structure=" ".join(tags)))
-        elif len(cases) == len(paths) == 1:
+        elif len(cases) == len(paths) == 1 and not _names_another_case(key, name_of):
+            LOG.warning("warning: %s is taken for a mask of the only case", path.name)
             found[cases[0].name].append(MaskSource(str(path)))
         else:
             strays.append(path.name)
@@ -86,6 +89,13 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         message = "warning: %d masks in %s belong to no case, such as %s"
         LOG.warning(message, len(strays), folder, strays[0])
     return found
+
+
+def _names_another_case(key: str, own_keys: Iterable[str]) -> bool:
+    """Return whether a mask's name and its supposed case's both have numbers, but share none."""
+    numbers = set(map(int, re.findall(r"\d+", key)))
+    own_numbers = set(map(int, re.findall(r"\d+", " ".join(own_keys))))
+    return bool(numbers and own_numbers) and numbers.isdisjoint(own_numbers)
 
 
 def _find_lookalikes(masks: Sequence[PairedMask], description: FolderDescription) -> set[Path]:

@@ -4,6 +4,7 @@ import math
 import statistics
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from itertools import pairwise
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError
@@ -73,6 +74,7 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         Dropped: If it has another unit, bit depth or DICOM modality.
     """
     found = f"values from {values.low:.4g} to {values.high:.4g} ({modality or values.dtype})"
+    has_new_air = values.has_air and channel.has_air is False
     if channel.unit == HU and modality:
         is_alike = modality == "CT"
     elif channel.unit == HU:
@@ -81,9 +83,9 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         is_alike = values.are_whole and values.low >= 0 and values.high <= 255
     elif channel.is_physical:
         ratio = max(values.high, -values.low) / channel.magnitude
-        is_alike = 1 / _MAX_MAGNITUDE_RATIO < ratio < _MAX_MAGNITUDE_RATIO
+        is_alike = 1 / _MAX_MAGNITUDE_RATIO < ratio < _MAX_MAGNITUDE_RATIO and not has_new_air
     else:
-        is_alike = not (values.has_air and channel.has_air is False)
+        is_alike = not has_new_air
         found += ", as in CT"
     if not is_alike:
         unit = channel.unit
@@ -138,15 +140,17 @@ def _find_unit(
 
     word = name.split()[0].lower()
     if word in _UNIT_BY_NAME:
+        _require_one_magnitude(values, all_names)
         return _UNIT_BY_NAME[word], "its name"
     with_air = [case for case, found in values.items() if found.has_air]
-    not_negative = [case for case, found in values.items() if found.low >= 0]
+    not_hu = [case for case, found in values.items() if found.low >= 0 or not _can_be_hu(found)]
     is_mostly_ct = word == "ct" or 2 * len(with_air) >= len(values)
-    if with_air and (not_negative or not is_mostly_ct):
-        other = (not_negative or [case for case in values if case not in with_air])[0]
+    if with_air and (not_hu or not is_mostly_ct):
+        other = (not_hu or [case for case in values if case not in with_air])[0]
         raise open_question(
             f"{len(with_air)} of {len(values)} images have air below -500 as in CT, such as "
-            f"{with_air[0]}, but the values of {other} start at {values[other].low:.4g}",
+            f"{with_air[0]}, but the values of {other} don't look like HU "
+            f"({values[other].low:.4g} to {values[other].high:.4g})",
             "one unit, or that each image is scaled by itself",
             _line(all_names, HU),
             _line(all_names, RELATIVE),
@@ -157,13 +161,26 @@ def _find_unit(
         return RELATIVE, "assumed: no file names a unit, and no image has the air of a CT"
     if all(map(_can_be_hu, values.values())):
         return HU, "its name"
+    _require_one_magnitude(values, all_names)
     return ABSOLUTE, "it is called CT, but its values aren't HU"
+
+
+def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Sequence[str]) -> None:
+    """Raise an `InputError` for a leap among images' highest values, as from SUV to Bq/ml."""
+    ascending = sorted((found.high, case) for case, found in values.items() if found.high > 0)
+    for (lower, case), (higher, other) in pairwise(ascending):
+        if higher > _MAX_MAGNITUDE_RATIO * lower:
+            raise open_question(
+                f"the values of {case} reach {lower:.4g}, but those of {other} {higher:.4g}",
+                "one unit, or that each image is scaled by itself",
+                _line(all_names, RELATIVE),
+            )
 
 
 def _can_be_hu(values: ChannelValues) -> bool:
     if values.has_air:
         return True
-    has_hu_range = values.dtype != "uint8" and values.high <= _MAX_HU
+    has_hu_range = values.dtype != "uint8" and values.high <= _MAX_HU and not values.lacks_intercept
     return has_hu_range and (values.are_whole or values.low < _FAT_HU)
 
 

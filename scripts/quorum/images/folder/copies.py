@@ -1,11 +1,13 @@
 """Find images that are copies of each other, also after compression, resizing or mirroring.
 
 Perceptual hashes of photographs compare coarse shapes, which all chests or retinas share. This one
-compares fine texture: the sign of the Laplacian of a thumbnail.
+compares fine texture: the sign of the Laplacian of a thumbnail. Crops are found by MinHash
+(Broder 1997, doi 10.1109/SEQUEN.1997.666900), if their values are unchanged.
 """
 
 import hashlib
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 import numpy as np
@@ -26,6 +28,11 @@ _CENTRAL_SHARE = 1 / 8
 _ROWS_PER_BLOCK = 512
 # Trying all eight orientations takes a minute for so many images, and grows with their square.
 _MAX_TURNED_IMAGES = 20_000
+# An image is a crop of another if its lowest hashes are all among that one's. With these numbers,
+# a crop is found from about a sixth of the image on.
+_NUM_HASHES = 256
+_NUM_HASHES_OF_CROP = 32
+_ODD_FACTOR = np.uint64(0x9E3779B97F4A7C15)
 
 
 class Fingerprint(NamedTuple):
@@ -34,11 +41,13 @@ class Fingerprint(NamedTuple):
     Attributes:
         digest: That of its grey levels, scaled to 8 bits.
         texture: A unit vector. It is None for a drawing, or an image as small as a digit: these
-            resemble others by chance, so only their digest counts.
+            resemble others by chance, so only equal values count.
+        hashes: The lowest hashes of its runs of 16 pixels, ascending; None if crops aren't sought.
     """
 
     digest: bytes
     texture: NDArray[np.float16] | None
+    hashes: NDArray[np.uint64] | None = None
 
 
 def central_slices(num_slices: int) -> slice:
@@ -47,15 +56,21 @@ def central_slices(num_slices: int) -> slice:
     return slice(margin, num_slices - margin)
 
 
-def fingerprint(slab: Array) -> Fingerprint | None:
-    """Return the fingerprint of `central_slices` (channel, z, y, x); None if they are blank."""
+def fingerprint(slab: Array, whole: Array | None = None) -> Fingerprint | None:
+    """Return the fingerprint of `central_slices` (channel, z, y, x); None if they are blank.
+
+    With the `whole` image (z, y, x), its crops can be found too.
+    """
     plane = np.nan_to_num(slab.mean(axis=(0, 1), dtype=np.float32), posinf=0, neginf=0)
     if not np.ptp(plane):
         return None
     levels = np.rint(255 * (plane - plane.min()) / np.ptp(plane)).astype(np.uint8)
     digest = hashlib.sha256(levels.tobytes()).digest()
-    if min(plane.shape) <= _THUMBNAIL_PX or _is_drawing(plane):
+    if _is_drawing(plane):
         return Fingerprint(digest, None)
+    hashes = None if whole is None else _lowest_hashes(whole)
+    if min(plane.shape) <= _THUMBNAIL_PX:
+        return Fingerprint(digest, None, hashes)
 
     size = (_THUMBNAIL_PX, _THUMBNAIL_PX)
     thumbnail = np.asarray(Image.fromarray(plane).resize(size, Image.Resampling.BILINEAR))
@@ -66,7 +81,7 @@ def fingerprint(slab: Array) -> Fingerprint | None:
     # Clipped, so that the few strong edges that all images of a kind share count little.
     limit = np.percentile(np.abs(detail[is_textured]), 25)
     texture = detail.clip(-limit, limit)
-    return Fingerprint(digest, (texture / np.linalg.norm(texture)).astype(np.float16))
+    return Fingerprint(digest, (texture / np.linalg.norm(texture)).astype(np.float16), hashes)
 
 
 def find_copies(fingerprints: Mapping[str, Fingerprint]) -> tuple[tuple[str, ...], ...]:
@@ -86,7 +101,40 @@ def find_copies(fingerprints: Mapping[str, Fingerprint]) -> tuple[tuple[str, ...
         is_copy = np.any([one @ textures[start:].T >= _MIN_SIMILARITY for one in variants], axis=0)
         for first, second in np.argwhere(is_copy) + start:
             groups.merge(names[first], names[second])
+    for crop, original in _find_crops(fingerprints):
+        groups.merge(crop, original)
     return tuple(sorted(tuple(sorted(group)) for group in groups.subsets() if len(group) > 1))
+
+
+def _lowest_hashes(image: Array) -> NDArray[np.uint64] | None:
+    """Return the lowest hashes of an image's runs of pixels; None if it has too few different."""
+    lowest = np.empty(0, np.uint64)
+    for plane in image:
+        hashes = plane.astype(np.float32).view(np.uint32) + _ODD_FACTOR
+        # Each step joins two runs to one of twice the length.
+        for length in (1, 2, 4, 8):
+            hashes = (hashes[:, :-length] >> 7) + hashes[:, length:]
+            hashes *= _ODD_FACTOR
+        if len(lowest) == _NUM_HASHES:
+            hashes = hashes[hashes < lowest[-1]]
+        ascending = np.sort(np.append(lowest, hashes))
+        lowest = np.delete(ascending, np.flatnonzero(np.diff(ascending) == 0))[:_NUM_HASHES].copy()
+    return lowest if len(lowest) == _NUM_HASHES else None
+
+
+def _find_crops(fingerprints: Mapping[str, Fingerprint]) -> Iterator[tuple[str, str]]:
+    """Yield the names of each crop and of the image that it was cut from."""
+    hashes_of = {name: one.hashes for name, one in fingerprints.items() if one.hashes is not None}
+    # Any one of a crop's hashes will do as its key. The lowest may be of a border that all have.
+    names_by_key = defaultdict(list)
+    for name, hashes in hashes_of.items():
+        names_by_key[int(hashes[_NUM_HASHES_OF_CROP - 1])].append(name)
+    for original, hashes in hashes_of.items():
+        own = set(hashes.tolist())
+        for key in own:
+            for name in names_by_key.get(key, ()):
+                if own.issuperset(hashes_of[name][:_NUM_HASHES_OF_CROP].tolist()):
+                    yield name, original
 
 
 def _is_drawing(plane: Array) -> bool:

@@ -25,6 +25,7 @@ class Declaration:
     structures: dict[str, tuple[int, ...]] = field(default_factory=dict)
     class_order: tuple[int, ...] = ()
     """The label that each region gets in a new mask."""
+    background: tuple[int, ...] = (0,)
     ignored: tuple[int, ...] = ()
     channel_names: tuple[str, ...] = ()
     file_ending: str = ""
@@ -46,7 +47,8 @@ def read_declaration(root: Path) -> Declaration:
         # nnDetection counts its classes from 0, and has none for the background.
         labels = {name: (values[0] + 1,) for name, values in labels.items()}
     ignored = labels.pop("ignore", ())
-    structures = {name: values for name, values in labels.items() if values != (0,)}
+    background = labels.pop("background", (0,))
+    structures = {name: values for name, values in labels.items() if values != background}
     with reading(path, "nnU-Net's format", "correct it", (TypeError, ValueError)):
         # Version 1 calls them modalities.
         channels = dict(content.get("channel_names") or content.get("modality") or {})
@@ -56,6 +58,7 @@ def read_declaration(root: Path) -> Declaration:
     return Declaration(
         structures=structures,
         class_order=class_order,
+        background=background,
         ignored=ignored,
         channel_names=tuple(str(channels[key]) for key in sorted(channels, key=natural_order)),
         file_ending=str(content.get("file_ending", "")),
@@ -133,5 +136,6 @@ def _read_labelmap(path: Path) -> Declaration:
     ):
         lines = _LABELMAP_LINE.findall(file.read(_MAX_JSON_MB << 20))
     labels = {name: colour_label(*map(int, colour)) for name, *colour in lines}
-    structures = {name: (label,) for name, label in labels.items() if label}
-    return Declaration(dict(structures), file_name=_LABELMAP)
+    background = labels.get("background", 0)
+    structures = {name: (label,) for name, label in labels.items() if label != background}
+    return Declaration(dict(structures), background=(background,), file_name=_LABELMAP)

@@ -1,6 +1,7 @@
 """The description of a folder: what its files mean, and how that is known."""
 
 import functools
+import statistics
 from collections import Counter
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -20,10 +21,12 @@ from quorum.images.folder.layouts import dicom, table
 from quorum.images.folder.listing import find_layout, list_cases
 from quorum.images.folder.names import natural_order
 from quorum.images.folder.settings import FolderSettings, open_question, read_settings
-from quorum.images.folder.survey import CaseSurvey, MaskValues, survey_case
+from quorum.images.folder.survey import CaseSurvey, MaskValues, Overlap, survey_case
 from quorum.images.legend import FIRST_COLOUR, Channel, Legend, Structure
 
 _SETTINGS = "your settings"
+# ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
+_MAX_SPACING_RATIO = 100
 
 
 @dataclass(frozen=True, eq=False)
@@ -134,6 +137,8 @@ class _Draft:
         self.layout = find_layout(query)
         listed, patient_origin = list_cases(self.layout, query)
         self.cases = [case for case in listed if not case.dropped]
+        if self.settings.masks_are in (None, "readers"):
+            self.cases = readers.split_file_names(self.cases)
         self.excluded = [case for case in listed if case.dropped]
         self.surveys: dict[str, CaseSurvey] = {}
         self.unused_segments: Counter[str] = Counter()
@@ -143,7 +148,7 @@ class _Draft:
         self.rules = self.settings.structures or dict(declared.structures)
         self.class_order = declared.class_order if self.rules == declared.structures else ()
         self.legend = Legend(
-            background=self.settings.background or (0,),
+            background=self.settings.background or declared.background,
             ignored=self.settings.ignore or declared.ignored,
         )
         self.origins = {
@@ -213,6 +218,16 @@ class _Draft:
                 "a spacing for all images, or for none",
                 f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
             )
+        finest_mm = {case.name: min(self.surveys[case.name].spacing_mm) for case in self.cases}
+        usual_mm = statistics.median_high(finest_mm.values() or [1])
+
+        def require_usual_unit(case: Case) -> Case:
+            own_mm = finest_mm[case.name]
+            if max(own_mm / usual_mm, usual_mm / own_mm) > _MAX_SPACING_RATIO:
+                raise Dropped("other spacing", f"it has {own_mm:.3g} mm, but most {usual_mm:.3g}")
+            return case
+
+        self._refine(require_usual_unit)
         self.legend = replace(self.legend, has_spacing=not unknown)
         self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
 
@@ -238,8 +253,10 @@ class _Draft:
         self._refine(read, threads)
 
     def _decide_readers(self, files: Mapping[str, MaskValues]) -> None:
-        overlaps = [dice for case in self.cases for dice in self.surveys[case.name].overlaps]
+        overlaps = [overlap.dice for overlap in self._overlaps()]
         cases, origin = readers.interpret_file_names(self.cases, overlaps, self.settings)
+        if self.query.needs_images and not (self.settings.reader or self.settings.masks_are):
+            readers.refuse_versions(cases)
         split = readers.change_masks(cases, lambda one: split_segments(one, files.get(one.path)))
         are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
         # Declared labels count if the files only have other names, such as Segment_1.
@@ -265,11 +282,13 @@ class _Draft:
         label_maps = {one.path: files[one.path] for one in sources if not one.structure}
         are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
         if not (are_labels_declared or self.settings.background):
-            structures.require_zero_background(label_maps)
+            structures.require_zero_background(label_maps, self.legend.ignored)
 
         if named and not are_labels_declared:
             if not self.rules:
                 self.rules = dict.fromkeys(segments.choose_names(self.cases))
+                segments.refuse_synonyms(self.cases, list(self.rules))
+                structures.require_binary_files(named, files, self.legend)
                 self.origins["structures"] = "the masks' names"
             found = segments.named_structures(named, self.rules)
         elif self.rules:
@@ -280,6 +299,9 @@ class _Draft:
                 table.refuse_chosen_labels(self.cases, found)
             if len(found) > 1:
                 structures.require_shared_labels(sources, label_maps, self.legend)
+                structures.require_matching_labels(sources, self._overlaps(), found)
+                if not self.settings.missing:
+                    structures.require_complete_readers(self.cases, files, self.legend)
             self.origins["structures"] = f"the values in all {len(label_maps)} masks"
         self.legend = replace(self.legend, structures=found)
 
@@ -310,6 +332,9 @@ class _Draft:
         if not masks and self.settings.reader and not case.category:
             raise Dropped("no mask", "the setting reader matches none of its masks")
         return replace(case, masks=tuple(masks))
+
+    def _overlaps(self) -> list[Overlap]:
+        return [overlap for case in self.cases for overlap in self.surveys[case.name].overlaps]
 
     def _mask_files(self) -> dict[str, MaskValues]:
         surveys = (self.surveys[case.name] for case in self.cases)

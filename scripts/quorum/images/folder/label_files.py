@@ -20,7 +20,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES, write_volume
 from quorum.images.legend import FIRST_COLOUR
 from quorum.images.usable_files import read_usable_image
-from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
+from quorum.images.volume_files import NRRD_SUFFIXES, is_nifti, read_fields, read_nifti_extensions
 
 WHITE = 255
 
@@ -36,6 +36,8 @@ _MIN_SOFT_LEVELS = 5
 _MAX_PLAIN_VALUES = 20
 _MAX_GREY_SHARE = 0.02
 _MAX_COLOURS = 64
+# ASSUME: more colours than this that form no area are blends at the edges (choice).
+_MAX_THIN_COLOURS = 8
 _MAX_NAMED_VALUES = 5
 _TABLE_ENTRY = re.compile(r'<Label Key="(\d{1,9})"[^<>]*>\s*(?:<!\[CDATA\[)?([^<\]]+)')
 
@@ -95,6 +97,9 @@ def read_labels(path: str, *, known: Collection[int] = (), by_colour: bool = Fal
     if (values[1:] == values[0]).all():
         labels = values[0]
     elif is_photograph and len(values) == 3:
+        if colour := _only_smoothed_colour(values, path):
+            labels = np.where(values.max(axis=0) > values.max() / 2, colour, 0)
+            return LabelFile(labels[None], geometry, has_soft_edges=True)
         labels = _merge_colours(values, path)
     else:
         return _one_hot_layers(values, geometry, path)
@@ -145,7 +150,7 @@ def looks_like_mask(path: Path) -> bool:
 
 
 def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
-    if not path.name.lower().endswith(".nrrd"):
+    if not path.name.lower().endswith(NRRD_SUFFIXES):
         return ()
     fields = read_fields(path)
     segments = []
@@ -212,9 +217,25 @@ def _colour_labels(colours: Array) -> Array:
     return labels
 
 
+def _only_smoothed_colour(colours: Array, path: str) -> int | None:
+    """Return a mask's (3, z, y, x) colour as a label, if all others blend it with black."""
+    brightness = colours.max(axis=0)
+    if _is_lossy(path) or not _has_soft_edges(brightness, path, known=()):
+        return None
+    pixels = colours.reshape(3, -1)
+    full = pixels[:, brightness.argmax()]
+    blends = np.outer(full / full.max(), brightness)
+    return int(_colour_labels(full)) if np.abs(pixels - blends).max() <= 2 else None
+
+
 def _merge_colours(colours: Array, path: str) -> Array:
     labels = _colour_labels(colours)
-    if _is_lossy(path) or len(distinct_values(labels)) > _MAX_COLOURS:
+    num_colours = len(distinct_values(labels))
+    has_blends = (
+        num_colours > _MAX_THIN_COLOURS
+        and num_colours - len(pd.unique(labels[_is_flat(labels)])) > _MAX_THIN_COLOURS
+    )
+    if _is_lossy(path) or num_colours > _MAX_COLOURS or has_blends:
         raise Dropped("coloured mask", f"{path} has blended colours; save it as PNG, unsmoothed")
     return labels
 
@@ -239,21 +260,28 @@ def _has_soft_edges(values: Array, path: str, known: Collection[int]) -> bool:
     can_be_labels = values.dtype.kind != "f" and not _is_lossy(path)
     if can_be_labels:
         has_shades = len(levels) >= _MIN_SOFT_LEVELS and WHITE / 2 < levels[-1] <= WHITE
-        if set(levels.tolist()) <= set(known) or not has_shades or not _is_grey(values).any():
+        if set(levels.tolist()) <= set(known) or not has_shades:
             return False
+        if not _is_grey(values).any():
+            # Compression leaves levels just below white, unlike a 255 beside small labels.
+            return bool(np.count_nonzero(levels > WHITE / 2) > 2)
     elif levels[-1] <= 1 and values.dtype.kind == "f" and len(levels) > _MAX_PLAIN_VALUES:
         return True  # probabilities
 
     is_grey = _is_grey(values)
-    # A pixel that equals its eight neighbours in the slice is in an area, not on an edge.
-    is_flat = scipy.ndimage.morphological_gradient(values, (1, 3, 3)) == 0
-    has_grey_areas = (is_flat & is_grey).any()
+    has_grey_areas = (_is_flat(values) & is_grey).any()
     if has_grey_areas and can_be_labels:
         return False
     if has_grey_areas or is_grey.mean() > _MAX_EDGE_SHARE:
         greys = np.unique(values[is_grey])[:_MAX_NAMED_VALUES].tolist()
         raise Dropped("unclear mask", f"{path} has areas of the grey levels {greys}, not one mask")
     return True
+
+
+def _is_flat(values: Array) -> Array:
+    """Return which pixels equal their eight neighbours in the slice: they are in an area."""
+    is_flat: Array = scipy.ndimage.morphological_gradient(values, (1, 3, 3)) == 0
+    return is_flat
 
 
 def _is_noisy(labels: Array) -> bool:

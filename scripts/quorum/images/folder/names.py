@@ -4,7 +4,7 @@ import itertools
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 
 from quorum.core.errors import InputError
@@ -31,6 +31,23 @@ _BYPRODUCT = re.compile(r"_viz$|visuali[sz]ation|overlay|^SegmentationObject", r
 _READER_WORD = "reader|rater|observer|expert|annotator|radiologist|oncologist|doctor"
 _READER_NAME = re.compile(
     rf"{_READER_WORD}|^(?:r|obs|rad)_?\d$|^(?:1st|2nd|3rd|manual)", re.IGNORECASE
+)
+_NUMBERED_READER = re.compile(
+    rf"(?<![a-z])(?:(?:{_READER_WORD})[_ -]?(?:\d+|[a-z])|(?:r|obs|rad)\d+)(?![a-z\d])",
+    re.IGNORECASE,
+)
+# A structure and its part can overlap as much as two readers do. Only their names tell.
+_ANATOMY = re.compile(
+    r"(?<![a-z])(?:airway|aorta|artery|atrium|bladder|body|bone|brain|cell|core|cup|cyst|cytoplasm"
+    r"|dis[ck]|o?edema|(?:endo|epi|myo)(?:cardium)?|enhancing|gland|[gcip]tv|heart|infection|kidney"
+    r"|left|lesion|liver|lumen|lung|necrosis|nodule|nucle(?:us|i)|organ|pancreas|prostate|rectum"
+    r"|right|spleen|tumou?r|vein|ventricle|vessel|wall|whole)s?(?![a-z])",
+    re.IGNORECASE,
+)
+_VERSION = re.compile(
+    r"(?<![a-z])(?:old|new|orig(?:inal)?|backup|bak|copy|draft|final|fixed|corrected|edited"
+    r"|cleaned|v\d+|auto|pred(?:s|icted|ictions?)?|consensus|majority|staple)(?![a-z])",
+    re.IGNORECASE,
 )
 # A segment's name as a structure and a reader: GTV_reader2, GTV(AB), GTV_AB, and GTV-1vis-2.
 # A number only counts after another, because GTV-1 and GTV-2 are lesions.
@@ -73,6 +90,12 @@ def pairing_key(stem: str) -> str:
     return without_role(stem) or stem
 
 
+def comparable(name: str) -> str:
+    """Return a name without what spellings differ in: `Case-007` and `case7` give `case 7`."""
+    words = re.findall(r"\d+|[^\W\d_]+", name.casefold())
+    return " ".join(word.lstrip("0") or "0" for word in words)
+
+
 def without_role(name: str) -> str:
     """Return a name without words such as `mask` and `image`."""
     return _ROLE_WORD.sub("", name).strip(SEPARATORS)
@@ -86,6 +109,37 @@ def is_byproduct(name: str) -> bool:
 def is_reader_name(name: str) -> bool:
     """Return whether a name says that it is a reader's, such as `rater2` or `1stHO`."""
     return bool(_READER_NAME.search(name))
+
+
+def is_version_name(name: str) -> bool:
+    """Return whether a name says that masks were made from others, such as `old` or `pred`."""
+    return bool(_VERSION.search(name))
+
+
+def anatomy_in(name: str) -> str:
+    """Return the anatomical words of a name: `left lung` of `ann_Left_Lung`."""
+    return " ".join(_ANATOMY.findall(name)).lower()
+
+
+def split_roles(names: Collection[str]) -> dict[str, tuple[str, str]]:
+    """Return the reader and the structure in names such as `liver_ann`, `cyst_ann`, `cyst_bob`.
+
+    The result is empty unless all names have both, and there are several of each.
+    """
+    by_reader = {
+        name: ("".join(_NUMBERED_READER.findall(name)), _NUMBERED_READER.sub("", name))
+        for name in names
+    }
+    by_anatomy = {name: (_ANATOMY.sub("", name), anatomy_in(name)) for name in names}
+    for parts in (by_reader, by_anatomy):
+        roles = {
+            name: (reader.strip(SEPARATORS), structure.strip(SEPARATORS))
+            for name, (reader, structure) in parts.items()
+        }
+        columns = map(set, zip(*roles.values(), strict=True))
+        if all(1 < len(column) < len(names) and all(column) for column in columns):
+            return roles
+    return {}
 
 
 def split_reader(name: str) -> tuple[str, str] | None:

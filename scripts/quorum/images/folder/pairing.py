@@ -8,7 +8,14 @@ from typing import NamedTuple
 
 from quorum.core.errors import InputError
 from quorum.images.folder.cases import Case, MaskSource
-from quorum.images.folder.names import SEPARATORS, image_stem, pairing_key, plain_name, without_role
+from quorum.images.folder.names import (
+    SEPARATORS,
+    comparable,
+    image_stem,
+    pairing_key,
+    plain_name,
+    without_role,
+)
 
 
 class PairedMask(NamedTuple):
@@ -19,14 +26,39 @@ class PairedMask(NamedTuple):
     tags: tuple[str, ...]
 
 
-def pair_mask(path: Path, folders: Sequence[str], keys: Collection[str]) -> PairedMask:
+class KeyIndex:
+    """Finds cases' keys in the names of masks."""
+
+    def __init__(self, keys: Collection[str]) -> None:
+        self._keys = keys
+        counts = Counter(map(comparable, keys))
+        self._by_spelling = {comparable(key): key for key in keys if counts[comparable(key)] == 1}
+        self._forms = set(map(_form, keys))
+
+    def __contains__(self, key: str) -> bool:
+        return key in self._keys
+
+    def split(self, name: str) -> tuple[str, str] | None:
+        """Return the key in a name, and its other words; None if it has none."""
+        if name in self._keys:
+            return name, ""
+        # Next to an image c2_2, the mask c1_2 is of a missing image, and not of c1.
+        if _form(name) not in self._forms and (found := split_key(name, self._keys)):
+            return found
+        key = self._by_spelling.get(comparable(name))
+        return (key, "") if key else None
+
+
+def pair_mask(path: Path, folders: Sequence[str], keys: KeyIndex) -> PairedMask:
     """Find a case's key in a mask's name or `folders`: x.png, x_ann.png, ann/x.png or x/ann.png.
 
     If none of the `keys` is there, the mask gets the key of its own name.
     """
     parts = [*folders, image_stem(path)]
-    for index in reversed(range(len(parts))):
-        if found := split_key(pairing_key(parts[index]), keys):
+    # In 001/2.png, the folder is the case, although the file's name resembles 002.
+    exact_last = sorted(range(len(parts)), key=lambda index: pairing_key(parts[index]) in keys)
+    for index in reversed(exact_last):
+        if found := keys.split(pairing_key(parts[index])):
             key, rest = found
             others = [*parts[:index], rest, *parts[index + 1 :]]
             tags = [without_role(part) for part in others if pairing_key(part) != key]
@@ -86,3 +118,7 @@ def same_image_error(path: Path, other: Path) -> InputError:
         "one file per image in each folder",
         "remove one of them, or list the images in a CSV",
     )
+
+
+def _form(name: str) -> str:
+    return re.sub(r"\d+", "0", name)

@@ -11,7 +11,14 @@ from pathlib import Path
 from quorum.core.errors import Dropped, InputError
 from quorum.images.dicom_masks import read_author
 from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
-from quorum.images.folder.names import SEPARATORS, is_reader_name, split_reader
+from quorum.images.folder.names import (
+    SEPARATORS,
+    anatomy_in,
+    is_reader_name,
+    is_version_name,
+    split_reader,
+    split_roles,
+)
 from quorum.images.folder.reading import read_masks
 from quorum.images.folder.settings import FolderSettings, open_question
 from quorum.images.legend import Legend, Structure
@@ -38,6 +45,40 @@ def change_masks(
     ]
 
 
+def split_file_names(cases: Sequence[Case]) -> list[Case]:
+    """Tell the reader from the structure where masks' paths have both, in any order."""
+
+    def words_of(source: MaskSource) -> str:
+        return f"{source.reader} {source.structure}"
+
+    roles = split_roles({words_of(one) for case in cases for one in case.masks if one.reader})
+
+    def split(source: MaskSource) -> list[MaskSource]:
+        reader, structure = roles.get(words_of(source), (source.reader, source.structure))
+        return [replace(source, reader=reader, structure=structure)]
+
+    return change_masks(cases, split)
+
+
+def refuse_versions(cases: Sequence[Case]) -> None:
+    """Check that no reader is a backup, a correction, a consensus or a model's prediction.
+
+    Raises:
+        InputError: If one of several is named so.
+    """
+    names = sorted({source.reader for case in cases for source in case.masks})
+    versions = list(filter(is_version_name, names))
+    if versions and len(names) > 1:
+        others = [name for name in names if name not in versions] or versions[:1]
+        raise open_question(
+            f"the masks seem to have several versions, such as {versions[-1]}",
+            "to be told which to learn from",
+            f"reader: '^({'|'.join(map(re.escape, others))})$'",
+            f"reader: '^{re.escape(versions[-1])}$'",
+            "masks_are: readers",
+        )
+
+
 def interpret_file_names(
     cases: Sequence[Case], overlaps: Sequence[float], settings: FolderSettings
 ) -> tuple[list[Case], str]:
@@ -60,6 +101,8 @@ def interpret_file_names(
     origin = f"the masks' names, and their median Dice of {dice:.2f}"
     if settings.masks_are or settings.reader:
         meaning, origin = settings.masks_are or "readers", "your settings"
+    elif len(set(filter(None, map(anatomy_in, names)))) > 1:
+        meaning, origin = "structures", "the masks are named after structures"
     elif not overlaps or sum(map(is_reader_name, names)) > 1:
         meaning, origin = "readers", "the masks' names" if any(names) else "one mask per image"
     elif dice <= _MAX_SEPARATE_DICE and are_numbered:
@@ -78,8 +121,9 @@ def interpret_file_names(
         )
 
     def interpret(source: MaskSource) -> list[MaskSource]:
-        if meaning == "structures" and not source.structure:
-            return [replace(source, reader="", structure=source.reader or "mask")]
+        if meaning == "structures":
+            name = f"{source.reader} {source.structure}".strip()
+            return [replace(source, reader="", structure=name or "mask")]
         return [source if meaning == "readers" else replace(source, reader="")]
 
     return change_masks(cases, interpret), origin
@@ -93,7 +137,7 @@ def match_readers(cases: Sequence[Case], pattern: str) -> list[Case]:
     """
 
     def match(source: MaskSource) -> list[MaskSource]:
-        if found := re.search(pattern, source.structure):
+        if source.structure and (found := re.search(pattern, source.structure)):
             structure = source.structure.replace(found[0], "", 1).strip(SEPARATORS)
             return [replace(source, reader=found[0], structure=structure)] if structure else []
         texts = _signatures(source.path) if source.is_dicom else [source.reader]

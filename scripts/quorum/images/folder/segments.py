@@ -1,9 +1,11 @@
 """Decide the structures of masks that have names: DICOM's and 3D Slicer's segments, and files."""
 
+import json
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from difflib import SequenceMatcher
 
 from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.settings import StructureRule, open_question
@@ -12,6 +14,9 @@ from quorum.images.legend import Structure
 # ASSUME: a DICOM structure counts if at least half of the annotated series have it (choice).
 # Treatment plans have dozens of auxiliary ones.
 _MIN_SHARE_OF_SERIES = 0.5
+# ASSUME: names that share this much of their letters, as tumor and tumour, may be one (choice).
+_MIN_SIMILARITY = 0.8
+_SIDE_OR_NUMBER = re.compile(r"\d+|\b(?:l(?=eft\b|t?\b)|r(?=ight\b|t?\b))")
 _MAX_NAMED = 6
 
 
@@ -32,6 +37,37 @@ def choose_names(cases: Sequence[Case]) -> list[str]:
         return [name for key, name in spellings.items() if key in certain]
     min_count = _MIN_SHARE_OF_SERIES * sum(map(bool, named))
     return sorted(name for key, name in spellings.items() if counts[key] >= min_count)
+
+
+def refuse_synonyms(cases: Sequence[Case], chosen: Sequence[str]) -> None:
+    """Check that none of the chosen structures has another name in some cases.
+
+    Raises:
+        InputError: If two names are alike, or one is a program's default, and no case has both.
+    """
+    owners = defaultdict(set)
+    for case in cases:
+        for source in case.masks:
+            owners[_plain(source.structure)].add((case.name, source.reader))
+    for name in sorted(chosen, key=lambda name: -len(owners[_plain(name)])):
+        key = _plain(name)
+        synonyms = [
+            other
+            for other in owners
+            if other and owners[other].isdisjoint(owners[key]) and _may_be_synonyms(key, other)
+        ]
+        if synonyms:
+            spellings = (r"[ _-]+".join(map(re.escape, one.split())) for one in (key, *synonyms))
+            joined: dict[str, str | None] = {
+                one: None for one in chosen if _plain(one) not in synonyms
+            }
+            joined[name] = f"^({'|'.join(spellings)})$"
+            raise open_question(
+                f"some masks are called {name} and others {synonyms[0]}, but no case has both",
+                "to be told whether they are one structure",
+                f"structures: {json.dumps(joined, ensure_ascii=False)}",
+                f"structures: {json.dumps(dict.fromkeys(chosen), ensure_ascii=False)}",
+            )
 
 
 def match_segment(source: MaskSource, rules: Mapping[str, StructureRule]) -> list[MaskSource]:
@@ -86,6 +122,16 @@ def fill_absent(case: Case, structures: Sequence[Structure]) -> Case:
         if (reader, structure.name) not in drawn
     )
     return replace(case, masks=case.masks + empty_masks)
+
+
+def _may_be_synonyms(name: str, other: str) -> bool:
+    marks, other_marks = _SIDE_OR_NUMBER.findall(name), _SIDE_OR_NUMBER.findall(other)
+    if marks and other_marks and marks != other_marks:
+        return False
+    if re.fullmatch(r"segment \d+", other):
+        return True
+    stem, other_stem = (_SIDE_OR_NUMBER.sub("", one).strip() for one in (name, other))
+    return SequenceMatcher(None, stem, other_stem).ratio() >= _MIN_SIMILARITY
 
 
 def _plain(name: str) -> str:

@@ -11,7 +11,7 @@ from quorum.images.folder.cases import Case
 from quorum.images.folder.names import image_files, unique_plain_names
 from quorum.images.image_files import SUFFIXES
 
-_UNSUPPORTED_SUFFIXES = (".avif", ".bmp", ".heic", ".jp2", ".nhdr", ".pgm", ".ppm", ".webp")
+UNSUPPORTED_SUFFIXES = (".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp")
 
 
 def stray_cases(root: Path, cases: Sequence[Case], remedy: str) -> list[Case]:
@@ -28,7 +28,7 @@ def stray_cases(root: Path, cases: Sequence[Case], remedy: str) -> list[Case]:
     named_files = [Path(path) for case in cases for path in case.all_files()]
     # Through links, a file can have several paths.
     counted = {os.path.realpath(path) for path in named_files}
-    files = image_files(root, (*SUFFIXES, *_UNSUPPORTED_SUFFIXES))
+    files = image_files(root, (*SUFFIXES, *UNSUPPORTED_SUFFIXES))
     paths = [str(one.relative_to(root)) for one in files if os.path.realpath(one) not in counted]
     _log_folders(paths)
     neutral_names = [f"stray_file_{number}" for number in range(1, len(paths) + 1)]
@@ -50,6 +50,6 @@ def _log_folders(paths: Sequence[str]) -> None:
 
 def _why_unused(path: str, remedy: str) -> DropReason:
     where = "the log names its folder"
-    if path.lower().endswith(_UNSUPPORTED_SUFFIXES):
+    if path.lower().endswith(UNSUPPORTED_SUFFIXES):
         return DropReason("unsupported format", f"{where}; convert it to PNG or NIfTI")
     return DropReason("outside the layout", f"{where}; {remedy}")

@@ -6,11 +6,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from quorum.core.errors import Dropped
-from quorum.images.folder.cases import MaskSource
+from quorum.images.folder.cases import Case, MaskSource
 from quorum.images.folder.label_files import WHITE
 from quorum.images.folder.reading import require_known_labels
 from quorum.images.folder.settings import StructureRule, open_question
-from quorum.images.folder.survey import MaskValues
+from quorum.images.folder.survey import MaskValues, Overlap
 from quorum.images.legend import FIRST_COLOUR, UNNAMED_STRUCTURE, Legend, Structure, format_label
 
 # What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
@@ -19,6 +19,8 @@ _FULL_VALUES = frozenset({WHITE, 65535})
 # if it reaches 16 (choice).
 _MIN_OBJECT_COUNTS = 4
 _MANY_OBJECTS = 16
+# ASSUME: what a reader does on five cases, and never otherwise, is no disagreement (choice).
+_MIN_HABIT = 5
 _MAX_STRUCTURES = 255
 _MAX_NAMED = 6
 
@@ -37,12 +39,13 @@ def are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
     return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
 
 
-def require_zero_background(files: Mapping[str, MaskValues]) -> None:
+def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection[int]) -> None:
     """Check that 0 surrounds the structures, given the mask files by path.
 
     Raises:
-        InputError: If most masks have another label in all their corners.
+        InputError: If most masks have another label in all their corners, or one seems inverted.
     """
+    files = {path: file for path, file in files.items() if file.corner_label not in ignored}
     # A tile can be wholly inside a structure, so it only counts if all are like that.
     varied = [file for file in files.values() if len(file.labels) > 1] or files.values()
     corners = Counter(file.corner_label for file in varied)
@@ -54,6 +57,16 @@ def require_zero_background(files: Mapping[str, MaskValues]) -> None:
                 f"background: {yaml_label(label)}",
                 "background: 0",
             )
+    # Among tiles, some have a structure in only a few corners.
+    if None not in corners:
+        for path, file in files.items():
+            if file.corner_label and len(file.labels) > 1:
+                raise open_question(
+                    f"{Path(path).name} has {format_label(file.corner_label)} in all its corners, "
+                    "as if it were inverted",
+                    "one background in all masks: correct the file, unless it is right",
+                    "background: 0",
+                )
 
 
 def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[Structure, ...]:
@@ -111,6 +124,81 @@ def require_shared_labels(
         )
 
 
+def require_matching_labels(
+    sources: Sequence[MaskSource], overlaps: Sequence[Overlap], structures: Sequence[Structure]
+) -> None:
+    """Check that readers give the same labels to what they both drew.
+
+    Raises:
+        InputError: If one reader's label is one other label of another in all their cases.
+    """
+    labels = [structure.label for structure in structures]
+    reader_of = {source.path: source.reader for source in sources}
+    matches = defaultdict(list)
+    num_cases: Counter[tuple[str, str]] = Counter()
+    for overlap in overlaps:
+        reader, other = (reader_of.get(path) for path in overlap.paths)
+        if reader is None or other is None or reader == other:
+            continue
+        num_cases[reader, other] += 1
+        for label, match in overlap.matches.items():
+            matches[reader, other, label].append(match)
+    for (reader, other, label), found in matches.items():
+        is_habit = len(set(found)) == 1 and len(found) >= min(num_cases[reader, other], _MIN_HABIT)
+        if is_habit and found[0] != label and {label, found[0]} <= set(labels):
+            raise open_question(
+                f"{reader} has {format_label(label)} where {other} has {format_label(found[0])}",
+                "the same label for a structure from all readers, or a list of labels for each",
+                *_settling_lines(labels),
+            )
+
+
+def require_complete_readers(
+    cases: Sequence[Case], files: Mapping[str, MaskValues], legend: Legend
+) -> None:
+    """Check that a label which a reader's label maps lack may be taken as absent.
+
+    Raises:
+        InputError: If a reader never uses a label that others use on many of the same cases.
+    """
+    used = defaultdict(set)
+    num_chances: Counter[tuple[str, int]] = Counter()
+    for case in cases:
+        for source in case.masks:
+            used[source.reader].update(_foreground(files[source.path], legend))
+        labels = {label for one in case.masks for label in _foreground(files[one.path], legend)}
+        num_chances.update({(source.reader, label) for source in case.masks for label in labels})
+    for (reader, label), count in sorted(num_chances.items()):
+        if label not in used[reader] and count >= _MIN_HABIT:
+            raise open_question(
+                f"{reader} never uses {_name(label)}, unlike others on {count} cases",
+                "to be told whether this reader looked for it",
+                "missing: not_drawn",
+                "missing: absent",
+            )
+
+
+def require_binary_files(
+    named: Sequence[MaskSource], files: Mapping[str, MaskValues], legend: Legend
+) -> None:
+    """Check that each file that is named after a structure has only one label.
+
+    Raises:
+        InputError: If one has several, which would be merged.
+    """
+    for source in named:
+        labels = sorted(_foreground(files[source.path], legend)) if source.values is None else []
+        if len(labels) > 1:
+            merged = ", ".join(dict.fromkeys(f"{one.structure}: null" for one in named))
+            raise open_question(
+                f"{Path(source.path).name} of {source.structure} has the labels "
+                f"{', '.join(map(format_label, labels[:_MAX_NAMED]))}",
+                "a file per structure, or to be told to merge or ignore labels",
+                f"structures: {{{merged}}}",
+                f"ignore: {yaml_label(labels[-1])}",
+            )
+
+
 def declared_structures(
     rules: Mapping[str, StructureRule], class_order: Sequence[int] = ()
 ) -> tuple[Structure, ...]:
@@ -151,6 +239,8 @@ def split_label_map(
     is_binary = len(found) == 1 and found <= {1, *_FULL_VALUES}
     if not others and (is_binary or not first.values):
         return [replace(source, structure=first.name)]
+    if not found:
+        return [replace(source, structure=one.name, values=one.values) for one in legend.structures]
     if not all(structure.values for structure in legend.structures):
         detail = f"{source.path} doesn't name its labels; give each structure's in the settings"
         raise Dropped("unknown labels", detail)
@@ -158,7 +248,7 @@ def split_label_map(
     return [
         replace(source, structure=structure.name, values=structure.values)
         for structure in legend.structures
-        if is_missing_absent or not found or found.intersection(structure.values)
+        if is_missing_absent or found.intersection(structure.values)
     ]
 
 

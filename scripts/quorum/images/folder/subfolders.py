@@ -44,7 +44,7 @@ def interpret_subfolders(subfolders: Collection[Subfolder]) -> dict[Subfolder, M
     meanings = {}
     for folder, names in own_names.items():
         parts = [_PARTS[name.lower()] for name in folder if name.lower() in _PARTS]
-        is_part_shared = any(_is_part(name) and name in shared for name in folder)
+        is_part_shared = any(published_part(name) and name in shared for name in folder)
         has_class = names and 0 not in of_patients
         meanings[folder] = Meaning(
             name="_".join(name for name in folder if name not in shared),
@@ -54,6 +54,11 @@ def interpret_subfolders(subfolders: Collection[Subfolder]) -> dict[Subfolder, M
             category=names[0] if has_class else None,
         )
     return meanings
+
+
+def published_part(name: str) -> str | None:
+    """Return `train` or `test` if a name is a spelling of one. A validation set is trained on."""
+    return _PARTS.get(name.lower())
 
 
 def part_in_name(name: str) -> str | None:
@@ -79,8 +84,3 @@ def place_cases(cases: Sequence[tuple[Case, Meaning]], *, has_patient_pattern: b
 
 def _is_serial_number(name: str) -> bool:
     return bool(re.fullmatch(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", name, re.IGNORECASE))
-
-
-def _is_part(name: str) -> bool:
-    """Return whether a folder's name is that of a part of a split, such as `train`."""
-    return name.lower() in _PARTS

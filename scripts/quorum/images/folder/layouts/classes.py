@@ -22,7 +22,7 @@ from quorum.images.folder.names import (
     pairing_key,
     without_role,
 )
-from quorum.images.folder.pairing import PairedMask, mask_sources, pair_mask, split_key
+from quorum.images.folder.pairing import KeyIndex, PairedMask, mask_sources, pair_mask, split_key
 from quorum.images.folder.subfolders import Meaning, Subfolder, interpret_subfolders, place_cases
 from quorum.images.volume_files import SUFFIXES as VOLUME_SUFFIXES
 
@@ -282,4 +282,5 @@ def _image_cases(folder: _Folder, query: FolderQuery) -> list[Case]:
 
 
 def _paired(folder: _Folder) -> list[PairedMask]:
-    return [pair_mask(path, names, folder.images) for path, names in folder.masks.items()]
+    index = KeyIndex(folder.images)
+    return [pair_mask(path, names, index) for path, names in folder.masks.items()]

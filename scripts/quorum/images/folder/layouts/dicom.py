@@ -15,6 +15,7 @@ from pydicom.dataset import Dataset
 
 from quorum.core.data_kinds import DataKind, label_of
 from quorum.core.errors import Dropped, DropReason
+from quorum.core.logs import LOG
 from quorum.images.dicom_files import MASK_MODALITIES, STACK_MODALITIES, read_identity
 from quorum.images.dicom_masks import Segment, list_segments
 from quorum.images.folder.cases import Case, FolderQuery, MaskSource
@@ -27,8 +28,9 @@ from quorum.images.folder.names import (
     split_reader,
     visible_folders,
 )
-from quorum.images.folder.pairing import case_keys, mask_sources, pair_mask
+from quorum.images.folder.pairing import KeyIndex, case_keys, mask_sources, pair_mask
 from quorum.images.folder.settings import open_question
+from quorum.images.folder.subfolders import published_part
 from quorum.images.limits import BadFile
 from quorum.images.local_files import DAMAGE_REASONS, UnusedFile, read_index, walk_files
 
@@ -156,7 +158,11 @@ def has_classes(root: Path) -> bool:
     several examinations instead.
     """
     examinations_by_folder = []
-    for folder in visible_folders(root):
+    # A test set may be too small to tell.
+    training_parts = (
+        part for part in visible_folders(root) if published_part(part.name) == "train"
+    )
+    for folder in visible_folders(next(training_parts, root)):
         examinations = _first_examinations(folder)
         if examinations is None:
             return False
@@ -236,13 +242,15 @@ def _match_masks_to_series(masks: pd.DataFrame, images: pd.DataFrame) -> pd.Data
     masks = masks.assign(series_uid=series_uids)
     is_seg = masks["modality"] == "SEG"
     series_has_seg = masks["series_uid"].isin(masks.loc[is_seg, "series_uid"])
+    if num_skipped := (series_has_seg & ~is_seg).sum():
+        LOG.warning("warning: %d RTSTRUCT files are skipped: their series has a SEG", num_skipped)
     return masks[is_seg | ~series_has_seg]
 
 
 def _case_of_file(name: str, file: _FileRow, query: FolderQuery, *, is_by_class: bool) -> Case:
     """Return a case with the patient, class and kind of one of its files, but no images yet.
 
-    If the root `is_by_class`, the file's first folder is its class.
+    If the root `is_by_class`, the file's first folder but for `train` or `test` is its class.
     """
     if query.settings.patient:
         patient = find_patient(file.path, query.settings.patient)
@@ -250,12 +258,15 @@ def _case_of_file(name: str, file: _FileRow, query: FolderQuery, *, is_by_class:
         patient = file.patient_id
     else:
         patient = file.study_uid
-    category = Path(file.path).parts[0] if is_by_class else None
+    folders = Path(file.path).parent.parts
+    classes = (name for name in folders if is_by_class and not published_part(name))
+    category = next(classes, None)
     return Case(
         name=name,
         patient=patient,
         channel_names=(file.modality,),
         category=category,
+        published_part=published_part(folders[0]) if folders else None,
         labels={"class": category} if category else {},
         data_kind=file.data_kind,
     )
@@ -265,9 +276,10 @@ def _with_mask_files(cases: Sequence[Case], root: Path) -> list[Case]:
     """Give cases without DICOM masks the label maps that are named after them, or their folder."""
     name_of = case_keys(cases)
     without_masks = {case.name for case in cases if not case.masks}
+    index = KeyIndex(name_of)
     paired = []
     for path in image_files(root):
-        mask = pair_mask(path, path.parent.relative_to(root).parts, name_of)
+        mask = pair_mask(path, path.parent.relative_to(root).parts, index)
         if name_of.get(mask.key) in without_masks and looks_like_mask(path):
             paired.append(mask._replace(key=name_of[mask.key]))
     sources = mask_sources(paired)

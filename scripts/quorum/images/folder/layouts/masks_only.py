@@ -1,14 +1,20 @@
 """Masks without images: ann/x.png, x/ann.png, x_ann.png, or ann.png for a single case."""
 
+import contextlib
 import re
-from collections.abc import Sequence
+import statistics
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case, FolderQuery
-from quorum.images.folder.label_files import looks_like_mask
+from quorum.images.folder.label_files import looks_like_mask, read_labels
+from quorum.images.folder.masks import Mask
 from quorum.images.folder.names import (
     MASK_FOLDER,
     SEPARATORS,
+    anatomy_in,
     find_patient,
     image_files,
     image_stem,
@@ -16,7 +22,7 @@ from quorum.images.folder.names import (
     pairing_key,
     without_role,
 )
-from quorum.images.folder.pairing import mask_sources, pair_mask
+from quorum.images.folder.pairing import KeyIndex, mask_sources, pair_mask
 from quorum.images.folder.settings import FolderSettings, open_question
 
 DESCRIPTION = "masks without images, in a folder per reader or per case"
@@ -27,9 +33,12 @@ _LAST_WORD = re.compile(
 )
 _DOCTOR = re.compile(rf"dr[{SEPARATORS}]*\d|dr[{SEPARATORS}]\D+", re.IGNORECASE)
 _CASE_NAME = re.compile(
-    rf"case|patient|subject|image|scan|\d\d|^(?:[cps]|pat|pt|sub|id|img|ct|mri?)?[{SEPARATORS}]?\d",
+    rf"case|patient|subject|image|scan|\d{{3}}|^(?:[cps]|pat|pt|sub|id|img|ct|mri?)[{SEPARATORS}]?\d",
     re.IGNORECASE,
 )
+# ASSUME: masks of one case overlap more than those of one reader, by a Dice of 0.2 (choice).
+_MIN_DICE_LEAD = 0.2
+_MAX_COMPARED = 5
 
 
 def recognises(root: Path) -> bool:
@@ -49,8 +58,9 @@ def list_cases(query: FolderQuery) -> list[Case]:
     if _are_numbered_cases(paths) and query.settings.masks_are is None:
         keys = {pairing_key(image_stem(path)) for path in paths}
     else:
-        keys = _case_keys([_name_parts(path, query.root) for path in paths], query.settings)
-    masks = [pair_mask(path, path.parent.relative_to(query.root).parts, keys) for path in paths]
+        keys = _case_keys({_name_parts(path, query.root): path for path in paths}, query.settings)
+    index = KeyIndex(keys)
+    masks = [pair_mask(path, path.parent.relative_to(query.root).parts, index) for path in paths]
     if not keys:
         name = query.root.resolve().name
         masks = [mask._replace(key=name, tags=(mask.key,)) for mask in masks]
@@ -84,53 +94,77 @@ def _name_parts(path: Path, root: Path) -> tuple[str, str]:
     return (words[1], words[2]) if words else ("", stem)
 
 
-def _case_keys(parts: Sequence[tuple[str, str]], settings: FolderSettings) -> set[str]:
-    """Return the keys of the cases; none if all files are readers of a single one."""
-    firsts = {first for first, _ in parts}
-    seconds = {second for _, second in parts}
+def _case_keys(files: Mapping[tuple[str, str], Path], settings: FolderSettings) -> set[str]:
+    """Return the cases' keys, given files by their `_name_parts`; none for a single case."""
+    firsts = {first for first, _ in files}
+    seconds = {second for _, second in files}
     if "" in firsts or firsts <= {"reader", "rater", "observer", "expert"}:
         return set()
     if len(firsts) == 1 and all(map(str.isdigit, seconds)):
         return seconds
-    cases = seconds if _are_readers_first(firsts, seconds, settings) else firsts
-    return set(map(pairing_key, cases))
+    evidence = _evidence_of_readers(firsts, settings)
+    other_evidence = _evidence_of_readers(seconds, settings)
+    if evidence == other_evidence:
+        are_readers_first = _are_readers_first_by_overlap(files)
+    else:
+        are_readers_first = evidence > other_evidence
+    return set(map(pairing_key, seconds if are_readers_first else firsts))
 
 
-def _are_readers_first(firsts: set[str], seconds: set[str], settings: FolderSettings) -> bool:
-    """Return whether the paths are like ann/x.png, rather than x/ann.png."""
-    if _matches_only(settings.reader, firsts, seconds):
+def _evidence_of_readers(names: set[str], settings: FolderSettings) -> tuple[bool, ...]:
+    """Return what says that names are readers' or structures', not cases', the weightiest first."""
+
+    def any_matches(pattern: str | None) -> bool:
+        return any(pattern and re.fullmatch(pattern, pairing_key(name)) for name in names)
+
+    return (
+        any_matches(settings.reader),
+        not any_matches(settings.patient),
+        any(is_reader_name(name) or MASK_FOLDER.fullmatch(name) for name in names),
+        all(map(_DOCTOR.fullmatch, names)),
+        not all(map(_CASE_NAME.search, names)),
+        len(names) > 1,
+        not all(map(str.isdigit, names)),
+        settings.masks_are == "structures" and any(map(anatomy_in, names)),
+    )
+
+
+def _are_readers_first_by_overlap(files: Mapping[tuple[str, str], Path]) -> bool:
+    """Return whether the paths are like ann/x.png, rather than x/ann.png.
+
+    Raises:
+        InputError: If the masks don't tell either.
+    """
+    lead = _mean_dice(files, shared_part=1) - _mean_dice(files, shared_part=0)
+    firsts = sorted({first for first, _ in files})
+    # One organ overlaps from patient to patient too.
+    may_be_structures = len({anatomy_in(second) for _, second in files}) > 1
+    if lead <= -_MIN_DICE_LEAD or (lead >= _MIN_DICE_LEAD and not may_be_structures):
+        return lead > 0
+    are_only_seconds_numbered = all(
+        re.search(r"\d", second) and not re.search(r"\d", first) for first, second in files
+    )
+    if are_only_seconds_numbered and lead >= 0:
         return True
-    if _matches_only(settings.reader, seconds, firsts):
-        return False
-    if _likeness_to_readers(firsts) >= _likeness_to_readers(seconds):
-        return True
-    if any(map(is_reader_name, seconds)) or _matches_only(settings.patient, firsts, seconds):
-        return False
-    if all(map(_DOCTOR.fullmatch, firsts)):
-        return True
-    are_cases = settings.masks_are in ("structures", "parts") or all(map(_CASE_NAME.search, firsts))
-    if not are_cases and 1 < len(firsts) <= len(seconds):
-        names = sorted(firsts)
-        pattern = "|".join(re.escape(pairing_key(name)) for name in names)
-        raise open_question(
-            f"{', '.join(names)} may be readers or patients",
-            "names that tell, such as reader1 or case1",
-            f"reader: ^({pattern})$",
-            f"patient: ^({pattern})$",
-        )
-    return False
+    pattern = "|".join(re.escape(pairing_key(name)) for name in firsts)
+    raise open_question(
+        f"{', '.join(firsts[:_MAX_COMPARED])} may be readers or patients",
+        "names that tell, such as reader1 or case1",
+        f"reader: ^({pattern})$",
+        f"patient: ^({pattern})$",
+    )
 
 
-def _matches_only(pattern: str | None, names: set[str], others: set[str]) -> bool:
-    """Return whether a pattern matches one of the names as a whole, and none of the others."""
-    if pattern is None:
-        return False
-    matches = {name for name in names | others if re.fullmatch(pattern, pairing_key(name))}
-    return bool(matches) and matches.isdisjoint(others)
-
-
-def _likeness_to_readers(names: set[str]) -> tuple[bool, bool, int]:
-    """Rank names: readers are called so, have no numbers, or else are fewer than the cases."""
-    are_called_so = any(is_reader_name(name) or MASK_FOLDER.fullmatch(name) for name in names)
-    are_numbered = all(re.search(r"\d", name) for name in names)
-    return are_called_so, not are_numbered, -len(names)
+def _mean_dice(files: Mapping[tuple[str, str], Path], shared_part: int) -> float:
+    """Return the mean Dice of a few pairs of files whose names share a part."""
+    groups = defaultdict(list)
+    for parts, path in files.items():
+        groups[parts[shared_part]].append(path)
+    pairs = [paths[:2] for paths in groups.values() if len(paths) > 1]
+    scores = []
+    for pair in pairs[:_MAX_COMPARED]:
+        # A damaged file is excluded later, with its reason.
+        with contextlib.suppress(Dropped):
+            one, other = (Mask.of(read_labels(str(path)).layers[0] != 0) for path in pair)
+            scores.append(one.dice(other) if one.shape == other.shape else 0)
+    return statistics.fmean(scores or [0])

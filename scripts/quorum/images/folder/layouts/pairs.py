@@ -21,7 +21,13 @@ from quorum.images.folder.names import (
     pairing_key,
     visible_folders,
 )
-from quorum.images.folder.pairing import PairedMask, mask_sources, pair_mask, same_image_error
+from quorum.images.folder.pairing import (
+    KeyIndex,
+    PairedMask,
+    mask_sources,
+    pair_mask,
+    same_image_error,
+)
 from quorum.images.folder.subfolders import interpret_subfolders, part_in_name, place_cases
 from quorum.images.image_files import read_header
 
@@ -125,8 +131,9 @@ def _pairs_by_content(parent: Path) -> list[_FolderPair]:
 
 
 def _has_masks_of(folder: Path, keys: Collection[str]) -> bool:
+    index = KeyIndex(keys)
     masks = (
-        pair_mask(one, one.parent.relative_to(folder).parts, keys) for one in image_files(folder)
+        pair_mask(one, one.parent.relative_to(folder).parts, index) for one in image_files(folder)
     )
     return any(mask.key in keys for mask in masks)
 
@@ -221,11 +228,12 @@ def _pair_cases(pair: _FolderPair, declaration: Declaration, query: FolderQuery)
 def _pair_masks(pair: _FolderPair, keys: Collection[str], file_ending: str) -> list[PairedMask]:
     # In x/images/x.png and x/masks, all masks are of that image.
     own_key = pairing_key(pair.images.parent.name)
+    index = KeyIndex(keys)
     paired = []
     for reader, folder in pair.masks_by_reader.items():
         for number, path in enumerate(image_files(folder)):
             if path.name.endswith(file_ending):
-                mask = pair_mask(path, path.parent.relative_to(folder).parts, keys)
+                mask = pair_mask(path, path.parent.relative_to(folder).parts, index)
                 if mask.key not in keys and own_key in keys:
                     # Its name is a structure's, or else an object's arbitrary ID.
                     tag = str(number) if re.search(r"\d\D", mask.key) else mask.key

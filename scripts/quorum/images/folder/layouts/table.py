@@ -1,9 +1,8 @@
 """A CSV that lists images with their patients, each reader's mask, classes, boxes and more."""
 
-import csv
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
@@ -11,8 +10,23 @@ import pandas as pd
 
 from quorum.core.errors import DropReason, InputError, reading
 from quorum.images.folder.cases import Boxes, Case, CaseLabel, FolderQuery, MaskSource
-from quorum.images.folder.names import find_patient, image_stem
+from quorum.images.folder.csv_files import (
+    PART_COLUMNS,
+    PATIENT_COLUMNS,
+    CsvFile,
+    find_column,
+    find_csv_files,
+)
+from quorum.images.folder.names import (
+    MASK_FOLDER,
+    find_patient,
+    image_files,
+    image_stem,
+    is_mask_name,
+)
 from quorum.images.folder.settings import SETTINGS_FILE
+from quorum.images.folder.subfolders import part_in_name, published_part
+from quorum.images.image_files import SUFFIXES
 from quorum.images.legend import Structure
 
 DESCRIPTION = (
@@ -20,29 +34,15 @@ DESCRIPTION = (
 )
 
 _SPECIAL_COLUMNS = ("image", "patient", "class", "part", "boxes")
-# The first of these that a table has names the patients.
-_PATIENT_COLUMNS = ("patient", "patient_id", "patientid", "subject", "subject_id", "id")
-# Spreadsheets write semicolons where the comma is the decimal point.
-_DELIMITERS = ",;\t"
-_ENCODINGS = ("utf-8-sig", "utf-16", "cp1252")
-# The header alone may not show the encoding.
-_SNIFFED_CHARACTERS = 1 << 20
-# Lines count from 1, and the first is the header.
-_LINE_OF_FIRST_ROW = 2
-
-
-@dataclass(frozen=True)
-class _CsvFile:
-    """A CSV file, and how to read it."""
-
-    path: Path
-    encoding: str
-    delimiter: str
-    num_skipped_lines: int
+# Other names of columns, as patterns for `find_column`.
+_FILE = "(file)?(path|name)?s?"
+_IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
+_MASK_COLUMNS = (f"(mask|label|seg|segmentation|gt|annotation){_FILE}",)
+_CLASS_COLUMNS = ("class", "label", "diagnosis", "dx", "category", "target")
 
 
 def recognises(root: Path) -> bool:
-    """Return whether the folder has a CSV with a column `image`."""
+    """Return whether a CSV lists the folder's images, and doesn't merely say more about them."""
     return bool(_find_tables(root))
 
 
@@ -58,7 +58,8 @@ def list_cases(query: FolderQuery) -> list[Case]:
     if "class" in table:
         label_columns.append("class")
 
-    images = [_find_file(query.root, cell) for cell in table["image"]]
+    files = _FileIndex(query.root)
+    images = [files.find(cell) for cell in table["image"]]
     stems = [image_stem(image) or image.stem for image in images]
     names = stems
     if len(set(stems)) < len(stems):
@@ -68,12 +69,13 @@ def list_cases(query: FolderQuery) -> list[Case]:
     for index, row in enumerate(table.to_dict("records")):
         image = images[index]
         masks = [
-            _find_file(query.root, row[name], other_than=image) if row[name] else None
-            for name in mask_columns
+            files.find(row[name], mask_of=image) if row[name] else None for name in mask_columns
         ]
         labels: dict[str, CaseLabel] = {name: row[name] for name in label_columns}
         if "boxes" in row:
             labels["boxes"] = _parse_boxes(row["boxes"], image)
+        first_folder = Path(_relative_if_inside(image, query.root)).parts[0]
+        part = published_part(row.get("part", first_folder)) or row.get("part")
         dropped = None
         if missing := [path for path in (image, *masks) if path and not path.exists()]:
             line = table.index[index]
@@ -88,7 +90,7 @@ def list_cases(query: FolderQuery) -> list[Case]:
                 if path
             ),
             category=row.get("class") or None,
-            published_part=row.get("part") or None,
+            published_part=part or None,
             labels=labels,
             dropped=dropped,
         )
@@ -96,9 +98,9 @@ def list_cases(query: FolderQuery) -> list[Case]:
     return cases
 
 
-def has_patients(root: Path) -> bool:
-    """Return whether the folder's table names the patients."""
-    return "patient" in _read_table(root)
+def columns_of(root: Path) -> set[str]:
+    """Return the columns of the folder's table, by our names."""
+    return set(_read_table(root))
 
 
 def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure]) -> None:
@@ -124,60 +126,61 @@ def refuse_chosen_labels(cases: Sequence[Case], structures: Sequence[Structure])
     )
 
 
-def _find_tables(root: Path) -> list[_CsvFile]:
-    return [file for path in sorted(root.glob("*.csv")) if (file := _sniff(path))]
-
-
-def _sniff(path: Path) -> _CsvFile | None:
-    """Return how to read a CSV that has a column `image`; None for any other."""
-    for encoding in _ENCODINGS:
-        try:
-            with open(path, encoding=encoding) as stream:
-                lines = stream.read(_SNIFFED_CHARACTERS).split("\n", 2)
-        except (UnicodeError, OSError):
+def _find_tables(root: Path) -> dict[CsvFile, pd.DataFrame]:
+    """Return the tables that list images, with our names for their columns."""
+    tables = {}
+    for file in find_csv_files(root):
+        if not find_column(file.columns, _IMAGE_COLUMNS):
             continue
-        # Such a line tells Excel the delimiter.
-        num_skipped_lines = 1 if lines[0].startswith("sep=") else 0
-        for delimiter in _DELIMITERS:
-            header = next(csv.reader(lines[num_skipped_lines:], delimiter=delimiter), [])
-            if "image" in [name.strip().lower() for name in header]:
-                return _CsvFile(path, encoding, delimiter, num_skipped_lines)
-    return None
+        table = _with_standard_columns(file.read())
+        has_targets = bool(_mask_columns(table.columns))
+        if "image" in file.columns:
+            has_targets |= "class" in file.columns or "boxes" in file.columns
+            lists_images = has_targets or not _FileIndex(root).has_masks
+        else:
+            index = _FileIndex(root)
+            has_targets |= "class" in table and not index.has_masks
+            lists_images = has_targets and any(index.find(one).is_file() for one in table["image"])
+        if lists_images:
+            tables[file] = table
+    return {file: table for file, table in tables.items() if "image" in file.columns} or tables
+
+
+def _with_standard_columns(table: pd.DataFrame) -> pd.DataFrame:
+    with_files = [name for name in table if any(image_stem(Path(cell)) for cell in table[name])]
+    with_parts = [name for name in table if name == "part" or any(map(published_part, table[name]))]
+    renamed = {
+        find_column(table.columns, _IMAGE_COLUMNS): "image",
+        find_column(table.columns, (*PATIENT_COLUMNS, "id")): "patient",
+        find_column(with_parts, PART_COLUMNS): "part",
+    }
+    mask_column = find_column(with_files, _MASK_COLUMNS)
+    if set(_mask_columns(table.columns)) <= {mask_column}:
+        renamed[mask_column] = "mask"
+    table = table.rename(columns=renamed)
+    class_column = find_column(table.columns, _CLASS_COLUMNS)
+    if class_column and not _mask_columns(table.columns):
+        are_measurements = table[class_column].str.fullmatch(r"-?\d*[.,]0*[1-9]\d*").any()
+        if not are_measurements:
+            table["class"] = table[class_column]
+    return table
 
 
 def _read_table(root: Path) -> pd.DataFrame:
-    """Return the folder's table, indexed by the number of each row's line in the file.
+    """Return the folder's table, or train.csv and test.csv as one, indexed by their lines.
 
     The user's own columns are numbers if they can be.
     """
-    file, *other_files = _find_tables(root)
+    tables = _find_tables(root)
+    file, *other_files = tables
+    table = tables[file]
     if other_files:
-        names = f"{file.path.name} and {other_files[0].path.name}"
-        raise InputError(f"{root} has two tables of images, {names}", "one", "merge them")
-    with reading(file.path, "a CSV", "correct it"):
-        table = pd.read_csv(
-            file.path,
-            encoding=file.encoding,
-            sep=file.delimiter,
-            skiprows=file.num_skipped_lines,
-            skip_blank_lines=False,  # They count as lines.
-            dtype=str,
-            keep_default_na=False,  # Words such as None and NA are text.
-            skipinitialspace=True,
-        )
-    first_line = file.num_skipped_lines + _LINE_OF_FIRST_ROW
-    table.index = pd.RangeIndex(first_line, first_line + len(table))
-    table = table.rename(columns=lambda name: str(name).strip().lower())
-    patient_columns = [name for name in _PATIENT_COLUMNS if name in table]
-    table = table.rename(columns=dict.fromkeys(patient_columns[:1], "patient"))
-    table = table.apply(lambda column: column.str.strip())
-    # Spreadsheets leave empty rows at the end.
-    table = table[(table != "").any(axis=1)]
+        parts = {one: part_in_name(one.path.stem) for one in tables}
+        if not all(parts.values()):
+            names = f"{file.path.name} and {other_files[0].path.name}"
+            raise InputError(f"{root} has two tables of images, {names}", "one", "merge them")
+        table = pd.concat(tables[one].assign(part=part) for one, part in parts.items()).fillna("")
     _require_one_row_per_image(table, file.path)
-    # MONAI and TorchIO call a mask a label.
-    has_label_files = any(image_stem(Path(cell)) for cell in table.get("label", ()))
-    if has_label_files and not _mask_columns(table.columns):
-        table = table.rename(columns={"label": "mask"})
 
     for name in _other_columns(table.columns):
         # In a table with semicolons, the comma is the decimal point.
@@ -211,17 +214,36 @@ def _other_columns(columns: Iterable[str]) -> list[str]:
     return [name for name in columns if name not in known]
 
 
-def _find_file(root: Path, cell: str, other_than: Path | None = None) -> Path:
-    """Return the path of the file that a cell names; `root / cell` if it is found nowhere.
+class _FileIndex:
+    """Finds the files that a table's cells name."""
 
-    The table may come from Windows, or from a computer where its folder was elsewhere. So leading
-    folders are removed from the path one by one, until the rest exists below the root. That never
-    leads to `other_than`: a missing masks/1.png must not become its own image, 1.png.
-    """
-    parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
-    ends = [root.joinpath(*parts[start:]) for start in range(len(parts))]
-    existing = (path for path in (root / cell, *ends) if path.exists() and path != other_than)
-    return next(existing, root / cell)
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._by_role_and_name: dict[tuple[bool, str], list[Path]] = defaultdict(list)
+        for path in image_files(root, (*SUFFIXES, ".dcm")):
+            stem = image_stem(path) or path.stem
+            folders = path.parent.relative_to(root).parts
+            is_mask = is_mask_name(stem) or any(map(MASK_FOLDER.fullmatch, folders))
+            for name in (path.name, stem):
+                self._by_role_and_name[is_mask, name].append(path)
+        self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
+
+    def find(self, cell: str, mask_of: Path | None = None) -> Path:
+        """Return the path of an image, or of an image's mask; `root / cell` if there is none.
+
+        The table may come from Windows, or from a computer where its folder was elsewhere. So
+        leading folders are removed one by one, until the rest exists below the root. A bare name,
+        even without its extension, is found in any folder, if only one has it.
+        """
+        parts = [part for part in re.split(r"[\\/]+", cell) if part and not part.endswith(":")]
+        candidates = [self._root / cell]
+        candidates += [self._root.joinpath(*parts[start:]) for start in range(len(parts))]
+        namesakes = self._by_role_and_name.get((mask_of is not None, cell), [])
+        if len(namesakes) == 1:
+            candidates += namesakes
+        # A missing masks/1.png must not become its own image, 1.png.
+        existing = (path for path in candidates if path.exists() and path != mask_of)
+        return next(existing, candidates[0])
 
 
 def _relative_if_inside(path: Path, root: Path) -> str:
