@@ -871,3 +871,87 @@ def frames_in_fragments_and_one_truncated(folder):
         frames = list(generate_frames(pydicom.dcmread(path).PixelData, number_of_frames=1))
         edit(path, PixelData=encapsulate(frames, fragments_per_frame=3, has_bot=index % 2 == 0))
     paths[5].write_bytes(paths[5].read_bytes()[:-20])
+
+
+@read()
+def nrrd_in_two_files(folder):
+    _write_with_itk(folder / "ct.nhdr")
+
+
+@read("only 41 of its 81")
+def instance_numbers_in_steps_of_two(folder):
+    for index, path in enumerate(write_slices(folder)):
+        edit(path, InstanceNumber=2 * index + 1)
+
+
+@read()
+def no_instance_numbers(folder):
+    write_slices(folder, InstanceNumber=None)
+
+
+@refused("it is a single slice")
+def new_series_uid_in_each_file(folder):
+    for index, path in enumerate(write_slices(folder)):
+        edit(path, SeriesInstanceUID=f"1.2.3.9.{index}")
+
+
+@read("it shows less of the lungs")
+def chest_in_two_series(folder):
+    write_slices(folder, 1, heights_mm=SLICE_HEIGHTS_MM[17:])
+    write_slices(folder, 2, heights_mm=SLICE_HEIGHTS_MM[:17])
+
+
+@read("can't be measured", "later")
+def a_later_study_with_only_a_projection(folder):
+    write_slices(folder)
+    write_slices(folder, 2, StudyInstanceUID="1.2.9", StudyDate="20210101", SeriesDescription="MIP")
+
+
+@read("blank")
+def blank_slices(folder):
+    for path in write_slices(folder)[10:13]:
+        edit(path, PixelData=bytes(2 * SLICE_PIXELS**2))
+
+
+@read("lossy")
+def once_compressed_with_loss(folder):
+    write_slices(folder, LossyImageCompression="01")
+
+
+@read()
+def overlay_in_the_unused_bits(folder):
+    tags = {"BitsStored": 12, "HighBit": 11, "PixelRepresentation": 0}
+    write_slices(folder, change=lambda hu: hu + 4096 * np.eye(SLICE_PIXELS), **tags)
+
+
+@read()
+def inverted_for_display(folder):
+    write_slices(folder, PhotometricInterpretation="MONOCHROME1")
+
+
+@read()
+def wrong_spacing_between_slices(folder):
+    write_slices(folder, SpacingBetweenSlices=-2.5, SliceLocation=0, GantryDetectorTilt=12)
+
+
+@read("side", is_geometry_true=False)
+def prone_but_entered_as_supine(folder):
+    write_slices(folder, change=lambda hu: hu[::-1, ::-1])
+
+
+@refused("2 patients")
+def one_id_for_a_woman_and_a_man(folder):
+    write_slices(folder, PatientSex="F")
+    write_slices(folder, 2, StudyInstanceUID="1.2.9", StudyDate="20210101", PatientSex="M")
+
+
+@refused("order is unknown")
+def two_visits_without_study_uids_and_dates(folder):
+    tags = {"StudyInstanceUID": None, "StudyDate": None}
+    write_slices(folder, **tags)
+    write_slices(folder, 2, FrameOfReferenceUID="1.2.9", **tags)
+
+
+@read()
+def protocol_that_mentions_its_projections(folder):
+    write_slices(folder, SeriesDescription="Chest thins for MIP")

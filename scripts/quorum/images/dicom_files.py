@@ -100,6 +100,7 @@ _SLICE_KEYWORDS = (
     "RescaleSlope",
     "RescaleIntercept",
     "RescaleType",
+    "LossyImageCompression",
     "PixelPaddingValue",
     "PixelPaddingRangeLimit",
     "Manufacturer",
@@ -161,6 +162,7 @@ class SliceHeader:
     padding_value: int | None
     padding_limit: int | None
     transfer_syntax: str
+    is_lossy: bool
     manufacturer: str
     kernel: str
     stored_pixels: StoredPixels | None
@@ -416,6 +418,7 @@ def _slice_header(
         padding_value=_padding(header, "PixelPaddingValue"),
         padding_limit=_padding(header, "PixelPaddingRangeLimit"),
         transfer_syntax=str(header.file_meta.TransferSyntaxUID),
+        is_lossy=header.get("LossyImageCompression") == "01",
         manufacturer=str(header.get("Manufacturer", "")),
         kernel=" ".join(_texts(kernel)),
         stored_pixels=pixels,

@@ -11,7 +11,9 @@ from quorum.images.dicom_pixels import missing_decoder
 from quorum.images.limits import BadFile
 
 # The patterns are searched in the text of `searchable`.
-PROJECTION_WORDS = r" (THIN|THICK|SLAB|AX|COR|SAG)?(MIPS?|MINIP|MAXIP|MNIP) | (VRT?|SSD|PJN) "
+PROJECTION_WORDS = (
+    r"(?<! FOR) (THIN|THICK|SLAB|AX|COR|SAG)?(MIPS?|MINIP|MAXIP|MNIP) | (VRT?|SSD|PJN) "
+)
 """Name a projection or a rendering, in ImageType or SeriesDescription."""
 PROJECTION_TYPES = r" (MAXIMUM|MINIMUM|PROJECTION|CURVED|CPR) "
 """Do so only in ImageType."""

@@ -132,18 +132,18 @@ def patient_labels(infos: Sequence[SeriesInfo]) -> list[str]:
     """Return for each series a label that only those of the same patient share.
 
     It is the PatientID. Anonymisers may give everybody the same, so people with one ID but
-    different names or birth dates are numbered: `ANON+1`, `ANON+2`.
+    different names, birth dates or sexes are numbered: `ANON+1`, `ANON+2`.
     """
-    names = defaultdict(set)
-    birth_dates = defaultdict(set)
-    for info in infos:
-        names[info.patient_id].add(_plain_name(info))
-        birth_dates[info.patient_id].add(info.birth_date)
-    people = []
-    for info in infos:
-        names_differ = len(names[info.patient_id] - {""}) > 1
-        dates_differ = len(birth_dates[info.patient_id] - {None}) > 1
-        people.append((names_differ and _plain_name(info), dates_differ and info.birth_date))
+    traits = [(_plain_name(info), info.birth_date, _binary_sex(info)) for info in infos]
+    known = defaultdict(set)
+    for info, values in zip(infos, traits, strict=True):
+        for kind, value in enumerate(values):
+            if value:
+                known[info.patient_id, kind].add(value)
+    people = [
+        tuple(value for kind, value in enumerate(values) if len(known[info.patient_id, kind]) > 1)
+        for info, values in zip(infos, traits, strict=True)
+    ]
     return numbered_uids([info.patient_id for info in infos], people)
 
 
@@ -189,6 +189,11 @@ def age_years(text: str | None) -> float | None:
     if match is None or int(match[1]) == 0:
         return None
     return int(match[1]) * _YEARS_PER_UNIT[match[2]]
+
+
+def _binary_sex(info: SeriesInfo) -> str:
+    # Hospitals' systems also write "other" for unknown.
+    return "" if info.sex == "other" else info.sex
 
 
 def _plain_name(info: SeriesInfo) -> str:

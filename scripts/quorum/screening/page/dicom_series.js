@@ -7,7 +7,7 @@ import { utf8 } from "./bytes.js";
 import { MAX_SPACING_PER_THICKNESS } from "./constants.js";
 import { DICTIONARY } from "./dicom_dictionary.js";
 import { readNormalizedSlices, readWholeSlices } from "./dicom_pixels.js";
-import { roundTo } from "./numbers.js";
+import { differences, range, roundTo, sum } from "./numbers.js";
 import { checkSize, perpendicularDirections } from "./regular_volume.js";
 
 /**
@@ -24,14 +24,23 @@ export async function readDicomStack(selection, isHu, assets) {
   checkSize(shape);
   const [right, down] = perpendicularDirections(orientation.slice(0, 3), orientation.slice(3));
   const readValues = isHu ? readWholeSlices : readNormalizedSlices;
+  const data = await readValues(slices, assets);
+  const remarks = isHu ? remarksOnCtSlices(selection) : [];
+  const size = shape[1] * shape[2];
+  const filled = range(shape[0]).filter((z) =>
+    data.subarray(z * size, (z + 1) * size).some((value) => value !== data[z * size]),
+  );
+  // Slices at the ends may be beside the body.
+  const numBlank = sum(differences(filled).map((step) => step - 1));
+  if (numBlank) remarks.push(`${numBlank} of its inner slices are blank`);
   return {
     shape,
-    data: await readValues(slices, assets),
+    data,
     cornersLpsMm: slices.map((header) => header.positionLpsMm),
     right,
     down,
     pixelSpacingMm,
-    repairs: [...selection.repairs, ...(isHu ? remarksOnCtSlices(selection) : [])],
+    repairs: [...selection.repairs, ...remarks],
   };
 }
 
@@ -73,13 +82,16 @@ export function referenceHeader({ attributes, frameIndex, positionLpsMm }) {
 }
 
 /**
- * Return warnings about a missing RescaleIntercept, non-axial slices, and gaps between slices.
+ * Return a phrase for each property of the slices that makes measurements less reliable.
  * @param {SliceSelection} selection
  */
 function remarksOnCtSlices({ slices, isAxial, thicknessMm, spacingMm }) {
   const remarks = [];
   if (slices.some(({ intercept }) => Number.isNaN(intercept))) {
     remarks.push("it has no RescaleIntercept, so its values were taken for HU");
+  }
+  if (slices.some(({ attributes }) => attributes.text("LossyImageCompression") === "01")) {
+    remarks.push("its compression was lossy, which can hide faint nodules");
   }
   if (!isAxial) remarks.push("its slices aren't axial: an axial series gives more precise sizes");
   if (thicknessMm && spacingMm > MAX_SPACING_PER_THICKNESS * thicknessMm) {

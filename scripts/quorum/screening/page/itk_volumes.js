@@ -23,13 +23,13 @@ const TYPE_NAMES = [
 ];
 
 /**
- * Return what a .nrrd file holds.
+ * Return what a .nrrd or .nhdr file holds.
  * @param {File} file
  * @param {File[]} neighbours The files in its folder, of which one may have its voxels.
  * @returns {Promise<VolumeFile>}
  */
 export async function readNrrd(file, neighbours) {
-  const { fields, rest } = await readTextHeader(file, /\r?\n\r?\n/, ":");
+  const { fields, rest } = await readTextHeader(file, /\r?\n\r?\n|$/, ":");
   const lengths = numbersIn(fields.get("sizes"));
   const directions = fields.get("space directions") ?? "";
   const encoding = fields.get("encoding") ?? "";

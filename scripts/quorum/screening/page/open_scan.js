@@ -36,7 +36,7 @@ import {
 import { unpackAll } from "./unpack.js";
 import { checkVolumeFile, readVolumeStack } from "./volume_files.js";
 
-const VOLUME_SUFFIX = /\.(nii|nii\.gz|nrrd|mha|mhd)$/i;
+const VOLUME_SUFFIX = /\.(nii|nii\.gz|nrrd|nhdr|mha|mhd)$/i;
 const EXPECTS_HU = MODELS.wholeImage?.isHu ?? true;
 const IS_FOR_CHEST = !MODELS.wholeImage;
 
@@ -161,8 +161,7 @@ async function openSeries({ info, images, selection }, assets) {
     throw new Error("it is a phantom, and these networks are for patients");
   }
   const { volume, repairs } = regularVolume(await readDicomStack(selection, EXPECTS_HU, assets));
-  if (IS_FOR_CHEST) checkPlausible(volume);
-  const hasImpossibleShape = IS_FOR_CHEST && new RoughChest(volume).hasImpossibleShape();
+  const remarks = IS_FOR_CHEST ? checkChestVolume(volume, undefined) : [];
 
   const sentences = describeRepairs([...describeMissingImages(images), ...repairs]);
   const agent = first.attributes.text("ContrastBolusAgent");
@@ -173,8 +172,8 @@ async function openSeries({ info, images, selection }, assets) {
   const segmentationFault = whyNoSegmentation(headers[0]);
   if (segmentationFault) sentences.push(segmentationFault);
   return {
-    scan: toScan(volume, info.seriesUid || "scan", []),
-    remarks: hasImpossibleShape ? [SHAPE_IN_DOUBT] : [],
+    scan: toScan(volume, info.seriesUid || "scan", remarks),
+    remarks,
     repairs: sentences,
     headers: segmentationFault ? undefined : headers,
   };
@@ -211,7 +210,7 @@ async function readVolumeFile(file, files) {
   const folderOf = (anyFile) => anyFile.name.replace(/[^/]*$/, "");
   const neighbours = files.filter((other) => folderOf(other) === folderOf(file));
   let content;
-  if (/\.nrrd$/i.test(file.name)) content = await readNrrd(file, neighbours);
+  if (/\.(nrrd|nhdr)$/i.test(file.name)) content = await readNrrd(file, neighbours);
   else if (/\.mh[ad]$/i.test(file.name)) content = await readMetaImage(file, neighbours);
   else content = readNifti(await readUnpacked(file));
   checkVolumeFile(content, EXPECTS_HU);
@@ -230,7 +229,7 @@ function openVolume(file, name) {
 }
 
 /**
- * Return what is in doubt about a volume file's geometry, a sentence each.
+ * Return what is in doubt about a volume's geometry, a sentence each.
  * @param {Volume} volume
  * @param {string | undefined} headerDoubt
  * @throws If it can't be a CT with its true geometry.

@@ -67,7 +67,7 @@ export async function surveyDicom(files, isHu, assets) {
 }
 
 /**
- * Return each patient's images. One ID with different names or birth dates is several patients'.
+ * Return each patient's images. One ID with several names, birth dates or sexes is several people's.
  * @param {SliceHeader[]} images
  */
 function groupByPatient(images) {
@@ -76,7 +76,8 @@ function groupByPatient(images) {
     new Set(group.map(textOf).filter(Boolean)).size > 1 ? groupBy(group, textOf) : [group];
   return groupBy(images, ({ attributes }) => attributes.text("PatientID"))
     .flatMap(splitBy(plainName))
-    .flatMap(splitBy(({ attributes }) => attributes.text("PatientBirthDate")));
+    .flatMap(splitBy(({ attributes }) => attributes.text("PatientBirthDate")))
+    .flatMap(splitBy(({ attributes }) => attributes.text("PatientSex").replace(/[^FM]/g, "")));
 }
 
 /**
@@ -158,7 +159,8 @@ export async function chooseChestSeries(usable, assets) {
  * @param {Series} series
  */
 function visitOf({ info, images }) {
-  const frame = info.seriesUid.includes("+") && images[0].attributes.text("FrameOfReferenceUID");
+  const needsFrame = info.seriesUid.includes("+") || !info.studyUid;
+  const frame = needsFrame && images[0].attributes.text("FrameOfReferenceUID");
   return [info.studyUid, info.studyDate, frame].join();
 }
 
@@ -184,10 +186,16 @@ export function chooseLargestSeries(usable) {
  */
 export function describeChoice(chosen, others) {
   if (others.length === 0) return [];
-  return [
+  const sentences = [
     `Of ${others.length + 1} series, ${labelOf(chosen.info)} was read: ${chosen.reason}.`,
     `Not read: ${listReasons(others)}.`,
   ];
+  const usableDates = others.filter(isUsable).map(({ info }) => info.studyDate);
+  const date = chosen.info.studyDate || Infinity;
+  if (others.some(({ info }) => info.studyDate > date && !usableDates.includes(info.studyDate))) {
+    sentences.push("There is a later study, which can't be measured.");
+  }
+  return sentences;
 }
 
 /**

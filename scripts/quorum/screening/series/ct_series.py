@@ -41,13 +41,19 @@ def read_dicom_stack(selection: SliceSelection) -> SliceStack:
     check_size([len(selection.slices), *first.shape])
     right, down = perpendicular_directions(*np.reshape(first.orientation, (2, 3)))
     row_spacing_mm, column_spacing_mm = first.pixel_spacing_mm
+    hu = read_whole_slices(selection.slices)
+    remarks = _remarks_on_slices(selection)
+    # Slices at the ends may be beside the body.
+    filled = np.flatnonzero([plane.min() < plane.max() for plane in hu])
+    if num_blank := (np.diff(filled) - 1).sum():
+        remarks.append(f"{num_blank} of its inner slices are blank")
     return SliceStack(
-        hu=read_whole_slices(selection.slices),
+        hu=hu,
         corners_lps_mm=np.array([header.position_lps_mm for header in selection.slices]),
         right=right,
         down=down,
         pixel_spacing_mm=(row_spacing_mm, column_spacing_mm),
-        repairs=(*selection.repairs, *_remarks_on_slices(selection)),
+        repairs=(*selection.repairs, *remarks),
     )
 
 
@@ -56,6 +62,8 @@ def _remarks_on_slices(selection: SliceSelection) -> list[str]:
     remarks = []
     if any(math.isnan(header.intercept) for header in selection.slices):
         remarks.append("it has no RescaleIntercept, so its values were taken for HU")
+    if any(header.is_lossy for header in selection.slices):
+        remarks.append("its compression was lossy, which can hide faint nodules")
     if not selection.is_axial:
         remarks.append("its slices aren't axial: an axial series gives more precise sizes")
     # An unknown thickness counts as infinite, so that it gives no remark.

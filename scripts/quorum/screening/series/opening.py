@@ -113,7 +113,10 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
         repairs.insert(0, f"only {len(images)} of its {num_expected} slices found")
         decision = "partial"
 
-    has_impossible_shape = RoughChest(volume.hu, volume.geometry).has_impossible_shape()
+    chest = RoughChest(volume.hu, volume.geometry)
+    # A patient's position may have been entered wrongly at the scanner.
+    side_doubt = TURNED_AROUND if chest.has_spine_in_front() else None
+    shape_doubt = SHAPE_IN_DOUBT if chest.has_impossible_shape() else None
     first = selection.slices[0]
     rows = pd.DataFrame(map(vars, selection.slices)).assign(
         series_uid=series_uid,
@@ -131,7 +134,8 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
         decision=decision,
         info=with_slices(replace(first.info, series_uid=series_uid), selection),
         keeps_alive=tuple(files),
-        remarks=(SHAPE_IN_DOUBT,) if has_impossible_shape else (),
+        remarks=tuple(doubt for doubt in (side_doubt, shape_doubt) if doubt),
+        is_side_known=side_doubt is None,
     )
 
 
@@ -263,10 +267,15 @@ def _describe_choice(chosen: SurveyedSeries, all_series: Sequence[SurveyedSeries
             others.append(series)
     if not others:
         return []
-    return [
+    sentences = [
         f"Of {len(others) + 1} series, {chosen.info.label} was read: {chosen.reason}.",
         f"Not read: {_list_reasons(others)}.",
     ]
+    usable_dates = {series.info.study_date for series in all_series if series.is_usable}
+    other_dates = {series.info.study_date for series in others} - usable_dates
+    if any(_is_before(chosen.info.study_date, date) for date in other_dates):
+        sentences.append("There is a later study, which can't be measured.")
+    return sentences
 
 
 def _list_reasons(all_series: Sequence[SurveyedSeries]) -> str:

@@ -200,7 +200,7 @@ def _choose_for_patient(source: Path, series: Sequence[_DicomSeries]) -> list[Su
 def _visit_of(info: SeriesInfo) -> _StudyKey:
     """Return what the series of one visit share. Those with one UID are of different visits."""
     is_uid_shared = info.series_uid != stored_uid(info.series_uid)
-    frame_uid = info.frame_of_reference_uid if is_uid_shared else ""
+    frame_uid = info.frame_of_reference_uid if is_uid_shared or not info.study_uid else ""
     return info.study_uid, str(info.study_date), frame_uid
 
 
