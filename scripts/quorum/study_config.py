@@ -177,6 +177,8 @@ class StudyConfig(Settings):
         file = ExperimentFile.find(name)
         changes = file.changes_of(name)
         settings = self.train_model.with_changes(changes, f"{file.name}.yaml")
+        if settings.strategy:
+            settings.strategy.check_samples(self.make_samples)
         return Experiment(name=name, consensus=self.consensus, settings=settings, changes=changes)
 
     def seeds_of(self, experiment: str) -> tuple[int, ...]:

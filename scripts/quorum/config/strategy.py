@@ -1,5 +1,6 @@
 """The block `train_model.strategy`. Each strategy is a plugin of an extension."""
 
+from quorum.config.samples import SamplesConfig
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 
@@ -13,6 +14,9 @@ class StrategyConfig(Settings):
     def describe(self) -> str:
         """Return a phrase for reports that completes "trained ..."; empty for no remark."""
         return f"by the strategy {self.name}"
+
+    def check_samples(self, samples: SamplesConfig) -> None:
+        """Raise an `InputError` if the strategy can't use samples that are made like this."""
 
 
 STRATEGIES: ConfigRegistry[StrategyConfig] = ConfigRegistry("strategy", "strategies")

@@ -9,6 +9,8 @@ from quorum_federated.averaging import WeightVector
 
 # ASSUME: weights this many times longer than other sites' are a fault or an attack (choice).
 MAX_NORM_RATIO = 10.0
+# ASSUME: training moves weights up and down, so most don't grow by half in a round (choice).
+_MAX_MEDIAN_GROWTH = 1.5
 # Far above any weight, and also above batch normalisation's variances and counters.
 _MAX_MAGNITUDE = 1e12
 # Starting weights share one seed. They differ by rounding, and where a task sets some from data.
@@ -49,7 +51,7 @@ def find_wrong_updates(
 
     Such weights are too many or too few, aren't finite, or have a norm above `MAX_NORM_RATIO` times
     the usual one: the global weights' norm or about the sites' median, whichever is larger. Nor can
-    a round turn the weights against those that it began with.
+    a round turn the weights against those that it began with, or multiply most of them.
     """
     norms = {name: _norm(weights) for name, weights in trained.items()}
     finite_norms = sorted(norm for norm in norms.values() if np.isfinite(norm))
@@ -75,7 +77,19 @@ def find_wrong_updates(
                 "the global weights after some steps of training",
                 "check its images and its version of Quorum",
             )
+        elif (growth := _median_growth(weights, global_weights)) > _MAX_MEDIAN_GROWTH:
+            faults[name] = InputError(
+                f"{name} sent weights that are {growth:.3g} times the global ones",
+                "the global weights after some steps of training",
+                "check its images and its version of Quorum",
+            )
     return faults
+
+
+def _median_growth(weights: WeightVector, earlier: WeightVector) -> float:
+    # Unlike the norm, the median ignores batch normalisation's few but growing counters.
+    is_set = earlier != 0
+    return float(np.median(weights[is_set] / earlier[is_set].astype(np.float64)))
 
 
 def _are_alike(first: WeightVector, second: WeightVector) -> bool:

@@ -43,7 +43,7 @@ class Site:
     num_samples: int = 10
     max_steps: int = 8
     num_weights: int = 3
-    start: float = 1
+    start: float = 10
     change_reply: Callable | None = None
     """Changes the reply in the first round to what the real client would never send."""
 

@@ -13,6 +13,7 @@ from simulated_gpu import simulated_gpu
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.jobs.call import SnakemakeCall
 from quorum.training.batches import BatchKey
 from quorum_federated.privacy import PrivateTrainer, SecureDPOptimizer, poisson_sampler
 from quorum_federated.steps.infer_membership import infer_membership
@@ -165,3 +166,12 @@ def test_membership_is_inferred_on_the_gpu(cohort, tmp_path):
     with simulated_gpu():
         on_gpu = attack(cohort, experiment, model)
     pd.testing.assert_frame_equal(on_gpu, on_cpu, rtol=1e-3)
+
+
+def test_a_voxel_size_that_is_chosen_from_the_images_is_refused():
+    settings = [
+        "make_samples={spacing_mm: null}",
+        "train_model={strategy: {name: private, epsilon: 8}}",
+    ]
+    with pytest.raises(InputError, match="voxel size is taken from the data"):
+        SnakemakeCall(("--config", *settings)).load_study().config.experiment("unet")

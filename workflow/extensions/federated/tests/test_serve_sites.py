@@ -115,16 +115,16 @@ def train(keys, behaviours: dict[str, str], *, invited=None, minutes=5.0) -> Tra
 @pytest.mark.slow
 def test_sites_end_with_the_same_mean(keys):
     training = train(keys, {"a": "adds_one", "b": "adds_two"})
-    # The weights start at 1, and each of four rounds adds the mean, 1.5.
-    assert training.sites == {"a": [7.0], "b": [7.0]}
+    # The weights start at 10, and each of four rounds adds the mean, 1.5.
+    assert training.sites == {"a": [16.0], "b": [16.0]}
     assert training.record["left_out"] == {}
     assert len(training.record["rounds"]) == 4
 
 
 @pytest.mark.slow
 def test_weights_can_be_larger_than_a_request(keys):
-    # The weights start at 1, and each of four rounds adds 1.
-    assert train(keys, {"a": "has_a_large_network"}).sites == {"a": [5.0]}
+    # The weights start at 10, and each of four rounds adds 1.
+    assert train(keys, {"a": "has_a_large_network"}).sites == {"a": [14.0]}
 
 
 @pytest.mark.slow
@@ -153,8 +153,8 @@ def training_with_faults(keys) -> Training:
 @pytest.mark.slow
 @pytest.mark.parametrize(("site", "reason"), FAULTS.items())
 def test_a_site_that_fails_later_is_left_out_and_knows_why(training_with_faults, site, reason):
-    # The sound site finishes: its weights start at 1, and each of four rounds adds 1.
-    assert training_with_faults.sites["a"] == [5.0]
+    # The sound site finishes: its weights start at 10, and each of four rounds adds 1.
+    assert training_with_faults.sites["a"] == [14.0]
     assert reason in training_with_faults.record["left_out"][site]
     assert reason in training_with_faults.sites[site]
 
@@ -191,8 +191,8 @@ def test_a_killed_site_is_left_out_long_before_the_time_limit(keys, tmp_path):
         running(SCRIPTED_SITES, address, keys, "a=adds_one", "b=elsewhere") as survivor,
         running(SCRIPTED_SITES, address, keys, "a=elsewhere", "b=is_killed"),
     ):
-        # The weights start at 1, and each of four rounds adds 1.
-        assert json.loads(outcome(survivor).stdout) == {"a": [5.0]}
+        # The weights start at 10, and each of four rounds adds 1.
+        assert json.loads(outcome(survivor).stdout) == {"a": [14.0]}
         assert outcome(server).returncode == 0
     assert list(json.loads((tmp_path / "record.json").read_text())["left_out"]) == ["b"]
 

@@ -19,6 +19,6 @@ def test_a_start_needs_a_majority(odd):
     assert list(find_wrong_starts({"a": odd, "b": WEIGHTS})) == ["a", "b"]
 
 
-@pytest.mark.parametrize("factor", [-9.9, -1, 0, 11, np.nan])
+@pytest.mark.parametrize("factor", [-9.9, -1, 0, 2, 9.9, 11, np.nan])
 def test_an_update_that_no_training_gives_is_refused(factor):
     assert list(find_wrong_updates({"a": WEIGHTS * factor, "b": WEIGHTS + 0.1}, WEIGHTS)) == ["a"]

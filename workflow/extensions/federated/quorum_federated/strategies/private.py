@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING
 
 from pydantic import Field, PositiveFloat
 
+from quorum.config.samples import SamplesConfig
 from quorum.config.strategy import STRATEGIES
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
@@ -33,6 +34,15 @@ class PrivacyConfig(Strategy):
             return ""
         budget = f"epsilon {self.epsilon:g} per patient, delta {self.delta:g}"
         return f"with differential privacy ({budget})"
+
+    def check_samples(self, samples: SamplesConfig) -> None:
+        """Refuse a voxel size that is chosen from the images: the model would hold it."""
+        if self.epsilon is not None and samples.spacing_mm is None:
+            raise InputError(
+                "the voxel size is taken from the data, outside the privacy budget",
+                "one that was chosen without these patients",
+                "set make_samples.spacing_mm",
+            )
 
     def check(self, settings: TrainingConfig) -> None:
         """Refuse settings with which the model would give away more than the budget allows."""
