@@ -15,7 +15,10 @@ CUBE_VOX = (20, 40, 40)
 def one_nodule(readers, sample_id="a"):
     """Return a substitute for a `SampleSet` of one nodule with four readers' bits (z, y, x)."""
     return SimpleNamespace(
-        readers=lambda _: readers[None], sample_id=[sample_id], num_readers=[4], spacing_mm=1.0
+        readers=lambda _: readers[None],
+        stable_id=lambda _: sample_id,
+        num_readers=[4],
+        spacing_mm=1.0,
     )
 
 

@@ -1,11 +1,13 @@
 """Which folds a run trains on, is validated on, and is scored on."""
 
+import numpy as np
 import pytest
 
 from quorum.core.errors import InputError
+from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import read_table
 from quorum.samples.shards import open_shards
-from quorum.splits.split import RunParts, run_parts, samples_of
+from quorum.splits.split import RunParts, patient_order, run_parts, samples_of
 
 
 @pytest.mark.parametrize("fold", range(5))
@@ -24,6 +26,20 @@ def test_the_order_of_shards_changes_no_order_of_samples(cohort):
         return samples.sample_id[samples_of(samples, splits, ["fold0", "fold1"])].tolist()
 
     assert sample_ids(cohort.shards) == sample_ids(cohort.shards[::-1])
+
+
+def test_the_key_for_pseudonyms_changes_neither_batches_nor_drawn_patients(cohort, tmp_path):
+    def orders(key_name):
+        rename = np.vectorize(Pseudonyms(tmp_path / key_name).of)
+        splits = read_table(cohort.splits, "splits")
+        splits["patient_id"] = rename(splits["patient_id"])
+        samples = open_shards(cohort.shards)
+        for column in ("patient_id", "sample_id"):
+            samples.columns[column] = rename(samples.columns[column])
+        indices = samples_of(samples, splits, ["fold0", "fold1", "fold2"])
+        return indices, patient_order(samples.patient_id[indices], seed=0).tolist()
+
+    assert orders("here") == orders("there")
 
 
 # Fold 5 of 5 is valid: it stands for the final model.

@@ -20,7 +20,7 @@ from quorum.steps.download_weights import download_weights
 from quorum.training import transfer
 from quorum.training.checkpoints import load_newest
 from quorum.training.model_files import load_model
-from quorum.training.transfer import load_pretrained
+from quorum.training.transfer import inspect_start, load_pretrained
 
 ZIP_DIRECTORY_SIGNATURE = b"PK\x01\x02"
 
@@ -216,3 +216,12 @@ def test_frozen_features_stay_unchanged_and_the_run_resumes_exactly(cohort, tmp_
     assert not changed & set(transfer.backbone_names(before)), "two steps with frozen features"
     cohort.train(second, ended, start=start)
     assert_same_run(calm, ended)
+
+
+@pytest.mark.parametrize(("num_classes", "is_in_doubt"), [(1000, False), (14, True)])
+def test_only_imagenets_weights_are_known_to_have_seen_no_patient(
+    tmp_path, num_classes, is_in_doubt
+):
+    torch.save({"fc.bias": torch.zeros(num_classes)}, tmp_path / "start.pt")
+    settings = tiny_settings(start_from={"weights": str(tmp_path / "start.pt")})
+    assert inspect_start(settings).may_have_seen_patients == is_in_doubt

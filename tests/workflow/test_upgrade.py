@@ -77,13 +77,15 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     edit(project, "__init__.py", __version__, "99.0")
     edit(project, "core/errors.py", "is unknown", "isn't known")
     edit(project, "core/errors.py", "to fix it, ", "remedy: ")
+    edit(project, "../../workflow/rules/download.smk", " 2>&1 | tee", " 2>&1  | tee")
     assert "Nothing to be done" in make_samples(project, source)
 
     for step in ("list_dataset", "plan_shards", "download_images", "make_samples"):
         edit(project, f"steps/{step}.py", "@step", "NEW = 1\n@step")
+    edit(project, "images/settings.py", "    max_tilt_deg:", "    new: int = 1\n    max_tilt_deg:")
     printed = make_samples(project, source)
     assert printed.startswith("will be repeated, because their code has changed: list_dataset\n")
-    assert "--forcerun make_samples" in printed
+    assert "--forcerun check_images" in printed
 
 
 def test_a_repeated_download_keeps_its_verified_files(project, server):

@@ -34,7 +34,7 @@ rule make_samples:
         script=script("make_samples"),
         code=DATA.code_unless_streamed("make_samples", SOURCE_MODULE),
         optional=optional_inputs("folder", "issues", "slices"),
-        flags=as_flags(CONFIG.make_samples, root=ROOT),
+        flags=as_flags(**CONFIG.make_samples.non_defaults(), root=ROOT),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"

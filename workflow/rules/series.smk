@@ -103,7 +103,7 @@ rule check_images:
         script=script("check_images"),
         code=DATA.code_unless_streamed("check_images"),
         optional=optional_inputs("slices"),
-        flags=as_flags(CONFIG.check_images, root=ROOT),
+        flags=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
     shell:
         "python {params.script:q}"
         " --assignment {input.assignment:q}"

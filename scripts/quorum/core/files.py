@@ -319,7 +319,7 @@ def _foreign_file_error(folder: Path, name: str) -> InputError:
     return InputError(
         f"{folder} holds other files than Quorum wrote: {name} is new or changed",
         "a new folder or an untouched earlier output, because it is replaced as a whole",
-        "move your files out of it, or choose another folder",
+        "move your files out of it, delete it yourself, or choose another folder",
     )
 
 

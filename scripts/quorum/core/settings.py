@@ -87,6 +87,10 @@ class Settings(BaseModel):
         """Return all settings as plain values that YAML and JSON can hold."""
         return self.model_dump(mode="json")
 
+    def non_defaults(self) -> Block:
+        """Return those of `to_dict` that differ from their defaults. An upgrade adds none."""
+        return self.model_dump(mode="json", exclude_defaults=True)
+
     def replace(self, **changes: object) -> Self:
         """Return a validated copy with some fields changed, like `dataclasses.replace`."""
         given = {name: getattr(self, name) for name in self.model_fields_set}

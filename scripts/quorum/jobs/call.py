@@ -70,6 +70,18 @@ class SnakemakeCall:
                 assignments.append(f"{name}={json.dumps(given, ensure_ascii=False)}")
         return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
 
+    def sparing_downloads(self, study: Study) -> "SnakemakeCall":
+        """Return a call in which a rule's new command or environment downloads nothing again.
+
+        That concerns studies that delete their images. New code still counts, as it is a param.
+        """
+        is_given = any(flag.startswith("--rerun-triggers") for flag in self.flags)
+        is_streamed = any(each.config.source.is_streamed for each in study.with_needed_studies())
+        if is_given or self._in_profile("rerun-triggers") or not is_streamed:
+            return self
+        flags = _with_first_values(list(self.flags), "--rerun-triggers", "mtime", "params", "input")
+        return SnakemakeCall(tuple(flags))
+
     @property
     def folder(self) -> Path:
         """The working directory of the run."""

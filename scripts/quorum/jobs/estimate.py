@@ -216,9 +216,10 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
     Raises:
         InputError: If a setting is wrong.
     """
-    studies = call.load_study().by_rule_prefix()
+    study = call.load_study()
+    studies = study.by_rule_prefix()
     try:
-        plan = plan_run(call)
+        plan = plan_run(call.sparing_downloads(study))
     except DryRunError as error:
         raise SystemExit("\n".join(error_lines(RunStatus(), str(error)))) from error
     num_jobs = plan.count_jobs()

@@ -175,7 +175,7 @@ class MaskSampler:
         store = load_store(self._samples, [index], device=self._device)
         draw = plain_draw([0], [box[:3].tolist()])
         inputs = crop_batch(store, draw, self._settings.crop_vox, self._settings).inputs
-        generator = nodule_generator(str(self._samples.sample_id[index]), self._seed)
+        generator = nodule_generator(self._samples.stable_id(index), self._seed)
         torch_generator = torch.Generator().manual_seed(int(generator.integers(2**63)))
         with torch.inference_mode():
             logits = self._network.sample(inputs, torch_generator)

@@ -32,7 +32,7 @@ def click_points(samples: SampleSet, index: int, *, offsets_mm: ArrayLike, seed:
     """
     readers = samples.readers(index)[0]
     last_voxel = np.array(readers.shape) - 1
-    generator = nodule_generator(str(samples.sample_id[index]), seed)
+    generator = nodule_generator(samples.stable_id(index), seed)
     reader_order = generator.permutation(int(samples.num_readers[index]))
     # ASSUME: a user's click is like one reader's centre, shifted by 0 to 8 mm in any direction.
     direction = generator.normal(size=3)

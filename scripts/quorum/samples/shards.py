@@ -26,6 +26,7 @@ from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBit
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
+from quorum.core.pseudonyms import key_id
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend
 from quorum.samples.fields import COMMON_FIELDS
@@ -224,6 +225,15 @@ class SampleSet:
                 "recreate them with one spacing",
             )
         return self.spacing_zyx_mm[0]
+
+    def stable_id(self, index: int) -> str:
+        """Return what to order or seed a sample by: its ID or, under a pseudonym, its digest.
+
+        Pseudonyms follow a random key, and results must not.
+        """
+        if key_id(str(self.patient_id[index])):
+            return bytes(self.columns["sha256"][index]).hex()
+        return str(self.sample_id[index])
 
     def image(self, index: int) -> Array:
         """Return a sample's image: (channel, z, y, x); for CT, int16 [HU]."""

@@ -15,6 +15,7 @@ from quorum.config.training import ColumnValue, TrainingConfig
 from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
+from quorum.core.pseudonyms import key_id
 from quorum.samples.shards import SampleSet
 
 TEST_PART = "test"
@@ -85,7 +86,7 @@ def samples_of(
 ) -> list[int]:
     """Return the indices of the samples whose patient is in one of the parts.
 
-    They are sorted by id, so the order doesn't depend on how samples are distributed over shards.
+    Their order depends neither on the shards nor on the key for pseudonyms.
 
     Args:
         samples: All samples.
@@ -114,7 +115,7 @@ def samples_of(
             "at least one sample in every fold that a run uses",
             "use fewer folds, or more patients",
         )
-    return sorted(indices, key=lambda k: str(samples.sample_id[k]))
+    return sorted(indices, key=samples.stable_id)
 
 
 def run_samples(
@@ -207,8 +208,11 @@ def with_values(
 
 def patient_order(patient_ids: ArrayLike, seed: int) -> IntArray:
     """Put the patients in a random order, and return the rank of each sample's patient: (n,)."""
-    patients, patient_of_sample = np.unique(np.asarray(patient_ids, str), return_inverse=True)
-    return np.random.default_rng(seed).permutation(len(patients))[patient_of_sample]
+    names = np.asarray(patient_ids, str)
+    # Pseudonyms sort by a random key, so they keep the order of their samples.
+    patient_of_sample, patients = pd.factorize(names, sort=not any(map(key_id, names)))
+    ranks: IntArray = np.random.default_rng(seed).permutation(len(patients))[patient_of_sample]
+    return ranks
 
 
 def among_first(order: IntArray, amount: float | None) -> BoolArray:

@@ -75,7 +75,7 @@ def prepare_run(
     parts = run_samples(
         samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
     )
-    if settings.start_from.weights:
+    if start.may_have_seen_patients:
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
 

@@ -37,6 +37,7 @@ from quorum.training.model_files import (
 )
 
 _FEATURES_PREFIX = "features."
+_IMAGENET_CLASSES = 1000
 
 
 class StartingPoint(NamedTuple):
@@ -46,6 +47,7 @@ class StartingPoint(NamedTuple):
     """Their network, if its features become additional inputs of the run's own."""
     patients: tuple[str, ...] = ()
     """SHA-256 of the id of each patient that they learned from, if their file lists them."""
+    may_have_seen_patients: bool = True
 
 
 def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
@@ -79,10 +81,11 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
         InputError: If their file is wrong, or is an encoder that the network can't use.
     """
     if not settings.start_from.weights:
-        return StartingPoint()
+        return StartingPoint(may_have_seen_patients=False)
     path = find_start(settings)
-    if _load_file(path).get("schema") != SCHEMA:
-        return StartingPoint()
+    content = _load_file(path)
+    if content.get("schema") != SCHEMA:
+        return StartingPoint(may_have_seen_patients=not _is_for_imagenet(content))
     model = load_model(path)
     source = model.settings.network
     if not isinstance(source, FeatureSourceConfig):
@@ -222,6 +225,12 @@ def read_weights(path: Path) -> Weights:
         for name, value in state_dict.items()
         if isinstance(value, Tensor)
     }
+
+
+def _is_for_imagenet(content: dict[str, Any]) -> bool:
+    """Return whether weights end in ImageNet's classes, as timm and torchvision name them."""
+    biases = (content.get(f"{layer}.bias") for layer in ("fc", "classifier", "head"))
+    return any(isinstance(bias, Tensor) and bias.numel() == _IMAGENET_CLASSES for bias in biases)
 
 
 def _state_dict_in(content: dict[str, Any]) -> dict[str, Any]:

@@ -10,7 +10,6 @@ from pathlib import Path
 from quorum.core.errors import Dropped
 from quorum.images.folder.cases import Case, FolderQuery
 from quorum.images.folder.label_files import looks_like_mask, read_labels
-from quorum.images.folder.masks import Mask
 from quorum.images.folder.names import (
     MASK_FOLDER,
     SEPARATORS,
@@ -24,6 +23,7 @@ from quorum.images.folder.names import (
 )
 from quorum.images.folder.pairing import KeyIndex, mask_sources, pair_mask
 from quorum.images.folder.settings import FolderSettings, open_question
+from quorum.images.mask import Mask
 
 DESCRIPTION = "masks without images, in a folder per reader or per case"
 
