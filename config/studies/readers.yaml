@@ -7,7 +7,6 @@ pathvars:
   results: results/studies/readers
 
 read_annotations:
-  source: xml
   xml: data/lidc/LIDC-XML-only.zip
 
 group_annotations:

@@ -198,12 +198,11 @@ class StudyConfig(Settings):
 
     @model_validator(mode="after")
     def _require_reading_sessions(self) -> Self:
-        source = self.read_annotations.source
-        if self.group_annotations.method == "by_reader" and source != "xml":
+        if self.group_annotations.method == "by_reader" and not self.read_annotations.xml:
             raise InputError(
-                f"group_annotations.method is by_reader but read_annotations.source is {source}",
+                "group_annotations.method is by_reader but read_annotations.xml is empty",
                 "the XML as the source, because only it contains the reading sessions",
-                "set read_annotations.source to xml, or group_annotations.method to pylidc",
+                "set read_annotations.xml, or group_annotations.method to pylidc",
             )
         return self
 

@@ -107,7 +107,7 @@ def prepare(folder: Path):
     """Make the tables that come before the images, up to the list of the patient's nodules."""
     from sample_steps import write_assignment, write_source_description
 
-    from quorum.config.cohort import AnnotationsConfig, GroupingConfig
+    from quorum.config.cohort import GroupingConfig
     from quorum.core.tables import read_table
     from quorum.steps.group_annotations import group_annotations
     from quorum.steps.list_series import list_series
@@ -122,7 +122,6 @@ def prepare(folder: Path):
         series=series,
         out_annotations=annotations,
         out_contours=contours,
-        config=AnnotationsConfig(),
     )
     group_annotations(
         annotations=annotations,

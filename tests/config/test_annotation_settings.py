@@ -9,23 +9,14 @@ from quorum.study_config import StudyConfig
 
 def test_by_default_annotations_come_from_pylidc_and_need_no_files():
     study = StudyConfig()
-    assert study.read_annotations.to_dict() == {"source": "pylidc", "xml": None}
+    assert study.read_annotations.xml is None
     assert study.group_annotations.method == "pylidc"
     assert study.label_malignancy.diagnosis is None
 
 
-@pytest.mark.parametrize(
-    ("settings", "complaint"),
-    [
-        ({"read_annotations": {"source": "xml"}}, "read_annotations.xml is empty"),
-        (
-            {"group_annotations": {"method": "by_reader"}},
-            "by_reader but read_annotations.source is pylidc",
-        ),
-    ],
-)
-def test_a_setting_that_needs_the_xml_files_is_refused_without_them(settings, complaint):
-    with pytest.raises(InputError, match=complaint):
+def test_grouping_by_reader_is_refused_without_the_xml_files():
+    settings = {"group_annotations": {"method": "by_reader"}}
+    with pytest.raises(InputError, match="xml is empty"):
         StudyConfig.parse(settings, origin="a test")
 
 

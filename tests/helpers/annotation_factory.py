@@ -15,7 +15,7 @@ import numpy as np
 import pandas as pd
 from made_once import made_before, made_once
 
-from quorum.config.cohort import AnnotationsConfig, GroupingConfig
+from quorum.config.cohort import GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.datasets.lidc.annotations import describe_annotations
@@ -196,6 +196,5 @@ def _make_real_tables(folder: Path) -> None:
         series=paths["series"],
         out_annotations=paths["annotations"],
         out_contours=paths["contours"],
-        config=AnnotationsConfig(),
     )
     group_annotations(**paths, out_nodules=nodules, config=GroupingConfig())

@@ -14,8 +14,6 @@ from annotation_factory import (
 )
 from pylidc_today import import_pylidc
 
-from quorum.config.cohort import AnnotationsConfig
-from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.lidc.annotations import describe_annotations, max_diameter_px, measure_contours
@@ -139,7 +137,6 @@ def run_read_annotations(folder, series):
         series=series,
         out_annotations=annotations,
         out_contours=contours,
-        config=AnnotationsConfig(),
     )
     return [annotations.read_bytes(), contours.read_bytes()]
 
@@ -158,9 +155,3 @@ def test_annotations_of_unlisted_series_are_refused(tmp_path):
     with pytest.raises(InputError, match="not in the series table"):
         run_read_annotations(tmp_path, path)
     assert not (tmp_path / "annotations.csv").exists()
-
-
-def test_an_unknown_source_is_refused_and_pylidc_is_suggested(capsys):
-    with pytest.raises(SystemExit):
-        call_with_flags(read_annotations, ["--series", "x", "--source", "nowhere"])
-    assert "pylidc" in capsys.readouterr().err

@@ -182,7 +182,7 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     is_lidc = study.source.is_lidc_nodules and segments
     # Phrases of the methods, each with whether it is true of this study.
     study_claims = {
-        "with pylidc's definitions": is_lidc and study.read_annotations.source == "pylidc",
+        "with pylidc's definitions": is_lidc and not study.read_annotations.xml,
         "Baselines without a network": len(networks) < len(experiments),
         "experiments differ in the settings": is_sweep,
     }

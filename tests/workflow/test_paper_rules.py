@@ -36,7 +36,7 @@ def test_an_added_paper_gets_its_files_from_the_named_copy(project, tmp_path):
     ("setting", "message"),
     [
         ("papers=[zhu2019]", "the paper 'zhu2019' is unknown"),
-        ("read_annotations={source: xml, xml: Snakefile}", "is reproduced from pylidc"),
+        ("read_annotations={xml: Snakefile}", "is reproduced from pylidc"),
     ],
 )
 def test_a_wrong_setting_is_a_one_line_error(project, setting, message):

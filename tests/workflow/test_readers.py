@@ -38,7 +38,7 @@ def test_the_readers_configuration_reads_the_xml(project, files):
 def test_grouping_by_reader_without_the_xml_is_refused(project):
     result = snakemake(project, "-n", "--config", "group_annotations={method: by_reader}")
     assert result.returncode != 0
-    assert "by_reader but read_annotations.source is pylidc" in result.stdout
+    assert "by_reader but read_annotations.xml is empty" in result.stdout
 
 
 @pytest.mark.slow

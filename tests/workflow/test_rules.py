@@ -99,7 +99,6 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
     images.mkdir()
     (folder / "needed.yaml").write_text("pathvars: {results: other}\nfinal_models: [unet]\n")
     settings = [
-        f"read_annotations={{xml: {folder / 'annotations.xml'}}}",
         "plan_shards={num_shards: 1}",
         "experiments=[unet, suspicion]",
         "train_nnunet={schedules: [small]}",
@@ -122,6 +121,8 @@ def commands(tmp_path_factory) -> list[tuple[str, list[str]]]:
         jobs += planned_commands(result)
         uses_own_images = "root" in source
         assert not uses_own_images or images.name in result.stdout
+    xml = "read_annotations={xml: annotations.xml}"
+    jobs += planned_commands(snakemake(folder, "-n", "-p", "read_xml", "--config", xml))
     for name in ("nlst501", "medmnist_xray", "interobserver", "nodules"):
         study = f"config/studies/{name}.yaml"
         jobs += planned_commands(snakemake(folder, "-n", "-p", "--configfile", study))

@@ -18,7 +18,7 @@ sources:
   section: data
   text: >-
     We used {{ facts.counts }}, with the contours of LIDC-IDRI,
-    {% if study.read_annotations.source == 'pylidc' %}read with pylidc's definitions.
+    {% if not study.read_annotations.xml %}read with pylidc's definitions.
     {% else %}read from the collection's XML files.{% endif %}
     {% if facts.data_kind != 'scan' %}These were {{ facts.images_label }}.{% endif %}
     {% if study.source.kind == 'node21' %}

@@ -45,14 +45,12 @@ rule read_annotations:
         script=script("read_annotations"),
         code=step_code("read_annotations"),
         optional=optional_inputs("xml_annotations", "xml_contours"),
-        flags=as_flags(CONFIG.read_annotations),
     shell:
         "python {params.script:q}"
         " --series {input.series:q}"
         " {params.optional}"
         " --out-annotations {output.annotations:q}"
         " --out-contours {output.contours:q}"
-        " {params.flags}"
         " > {log:q} 2>&1"
 
 

@@ -57,7 +57,7 @@ SERIES_RULE = SOURCE.series_rule
 # The data set's entry in config/datasets.yaml, unless it is LIDC-IDRI's nodules or a local folder.
 COLLECTION = SOURCE.downloaded_collection
 IS_LOCAL = SERIES_RULE == "find_images"
-IS_XML = CONFIG.read_annotations.source == "xml"
+IS_XML = bool(CONFIG.read_annotations.xml)
 # Samples are cubes around places such as nodules; otherwise they are whole images.
 IS_CUT_OUT = CONFIG.make_samples.shape_vox is not None
 LIDC_PAGE = "https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx"

@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from quorum.config.cohort import AnnotationsConfig
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
@@ -25,7 +24,6 @@ def read_annotations(
     xml_contours: Path | None = None,
     out_annotations: Path,
     out_contours: Path,
-    config: AnnotationsConfig,
 ) -> None:
     """Read every reader's contours and ratings, in pixel coordinates.
 
@@ -38,16 +36,15 @@ def read_annotations(
 
     Args:
         series: Table `series`.
-        xml_annotations: Table `annotations` of read_xml, for the source `xml`.
-        xml_contours: Table `contours` of read_xml, for the source `xml`.
+        xml_annotations: Table `annotations` of read_xml.
+        xml_contours: Table `contours` of read_xml.
         out_annotations: Table `annotations` to write, one row per reader and nodule.
         out_contours: Table `contours` to write, one row per contour.
-        config: Which source to read.
 
     Raises:
         InputError: If the source's files are missing, or an annotated series isn't listed.
     """
-    if config.source == "pylidc":
+    if xml_annotations is None and xml_contours is None:
         series_table = read_table(series, "series")
         contours = read_contours()
         annotations = describe_annotations(read_marks(), contours, series_table)
@@ -56,9 +53,9 @@ def read_annotations(
         contours = read_table(xml_contours, "contours")
     else:
         raise InputError(
-            "--source xml was given without --xml-annotations and --xml-contours",
+            "only one of --xml-annotations and --xml-contours was given",
             "the two tables of read_xml",
-            "set read_annotations.xml to the XML files, or pass both flags",
+            "pass both flags, or neither",
         )
     log_counts("annotations", came_in=len(annotations), went_out=len(annotations))
     for column, meaning in _ODDITIES.items():

@@ -88,7 +88,7 @@ def group_by_reader(
         raise InputError(
             f"{num_without_session} annotations have no reading session",
             "annotations from the XML, the only source with sessions",
-            "set read_annotations.source to xml, or group_annotations.method to pylidc",
+            "set read_annotations.xml, or group_annotations.method to pylidc",
         )
     slice_z_mm = z_by_series(tables.slices)
     annotation_ids: list[str] = []

@@ -118,9 +118,9 @@ class PaperInputs:
 
         Papers ignore a study's other settings, but this one would change their cohort.
         """
-        if self._config.read_annotations.source == "xml":
+        if self._config.read_annotations.xml:
             raise InputError(
-                f"the paper {paper} is reproduced from pylidc, but read_annotations.source is xml",
+                f"the paper {paper} is reproduced from pylidc, but read_annotations.xml is set",
                 "pylidc's annotations and groups",
                 "run reproduce_papers without this setting",
             )
