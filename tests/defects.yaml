@@ -75,8 +75,8 @@
 
 - name: A reader is compared with a majority that includes that same reader
   file: scripts/quorum/agreement/consensus.py
-  old: other_readers = np.asarray(readers, dtype=np.uint8) & ~np.uint8(1 << left_out)
-  new: other_readers = np.asarray(readers, dtype=np.uint8)
+  old: other_readers = readers & ~readers.dtype.type(1 << left_out)
+  new: other_readers = readers
   tests: [tests/agreement/test_consensus.py::test_the_majority_of_the_others_leaves_the_reader_out]
 
 # Shards and splits
@@ -88,7 +88,7 @@
 
 - name: The number of shards changes the order of nodules, and with it the trained model
   file: scripts/quorum/splits/split.py
-  old: 'return sorted(indices, key=lambda k: str(samples.sample_id[k]))'
+  old: 'return sorted(indices, key=samples.stable_id)'
   new: return indices
   tests: [tests/splits/test_run_parts.py::test_the_order_of_shards_changes_no_order_of_samples]
 
