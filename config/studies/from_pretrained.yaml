@@ -5,11 +5,10 @@
 pathvars:
   results: results/studies/from_pretrained
 
-needs: {idc: config/studies/pretrained.yaml}
+needs: {node21: config/studies/pretrained.yaml}
 
 source:
-  kind: idc
-  disk_budget_gb: 20
+  kind: node21
 
 select_nodules:
   min_annotations: 3
@@ -17,7 +16,7 @@ select_nodules:
   held_out_in: results/studies/pretrained/split_patients/splits.csv
 
 plan_shards:
-  num_shards: 8
+  num_shards: 2
 
 split_patients:
   test_fraction: 0.0

@@ -14,6 +14,5 @@ select_nodules:
   num_patients: null
 
 train_model:
-  batch_size: 4
   max_steps: 2000
   validate_every_steps: 500

@@ -1,30 +1,26 @@
-"""Dice beside nnU-Net's after the same training time, and how soon ours reaches that Dice.
+"""The CPU time in which our defaults reach nnU-Net's final Dice, over nnU-Net's CPU time.
 
     make env-nnunet
     python tests/bench/bench_nnunet.py
 
-Both train on two cores, on NODE21's cubes in QUORUM_REAL_DATA, and are scored on the same fold
-against the readers' majority. Ours is the recipe of the study `nodules`, which was checked with
-the run of fold 0: that is scored on fold 0, and validated on fold 1. So the default is fold 2.
+Both train with one thread on NODE21's cubes in QUORUM_REAL_DATA, and are scored on the same fold
+against the readers' majority. Ours is the study `nodules`, with three seeds. Its recipe was checked
+on folds 0 and 1, so the default is fold 2. Until our mean Dice reaches nnU-Net's, our steps are
+doubled; so the ratio is an upper bound.
 
-nnU-Net gets the volumes without the padding of our cubes. It computes in float32, as on any CPU;
-ours uses bfloat16 if the CPU has it.
-
-A short pilot of each turns minutes into steps, so nothing else should run meanwhile. The minutes
-that are printed are those measured. Ours then also trains for 1/32, 1/16 ... 1/2 of the time,
-each with a whole schedule, until one reaches nnU-Net's Dice; so the ratio is an upper bound.
+A time covers everything from the samples to the scored masks, and other programs may run meanwhile.
+nnU-Net has a whole but short schedule, since its own would take weeks. It gets the volumes without
+the padding of our cubes, and computes in float32; ours uses bfloat16 if the CPU has it.
 """
 
 import argparse
 import os
-import re
 import shutil
 import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-import numpy as np
 import pandas as pd
 import yaml
 
@@ -33,20 +29,12 @@ sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
 
 from workflow_copy import copy_project, failed_logs, snakemake  # noqa: E402
 
+from quorum.core.bootstrap import Bootstrap  # noqa: E402
 from quorum.core.tables import read_table  # noqa: E402
 from quorum.core.yaml_files import Block, load_yaml, merge  # noqa: E402
-from quorum.training.records import load_record  # noqa: E402
 
-SHARES_OF_THE_TIME = (1 / 32, 1 / 16, 1 / 8, 1 / 4, 1 / 2, 1)
-# The first steps are slower, so a pilot needs many more.
-PILOT_STEPS = 200
-# Of our time; the rest is left for loading, validating and calibrating.
-STEPS_SHARE = 0.95
-NUM_VALIDATIONS = 5
-NUM_RESAMPLES = 2000
+SEEDS = (0, 1, 2)
 NNUNET_BATCHES_PER_EPOCH = 100
-# The first epoch is slower, so the pilot's second one is timed.
-NNUNET_PILOT_EPOCHS = 2
 
 
 class Result(NamedTuple):
@@ -54,8 +42,7 @@ class Result(NamedTuple):
 
     dice: pd.Series
     """By patient_id and sample_id."""
-    minutes: float
-    """Of our whole training job, but only of nnU-Net's epochs, without its preprocessing."""
+    cpu_s: float
 
 
 @dataclass(frozen=True)
@@ -66,59 +53,52 @@ class Contest:
     settings: Block
     fold: int
 
-    def score(self, experiment: str, changes: Block) -> pd.Series:
-        """Run an experiment with changes to the study; return its Dice by patient and sample."""
-        scores = f"results/score_predictions/{experiment}/fold{self.fold}_seed0.csv"
+    def run(self, experiment: str, seed: int, changes: Block) -> Result:
+        """Train and score an experiment, with changes to the study."""
+        scores = f"results/score_predictions/{experiment}/fold{self.fold}_seed{seed}.csv"
+        started_s = children_cpu_s()
         self.build(scores, changes)
+        cpu_s = children_cpu_s() - started_s
+
         rows = read_table(self.project / scores, "scores")
         rows = rows[(rows["subject"] == "model") & (rows["reference"] == "consensus")]
-        return rows.set_index(["patient_id", "sample_id"])["dice"].astype(float)
+        dice = rows.set_index(["patient_id", "sample_id"])["dice"].astype(float)
+        print(f"{experiment}, seed {seed}: Dice {dice.mean():.3f}, {cpu_s:.0f} CPU s", flush=True)
+        return Result(dice, cpu_s)
 
     def build(self, target: str, changes: Block) -> None:
-        """Have Snakemake make a file, on two cores, with changes to the study."""
+        """Have Snakemake make a file, on one core, with changes to the study."""
         (self.project / "study.yaml").write_text(yaml.safe_dump(merge(self.settings, changes)))
-        flags = ("--configfile", "study.yaml", "--cores", "2", "--set-threads", "train_model=2")
+        flags = ("--configfile", "study.yaml", "--cores", "1")
         result = snakemake(self.project, *flags, "--", target, QUORUM_DEVICE="cpu")
         if result.returncode:
             sys.exit(result.stdout[-3000:] + failed_logs(self.project))
 
     def run_ours(self, num_steps: int) -> Result:
-        """Train and score our network."""
+        """Return the mean of our network's runs over the seeds."""
         name = f"steps{num_steps}"
-        schedule = {
-            "max_steps": num_steps,
-            "validate_every_steps": max(PILOT_STEPS, num_steps // NUM_VALIDATIONS),
-        }
-        (self.project / f"config/experiments/{name}.yaml").write_text(yaml.safe_dump(schedule))
-        dice = self.score(name, {"experiments": [name]})
-        record = load_record(self._run_folder(name) / "record.json")
-        return Result(dice, record.total_duration_s / 60)
+        (self.project / f"config/experiments/{name}.yaml").write_text(f"max_steps: {num_steps}")
+        changes = {"experiments": [name], "seeds": list(SEEDS)}
+        runs = [self.run(name, seed, changes) for seed in SEEDS]
+        return Result(
+            dice=sum(run.dice for run in runs) / len(runs),
+            cpu_s=sum(run.cpu_s for run in runs) / len(runs),
+        )
 
-    def our_step_s(self) -> float:
-        """Return the mean time of a step in a pilot."""
-        name = f"steps{PILOT_STEPS}"
-        self.run_ours(PILOT_STEPS)
-        history = read_table(self._run_folder(name) / "history.csv", "history")
-        return float(history["duration_s"].mean())
-
-    def run_nnunet(self, num_epochs: int, *, flips: bool = True) -> Result:
-        """Train and score nnU-Net. With `flips`, its default, predicting takes eight passes."""
+    def run_nnunet(self, num_epochs: int) -> Result:
+        """Train and score nnU-Net."""
         budget = {
             "schedules": ["small"],
             "epochs": num_epochs,
             "iterations_per_epoch": NNUNET_BATCHES_PER_EPOCH,
         }
-        changes = {"train_nnunet": budget, "predict_samples": {"flips": flips}}
-        dice = self.score("nnunet_small", changes)
-        return Result(dice, sum(self.nnunet_epochs_s()) / 60)
+        return self.run("nnunet_small", 0, {"train_nnunet": budget})
 
-    def nnunet_epochs_s(self) -> list[float]:
-        """Return how long each epoch of nnU-Net's last run took, by its own log."""
-        log = self.project / f"results/logs/train_nnunet/nnunet_small/fold{self.fold}_seed0.log"
-        return [float(time_s) for time_s in re.findall(r"Epoch time: ([\d.]+) s", log.read_text())]
 
-    def _run_folder(self, experiment: str) -> Path:
-        return self.project / f"results/train_model/{experiment}/fold{self.fold}_seed0"
+def children_cpu_s() -> float:
+    """Return the CPU time of all finished subprocesses, with theirs."""
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def prepare(arguments: argparse.Namespace) -> Contest:
@@ -139,25 +119,12 @@ def prepare(arguments: argparse.Namespace) -> Contest:
     )
 
 
-def describe_difference(ours: pd.Series, theirs: pd.Series) -> str:
-    """Return the mean difference of Dice over nodules, with a 95 % interval over patients."""
-    by_patient = (ours - theirs).groupby("patient_id").agg(["sum", "count"]).to_numpy()
-    # Whole rows are drawn, with replacement: (resamples, patients, sum and count).
-    resamples = np.random.default_rng(0).choice(by_patient, (NUM_RESAMPLES, len(by_patient)))
-    sums, counts = resamples.sum(axis=1).T
-    lower, upper = np.percentile(sums / counts, [2.5, 97.5])
-    return f"{(ours - theirs).mean():+.3f} ({lower:+.3f} to {upper:+.3f})"
-
-
-def report(name: str, result: Result) -> None:
-    print(f"{name:16} Dice {result.dice.mean():.3f} after {result.minutes:.1f} minutes", flush=True)
-
-
 def main() -> None:
-    """Train both for the same time, then ours for shares of it, and print the comparisons."""
+    """Train nnU-Net, then ours until it is as good or takes as long, and print the ratio."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--fold", type=int, default=2)
-    parser.add_argument("--minutes", type=float, default=40)
+    parser.add_argument("--epochs", type=int, default=20, help="nnU-Net's")
+    parser.add_argument("--steps", type=int, help="ours at first; by default, the study's")
     parser.add_argument(
         "--patients", type=int, help="for a short trial, at least 30; by default all"
     )
@@ -165,30 +132,23 @@ def main() -> None:
     parser.add_argument("--nnunet", type=Path, default=ROOT / ".venv-nnunet")
     arguments = parser.parse_args()
     contest = prepare(arguments)
-    budget_s = 60 * arguments.minutes
+    contest.build("results/accept_samples/accepted.csv", {})
+    nnunet = contest.run_nnunet(arguments.epochs)
 
-    # Both pilots come first, so that a fault shows early. Of nnU-Net's, the last epoch is timed.
-    num_steps = STEPS_SHARE * budget_s / contest.our_step_s()
-    contest.run_nnunet(NNUNET_PILOT_EPOCHS, flips=False)
-    num_epochs = max(NNUNET_PILOT_EPOCHS, round(budget_s / contest.nnunet_epochs_s()[-1]))
-    print(f"{num_epochs} epochs of nnU-Net against {num_steps:.0f} of our steps", flush=True)
-
-    nnunet = contest.run_nnunet(num_epochs)
-    report("nnU-Net", nnunet)
-
-    ours = contest.run_ours(max(PILOT_STEPS, round(num_steps)))
-    report("Quorum", ours)
-    difference = describe_difference(ours.dice, nnunet.dice)
-    print(f"Quorum minus nnU-Net on {len(ours.dice)} nodules: {difference}")
-
-    for share in SHARES_OF_THE_TIME:
-        shorter = contest.run_ours(max(PILOT_STEPS, round(share * num_steps)))
-        report(f"Quorum, {share:.0%}", shorter)
-        if shorter.dice.mean() >= nnunet.dice.mean():
-            ratio = shorter.minutes / nnunet.minutes
-            print(f"time to nnU-Net's Dice: at most {ratio:.2f} of its time")
+    num_steps = arguments.steps or contest.settings["train_model"]["max_steps"]
+    while True:
+        ours = contest.run_ours(num_steps)
+        differences = ours.dice - nnunet.dice
+        lead = Bootstrap().mean(differences, differences.index.get_level_values("patient_id"))
+        ratio = ours.cpu_s / nnunet.cpu_s
+        print(
+            f"nnU-Net's Dice is {'reached' if lead.value >= 0 else 'not reached'} in {ratio:.2f} "
+            f"of its CPU time: {lead.value:+.3f} ({lead.low:+.3f} to {lead.high:+.3f}) "
+            f"on {lead.num_nodules} nodules"
+        )
+        if lead.value >= 0 or ratio >= 1:
             return
-    print("time to nnU-Net's Dice: not reached")
+        num_steps *= 2
 
 
 if __name__ == "__main__":

@@ -57,7 +57,7 @@ luna16/luna16_detection:
   auto: []
 recipe2021/recipe2021:
   spacing_mm: [1.0, 1.0, 1.0]
-  task: {name: segmentation, favours_ground_glass: false}
+  task: {name: segmentation, favours_ground_glass: false, favours_hard_shapes: false}
   method: network
   inputs: image
   clinical: []

@@ -208,7 +208,7 @@ def test_the_cohort_grows_if_fewer_readers_suffice(min_annotations):
 
 
 def test_a_needed_studys_downloads_disk_and_training_count(dry_run, monkeypatch):
-    """from_pretrained needs pretrained (90 GB), which needs pretrained_lungs (2 GB)."""
+    """from_pretrained needs pretrained, which needs pretrained_lungs (2 GB)."""
     monkeypatch.setattr(estimate, "time_steps", lambda studies: StepTimes())
 
     def estimate_for(study: str, prefix: str, num_shards: int, experiment: str) -> Estimate:
@@ -216,14 +216,10 @@ def test_a_needed_studys_downloads_disk_and_training_count(dry_run, monkeypatch)
         dry_run(trainings(experiment, 3, prefix) + downloads)
         return estimate_run(SnakemakeCall.build([], study=study), COSTS, line_mbit=100)
 
-    for study, prefix, num_shards, size_gb in [
-        ("pretrained", "needed_", 32, 90),
-        ("pretrained_lungs", "needed_needed_", 2, 1.8),
-    ]:
-        experiment = load(study=study).config.experiment_names()[0]
-        alone = estimate_for(study, "", num_shards, experiment)
-        needed = estimate_for("from_pretrained", prefix, num_shards, experiment)
-        assert needed.download_gb == pytest.approx(size_gb, rel=0.03)
+    alone = estimate_for("pretrained_lungs", "", 2, "pretrained_masses")
+    for study, prefix in [("pretrained", "needed_"), ("from_pretrained", "needed_needed_")]:
+        needed = estimate_for(study, prefix, 2, "pretrained_masses")
+        assert needed.download_gb == pytest.approx(1.8, rel=0.03)
         assert needed.peak_disk_gb == alone.peak_disk_gb
         assert needed.total_hours(num_nodes=100) == alone.total_hours(num_nodes=100)
         assert needed.lines()[2:] == alone.lines()[2:]

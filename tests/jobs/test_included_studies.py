@@ -29,8 +29,8 @@ def sources_of(*settings: str, study: str | None = None) -> dict:
 
 def test_a_mirror_serves_needed_studies_and_those_of_papers():
     source = f"source={{endpoint: '{MIRROR}', index: other.parquet}}"
-    sources = sources_of(source, "papers=[recipe2021]", study="from_pretrained")
-    assert list(sources) == ["needed_", "needed_needed_", "needed_needed_needed_", "recipe2021_"]
+    sources = sources_of(source, "papers=[recipe2021]", study="pretrained_lungs")
+    assert list(sources) == ["needed_", "recipe2021_"]
     assert {(each.endpoint, each.index) for each in sources.values()} == {(MIRROR, "other.parquet")}
 
 
@@ -41,8 +41,20 @@ def test_another_kind_of_server_is_not_taken_for_a_mirror_of_the_bucket(kind):
 
 
 def test_a_copy_of_lidc_idri_serves_a_needed_study_on_its_nodules(tmp_path):
-    sources = sources_of(f"source={{root: {tmp_path}, volumes: v.csv}}", study="from_pretrained")
-    assert (sources["needed_"].root, sources["needed_"].volumes) == (str(tmp_path), "v.csv")
+    Path("other.yaml").write_text("pathvars: {results: other}\nsource: {kind: idc}\n")
+    source = f"source={{kind: idc, root: {tmp_path}, volumes: v.csv}}"
+    needed = sources_of(source, "needs={idc: other.yaml}")["needed_"]
+    assert (needed.root, needed.volumes) == (str(tmp_path), "v.csv")
+
+
+def test_a_mirror_of_the_cubes_serves_only_a_needed_study_on_cubes():
+    sources = sources_of(f"source={{endpoint: '{MIRROR}'}}", study="from_pretrained")
+    assert (sources["needed_"].endpoint, sources["needed_needed_"].endpoint) == (MIRROR, None)
+
+
+def test_a_copy_of_the_cubes_serves_a_needed_study_on_cubes(tmp_path):
+    sources = sources_of(f"source={{root: {tmp_path}}}", study="from_pretrained")
+    assert sources["needed_"].root == str(tmp_path)
     # The whole lungs are of six collections.
     assert sources["needed_needed_"].series_rule == "download_images"
 

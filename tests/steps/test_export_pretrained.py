@@ -16,22 +16,14 @@ MODULE = "quorum.steps.export_pretrained"
 
 def study_tables():
     """Return the tables that the step reads, with only the columns that it needs."""
-    interval = {"part": "cross_validation", "num_nodules": 40, "low": -0.05, "high": 0.03}
-    overall = {"endpoint": "others", "model": 0.81, "reader": 0.8, "difference": 0.01}
-    group = {"group": "texture", "level": "below 2", "level_order": 0, "difference": -0.02}
-    group |= {"model_dice": 0.7, "reader_dice": 0.72}
-    suspicion = {
-        "rating": "malignancy",
-        "mask_source": "model",
-        "measure": "auroc",
-        "subject": "model",
-    }
-    auroc = suspicion | {"value": 0.9, "low": 0.8, "high": 0.95}
+    click = {"patient_id": "a", "diameter_mm": 6, "model": 0.81, "reader": 0.8}
+    click |= {"is_at_wall": False, "has_cavity": False, "has_leaked": False}
+    click |= {"is_solid": True, "rated_texture": "solid", "malignancy": 2, "share_suspecting": 0.1}
+    suspected = click | {"malignancy": 5, "share_suspecting": 0.9}
+    missed = click | {"is_solid": False, "model": 0, "share_suspecting": np.nan}
     rows = {
         "masses_scores": [{"synthetic_dice": 0.9, "num_false_masses": count} for count in (0, 1)],
-        "fifth_reader": [interval | overall],
-        "by_group": [interval | group],
-        "rating_summary": [auroc, auroc | {"subject": "diameter", "value": 0.85}],
+        "clicks": [click, suspected, missed],
         "detections": detections_in_cubes(),
     }
     return {name: pd.DataFrame(table).assign(experiment="x") for name, table in rows.items()}
@@ -52,9 +44,10 @@ class ShardsWithOneTumour:
 
 def export(task, tables, folder, monkeypatch):
     """Export a pretrained model as if it were the result of a study with these tables."""
-    monkeypatch.setattr(f"{MODULE}._Results.table", lambda _, name, rule=None: tables[name])
+    monkeypatch.setattr(f"{MODULE}._Results.table", lambda _, name: tables[name])
     monkeypatch.setattr(f"{MODULE}.open_shards", lambda _: ShardsWithOneTumour())
     monkeypatch.setattr(f"{MODULE}._read_deeplung", lambda _: peer_of_cubes())
+    monkeypatch.setattr(f"{MODULE}._score_held_out_clicks", lambda _, models: tables["clicks"])
     export_pretrained(models=[pretrained_path(task)], out_pretrained=folder)
 
 
@@ -64,8 +57,8 @@ def export(task, tables, folder, monkeypatch):
     [
         ("detection", "| all | 4 | 0.75"),
         ("masses", "0.50 false masses"),
-        ("segmentation", "| 40 | 0.810 | 0.800 |"),
-        ("rating", "0.90 (0.80 to 0.95)"),
+        ("segmentation", "| all | 3 | 0.540 | 0.800 |"),
+        ("rating", "suspicion is 1.00"),
     ],
 )
 def test_a_model_is_replaced_with_its_patients_and_figures(task, figure, tmp_path, monkeypatch):
@@ -86,6 +79,12 @@ def test_a_model_is_replaced_with_its_patients_and_figures(task, figure, tmp_pat
     assert len(model.patients) == len(expected)
     if task == "detection":
         assert model.calibration != load_model(pretrained_path(task)).calibration
+
+
+def test_ratings_are_not_scored_on_the_shipped_masks(tmp_path):
+    """The shipped segmenter has seen the held-out patients."""
+    with pytest.raises(InputError, match="no segmentation model"):
+        export_pretrained(models=[pretrained_path("rating")], out_pretrained=tmp_path / "out")
 
 
 def test_a_detector_with_one_scored_fold_is_refused(tmp_path, monkeypatch):

@@ -26,7 +26,11 @@ def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     assert written == Experiment.read(out).to_dict()
     assert written == Experiment.parse(given, "the test").to_dict()
     assert set(written["settings"]) == set(TrainingConfig.model_fields)
-    assert written["settings"]["task"] == {"name": "segmentation", "favours_ground_glass": False}
+    assert written["settings"]["task"] == {
+        "name": "segmentation",
+        "favours_ground_glass": False,
+        "favours_hard_shapes": False,
+    }
 
 
 def write_grid(path, shape_vox, median_vox=None):

@@ -154,7 +154,12 @@ def test_an_ensemble_predicts_the_mean_of_its_members_and_records_its_origin(
     assert [len(run.sample_id) for run in [*members, ensemble]] == [4, 4, 4]
     for sample_id in ensemble.sample_id:
         mean = np.mean([run.probability(sample_id) for run in members], axis=0)
-        assert np.allclose(ensemble.probability(sample_id), mean, atol=1e-3)
+        # Where post-processing adds a voxel to a mask, it stores the threshold.
+        is_raw = np.ones(mean.shape, bool)
+        for run in [*members, ensemble]:
+            is_raw &= ~np.isclose(run.probability(sample_id), run.thresholds[0], atol=1e-3)
+        assert mean[is_raw].any()
+        assert np.allclose(ensemble.probability(sample_id)[is_raw], mean[is_raw], atol=1e-3)
         expected = dice_between_runs([run.masks(sample_id, 0) for run in members])
         assert ensemble.read("dice_between_runs", sample_id, 0) == pytest.approx(expected, abs=0.01)
 

@@ -44,16 +44,24 @@ def test_other_components_are_erased_and_probabilities_below_the_threshold_stay(
 
 
 def test_a_clicked_nodule_is_segmented_even_if_it_is_faint():
-    """Nothing reaches the threshold of 0.7. The nodule peaks at 0.5, and is kept down to 0.3."""
+    """Nothing reaches the threshold of 0.7. The nodule peaks at 0.5, and is kept down to 0.35."""
     faint = np.zeros((5, 9, 9), np.float32)
-    faint[2, 3:6, 3:6] = 0.3
+    faint[2, 3:6, 3:6] = 0.4
     faint[2, 4, 4] = 0.5
     faint[2, 2, 4] = 0.2
     options = {"choice": "component", "threshold": 0.7, "point": (2, 4, 4)}
-    assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.3)
+    assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.35)
     # A peak of 0.1 is too faint to be raised.
     too_faint = np.where(faint > 0, np.float32(0.1), 0)
     assert not (postprocess_probability(too_faint, None, **options) >= 0.7).any()
+
+
+def test_a_faint_nodule_at_the_click_does_not_lose_to_a_rib_nearby():
+    nodule = ball((16, 32, 32), (8, 16, 16), 2)
+    probability = np.where(nodule, np.float32(0.4), 0)
+    probability[:, :, 24:] = 0.9
+    options = {"choice": "component", "threshold": 0.5, "point": (8, 16, 16)}
+    assert np.array_equal(postprocess_probability(probability, None, **options) >= 0.5, nodule)
 
 
 def test_holes_are_filled_and_bays_are_not():

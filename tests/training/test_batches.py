@@ -2,7 +2,9 @@
 
 import math
 from dataclasses import astuple, replace
+from types import SimpleNamespace
 
+import numpy as np
 import pytest
 import torch
 from hypothesis import given
@@ -97,6 +99,26 @@ def test_favoured_ground_glass_is_in_every_batch_each_in_turn(store):
     ratings[[1, 2], RATINGS.index("texture")] = 1
     store = replace(store, columns=store.columns | {"ratings": ratings})
     task = tiny_task(task={"favours_ground_glass": True})
+    draws = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
+    assert [draw.sample[0] for draw in draws] == [1, 2] * 3
+
+
+def test_nodules_at_the_wall_or_with_a_cavity_are_in_every_batch_each_in_turn(store):
+    mask = np.zeros((1, 16, 16, 16), np.uint8)
+    mask[:, 5:11, 5:11, 5:11] = 1
+    free = np.where(mask, 0, -900)
+    at_wall = free.copy()
+    at_wall[..., 10:] = 0
+    hollow = free.copy()
+    hollow[:, 7:9, 7:9, 7:9] = -900
+    samples = SimpleNamespace(
+        sample_id=store.sample_id,
+        num_readers=[1, 1, 1],
+        array=lambda name, index: [free, at_wall, hollow][index],
+        readers=lambda index: mask,
+    )
+    task = tiny_task(task={"favours_hard_shapes": True})
+    task.select(samples, [0, 1, 2], "training")
     draws = [task.sample_batch(store, BatchKey(seed=0, number=number)) for number in range(6)]
     assert [draw.sample[0] for draw in draws] == [1, 2] * 3
 

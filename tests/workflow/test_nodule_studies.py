@@ -89,6 +89,13 @@ def shorten_experiment(path: Path) -> None:
     path.write_text(yaml.safe_dump(content))
 
 
+def patients_with_cubes(folder: Path) -> list[str]:
+    """Return the patients of whom a folder has NODE21's cubes, sorted."""
+    series_uids = {series_of(path.name) for path in folder.glob("*.mha")}
+    scans = pylidc_database.read_scans()
+    return sorted(set(scans.loc[scans["series_uid"].isin(series_uids), "patient_id"]))
+
+
 def short_study(name: str, real_data: RealData) -> Block:
     """Return a study's settings for a short run on the shared cohort."""
     source = {
@@ -162,21 +169,20 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
 
 
 @pytest.fixture(scope="module")
-def pasting_project(shared_project, real_data) -> Path:
-    """The shared project with data/pasting: real cut-outs, and two simulated chests.
+def pasting_project(shared_project, real_data, real_cubes) -> Path:
+    """The shared project with data/pasting: two simulated chests.
 
     The studies that read them, and those that these need, are made short in their own files.
     """
     root = shared_project / "data/pasting"
     (root / "series").mkdir(parents=True)
-    (root / "lidc-vois").symlink_to(real_data / "lidc-vois")
     listed = read_series_list(ROOT / "config/datasets.yaml", "pretrained_series")
     for series_uid in listed.loc[listed["patient_id"].isin(LUNG_PATIENTS), "series_uid"]:
         write_chest(root / "series" / f"{series_uid}.nii.gz")
 
     known = {patient: [[*NODULE_LPS_MM, 18]] for patient in LUNG_PATIENTS}
     one_copy = {"copies": 1, "num_nodules": 4}
-    cut_outs = {"kind": "local", "root": "data/pasting", "volumes": "lidc-vois/volumes.csv"}
+    cubes = {"root": str(real_cubes)}
     made_by_synthetic_nodules = {
         "cut_outs": f"{RESULTS}/cut_out_nodules/volumes",
         "generated": f"{RESULTS}/generate_nodules/synthetic_few/fold0_seed0",
@@ -187,14 +193,11 @@ def pasting_project(shared_project, real_data) -> Path:
             "run_folds": [0],
         },
         "pretrained": {
-            "source": cut_outs,
-            "select_nodules": {"num_patients": 20},
-            "run_folds": [0],
-            "seeds": [0],
+            "source": cubes,
+            "select_nodules": {"patients": patients_with_cubes(real_cubes)[:20]},
         },
         "from_pretrained": {
-            "source": cut_outs,
-            "needs": {"local": "config/studies/pretrained.yaml"},
+            "source": cubes,
             "run_folds": [0],
         },
         "few_nodules": {"source": one_copy | made_by_synthetic_nodules},
@@ -266,9 +269,7 @@ def test_few_nodules_gets_its_own_scans_and_nodules_and_runs_to_its_report(
 
 def test_the_study_nodules_downloads_its_cubes_and_runs_to_its_report(shared_project, real_cubes):
     """On two patients of each part of the benchmark's split."""
-    series_uids = {series_of(path.name) for path in real_cubes.glob("*.mha")}
-    scans = pylidc_database.read_scans()
-    available = scans.loc[scans["series_uid"].isin(series_uids), "patient_id"]
+    available = patients_with_cubes(real_cubes)
     frozen = Benchmark.read(LIDC_BENCHMARK).nodules.drop_duplicates("patient_id")
     chosen = frozen[frozen["patient_id"].isin(available)].groupby("part").tail(2)
     with serve_folder(real_cubes) as endpoint:

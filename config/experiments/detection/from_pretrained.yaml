@@ -4,8 +4,10 @@ start_from: {weights: pretrained}
 crop_vox: [40, 48, 48]
 hu_window: [-1000.0, 400.0]
 flip_axes: [z, y, x]
+target: majority
 batch_size: 4
 has_validation_fold: false
-optimizer: {name: muon, learning_rate: 0.003}
+# Smaller steps and less decay than the network's recipe, which would erase what it starts from.
+optimizer: {name: muon, learning_rate: 0.003, weight_decay: 0.01}
 # Batch normalisation tracks the current weights, not their average.
 ema_decay: 0.0

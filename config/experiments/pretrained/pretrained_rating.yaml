@@ -6,7 +6,6 @@ training_crop_vox: null
 hu_window: [-1000.0, 800.0]
 flip_axes: []
 max_shift_vox: [1, 1, 1]
-max_hidden_end_slices: 0
 intensity: {max_shift_hu: 20.0, max_scale: 0.02, noise_hu: 0.0}
 batch_size: 24
 max_steps: 600

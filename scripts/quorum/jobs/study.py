@@ -306,9 +306,12 @@ def _load_needed_study(config: StudyConfig, depth: int) -> Study | None:
     ours = config.source
     theirs = _read_other_study(path)["source"]
     # Other data sets expect other files in their root, or other collections.
-    downloads_nodules = theirs["kind"] == "idc" and not theirs.get("root")
-    shares_copy = downloads_nodules and ours.series_rule == "find_images"
-    copy: Block = {"root": ours.root, "volumes": ours.volumes} if shares_copy else {}
+    their_download = None if theirs.get("root") else theirs["kind"]
+    copy: Block = {}
+    if their_download == "idc" and ours.series_rule == "find_images":
+        copy = {"root": ours.root, "volumes": ours.volumes}
+    elif their_download == ours.kind == "node21":
+        copy = {"root": ours.root}
     return _load_other_study(path, copy, config, depth)
 
 
@@ -343,6 +346,8 @@ def _read_other_study(path: str) -> Block:
 
 def _shared_mirror(ours: SourceConfig, theirs: SourceConfig) -> Block:
     """Return our settings for downloads, as far as they are set, if they serve another source."""
+    if ours.endpoint and ours.download_url and ours.kind == theirs.kind:
+        return {"endpoint": ours.endpoint}
     # Their `endpoint` is another kind of server than a bucket of the Imaging Data Commons.
     if any(source.kind == "tcia" or source.download_url for source in (ours, theirs)):
         return {}

@@ -109,7 +109,7 @@ class NoduleSegmenter:
             return None
         masks = []
         for member, probability in zip(self._members, probabilities, strict=True):
-            mask = threshold_mask(probability, member.operating_point.threshold)
+            mask = threshold_mask(probability, member.operating_point.threshold, point)
             masks.append(postprocess_mask(mask, member.operating_point.postprocess, point))
         return dice_between_runs(masks)
 

@@ -1,8 +1,11 @@
 """The step of the rule export_pretrained."""
 
+import functools
 import shutil
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pandas as pd
 
@@ -13,15 +16,17 @@ from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.datasets.cubes_and_lungs import LUNA16_FILES
 from quorum.datasets.luna16.tables import read_reference
+from quorum.evaluation.clicked_nodules import mask_figures, rating_figures, score_clicks
 from quorum.evaluation.real_nodules import compare_on_cubes
 from quorum.export.screening_models import export_screening_model
-from quorum.pages.formatting import python_rows
 from quorum.papers.paper import find_paper
 from quorum.papers.protocols.luna16_submission import Luna16Submission
 from quorum.papers.protocols.luna16_submission.scoring import read_submission
 from quorum.report.pretrained_card import update_card
 from quorum.samples.shards import open_shards
+from quorum.screening.models.loading import load_models
 from quorum.splits.seen_patients import patient_digest
+from quorum.splits.split import fold_name
 from quorum.tasks.detection.calibration import fit_calibration
 from quorum.tasks.detection.froc import Luna16Tables, match_candidates
 from quorum.tasks.detection.measures import as_luna16, of_first_run
@@ -34,7 +39,8 @@ def export_pretrained(*, models: list[Path], out_pretrained: Path) -> None:
     """Write the pretrained models and their card, with final models in place of the shipped ones.
 
     Final models saw all patients, so their figures on the card are from the cross-validation. Its
-    runs also calibrate the detector, and fix its threshold.
+    runs also calibrate the detector, and fix its threshold. Masks and ratings are scored as
+    `quorum read` makes them, from the ONNX files of each fold's runs.
 
     Source: Mitchell 2019, Model cards (doi 10.1145/3287560.3287596).
 
@@ -45,15 +51,19 @@ def export_pretrained(*, models: list[Path], out_pretrained: Path) -> None:
             `<task>.pt` for fine-tuning, the table `pretrained_patients`, and card.md.
 
     Raises:
-        InputError: If the detector wasn't scored on cubes in at least two folds.
+        InputError: If the detector wasn't scored on cubes in at least two folds, or a fold lacks
+            its runs for masks and ratings.
     """
     patients = read_table(PRETRAINED / "patients.csv", "pretrained_patients")
+    # Masks and ratings are scored together, once.
+    clicks = functools.cache(functools.partial(_score_held_out_clicks, models=models))
     with atomic_folder(out_pretrained) as folder:
         for pattern in ("*.pt", "*.onnx", "card.md"):
             for path in PRETRAINED.glob(pattern):
                 shutil.copyfile(path, folder / path.name)
         for path in models:
-            new_patients = _export(_Results(path), folder)
+            results = _Results(path)
+            new_patients = _export(results, _figures(results, clicks), folder)
             kept_patients = patients[~patients["part"].isin(new_patients["part"])]
             patients = pd.concat([kept_patients, new_patients])
         patients = patients.sort_values(["part", "patient_id"])
@@ -69,12 +79,10 @@ class _Results:
         self.model: TrainedModel = load_model(model_path)
         self.task = self.model.settings.task.name
 
-    def table(self, name: str, rule: str | None = None) -> pd.DataFrame:
-        """Return the experiment's rows of a rule's table; by default, one of score_experiment."""
+    def table(self, name: str) -> pd.DataFrame:
+        """Return one of the experiment's tables from score_experiment."""
         experiment = self.model.run.experiment.name
-        rule = rule or f"score_experiment/{experiment}"
-        rows = read_table(self.folder / rule / f"{name}.csv", name)
-        return rows[rows["experiment"] == experiment]
+        return read_table(self.folder / "score_experiment" / experiment / f"{name}.csv", name)
 
     def patients(self) -> pd.DataFrame:
         """Return the model's rows of the table `pretrained_patients`."""
@@ -88,9 +96,8 @@ class _Results:
         return counts.reset_index(name="num_samples").assign(part=self.task)
 
 
-def _export(results: _Results, folder: Path) -> pd.DataFrame:
+def _export(results: _Results, figures: dict[str, object], folder: Path) -> pd.DataFrame:
     """Write a model's two files and its part of the card; return its patients."""
-    figures = _figures(results)
     patients = results.patients()
     model = replace(results.model, patients=tuple(map(patient_digest, patients["patient_id"])))
     if results.task == "detection":
@@ -104,7 +111,7 @@ def _export(results: _Results, folder: Path) -> pd.DataFrame:
     return patients
 
 
-def _figures(results: _Results) -> dict[str, object]:
+def _figures(results: _Results, clicks: Callable[[Path], pd.DataFrame]) -> dict[str, object]:
     """Return the held-out results that the card shows of a model."""
     match results.task:
         case "detection":
@@ -120,16 +127,34 @@ def _figures(results: _Results) -> dict[str, object]:
         case "masses":
             return {"false_per_scan": results.table("masses_scores")["num_false_masses"].mean()}
         case "rating":
-            rows = results.table("rating_summary").query("rating == 'malignancy'")
-            rows = rows.query("mask_source == 'model' and measure == 'auroc'")
-            return {"aurocs": {row["subject"]: row for row in python_rows(rows)}}
+            return {"figures": rating_figures(clicks(results.folder))}
         case _:
-            overall = results.table("fifth_reader", "compare_with_readers")
-            overall = overall.query("part == 'cross_validation' and endpoint == 'others'")
-            groups = results.table("by_group", "compare_with_readers")
-            groups = groups.query("part == 'cross_validation' and group == 'texture'")
-            groups = groups.sort_values("level_order")
-            return {"overall": python_rows(overall), "groups": python_rows(groups)}
+            return {"groups": mask_figures(clicks(results.folder))}
+
+
+def _score_held_out_clicks(results: Path, models: list[Path]) -> pd.DataFrame:
+    """Return `score_clicks` of all folds of a study, each by the runs that held it out.
+
+    `models` are final models; the runs are those of their experiments, with their seeds.
+    """
+    finals = {path: load_model(path).run for path in models if path.parents[3] == results}
+    if not any(run.settings.task.name == "segmentation" for run in finals.values()):
+        raise InputError(
+            "ratings are scored on masks, but no segmentation model of their study was given",
+            "both final models of a study like pretrained",
+            "add it to final_models, or use quorum export onnx",
+        )
+    (num_folds,) = {run.num_folds for run in finals.values()}
+    scores = []
+    for fold in map(fold_name, range(num_folds)):
+        paths = [
+            path.parents[1] / f"{fold}_seed{run.seed}" / path.name for path, run in finals.items()
+        ]
+        with TemporaryDirectory() as folder:
+            for path in paths:
+                export_screening_model(load_model(path), Path(folder))
+            scores.append(score_clicks(load_models(folder, threads=1), results, fold))
+    return pd.concat(scores, ignore_index=True)
 
 
 def _read_deeplung(folder: Path) -> Luna16Tables:

@@ -41,7 +41,20 @@ Weights: TypeAlias = dict[str, Tensor]
 BaselineNumbers: TypeAlias = dict[str, float | list[float] | list[list[float]]]
 """The parameters of a baseline, by name."""
 
-# The settings that say how a model is applied.
+# What says how a model is applied, and to whom: fields of its run, and settings of its experiment.
+_PREDICTION_FIELDS = (
+    "fold",
+    "num_folds",
+    "seed",
+    "data_kind",
+    "spacing_zyx_mm",
+    "image_unit",
+    "num_channels",
+    "structures",
+    "classes",
+    "clinical",
+    "encoder",
+)
 _PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "hu_window")
 _MAX_MESSAGE_LENGTH = 300
 
@@ -251,9 +264,7 @@ class _ModelFile(Settings):
 
     def missing_keys(self) -> list[str]:
         """Return what the file must state but doesn't: defaults would silently be wrong."""
-        # An empty legend says that nothing is known, which is never wrong.
-        stated = {"legend", *self.run.model_fields_set}
-        missing = [name for name in RunSpec.model_fields if name not in stated]
+        missing = [name for name in _PREDICTION_FIELDS if name not in self.run.model_fields_set]
         stated_settings = self.run.settings.model_fields_set
         missing += [name for name in _PREDICTION_SETTINGS if name not in stated_settings]
         if self.run.settings.method == "network":

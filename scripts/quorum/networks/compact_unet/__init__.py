@@ -24,7 +24,7 @@ class CompactUNetConfig(FeatureSourceConfig):
     place. There are no transposed convolutions, which browsers can't run on a GPU.
 
     To segment, its defaults are soft targets, crops of 24 x 40 x 40 voxels, flips along all axes,
-    small shifts, and 600 steps of 6 crops by Muon with a learning rate of 0.01.
+    small shifts, and 500 steps of 4 crops by Muon with a learning rate of 0.01.
     """
 
     title = "compact U-Net"
@@ -38,8 +38,7 @@ class CompactUNetConfig(FeatureSourceConfig):
         "flip_axes": ["z", "y", "x"],
         "max_shift_vox": [2, 3, 3],
         "intensity": {"max_shift_hu": 20.0, "max_scale": 0.03, "noise_hu": 0.0},
-        "batch_size": 6,
-        "max_steps": 600,
+        "max_steps": 500,
         "optimizer": {"name": "muon", "learning_rate": 0.01, "weight_decay": 0.1},
         # Batch normalisation tracks the current weights, not their average.
         "ema_decay": 0.0,

@@ -59,7 +59,8 @@ class CompactUNet(nn.Module):
         for narrow, up, skip, stride in steps:
             factors = [float(factor) for factor in stride]
             features = up(skip + functional.interpolate(narrow(features), scale_factor=factors))
-        features = self.wide(features).add_(self.detail(blocks)).relu_()
+        # Both terms are views. Adding in place would make the backward pass copy them repeatedly.
+        features = (self.wide(features) + self.detail(blocks)).relu_()
         return channels_to_space(self.head(features), block)
 
 

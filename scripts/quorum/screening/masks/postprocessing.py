@@ -8,18 +8,29 @@ from quorum.core.arrays import BoolArray, FloatArray
 
 # ASSUME: below this, there is nothing to segment, although someone clicked there.
 MIN_PEAK_PROBABILITY = 0.2
+# ASSUME: a click is at most this far from its nodule along each axis, as in training.
+CLICK_RADIUS_VOX = 3
 
 
-def threshold_mask(probability: FloatArray, threshold: float) -> BoolArray:
+def threshold_mask(probability: FloatArray, threshold: float, point: ArrayLike) -> BoolArray:
     """Return the mask (z, y, x) of the voxels whose probability reaches the threshold.
 
-    If none does, the threshold is lowered to half of the highest probability, because someone
-    clicked on a nodule. The mask stays empty if that probability is below `MIN_PEAK_PROBABILITY`.
+    Someone clicked on a nodule at the `point` (z, y, x) [voxels]. So the threshold is relative to
+    the highest probability near it: a faint nodule then keeps its size, and doesn't lose to a
+    clearer structure nearby. Below `MIN_PEAK_PROBABILITY`, the threshold stays as it is.
     """
-    peak = probability.max(initial=0)
-    if MIN_PEAK_PROBABILITY <= peak < threshold:
-        threshold = peak / 2
+    peak = float(probability[near_click(point)].max(initial=0))
+    if peak >= MIN_PEAK_PROBABILITY:
+        threshold *= peak
     return probability >= threshold
+
+
+def near_click(point: ArrayLike) -> tuple[slice, ...]:
+    """Return the box within `CLICK_RADIUS_VOX` of a point (z, y, x) [voxels]."""
+    click = np.rint(point).astype(int)
+    start = (click - CLICK_RADIUS_VOX).clip(min=0)
+    stop = (click + CLICK_RADIUS_VOX + 1).clip(min=0)
+    return tuple(map(slice, start, stop))
 
 
 def clean_mask(

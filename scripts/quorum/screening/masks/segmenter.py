@@ -16,6 +16,7 @@ from quorum.screening.masks.postprocessing import (
     clean_mask,
     conform_to_mask,
     fill_holes,
+    near_click,
     nearest_component,
     threshold_mask,
 )
@@ -130,7 +131,7 @@ class RegionSegmenter:
         """
         first_prediction = self.predict(scan, region, lungs)
         first_nodules = first_prediction.nodules()
-        if region.click_lps_mm is None or _is_complete(first_nodules):
+        if region.click_lps_mm is None or _is_complete(first_prediction, first_nodules):
             return first_prediction, first_nodules
 
         prediction = first_prediction
@@ -149,7 +150,7 @@ class RegionSegmenter:
             )
             prediction = self.predict(scan, enlarged, lungs)
             nodules = prediction.nodules()
-            if _is_complete(nodules):
+            if _is_complete(prediction, nodules):
                 return prediction, nodules
         return first_prediction, first_nodules
 
@@ -170,7 +171,7 @@ class RegionSegmenter:
             probability = probability * lungs.reach_on(region.geometry)
         if region.point_zyx_vox is not None:
             cleaned = clean_mask(
-                threshold_mask(probability, threshold),
+                threshold_mask(probability, threshold, region.point_zyx_vox),
                 region.point_zyx_vox,
                 keeps_nearest_component=metadata.keeps_nearest_component,
                 fills_holes=metadata.fills_holes,
@@ -187,15 +188,23 @@ class RegionSegmenter:
         return RegionPrediction(region, image, probability, mask, tight)
 
 
-def _is_complete(nodules: list[NoduleMask]) -> bool:
-    """Return whether there is a nodule, and the first one doesn't touch its region's edge."""
-    return bool(nodules) and not nodules[0].is_truncated
+def _is_complete(prediction: RegionPrediction, nodules: list[NoduleMask]) -> bool:
+    """Return whether there is a nodule that fits into its region, and is no fragment of a mass."""
+    return bool(nodules) and not nodules[0].is_truncated and not _is_deep_in_mass(prediction)
+
+
+def _is_deep_in_mass(prediction: RegionPrediction) -> bool:
+    """Return whether the crop is mostly tissue, and nothing is segmented near its click.
+
+    The network then sees too little of a mass's edge, and segments at most a bump on it.
+    """
+    click = prediction.region.point_zyx_vox
+    assert click is not None
+    return bool(prediction.image.mean() > SOFT_HU) and not prediction.mask[near_click(click)].any()
 
 
 def _next_center(prediction: RegionPrediction, nodules: list[NoduleMask]) -> Point | None:
     """Return where a larger crop should be centred; None if it would show nothing new."""
-    if nodules:
-        return nodules[0].center_lps_mm
-    # Nothing was segmented. That also happens deep in a mass, where the crop shows no edge.
-    is_in_mass = prediction.image.mean() > SOFT_HU
-    return prediction.region.click_lps_mm if is_in_mass else None
+    if _is_deep_in_mass(prediction):
+        return prediction.region.click_lps_mm
+    return nodules[0].center_lps_mm if nodules else None

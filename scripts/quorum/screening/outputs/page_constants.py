@@ -86,6 +86,7 @@ def shared_constants() -> dict[str, object]:
         "CALIPER_EDGE_VOX": calipers.EDGE_VOX,
         "MAX_MULTIPLANAR_SLICES_MM": size.MAX_MULTIPLANAR_SLICES_MM,
         "CROP_ENLARGEMENTS": segmenter.CROP_ENLARGEMENTS,
+        "CLICK_RADIUS_VOX": postprocessing.CLICK_RADIUS_VOX,
         "MIN_PEAK_PROBABILITY": postprocessing.MIN_PEAK_PROBABILITY,
         "TIGHT_MASK_THRESHOLD": segmenter.TIGHT_THRESHOLD,
         # Segmentation of whole images

@@ -280,6 +280,8 @@ export const MAX_MULTIPLANAR_SLICES_MM: number;
 export const CROP_ENLARGEMENTS: number[];
 /** A crop whose highest probability is lower holds nothing, not even a faint nodule. */
 export const MIN_PEAK_PROBABILITY: number;
+/** How far a click may be from its nodule along each axis. */
+export const CLICK_RADIUS_VOX: number;
 export const TIGHT_MASK_THRESHOLD: number;
 
 // Segmentation of whole images

@@ -6,6 +6,7 @@
 /** @import { SegmentationColumns, Size, Volume } from "./types.js" */
 import { AXES, centerVoxel, crop, maskWhere } from "./arrays.js";
 import {
+  CLICK_RADIUS_VOX,
   CROP_ENLARGEMENTS,
   MIN_NODULE_DIAMETER_MM,
   MIN_PEAK_PROBABILITY,
@@ -75,14 +76,11 @@ export class NoduleSegmenter {
     for (const scale of [1, ...CROP_ENLARGEMENTS]) {
       const prediction = await this.#predict(center, scale, this.model);
       const nodule = centralNodule(prediction);
-      if (nodule && !nodule.columns.is_truncated) return nodule;
       if (scale === 1) firstResult = nodule;
-
-      // Deep in a mass, the network sees no edge and segments nothing. A larger crop may show one.
-      const { data } = prediction.image;
-      const isInMass = sum(data) / data.length > SOFT_TISSUE_ABOVE_HU;
-      if (!nodule && !isInMass) break;
-      if (nodule) center = nodule.columns.center_lps_mm;
+      if (isDeepInMass(prediction)) continue;
+      if (!nodule) break;
+      if (!nodule.columns.is_truncated) return nodule;
+      center = nodule.columns.center_lps_mm;
     }
     return firstResult;
   }
@@ -165,11 +163,10 @@ export class NoduleSegmenter {
     const inSearchRegion = interpolate(this.searchRegion, grid);
     const probability = output.map((value, offset) => (inSearchRegion[offset] < 0.5 ? 0 : value));
 
-    // Python compares in float32. A faint nodule is cut at half of its highest probability.
+    // Python compares in float32. The threshold is relative to the peak near the click.
     const threshold = Math.fround(model.threshold);
-    const peak = maximum(probability);
-    const isFaint = peak >= MIN_PEAK_PROBABILITY && peak < threshold;
-    const cutoff = isFaint ? peak / 2 : threshold;
+    const peak = maximum(crop(probability, shape, nearClick(shape)));
+    const cutoff = peak >= MIN_PEAK_PROBABILITY ? Math.fround(model.threshold * peak) : threshold;
     let mask = maskWhere(probability, (value) => value >= cutoff);
     if (model.keepsNearestComponent) mask = nearestComponent(mask, shape, center);
     if (model.fillsHoles) mask = fillHoles(mask, shape);
@@ -226,6 +223,27 @@ export function measureComponent(prediction, tightThreshold) {
     is_truncated: touchesEdge,
   };
   return { columns, mask, tightMask };
+}
+
+/**
+ * Return the box around the click, which is at the centre of a crop.
+ * @param {number[]} shape
+ */
+function nearClick(shape) {
+  return {
+    start: centerVoxel(shape).map((index) => index - CLICK_RADIUS_VOX),
+    shape: shape.map(() => 2 * CLICK_RADIUS_VOX + 1),
+  };
+}
+
+/**
+ * Return whether a crop is mostly tissue, and nothing is segmented near its click. The network
+ * then sees too little of a mass's edge, and segments at most a bump on it.
+ * @param {Prediction} prediction
+ */
+function isDeepInMass({ image: { data, shape }, mask }) {
+  const isTissue = sum(data) / data.length > SOFT_TISSUE_ABOVE_HU;
+  return isTissue && sum(crop(mask, shape, nearClick(shape))) === 0;
 }
 
 /**

@@ -10,9 +10,20 @@ class SegmentationConfig(TaskConfig):
     name: str = "segmentation"
     favours_ground_glass: bool = False
     """Whether one nodule of each batch is ground glass, which is rare in LIDC-IDRI's cubes."""
+    favours_hard_shapes: bool = False
+    """Whether one nodule of each batch is at the chest wall, has a cavity, or is large."""
 
     source = (
         "Milletari 2016, V-Net (arXiv 1606.04797); "
         "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
     )
     predicts_masks = True
+
+    @property
+    def oversampling(self) -> list[str]:
+        """The names of the enabled settings that each choose one nodule of every batch."""
+        is_enabled = {
+            "favours_ground_glass": self.favours_ground_glass,
+            "favours_hard_shapes": self.favours_hard_shapes,
+        }
+        return [name for name in is_enabled if is_enabled[name]]

@@ -63,7 +63,9 @@ class PredictedCrops:
         center = (np.array(probabilities.shape[1:]) - 1) / 2
         pairs = zip(probabilities.numpy(), self.is_covered.numpy(), strict=True)
         masks = [
-            postprocess_mask(threshold_mask(probability, threshold) & is_covered, choice, center)
+            postprocess_mask(
+                threshold_mask(probability, threshold, center) & is_covered, choice, center
+            )
             for probability, is_covered in pairs
         ]
         return self.dice(torch.from_numpy(np.stack(masks)))

@@ -31,8 +31,8 @@ def postprocess_probability(
 ) -> FloatArray:
     """Return a probability that gives the post-processed mask when it is thresholded.
 
-    Voxels that post-processing removes get 0, and those that it adds get the threshold. If no
-    voxel reaches the threshold, `threshold_mask` may lower it; its voxels then count as added.
+    Voxels that post-processing removes get 0, and those that it adds get the threshold. For a
+    faint nodule, `threshold_mask` lowers the threshold; its voxels then count as added.
 
     Args:
         probability: The network's output: (z, y, x).
@@ -43,7 +43,7 @@ def postprocess_probability(
     """
     if "crf" in steps_of(choice):
         probability = crf_probability(probability, image)
-    mask = postprocess_mask(threshold_mask(probability, threshold), choice, point)
+    mask = postprocess_mask(threshold_mask(probability, threshold, point), choice, point)
     return conform_to_mask(probability, mask, threshold)
 
 

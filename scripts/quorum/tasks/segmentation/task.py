@@ -4,11 +4,12 @@ import functools
 from typing import TYPE_CHECKING, NamedTuple
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
 from quorum.core.errors import InputError
 from quorum.networks import HasSegmentationLoss
+from quorum.networks.compact_unet.model import CompactUNet
 from quorum.samples.shards import SampleSet
 from quorum.screening.measurements.rating_scales import RATINGS, TEXTURES
 from quorum.tasks.segmentation import SegmentationConfig, nodules, whole_images
@@ -18,6 +19,7 @@ from quorum.tasks.segmentation.calibration import (
     calibrate_nodules,
     calibrate_whole_images,
 )
+from quorum.tasks.segmentation.hard_shapes import has_hard_shape
 from quorum.tasks.segmentation.loss import supervised_loss
 from quorum.tasks.segmentation.targets import make_targets, num_heads
 from quorum.training.batches import BatchKey, Draw, Stream
@@ -32,6 +34,8 @@ if TYPE_CHECKING:
 
 # A nodule whose mean rating of texture is lower is ground glass.
 _GROUND_GLASS_BELOW = TEXTURES[0][0]
+# A nodule fills about 2 % of its crop. Starting there saves steps (Lin 2017, arXiv 1708.02002).
+_PRIOR_LOGIT = -4.0
 
 
 class SegmentationBatch(NamedTuple):
@@ -119,36 +123,50 @@ class SegmentationTask(Task[SegmentationBatch, CalibrationT]):
 class NoduleTask(SegmentationTask[NoduleCalibration]):
     """Segment the nodule at the centre of a cube."""
 
-    def __init__(self, run: RunSpec, *, favours_ground_glass: bool = False) -> None:
+    def __init__(self, run: RunSpec, config: SegmentationConfig) -> None:
         super().__init__(run)
-        self.favours_ground_glass = favours_ground_glass
+        self.config = config
+        self._hard_sample_ids: set[str] = set()
         if self.needs_staple:
             self.arrays = (*self.arrays, "staple")
-        if favours_ground_glass:
+        if config.favours_ground_glass:
             self.columns = ("ratings",)
-        if favours_ground_glass and self.settings.batch_size < 2:
+        if len(config.oversampling) >= self.settings.batch_size:
             raise InputError(
-                "favours_ground_glass chooses one nodule of each batch",
-                "batches of two or more",
-                "set it to false",
+                f"{' and '.join(config.oversampling)} would choose every nodule of a batch",
+                f"batches of at least {len(config.oversampling) + 1}",
+                "increase batch_size",
             )
 
-    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
-        """Return a random draw.
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the run's network. The compact U-Net starts by predicting background."""
+        network = super().build_network(seed, device)
+        if isinstance(network, CompactUNet) and network.head.bias is not None:
+            nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
+        return network
 
-        With `favours_ground_glass`, its first sample is replaced by a ground-glass nodule. The
-        store's ground-glass nodules take turns from batch to batch.
+    def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
+        """Return the samples that have masks, and note those with a hard shape."""
+        selected = super().select(samples, indices, part_name)
+        if self.config.favours_hard_shapes:
+            self._hard_sample_ids |= {
+                samples.sample_id[index]
+                for index in selected
+                if has_hard_shape(samples.array("image", index)[0], samples.readers(index)[0] > 0)
+            }
+        return selected
+
+    def sample_batch(self, store: Store, key: BatchKey) -> Draw:
+        """Return a random draw, which begins with one nodule of each favoured kind.
+
+        The nodules of a kind take turns from batch to batch.
         """
         draw = super().sample_batch(store, key)
-        if not self.favours_ground_glass:
-            return draw
-        texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
-        ground_glass = (texture < _GROUND_GLASS_BELOW).nonzero()[:, 0].tolist()
-        if ground_glass:
-            sample = ground_glass[key.global_number % len(ground_glass)]
-            draw.sample[0] = sample
+        for position, rows in enumerate(self._favoured_rows(store)):
+            row = rows[key.global_number % len(rows)]
+            draw.sample[position] = row
             # The new sample may lack the reader who was drawn, so take its first reader.
-            draw.reader[0] = reader_indices(store.columns["reader_bits"][sample])[0]
+            draw.reader[position] = reader_indices(store.columns["reader_bits"][row])[0]
         return draw
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
@@ -162,6 +180,15 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
     def calibrate(self, predict: Predict, stores: Stores) -> NoduleCalibration:
         """Choose the temperature, the threshold and the post-processing."""
         return calibrate_nodules(predict, stores.validation, self.run)
+
+    def _favoured_rows(self, store: Store) -> list[list[int]]:
+        """Return the rows of each favoured kind of nodule that the store has."""
+        ground_glass = []
+        if self.config.favours_ground_glass:
+            texture = store.columns["ratings"][:, RATINGS.index("texture")].nanmean(1)
+            ground_glass = (texture < _GROUND_GLASS_BELOW).nonzero()[:, 0].tolist()
+        hard = [row for row, name in enumerate(store.sample_id) if name in self._hard_sample_ids]
+        return [rows for rows in (ground_glass, hard) if rows]
 
 
 class WholeImageTask(SegmentationTask[WholeImageCalibration]):
@@ -198,4 +225,4 @@ def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:
     """Return the task that trains and scores a run's network."""
     if run.structures:
         return WholeImageTask(run)
-    return NoduleTask(run, favours_ground_glass=config.favours_ground_glass)
+    return NoduleTask(run, config)

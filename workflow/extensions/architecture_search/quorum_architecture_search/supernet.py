@@ -13,6 +13,7 @@ from torch.optim import Optimizer
 
 from quorum.config.training import ScheduleConfig
 from quorum.core.logs import progress
+from quorum.tasks.segmentation import SegmentationConfig
 from quorum.tasks.segmentation.nodules import mean_dice
 from quorum.tasks.segmentation.task import NoduleTask, SegmentationBatch
 from quorum.training.loop import Trainer
@@ -53,7 +54,8 @@ class SupernetTask(NoduleTask):
         self.supernet = network.with_all_skips(network.num_iterations)
         constant = ScheduleConfig(name="constant", warmup_steps=0)
         super().__init__(
-            run.with_settings(network=self.supernet, schedule=constant, max_gradient_norm=None)
+            run.with_settings(network=self.supernet, schedule=constant, max_gradient_norm=None),
+            SegmentationConfig(),
         )
         self.preferences = {
             skip: torch.zeros((), requires_grad=True) for skip in self.supernet.skips()

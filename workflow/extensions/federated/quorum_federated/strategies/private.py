@@ -69,9 +69,9 @@ class PrivacyConfig(Strategy):
                 "the task segmentation, with has_validation_fold: true",
                 "change the experiment",
             )
-        if settings.task.favours_ground_glass:
+        if settings.task.oversampling:
             raise InputError(
-                "favours_ground_glass chooses one nodule of each batch",
+                f"{settings.task.oversampling[0]} chooses one nodule of each batch",
                 "batches by chance alone, for differential privacy",
                 "set it to false",
             )
