@@ -13,7 +13,7 @@ import yaml
 from cohort_factory import write_chest_series
 from dicom_factory import write_series
 from guides import DOCS, is_runnable, run_page
-from workflow_copy import FEW_STEPS, ROOT, TINY, change, copy_project
+from workflow_copy import FEW_STEPS, ROOT, TINY, change, copy_project, quorum, reuse_annotations
 
 # These take seconds, and need no results.
 QUICK = ["guides/deidentify.md"]
@@ -21,6 +21,7 @@ QUICK = ["guides/deidentify.md"]
 WITHOUT_RESULTS = [
     "guides/add-a-data-set.md",
     "guides/compare-readers.md",
+    "guides/describe-a-folder.md",
     "guides/own-images.md",
     "guides/public-data.md",
     "guides/read-in-a-browser.md",
@@ -30,6 +31,7 @@ WITHOUT_RESULTS = [
 WITH_OWN_TEST = [
     "guides/classifier.md",
     "guides/extension.md",
+    "guides/manage-runs.md",
     "guides/read-a-cohort.md",
     "guides/read-a-ct.md",
     "reference/api.md",
@@ -75,6 +77,16 @@ def test_a_guide_works_in_a_fresh_clone(page, clone):
 @pytest.mark.parametrize("page", AFTER_A_RUN)
 def test_a_page_works_after_the_first_run(page, finished_clone):
     run_page(DOCS / page, finished_clone)
+
+
+@pytest.mark.slow
+def test_the_guide_to_runs_works(finished_clone):
+    # The tiny run was plain Snakemake's, which records no progress for `quorum status`.
+    shutil.rmtree(finished_clone / "results/write_report")
+    assert quorum(finished_clone, "train").returncode == 0
+    reuse_annotations(finished_clone / "results/one")
+    reuse_annotations(finished_clone.parent / "quorum-results")
+    run_page(DOCS / "guides/manage-runs.md", finished_clone)
 
 
 @pytest.mark.slow
