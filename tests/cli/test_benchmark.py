@@ -9,7 +9,7 @@ import SimpleITK as sitk
 import yaml
 from benchmark_readers import readers_table
 from shard_factory import make_shard
-from workflow_copy import failed_logs, snakemake
+from workflow_copy import failed_logs, reuse_annotations, snakemake
 
 from quorum.baselines.nnunet_data import DATASET_NAME
 from quorum.cli.export_benchmark import export_benchmark
@@ -265,6 +265,7 @@ def test_the_guide_quotes_the_readers_table():
 @pytest.mark.slow
 def test_the_study_lidc_has_the_frozen_split_and_the_readers_scores(project):
     results = project / "results/studies/lidc"
+    reuse_annotations(results)
     target = "results/studies/lidc/split_patients/splits.csv"
     result = snakemake(project, "--cores", "2", target, "--configfile", "config/studies/lidc.yaml")
     assert result.returncode == 0, result.stdout + failed_logs(project)

@@ -132,7 +132,7 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
             for k in range(3)
         ],
         "masses_scores": [{**shared, **people[0], "sample_id": "eye0", "synthetic_dice": 0.7654}],
-        "runs": [{**shared, "method": "network", "network": "strided_unet", "diff": "{}"}],
+        "runs": [{**shared, "method": "network", "network": "compact_unet", "diff": "{}"}],
         "grid": [{"property": "spacing_mm", "values": [1.0, 1.0, 1.0]}],
         **{name: [shared | {"measure": "hd95_mm"}] for name in ("pairs", "ranks", "spread")},
     }
@@ -156,7 +156,7 @@ def assert_distances_are_in_pixels(pages):
 
 def assert_models_page_gives_the_dice(page):
     text = without_tags(page)
-    assert "The 2D U-Net reaches a Dice of 0.81. 3 images of 3 patients" in text
+    assert "The 2D compact U-Net reaches a Dice of 0.81. Scored on 3 images of 3 patients" in text
     assert "0.765" in text, "from the table `masses_scores`, which has no section of its own"
 
 
@@ -165,7 +165,7 @@ def assert_front_page_describes_the_study(page):
     text = without_tags(page)
     assert "How well does a model segment vessels?" in text
     assert "Data set your own images" in text
-    assert "Network 2D U-Net (experiment vessels)" in text
+    assert "Network 2D compact U-Net (experiment vessels)" in text
     assert page.count('<path class="consensus') == 3, "images with their masks"
 
 

@@ -240,3 +240,8 @@ def test_chase_db1_has_two_observers_and_two_eyes_per_child(real_data):
     description = describe(real_data / "chase-db1")
     assert description.readers == ("1stHO", "2ndHO")
     assert (len(description.cases), len({case.patient for case in description.cases})) == (20, 10)
+
+
+def test_a_missing_folder_is_called_missing(tmp_path):
+    with pytest.raises(InputError, match="there is no folder"):
+        describe(tmp_path / "misspelled")

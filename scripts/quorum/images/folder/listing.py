@@ -19,21 +19,23 @@ def find_layout(query: FolderQuery) -> Layout:
     """Return the layout of a folder.
 
     Raises:
-        InputError: If it has none of the known ones.
+        InputError: If it is missing, or has none of the known ones.
     """
     layouts = [one for one in LAYOUTS if not (one is masks_only and query.needs_images)]
-    first_names = []
-    if query.root.is_dir():
-        for layout in layouts:
-            if layout.recognises(query.root):
-                return layout
-        if others := image_files(query.root, UNSUPPORTED_SUFFIXES):
-            raise InputError(
-                f"the folder {query.root} has {others[0].suffix} files, which Quorum doesn't read",
-                "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
-                "convert them, with their spacing and orientation",
-            )
-        first_names = sorted(path.name for path in query.root.iterdir())[:_MAX_NAMED_FILES]
+    if not query.root.is_dir():
+        raise InputError(
+            f"there is no folder {query.root}", "a folder of images", "correct the path"
+        )
+    for layout in layouts:
+        if layout.recognises(query.root):
+            return layout
+    if others := image_files(query.root, UNSUPPORTED_SUFFIXES):
+        raise InputError(
+            f"the folder {query.root} has {others[0].suffix} files, which Quorum doesn't read",
+            "NIfTI, NRRD, MetaImage, DICOM, or pictures such as PNG",
+            "convert them, with their spacing and orientation",
+        )
+    first_names = sorted(path.name for path in query.root.iterdir())[:_MAX_NAMED_FILES]
     raise InputError(
         f"the folder {query.root} has no known layout ({', '.join(first_names)})",
         "; or ".join(layout.DESCRIPTION for layout in layouts),
