@@ -2,7 +2,7 @@
 
 from typing import Self
 
-from pydantic import NonNegativeInt, model_validator
+from pydantic import Field, NonNegativeInt, model_validator
 
 from quorum.config.task import TASKS, TaskConfig
 
@@ -14,6 +14,13 @@ class DetectionConfig(TaskConfig):
     name: str = "detection"
     varies_crops: bool = False
     """Whether crops are rotated and stretched, and vary in density, sharpness and noise."""
+    varied_share: float = Field(default=1.0, gt=0, le=1)
+    """The share of the crops that `varies_crops` applies to. A short training needs less."""
+    hard_negatives: NonNegativeInt = 0
+    """Number of further crops per batch around earlier false positives in whole training scans.
+
+    Source: bootstrapping, Sung and Poggio 1998, doi 10.1109/34.655648.
+    """
     screened_crops: NonNegativeInt = 0
     """Number of further crops of the lungs in which each step looks for false positives."""
     mined_crops: NonNegativeInt = 0

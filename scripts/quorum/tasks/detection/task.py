@@ -5,7 +5,7 @@ a scan's lungs in one pass. The baseline is a blob detector, which learns nothin
 """
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,11 +17,11 @@ from torch.nn.functional import avg_pool3d, binary_cross_entropy_with_logits
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
-from quorum.datasets import IS_CUBE, MIN_READERS
+from quorum.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.images.geometry import Geometry, tight_box
 from quorum.networks import HasDetectionLoss
 from quorum.samples.shards import SampleSet
-from quorum.screening.candidates.peaks import find_peaks
+from quorum.screening.candidates.peaks import Candidates, find_peaks
 from quorum.screening.lungs.segmentation import MARGIN_MM
 from quorum.screening.measurements.rating_scales import TEXTURES
 from quorum.tasks.detection import DetectionConfig, measures
@@ -29,7 +29,12 @@ from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibra
 from quorum.tasks.detection.candidates import blob_map, heat_map
 from quorum.tasks.detection.froc import froc, match_candidates
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
-from quorum.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
+from quorum.tasks.detection.variations import (
+    LabelledCrop,
+    transpose_at_random,
+    vary_acquisition,
+    vary_density,
+)
 from quorum.training.augmentation import denormalize, normalize
 from quorum.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.training.crops import Crops, crop_batch, read_crops
@@ -54,7 +59,7 @@ _MAX_CROP_OFFSET = 0.4
 _SUBSOLID_WEIGHT = 3
 # ASSUME: large nodules are rare and matter most, so within this range, a cube is chosen in
 # proportion to its nodule's diameter (chosen after LIDC-IDRI-0002's ground glass was missed).
-_WEIGHTED_DIAMETERS_MM = (8, 24)
+_WEIGHTED_DIAMETERS_MM = (8, 16)
 # A nodule whose mean rating of texture is lower isn't solid.
 _SUBSOLID_BELOW = TEXTURES[-2][0]
 # ASSUME: this many scans are enough to choose between weights.
@@ -63,6 +68,10 @@ _NUM_VALIDATION_SCANS = 12
 _MIN_HIT_HEAT = math.exp(-2)
 # ASSUME: a nodule weighs as much as 50 voxels, whatever its size (choice).
 _NODULE_WEIGHT = 50
+# ASSUME: one scan is searched for hard negatives every so many steps, in a tenth of their time.
+_STEPS_PER_SEARCH = 100
+# How far a crop's centre may be from a hard negative, as a share of the crop's size.
+_MAX_HARD_OFFSET = 0.25
 # Decompressing a crop takes as long as learning from it. This holds 20 lungs at 1 mm.
 _CACHE_BYTES = 2_000_000_000
 
@@ -115,7 +124,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             if samples.columns[IS_CUBE.name][indices].all():
                 expected = "lungs to count false positives in"
                 raise InputError(f"{part_name} has no whole scan", expected, "use fewer folds")
-            self.columns = (*DETECTION_COLUMNS, IS_CUBE.name)
+            self.columns = (*DETECTION_COLUMNS, IS_CUBE.name, ONLY_TRAINED.name)
             samples.cache_bytes = _CACHE_BYTES
         return indices
 
@@ -153,12 +162,36 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             return self._vary(crops, boxes, np.random.default_rng(draw.noise_seed))
         return DetectionBatch(crops.inputs, crops.is_valid[:, None], boxes)
 
+    def training_step(self, trainer: "Trainer", batches: Iterable[DetectionBatch]) -> Metrics:
+        """Update the weights once, after looking for new hard negatives if that is due."""
+        num_searches, steps_since = divmod(trainer.state.step, _STEPS_PER_SEARCH)
+        if self.config.hard_negatives and steps_since == 0:
+            store = trainer.stores.train
+            scans = _completely_marked_scans(store)
+            row = int(scans[num_searches % len(scans)])
+            with _evaluation_mode(trainer.network):
+                predict = trainer.speed.predictor(trainer.network)
+                places = self.find_false_positives(predict, store.part(row, row + 1))
+            trainer.state.hard_negatives[row] = trainer.group.broadcast(places)
+        return super().training_step(trainer, batches)
+
+    def find_false_positives(self, predict: Predict, scan: Store) -> Tensor:
+        """Return the voxels (n, 3) of the peaks on no mark in a store's only scan."""
+        peaks = self._peaks(predict, scan, with_baseline=False)["network"]
+        centers = torch.from_numpy(peaks.centers_vox)
+        low, high = scan.columns["nodules"][0].chunk(2, dim=-1)
+        is_in_box = ((centers[:, None] >= low) & (centers[:, None] < high)).all(dim=-1)
+        return centers[~is_in_box.any(dim=1)]
+
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
         """Return the focal loss, or the network's own."""
         if self.config.screened_crops:
             # Screened crops have few nodules, and mustn't enter the statistics of batch norm.
             with _evaluation_mode(trainer.network):
                 batch = self.keep_hardest(trainer.speed.predictor(trainer.network), batch)
+        if any(len(places) for places in trainer.state.hard_negatives.values()):
+            negatives = self._hard_negative_batch(trainer)
+            batch = DetectionBatch(*map(torch.cat, zip(batch, negatives, strict=True)))
         if isinstance(trainer.network, HasDetectionLoss):
             with trainer.speed.autocast():
                 inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
@@ -233,7 +266,9 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         for index in range(len(store)):
             scan = store.part(index, index + 1)
             tables.append(self._nodule_rows(scan))
-            tables += self._candidate_rows(predict, scan, with_baseline)
+            for subject, peaks in self._peaks(predict, scan, with_baseline).items():
+                rows = self._rows_at(scan, peaks.centers_vox, subject)
+                tables.append(rows.assign(probability=peaks.probabilities))
         return pd.concat(tables, ignore_index=True)
 
     def _choose_samples(self, store: Store, key: BatchKey) -> IntArray:
@@ -243,7 +278,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         if not is_cube.any():
             return self.sampler(store, num_crops, key)
         rng = key.rng(Stream.PLACES)
-        num_cubes = math.ceil(_CUBE_CROP_SHARE * self.settings.batch_size)
+        num_learned = self.settings.batch_size + self.config.hard_negatives
+        num_cubes = min(math.ceil(_CUBE_CROP_SHARE * num_learned), self.settings.batch_size)
         boxes = store.columns["nodules"][:, 0].nan_to_num().numpy()
         diameters_mm = (boxes[:, 3] - boxes[:, 0]) * self.run.spacing_zyx_mm[0]
         size_weights = diameters_mm.clip(*_WEIGHTED_DIAMETERS_MM)
@@ -252,14 +288,34 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         scans = rng.choice(np.flatnonzero(~is_cube), num_crops - num_cubes)
         return np.concatenate([cubes, scans])
 
+    def _hard_negative_batch(self, trainer: "Trainer") -> DetectionBatch:
+        """Return crops around some of the false positives that the run has found."""
+        store = trainer.stores.train
+        found = trainer.state.hard_negatives
+        rows = np.repeat(list(found), [len(places) for places in found.values()])
+        centers = torch.cat(list(found.values())).numpy()
+
+        key = BatchKey(trainer.seed, trainer.state.step, trainer.group.rank)
+        rng = key.rng(Stream.HARD_NEGATIVES)
+        chosen = rng.choice(len(rows), self.config.hard_negatives)
+        crop = np.array(self.settings.train_crop_vox)
+        offsets = rng.uniform(-_MAX_HARD_OFFSET, _MAX_HARD_OFFSET, (len(chosen), 3)) * crop
+        starts = np.rint(centers[chosen] + offsets - crop / 2).astype(int)
+        draw = random_draw(store, rows[chosen], self.settings, key)
+        draw.start = torch.from_numpy(starts.clip(0, store.shape_vox - crop))
+        return self.make_batch(*self.read_batch(store, draw))
+
     def _vary(self, crops: Crops, boxes: Tensor, rng: np.random.Generator) -> DetectionBatch:
         """Return the crops as if they were of other patients and scanners."""
         window = self.settings.hu_window
         images_hu = denormalize(crops.inputs[:, 0], window).cpu().numpy()
         varied = []
         for row, is_valid in enumerate(crops.is_valid.cpu().numpy()):
-            crop = LabelledCrop(vary_density(images_hu[row], rng), is_valid, boxes[row].numpy())
-            varied.append(vary_acquisition(crop, rng))
+            crop = LabelledCrop(images_hu[row], is_valid, boxes[row].numpy())
+            if rng.random() < self.config.varied_share:
+                crop = crop._replace(image_hu=vary_density(crop.image_hu, rng))
+                crop = vary_acquisition(crop, rng)
+            varied.append(transpose_at_random(crop, rng))
         hu, are_valid, boxes = (
             torch.from_numpy(np.stack(field)) for field in zip(*varied, strict=True)
         )
@@ -280,10 +336,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             texture=scan.columns["texture"][0].numpy()[is_nodule],
         )
 
-    def _candidate_rows(
-        self, predict: Predict, scan: Store, with_baseline: bool
-    ) -> list[pd.DataFrame]:
-        """Return each detector's table of candidates in the lungs of a store's only sample."""
+    def _peaks(self, predict: Predict, scan: Store, with_baseline: bool) -> dict[str, Candidates]:
+        """Return each detector's peaks in the lungs of a store's only sample, in its voxels."""
         low, high = scan.columns["coverage_box"][0].numpy().reshape(2, 3)
         size_vox = (high - low).tolist()
         loaded, draw = read_crops(scan, plain_draw([0], low), size_vox)
@@ -301,12 +355,12 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             maps["blobs"] = blob_map(coarse_hu, [stride * mm for mm in self.run.spacing_zyx_mm])
 
         map_origin_vox = low + np.array([z.start, y.start, x.start]) + (stride - 1) / 2
-        tables = []
+        by_subject = {}
         for subject, heat in maps.items():
             peaks = find_peaks(heat, lungs[z, y, x][::stride, ::stride, ::stride])
-            rows = self._rows_at(scan, map_origin_vox + stride * peaks.centers_vox, subject)
-            tables.append(rows.assign(probability=peaks.probabilities))
-        return tables
+            centers_vox = map_origin_vox + stride * peaks.centers_vox
+            by_subject[subject] = Candidates(centers_vox, peaks.probabilities)
+        return by_subject
 
     def _rows_at(self, scan: Store, centers_vox: FloatArray, subject: str) -> pd.DataFrame:
         """Return one row for each point (n, 3) of a scan, with its position in the patient."""
@@ -361,6 +415,19 @@ def _texture_weights(textures: Tensor) -> IntArray:
 
 def _is_cube(store: Store) -> BoolArray:
     return store.columns.get(IS_CUBE.name, torch.zeros(len(store))).numpy() > 0
+
+
+def _completely_marked_scans(store: Store) -> IntArray:
+    """Return the rows of the scans in which a peak on no mark is known to be false."""
+    is_incomplete = store.columns.get(ONLY_TRAINED.name, torch.zeros(len(store))).numpy() > 0
+    rows = np.flatnonzero(~_is_cube(store) & ~is_incomplete)
+    if not len(rows):
+        raise InputError(
+            "no training scan has complete marks",
+            "one to find hard negatives in",
+            "set task.hard_negatives to 0",
+        )
+    return rows
 
 
 @contextmanager
