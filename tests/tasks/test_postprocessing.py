@@ -44,13 +44,13 @@ def test_other_components_are_erased_and_probabilities_below_the_threshold_stay(
 
 
 def test_a_clicked_nodule_is_segmented_even_if_it_is_faint():
-    """Nothing reaches the threshold of 0.7. The nodule peaks at 0.5, and is kept down to 0.35."""
+    """Nothing reaches the threshold of 0.7. The nodule peaks at 0.5, and is kept down to 0.3."""
     faint = np.zeros((5, 9, 9), np.float32)
-    faint[2, 3:6, 3:6] = 0.4
+    faint[2, 3:6, 3:6] = 0.3
     faint[2, 4, 4] = 0.5
     faint[2, 2, 4] = 0.2
     options = {"choice": "component", "threshold": 0.7, "point": (2, 4, 4)}
-    assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.35)
+    assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.3)
     # A peak of 0.1 is too faint to be raised.
     too_faint = np.where(faint > 0, np.float32(0.1), 0)
     assert not (postprocess_probability(too_faint, None, **options) >= 0.7).any()

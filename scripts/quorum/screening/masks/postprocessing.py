@@ -20,9 +20,12 @@ def threshold_mask(probability: FloatArray, threshold: float, point: ArrayLike) 
     clearer structure nearby. Below `MIN_PEAK_PROBABILITY`, the threshold stays as it is.
     """
     peak = float(probability[near_click(point)].max(initial=0))
-    if peak >= MIN_PEAK_PROBABILITY:
-        threshold *= peak
-    return probability >= threshold
+    if peak < MIN_PEAK_PROBABILITY:
+        return probability >= threshold
+    if peak < threshold:
+        # A faint nodule is cut at half of its peak, or lower.
+        threshold = min(threshold, 0.5)
+    return probability >= threshold * peak
 
 
 def near_click(point: ArrayLike) -> tuple[slice, ...]:

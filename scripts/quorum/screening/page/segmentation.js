@@ -166,7 +166,8 @@ export class NoduleSegmenter {
     // Python compares in float32. The threshold is relative to the peak near the click.
     const threshold = Math.fround(model.threshold);
     const peak = maximum(crop(probability, shape, nearClick(shape)));
-    const cutoff = peak >= MIN_PEAK_PROBABILITY ? Math.fround(model.threshold * peak) : threshold;
+    const share = peak < threshold ? Math.min(model.threshold, 0.5) : model.threshold;
+    const cutoff = peak >= MIN_PEAK_PROBABILITY ? Math.fround(share * peak) : threshold;
     let mask = maskWhere(probability, (value) => value >= cutoff);
     if (model.keepsNearestComponent) mask = nearestComponent(mask, shape, center);
     if (model.fillsHoles) mask = fillHoles(mask, shape);

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 _GROUND_GLASS_BELOW = TEXTURES[0][0]
 # A nodule fills about 2 % of its crop. Starting there saves steps (Lin 2017, arXiv 1708.02002).
 _PRIOR_LOGIT = -4.0
+# A shorter trial might never leave that start, and would end without any mask to show.
+_MIN_STEPS_FOR_PRIOR = 200
 
 
 class SegmentationBatch(NamedTuple):
@@ -141,7 +143,8 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
     def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
         """Return the run's network. The compact U-Net starts by predicting background."""
         network = super().build_network(seed, device)
-        if isinstance(network, CompactUNet) and network.head.bias is not None:
+        is_trial = self.settings.max_steps < _MIN_STEPS_FOR_PRIOR
+        if not is_trial and isinstance(network, CompactUNet) and network.head.bias is not None:
             nn.init.constant_(network.head.bias, _PRIOR_LOGIT)
         return network
 
