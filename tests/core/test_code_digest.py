@@ -189,10 +189,11 @@ def test_an_import_for_type_checkers_is_not_followed(project):
 def test_the_package_has_no_imports_that_the_digest_cannot_follow(root):
     """Relative imports, and imports by a computed name, can't be followed."""
     package = root / "scripts" / "quorum"
-    # These may import by a computed name. The first two load plugins, which the rules pass to the
+    # These may import by a computed name. The first three load plugins, which the rules pass to the
     # digest themselves; no rule imports through the other three.
     names = (
         "core/registry.py",
+        "config/network.py",
         "training/task.py",
         "__init__.py",
         "cli/__init__.py",

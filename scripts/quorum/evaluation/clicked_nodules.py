@@ -152,7 +152,7 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
         "sample_id": nodule.sample_id,
         "patient_id": nodule.patient_id,
         "diameter_mm": nodule.diameter_mm,
-        "is_solid": texture_name(np.nanmean(nodule.ratings["texture"])) == "solid",
+        "is_solid": texture_name(float(np.nanmean(nodule.ratings["texture"]))) == "solid",
         "is_at_wall": is_at_wall(image_hu, readers > 0),
         "has_cavity": has_cavity(image_hu, readers > 0),
         "malignancy": np.nanmedian(nodule.ratings["malignancy"]),

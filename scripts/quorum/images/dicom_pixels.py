@@ -166,10 +166,9 @@ def read_whole_slices(slices: Sequence[SliceHeader]) -> NDArray[np.int16]:
         slope = header.slope if math.isfinite(header.slope) and header.slope else 1.0
         intercept = header.intercept if math.isfinite(header.intercept) else 0.0
         if _shifts_within_int16(stored, slope, intercept):
-            hu = stored.astype(np.int16, copy=False) + np.int16(intercept)
+            volume_hu[index] = whole_hu(stored.astype(np.int16, copy=False) + np.int16(intercept))
         else:
-            hu = stored * np.float32(slope) + np.float32(intercept)
-        volume_hu[index] = whole_hu(hu)
+            volume_hu[index] = whole_hu(stored * np.float32(slope) + np.float32(intercept))
         volume_hu[index][is_padding] = OUTSIDE_HU
     return volume_hu
 

@@ -262,15 +262,13 @@ def _has_layers_without_kind(path: Path) -> bool:
 
 def _copy_with_kinds(path: Path) -> Path:
     """Return a temporary copy of an NRRD file whose header calls its first axis a list."""
-    with (
-        open(path, "rb") as source,
-        tempfile.NamedTemporaryFile(suffix=".nrrd", delete=False) as copy,
-    ):
+    descriptor, name = tempfile.mkstemp(suffix=".nrrd")
+    with open(descriptor, "wb") as copy, open(path, "rb") as source:
         while (line := source.readline()).strip():
             copy.write(line)
         copy.write(b"kinds: list domain domain domain\n\n")
         shutil.copyfileobj(source, copy)
-    return Path(copy.name)
+    return Path(name)
 
 
 def _describe(reader: sitk.ImageFileReader) -> ImageHeader:
