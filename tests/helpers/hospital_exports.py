@@ -955,3 +955,22 @@ def two_visits_without_study_uids_and_dates(folder):
 @read()
 def protocol_that_mentions_its_projections(folder):
     write_slices(folder, SeriesDescription="Chest thins for MIP")
+
+
+@read()
+def scan_across_midnight(folder):
+    paths = write_slices(folder, StudyDate=None, AcquisitionDate="20191231")
+    for path in paths[24:]:
+        edit(path, AcquisitionDate="20200101")
+
+
+@read("(41 slices of 5 mm) was read")
+def thicker_series_after_midnight(folder):
+    write_slices(folder, 1, StudyDate=None, SeriesDate="20191231")
+    write_slices(folder, 2, heights_mm=SLICE_HEIGHTS_MM[::2], StudyDate=None, SeriesDate="20200101")
+
+
+@read("1.2.3.1+2 (41 slices of 5 mm) was read", "it is of another study")
+def two_study_dates_around_midnight(folder):
+    write_slices(folder / "a", StudyDate="20191231", change=np.fliplr)
+    write_slices(folder / "b")

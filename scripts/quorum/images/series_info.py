@@ -5,7 +5,7 @@ import re
 import unicodedata
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -53,6 +53,7 @@ class SeriesInfo:
         age_years: At the time of the study.
         sex: "female", "male", "other" or "".
         study_date: The day of the study.
+        is_date_inferred: Whether there is no StudyDate, so that the series' or image's counts.
         modality: DICOM's code, such as "CT".
         series_number: Its number in the study.
         description: The SeriesDescription.
@@ -73,6 +74,7 @@ class SeriesInfo:
     age_years: float | None = None
     sex: str = ""
     study_date: datetime.date | None = None
+    is_date_inferred: bool = False
     modality: str = ""
     series_number: int | None = None
     description: str = ""
@@ -120,6 +122,7 @@ def series_info(header: "Dataset") -> SeriesInfo:
         age_years=age_years(_text(header, "PatientAge")) or _age_years(birth_date, study_date),
         sex=SEXES.get(_text(header, "PatientSex").upper(), ""),
         study_date=study_date,
+        is_date_inferred=_first_date(header, ["StudyDate"]) is None,
         modality=_text(header, "Modality"),
         series_number=int(number) if number.isdecimal() else None,
         description=_text(header, "SeriesDescription"),
@@ -169,8 +172,28 @@ def stored_uid(uid: str) -> str:
     return re.sub(r"\+\d+$", "", uid)
 
 
+def join_across_midnight(images: Sequence[SeriesInfo]) -> list[SeriesInfo]:
+    """Return the images with the day on which their study began, where no StudyDate says so."""
+
+    def study_of(info: SeriesInfo) -> tuple[str, str, str]:
+        return info.patient_id, info.study_uid, info.frame_of_reference_uid
+
+    dates = defaultdict(set)
+    for info in images:
+        if info.is_date_inferred and info.study_date:
+            dates[study_of(info)].add(info.study_date)
+    starts = {study: min(days) for study, days in dates.items() if (max(days) - min(days)).days == 1}
+    return [
+        replace(info, study_date=starts[study_of(info)])
+        if info.is_date_inferred and study_of(info) in starts
+        else info
+        for info in images
+    ]
+
+
 def identify_series(images: Sequence[SeriesInfo]) -> list[str]:
     """Return each image's SeriesInstanceUID, numbered if several patients or visits share it."""
+    images = join_across_midnight(images)
     series = list(zip([info.series_uid for info in images], patient_labels(images), strict=True))
     visits = [(info.study_uid, info.study_date, info.frame_of_reference_uid) for info in images]
     # Single images are no visits: some anonymisers give each file new UIDs.

@@ -9,6 +9,10 @@ import { groupBy, product, roundTo, sortedByKeys } from "./numbers.js";
 import { estimateLungMl, lacksLungs, rankSeries } from "./series_choice.js";
 import { selectSlices } from "./slice_selection.js";
 
+const MS_PER_DAY = 24 * 3600 * 1000;
+
+/** @typedef {SliceHeader & {studyDate: number}} DatedImage */
+
 /**
  * What a series' header says. What it doesn't say is "" or 0.
  * @typedef {object} SeriesInfo
@@ -54,7 +58,8 @@ export async function surveyDicom(files, isHu, assets) {
   const series = [];
   const byPatient = groupByPatient(sortedByKeys(images, ({ path }) => [path]));
   for (const [patient, ofPatient] of byPatient.entries()) {
-    const byUid = groupBy(ofPatient, ({ attributes }) => attributes.text("SeriesInstanceUID"));
+    const dated = withStudyDates(ofPatient);
+    const byUid = groupBy(dated, ({ attributes }) => attributes.text("SeriesInstanceUID"));
     for (const ofVisit of byUid.flatMap(groupByVisit)) {
       series.push({ ...(await describeSeries(ofVisit, isHu, assets)), patient });
     }
@@ -92,7 +97,41 @@ function plainName({ attributes }) {
     .toUpperCase();
 }
 
-/** @param {SliceHeader[]} images Of one patient, with one SeriesInstanceUID. */
+/**
+ * Return the images with the day on which their study began, also if it went on after midnight.
+ * @param {SliceHeader[]} images Of one patient.
+ * @returns {DatedImage[]}
+ */
+function withStudyDates(images) {
+  const dated = images.map((image) => ({ ...image, studyDate: readDate(image) }));
+  const inferred = dated.filter(({ attributes }) => !attributes.text("StudyDate"));
+  const studies = groupBy(inferred, ({ attributes }) =>
+    [attributes.text("StudyInstanceUID"), attributes.text("FrameOfReferenceUID")].join(),
+  );
+  for (const study of studies) {
+    const dates = new Set(study.map(({ studyDate }) => studyDate).filter(Boolean));
+    const start = Math.min(...dates);
+    if (dayNumber(Math.max(...dates)) - dayNumber(start) !== 1) continue;
+    for (const image of study) image.studyDate = start;
+  }
+  return dated;
+}
+
+/** @param {SliceHeader} image */
+function readDate({ attributes }) {
+  const date =
+    attributes.text("StudyDate") ||
+    attributes.text("SeriesDate") ||
+    attributes.text("AcquisitionDate");
+  return Number(date.replace(/\D/g, ""));
+}
+
+/** @param {number} date Its digits: year, month, day. */
+function dayNumber(date) {
+  return Date.parse(String(date).replace(/(\d{4})(\d\d)(\d\d)/, "$1-$2-$3")) / MS_PER_DAY;
+}
+
+/** @param {DatedImage[]} images Of one patient, with one SeriesInstanceUID. */
 function groupByVisit(images) {
   const visits = groupBy(images, (image) => {
     const { studyUid, studyDate } = readInfo([image]);
@@ -238,7 +277,7 @@ function labelOf({ description, seriesUid, numSlices, resolutionMm }) {
 /**
  * Return a series with the slices selected for measuring. If it can't be measured, it has no
  * `selection`, and its `reason` says why.
- * @param {SliceHeader[]} images
+ * @param {DatedImage[]} images
  * @param {boolean} isHu
  * @param {Assets} assets
  * @returns {Promise<Omit<Series, "patient">>}
@@ -257,20 +296,16 @@ async function describeSeries(images, isHu, assets) {
 }
 
 /**
- * @param {SliceHeader[]} images Those of one series.
+ * @param {DatedImage[]} images Those of one series.
  * @returns {SeriesInfo}
  */
 function readInfo(images) {
-  const [{ attributes, thicknessMm }] = images;
-  const date =
-    attributes.text("StudyDate") ||
-    attributes.text("SeriesDate") ||
-    attributes.text("AcquisitionDate");
+  const [{ attributes, thicknessMm, studyDate }] = images;
   return {
     seriesUid: attributes.text("SeriesInstanceUID"),
     studyUid: attributes.text("StudyInstanceUID"),
     patientId: attributes.text("PatientID"),
-    studyDate: Number(date.replace(/\D/g, "")),
+    studyDate,
     seriesNumber: attributes.number("SeriesNumber") || 0,
     description: attributes.text("SeriesDescription"),
     bodyPart: attributes.text("BodyPartExamined"),

@@ -16,7 +16,7 @@ from quorum.core.errors import InputError
 from quorum.images.dicom_files import SliceHeader
 from quorum.images.limits import BadFile
 from quorum.images.local_files import UnusedFile, walk
-from quorum.images.series_info import SeriesInfo, identify_series, patient_labels, stored_uid
+from quorum.images.series_info import SeriesInfo, identify_series, join_across_midnight, patient_labels, stored_uid
 from quorum.images.slice_selection import SliceSelection
 from quorum.images.volume_files import is_volume
 from quorum.screening.series.choice import Candidate, estimate_lung_ml, rank_series
@@ -117,7 +117,8 @@ def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey
                 unused.append(UnusedFile(entry, error.reason, error.detail))
 
     images.sort(key=lambda image: image.path)
-    infos = [image.info for image in images]
+    infos = join_across_midnight([image.info for image in images])
+    images = [replace(image, info=info) for image, info in zip(images, infos, strict=True)]
     images_by_series = defaultdict(list)
     for image, patient, uid in zip(
         images, patient_labels(infos), identify_series(infos), strict=True
