@@ -20,6 +20,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.core.pseudonyms import key_id
 from quorum.core.tables import Row
 
 INTERVAL = (2.5, 97.5)
@@ -86,7 +87,10 @@ class Difference(Estimate):
 
 @dataclass(frozen=True)
 class Bootstrap:
-    """A way to resample patients. The same patients always get the same resamples."""
+    """A way to resample patients. The same patients always get the same resamples.
+
+    For that, pseudonyms must also come in the same order; see `number_patients`.
+    """
 
     resamples: int = 2000
     seed: int = 0
@@ -106,7 +110,7 @@ class Bootstrap:
         Returns:
             (1 + resamples, samples); below `MIN_PATIENTS`, only the first row.
         """
-        names, patient_numbers = np.unique(np.asarray(patients, str), return_inverse=True)
+        names, patient_numbers = number_patients(np.asarray(patients, str))
         rows = np.ones((1, len(names)), np.int64)
         if len(names) >= MIN_PATIENTS:
             rows = np.concatenate([rows, self.patient_weights(len(names))])
@@ -125,7 +129,7 @@ class Bootstrap:
         Returns:
             The lower and upper end; nan below `MIN_PATIENTS`, or if most resamples have no value.
         """
-        names, patient_numbers = np.unique(np.asarray(patients, str), return_inverse=True)
+        names, patient_numbers = number_patients(np.asarray(patients, str))
         if len(names) < MIN_PATIENTS:
             return np.nan, np.nan
         flat_terms = terms.reshape(len(terms), -1)
@@ -159,6 +163,18 @@ class Bootstrap:
         """Return the mean of paired differences, one per sample, with its interval and p value."""
         weights = self.weights(patients)
         return Difference.from_resamples(weights @ np.asarray(differences) / weights.sum(1))
+
+
+def number_patients(patients: ArrayLike) -> tuple[Array, IntArray]:
+    """Return the distinct patients in the order for random draws, and each sample's index in them.
+
+    IDs are sorted. Pseudonyms would sort by their random key, so they keep their samples' order.
+    """
+    ids = np.asarray(patients)
+    names, numbers = np.unique(ids, return_inverse=True)
+    if any(key_id(str(name)) for name in names):
+        numbers, names = pd.factorize(ids)
+    return names, numbers
 
 
 def two_sided_p(differences: FloatArray) -> float:

@@ -11,7 +11,7 @@ from scipy.stats import rankdata
 
 from quorum.agreement.measures import MEASURES
 from quorum.core.arrays import FloatArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap, number_patients
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.evaluation.analysis_plan import AnalysisPlan
@@ -67,7 +67,7 @@ def sign_flip_test(
             many are drawn.
         seed: Seed of that draw.
     """
-    patient_ids, patient_numbers = np.unique(np.asarray(patients), return_inverse=True)
+    patient_ids, patient_numbers = number_patients(patients)
     values = np.nan_to_num(np.asarray(differences, float))
     patient_sums = np.zeros((len(patient_ids), values.shape[1]))
     np.add.at(patient_sums, patient_numbers, values)
@@ -193,7 +193,7 @@ def mean_kendall_tau(ranks: FloatArray, resampled_ranks: FloatArray) -> float:
 
 def _resampled_means(table: pd.DataFrame, patients: pd.Series, bootstrap: Bootstrap) -> FloatArray:
     """Return each column's mean in each resample of the rows' patients: (resamples, columns)."""
-    names, patient_numbers = np.unique(patients.to_numpy(str), return_inverse=True)
+    names, patient_numbers = number_patients(patients.to_numpy(str))
     patient_sums = np.stack([np.bincount(patient_numbers, table[name]) for name in table], axis=1)
     rows_per_patient = np.bincount(patient_numbers)
     weights = bootstrap.patient_weights(len(names))
@@ -220,7 +220,7 @@ def _side_by_side(
             samples = untruncated(average_seeds(experiment_values[key]))
             columns[experiment] = samples["value"]
             patient_of.update(samples["patient_id"].items())
-    table = pd.DataFrame(columns).sort_index()
+    table = pd.DataFrame(columns, index=list(patient_of))
     return table, pd.Series(patient_of, table.index, dtype=object)
 
 

@@ -128,7 +128,7 @@ def group_rows(scores: pd.DataFrame, groups: pd.DataFrame, bootstrap: Bootstrap)
         memberships = pd.concat([memberships, _truncation_groups(samples)])
     rows = []
     for level, members in memberships.groupby(_LEVEL, sort=False):
-        results = _group_results(samples.loc[members["sample_id"]], bootstrap)
+        results = _group_results(samples[samples.index.isin(members["sample_id"])], bootstrap)
         rows.append(results | dict(zip(_LEVEL, level, strict=True)))
     return rows
 

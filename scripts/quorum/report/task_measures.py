@@ -73,6 +73,8 @@ def _select_dice(results: pd.DataFrame) -> pd.DataFrame:
     The test set isn't to be used for choosing between networks.
     """
     results = results[results["part"] != TEST_PART].dropna(subset="consensus_dice")
+    # Each experiment has its own worst cases first, but paired resamples need one order.
+    results = results.sort_values("sample_id", kind="stable")
     # This table has the means over seeds, so it counts as one run.
     return results.assign(fold=0, seed=0)
 

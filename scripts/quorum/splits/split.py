@@ -13,9 +13,9 @@ from numpy.typing import ArrayLike
 
 from quorum.config.training import ColumnValue, TrainingConfig
 from quorum.core.arrays import BoolArray, IntArray
+from quorum.core.bootstrap import number_patients
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
-from quorum.core.pseudonyms import key_id
 from quorum.samples.shards import SampleSet
 
 TEST_PART = "test"
@@ -208,9 +208,7 @@ def with_values(
 
 def patient_order(patient_ids: ArrayLike, seed: int) -> IntArray:
     """Put the patients in a random order, and return the rank of each sample's patient: (n,)."""
-    names = np.asarray(patient_ids, str)
-    # Pseudonyms sort by a random key, so they keep the order of their samples.
-    patient_of_sample, patients = pd.factorize(names, sort=not any(map(key_id, names)))
+    patients, patient_of_sample = number_patients(np.asarray(patient_ids, str))
     ranks: IntArray = np.random.default_rng(seed).permutation(len(patients))[patient_of_sample]
     return ranks
 

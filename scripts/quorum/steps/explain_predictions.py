@@ -209,7 +209,8 @@ def _positive_nodules(
     generator = np.random.default_rng(config.seed)
     everywhere = np.ones(model.settings.task.input_vox(model.settings.crop_vox), bool)
     targets = []
-    for sample_id in _choose_nodules(sorted(output_by_sample_id), config):
+    positives = [str(name) for name in samples.sample_id[indices] if name in output_by_sample_id]
+    for sample_id in _choose_nodules(positives, config):
         start = central_start + generator.integers(-max_shift, max_shift + 1)
         targets.append(_Target(sample_id, start, everywhere, output_by_sample_id[sample_id]))
     return targets, len(indices) - len(output_by_sample_id)

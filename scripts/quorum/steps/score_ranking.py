@@ -67,7 +67,7 @@ def _segmented_cases(scores: pd.DataFrame, predictions: Predictions) -> pd.DataF
     rows = model_against(central_clicks(scores))
     # Two empty masks have no Dice, and are right.
     rows = rows.assign(risk=1 - rows["dice"].fillna(1))
-    cases = rows.groupby(_CASE, as_index=False).agg(
+    cases = rows.groupby(_CASE, as_index=False, sort=False).agg(
         risk=("risk", "max"), size=("volume_mm3", "min")
     )
     cases["expected_quality"] = [
@@ -81,7 +81,7 @@ def _classified_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
     """Return each case with whether the runs' mean probabilities give a wrong answer."""
     is_exclusive = scores["class"].nunique() > 1 and scores["label"].iloc[0] != MULTI_LABEL
     cases = []
-    for names, rows in scores.groupby(_CASE):
+    for names, rows in scores.groupby(_CASE, sort=False):
         calls_by_run = rows.pivot(index=["fold", "seed"], columns="class", values="is_called")
         if len(calls_by_run) < max(num_runs, 2):
             raise _no_ensemble()

@@ -14,7 +14,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS
+from quorum.core.bootstrap import INTERVAL, MIN_PATIENTS, number_patients
 from quorum.datasets.luna16.tables import COORDINATES, UNKNOWN_DIAMETER_MM
 from quorum.screening.candidates.peaks import MAX_CANDIDATES
 
@@ -132,7 +132,7 @@ def froc(
     """
     num_scans = len(matches.num_nodules)
     patient_ids = np.arange(num_scans) if patients is None else np.asarray(patients)
-    patient_of_scan = np.unique(patient_ids, return_inverse=True)[1]
+    _, patient_of_scan = number_patients(patient_ids)
     num_patients = int(patient_of_scan.max()) + 1
 
     sensitivity = sensitivities(matches, np.ones((1, num_scans), int))[0]

@@ -100,7 +100,7 @@ class MassTask(Task[MassBatch, Calibration]):
                 "choose another source, or fewer folds",
             )
         self.run = self.run.replace(spacing_zyx_mm=samples.spacing_zyx_mm)
-        return sorted(usable, key=lambda index: str(samples.sample_id[index]))
+        return sorted(usable, key=samples.stable_id)
 
     def num_inputs(self) -> int:
         """Return one channel per window."""
