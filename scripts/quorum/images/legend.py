@@ -31,6 +31,8 @@ class Channel:
     """For a physical unit: the power of ten next to an image's highest value."""
     has_air: bool | None = None
     """Whether the images have the negative values of air in CT; None if only some do."""
+    has_fat: bool = True
+    """For HU: whether all images have values as low as fat's. A CT of only the brain doesn't."""
 
     @property
     def is_physical(self) -> bool:

@@ -22,9 +22,12 @@ from labelled_folders import (
 )
 from scipy import ndimage
 
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped, InputError
 from quorum.images.folder.added_reader import add_reader
+from quorum.images.folder.channels import require_like
 from quorum.images.folder.description import describe_folder
+from quorum.images.folder.survey import ChannelValues
+from quorum.images.legend import RELATIVE, Channel
 
 FLAT = ORGAN[SLICE]
 
@@ -289,3 +292,32 @@ def test_a_cropped_copy_is_a_copy(tmp_path):
     save(tmp_path / "images/c2.nii", ct(0)[:6, 3:, :30])
     save(tmp_path / "masks/c2.nii", ORGAN[:6, 3:, :30])
     assert describe(tmp_path).copies == (("c0", "c2"),)
+
+
+def resampled_mr() -> np.ndarray:
+    """Return an MR whose splines overshoot below 0."""
+    mr = ndimage.shift(800 * LESION.astype(np.int16), (0, 0, 0.5))
+    assert mr.min() < -50
+    return mr
+
+
+def test_a_resampled_mr_among_cts_is_asked_about(tmp_path):
+    save_pairs(tmp_path, [ORGAN] * 3)
+    save(tmp_path / "images/c1.nii.gz", resampled_mr())
+    follow_advice(tmp_path, "c1 don't look like HU")
+
+
+@pytest.mark.parametrize("lowest_hu", [-1000, -150])
+def test_a_resampled_mr_is_unlike_cts_with_or_without_air(tmp_path, lowest_hu):
+    save_pairs(tmp_path, [ORGAN] * 2, lambda seed: ct(seed).clip(lowest_hu))
+    (channel,) = describe(tmp_path, channels={"CT": "HU"}).channels
+    require_like(channel, ChannelValues.of(ct(5).clip(-150)))
+    with pytest.raises(Dropped, match="trained on: HU"):
+        require_like(channel, ChannelValues.of(resampled_mr()))
+
+
+def test_a_pet_series_is_unlike_mr_series():
+    values = ChannelValues.of(resampled_mr())
+    require_like(Channel("MR", RELATIVE), values, "MR")
+    with pytest.raises(Dropped, match="it is PT, but the model was trained on MR"):
+        require_like(Channel("MR", RELATIVE), values, "PT")

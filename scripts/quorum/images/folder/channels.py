@@ -10,7 +10,7 @@ from pathlib import Path
 from quorum.core.errors import Dropped, InputError
 from quorum.images.folder.cases import Case
 from quorum.images.folder.settings import SETTINGS_FILE, open_question
-from quorum.images.folder.survey import CaseSurvey, ChannelValues
+from quorum.images.folder.survey import FAT_HU, CaseSurvey, ChannelValues
 from quorum.images.image_files import PHOTOGRAPH_SUFFIXES
 from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Channel
 
@@ -18,8 +18,7 @@ from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Cha
 _UNIT_BY_NAME = {"suv": "SUV", "adc": ABSOLUTE, "nonorm": ABSOLUTE}
 _STANDARD_UNITS = {unit.lower(): unit for unit in (HU, EIGHT_BIT, RELATIVE)}
 _MAX_HU = 32767
-# ASSUME: fractions that stay above -50 aren't HU, which reach -100 in fat (choice).
-_FAT_HU = -50
+_MODALITIES = ("CT", "MR", "PT")
 # ASSUME: values that are a hundred times higher or lower are in another unit (choice).
 _MAX_MAGNITUDE_RATIO = 100
 
@@ -73,12 +72,14 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
     Raises:
         Dropped: If it has another unit, bit depth or DICOM modality.
     """
+    if modality in _MODALITIES and channel.name in _MODALITIES and modality != channel.name:
+        raise Dropped("other unit", f"it is {modality}, but the model was trained on {channel.name}")
     found = f"values from {values.low:.4g} to {values.high:.4g} ({modality or values.dtype})"
     has_new_air = values.has_air and channel.has_air is False
     if channel.unit == HU and modality:
         is_alike = modality == "CT"
     elif channel.unit == HU:
-        is_alike = _can_be_hu(values) and (values.low < 0 or channel.has_air is False)
+        is_alike = _can_be_hu(values) and (values.has_fat or not channel.has_fat)
     elif channel.unit == EIGHT_BIT:
         is_alike = values.are_whole and values.low >= 0 and values.high <= 255
     elif channel.is_physical:
@@ -143,7 +144,7 @@ def _find_unit(
         _require_one_magnitude(values, all_names)
         return _UNIT_BY_NAME[word], "its name"
     with_air = [case for case, found in values.items() if found.has_air]
-    not_hu = [case for case, found in values.items() if found.low >= 0 or not _can_be_hu(found)]
+    not_hu = [case for case, found in values.items() if not (found.has_fat and _can_be_hu(found))]
     is_mostly_ct = word == "ct" or 2 * len(with_air) >= len(values)
     if with_air and (not_hu or not is_mostly_ct):
         other = (not_hu or [case for case in values if case not in with_air])[0]
@@ -181,12 +182,14 @@ def _can_be_hu(values: ChannelValues) -> bool:
     if values.has_air:
         return True
     has_hu_range = values.dtype != "uint8" and values.high <= _MAX_HU and not values.lacks_intercept
-    return has_hu_range and (values.are_whole or values.low < _FAT_HU)
+    return has_hu_range and (values.are_whole or values.low < FAT_HU)
 
 
 def _channel(name: str, unit: str, values: Sequence[ChannelValues]) -> Channel:
     with_air = {found.has_air for found in values}
     has_air = with_air.pop() if len(with_air) == 1 else None
+    if unit == HU:
+        return Channel(name, unit, has_air=has_air, has_fat=all(one.has_fat for one in values))
     if unit in _STANDARD_UNITS.values():
         return Channel(name, unit, has_air=has_air)
     # A power of ten, so that one more image seldom changes the samples of all others.

@@ -26,6 +26,10 @@ from quorum.images.whole_series import axial_geometry
 # ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
 _AIR_HU = -500
 _MIN_AIR_SHARE = 1e-3
+# ASSUME: a CT with fat has a hundredth of its values below -50. An MR has fewer, even where its
+# interpolation overshoots (choice).
+FAT_HU = -50
+_MIN_FAT_SHARE = 0.01
 # ASSUME: without its intercept, a CT has a tenth of its values near 1024, as soft tissue (choice).
 _STORED_TISSUE_RANGE = (824, 1224)
 _MIN_STORED_TISSUE_SHARE = 0.1
@@ -40,6 +44,8 @@ class ChannelValues:
     low: float
     high: float
     has_air: bool
+    has_fat: bool
+    """Whether it has values as low as fat's in CT, or lower."""
     are_whole: bool
     lacks_intercept: bool
     """Whether it has a CT's padding, but is 1024 too high."""
@@ -57,12 +63,14 @@ class ChannelValues:
         if not values.size:
             raise Dropped("empty image", "it has no values")
         has_air = np.count_nonzero(values < _AIR_HU) >= _MIN_AIR_SHARE * values.size
+        has_fat = has_air or np.count_nonzero(values < FAT_HU) >= _MIN_FAT_SHARE * values.size
         lacks_intercept = has_air and _lacks_intercept(values)
         return cls(
             dtype=values.dtype.name,
             low=float(values.min()),
             high=float(values.max()),
             has_air=bool(has_air and not lacks_intercept),
+            has_fat=bool(has_fat),
             lacks_intercept=bool(lacks_intercept),
             are_whole=not is_float or np.array_equal(values, np.rint(values)),
         )
