@@ -67,6 +67,11 @@ class Mask:
         num_shared = int(np.count_nonzero(self.inside & other.within(self.box)))
         return 2 * num_shared / max(self.num_voxels + other.num_voxels, 1)
 
+    def containment(self, other: "Mask") -> float:
+        """Return the share of the smaller of two masks that is in the larger; 0 if it is empty."""
+        num_shared = int(np.count_nonzero(self.inside & other.within(self.box)))
+        return num_shared / max(min(self.num_voxels, other.num_voxels), 1)
+
 
 def _relative(inner: Sequence[slice], outer: Sequence[slice]) -> tuple[slice, ...]:
     return tuple(

@@ -321,3 +321,23 @@ def test_a_pet_series_is_unlike_mr_series():
     require_like(Channel("MR", RELATIVE), values, "MR")
     with pytest.raises(Dropped, match="it is PT, but the model was trained on MR"):
         require_like(Channel("MR", RELATIVE), values, "PT")
+
+
+@pytest.mark.parametrize("are_segments", [False, True])
+@pytest.mark.parametrize(("choice", "num_structures"), [(0, 2), (1, 1)])
+def test_nested_masks_of_unknown_names_are_asked_about(tmp_path, are_segments, choice, num_structures):
+    inner = ndimage.binary_erosion(ORGAN)
+    save_cases(tmp_path, {} if are_segments else {"masks/{}_WT": ORGAN, "masks/{}_TC": inner}, 5)
+    if are_segments:
+        segments = {"Glioma_WT": (0, 1), "Glioma_TC": (1, 1)}
+        for number in range(5):
+            save_segments(tmp_path / f"masks/c{number}.seg.nrrd", [ORGAN, inner], segments)
+    follow_advice(tmp_path, "TC, WT are nested", choice)
+    assert len(describe(tmp_path).structures) == num_structures
+
+
+def test_masks_that_cross_are_assumed_to_be_readers(tmp_path):
+    save_cases(tmp_path, {"masks/{}_AB": ORGAN, "masks/{}_DR": np.roll(ORGAN, 5, axis=2)}, 5)
+    description = describe(tmp_path)
+    assert description.readers == ("AB", "DR")
+    assert description.origins["readers"].startswith("assumed")

@@ -253,8 +253,7 @@ class _Draft:
         self._refine(read, threads)
 
     def _decide_readers(self, files: Mapping[str, MaskValues]) -> None:
-        overlaps = [overlap.dice for overlap in self._overlaps()]
-        cases, origin = readers.interpret_file_names(self.cases, overlaps, self.settings)
+        cases, origin = readers.interpret_file_names(self.cases, self._overlaps(), self.query)
         if self.query.needs_images and not (self.settings.reader or self.settings.masks_are):
             readers.refuse_versions(cases)
         split = readers.change_masks(cases, lambda one: split_segments(one, files.get(one.path)))
@@ -266,7 +265,7 @@ class _Draft:
         if self.settings.reader:
             cases = readers.match_readers(cases, self.settings.reader)
         elif self.settings.masks_are in (None, "readers"):
-            found = readers.find_readers_in_segments(cases, self.query.root)
+            found = readers.find_readers_in_segments(cases, self.query)
             if found and (not self.rules or self._matches_a_rule(found)):
                 cases, origin = found, "the ends of the segments' names, and their overlap"
         self.cases = cases

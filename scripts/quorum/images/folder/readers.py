@@ -3,14 +3,14 @@
 import re
 import statistics
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations, takewhile
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError
 from quorum.images.dicom_masks import read_author
-from quorum.images.folder.cases import ONLY_READER, Case, MaskSource
+from quorum.images.folder.cases import ONLY_READER, Case, FolderQuery, MaskSource
 from quorum.images.folder.names import (
     SEPARATORS,
     anatomy_in,
@@ -20,8 +20,10 @@ from quorum.images.folder.names import (
     split_roles,
 )
 from quorum.images.folder.reading import read_masks
-from quorum.images.folder.settings import FolderSettings, open_question
+from quorum.images.folder.settings import open_question
+from quorum.images.folder.survey import Overlap
 from quorum.images.legend import Legend, Structure
+from quorum.images.mask import Mask
 
 # ASSUME: readers of one structure reach a median Dice of 0.5, and separate structures hardly touch.
 # In between, as with an organ and its tumour, the user must say (choice).
@@ -30,7 +32,12 @@ _MAX_SEPARATE_DICE = 0.01
 _MIN_PAIRS = 3
 # ASSUME: segments that are named like readers' are readers' from a median Dice of 0.2 on (choice).
 _MIN_NAMED_READERS_DICE = 0.2
-_MAX_COMPARED_CASES = 3
+# ASSUME: readers' contours cross. If those of five pairs or more never do, but for 2 % of the
+# smaller mask, and their median Dice is below 0.75, they may be a structure and its parts (choice).
+_MIN_NESTED_PAIRS = 5
+_MAX_STRAY_SHARE = 0.02
+_MAX_NESTED_DICE = 0.75
+_MAX_COMPARED_CASES = 5
 _MAX_NAMED = 4
 _WORD = re.compile(r"[^\W\d_]+\d*|\d+")
 
@@ -80,14 +87,14 @@ def refuse_versions(cases: Sequence[Case]) -> None:
 
 
 def interpret_file_names(
-    cases: Sequence[Case], overlaps: Sequence[float], settings: FolderSettings
+    cases: Sequence[Case], overlaps: Sequence[Overlap], query: FolderQuery
 ) -> tuple[list[Case], str]:
     """Decide whether files such as x_ann.png and x_bob.png are readers, structures or parts.
 
     Args:
         cases: As a layout lists them, with `ann` and `bob` as readers.
-        overlaps: The Dice of each two such files of a case.
-        settings: The user's.
+        overlaps: Those of each two such files of a case.
+        query: Has the user's settings.
 
     Returns:
         The cases, and the evidence.
@@ -96,7 +103,8 @@ def interpret_file_names(
         InputError: If neither the names nor the overlaps tell.
     """
     names = sorted({source.reader for case in cases for source in case.masks})
-    dice = statistics.median(overlaps) if overlaps else 1.0
+    settings = query.settings
+    dice = statistics.median(overlap.dice for overlap in overlaps) if overlaps else 1.0
     are_numbered = all(name.isdigit() or not name for name in names)
     origin = f"the masks' names, and their median Dice of {dice:.2f}"
     if settings.masks_are or settings.reader:
@@ -109,7 +117,8 @@ def interpret_file_names(
         meaning = "parts"
         origin = "numbered masks of an image don't overlap, so they are merged"
     elif dice >= _MIN_READERS_DICE or len(overlaps) < _MIN_PAIRS:
-        meaning = "readers"
+        _refuse_nested(names, dice, [overlap.containment for overlap in overlaps], query)
+        meaning, origin = "readers", f"assumed: the masks have a median Dice of {dice:.2f}"
     elif dice <= _MAX_SEPARATE_DICE:
         meaning = "structures"
     else:
@@ -154,10 +163,13 @@ def match_readers(cases: Sequence[Case], pattern: str) -> list[Case]:
     return matched
 
 
-def find_readers_in_segments(cases: Sequence[Case], root: Path) -> list[Case] | None:
+def find_readers_in_segments(cases: Sequence[Case], query: FolderQuery) -> list[Case] | None:
     """Turn segments such as GTV(AB) and GTV(DR) into readers of GTV; None if there are none.
 
     The names must look like readers', and the masks must overlap: two lesions don't.
+
+    Raises:
+        InputError: If they may as well be a structure and its parts, such as Tumor_WT and Tumor_TC.
     """
 
     def split(source: MaskSource) -> list[MaskSource]:
@@ -168,7 +180,7 @@ def find_readers_in_segments(cases: Sequence[Case], root: Path) -> list[Case] | 
     stems = {source.structure for case in candidates for source in case.masks}
     if not stems:
         return None
-    confirmed = _overlapping_structures(candidates, root)
+    confirmed = _overlapping_structures(candidates, query)
     if not confirmed:
         return None
     readers = {
@@ -215,26 +227,49 @@ def name_dicom_readers(cases: Sequence[Case]) -> tuple[list[Case], str | None]:
     return named, "assumed: the order of each series' files" if has_rivals else None
 
 
-def _overlapping_structures(cases: Sequence[Case], root: Path) -> set[str]:
+def _overlapping_structures(cases: Sequence[Case], query: FolderQuery) -> set[str]:
     """Return the structures whose readers overlap, judged by the cases with the most masks."""
-    overlaps: dict[str, list[float]] = defaultdict(list)
+    pairs_of: dict[str, list[tuple[Mask, Mask]]] = defaultdict(list)
+    readers_of: dict[str, set[str]] = defaultdict(set)
     for case in sorted(cases, key=lambda case: -len(case.masks))[:_MAX_COMPARED_CASES]:
         structures = tuple(map(Structure, {source.structure for source in case.masks}))
         readers = tuple({source.reader for source in case.masks})
         if len(readers) < 2:
             continue
         try:
-            masks = read_masks(replace(case, legend=Legend((), structures, readers)), root)
+            masks = read_masks(replace(case, legend=Legend((), structures, readers)), query.root)
         except Dropped:
             # The case is excluded, with this reason, when it is used.
             continue
         for name, drawn in masks.drawn.items():
-            overlaps[name] += [one.dice(other) for one, other in combinations(drawn.values(), 2)]
-    return {
-        name
-        for name, dice in overlaps.items()
-        if dice and statistics.median(dice) >= _MIN_NAMED_READERS_DICE
-    }
+            for pair in combinations(drawn.values(), 2):
+                pairs_of[name].append(pair)
+            readers_of[name].update(drawn)
+
+    overlapping = set()
+    for name, pairs in pairs_of.items():
+        dice = statistics.median(one.dice(other) for one, other in pairs)
+        if dice >= _MIN_NAMED_READERS_DICE:
+            containments = [one.containment(other) for one, other in pairs]
+            _refuse_nested(readers_of[name], dice, containments, query)
+            overlapping.add(name)
+    return overlapping
+
+
+def _refuse_nested(
+    names: Collection[str], dice: float, containments: Sequence[float], query: FolderQuery
+) -> None:
+    """Raise an `InputError` before a structure and its parts are learned as one."""
+    if query.settings.masks_are or not query.needs_images or any(map(is_reader_name, names)):
+        return
+    do_cross = any(_MAX_STRAY_SHARE < share < 1 - _MAX_STRAY_SHARE for share in containments)
+    if not do_cross and dice < _MAX_NESTED_DICE and len(containments) >= _MIN_NESTED_PAIRS:
+        raise open_question(
+            f"the masks {', '.join(sorted(names)[:_MAX_NAMED])} are nested, and never cross",
+            "to be told whether they are a structure and its parts, or of several readers",
+            "masks_are: structures",
+            "masks_are: readers",
+        )
 
 
 def _signatures(path: str) -> tuple[str, ...]:

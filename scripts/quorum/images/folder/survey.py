@@ -106,11 +106,13 @@ class Overlap(NamedTuple):
     Attributes:
         paths: The files.
         dice: That of all their labels together.
+        containment: The share of the smaller that is in the larger.
         matches: For each label of the first, the second's commonest where both drew.
     """
 
     paths: tuple[str, str]
     dice: float
+    containment: float
     matches: dict[int, int]
 
 
@@ -232,4 +234,5 @@ def _overlap(one: _Drawing, other: _Drawing) -> Overlap:
     matches = {}
     for label in pd.unique(labels).tolist():
         matches[label] = int(pd.Series(other_labels[labels == label]).mode()[0])
-    return Overlap((one.source.path, other.source.path), one.mask.dice(other.mask), matches)
+    paths = (one.source.path, other.source.path)
+    return Overlap(paths, one.mask.dice(other.mask), one.mask.containment(other.mask), matches)
