@@ -8,3 +8,7 @@ resources:
   # A shard takes 1000 / source.concurrent_shards while it downloads, and while its images are in use.
   download_share: 1000
   image_share: 1000
+
+# A rule's new command or conda environment must not download a collection again. New code of a step
+# still counts, because its digest is a param.
+rerun-triggers: [mtime, params, input]

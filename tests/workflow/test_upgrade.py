@@ -8,7 +8,7 @@ import yaml
 from dicom_factory import COLUMNS, ROWS, write_series
 from image_folders import make_seg
 from public_collections import public_collection
-from workflow_copy import call, change, failed_logs, quorum
+from workflow_copy import call, change, failed_logs, quorum, snakemake
 
 from quorum import __version__
 
@@ -79,6 +79,8 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     edit(project, "core/errors.py", "to fix it, ", "remedy: ")
     edit(project, "../../workflow/rules/download.smk", " 2>&1 | tee", " 2>&1  | tee")
     assert "Nothing to be done" in make_samples(project, source)
+    study = ("--configfile", "config/studies/lung_tumours.yaml", "served.yaml")
+    assert "Nothing to be done" in snakemake(project, "samples", "--dry-run", *study).stdout
 
     for step in ("list_dataset", "plan_shards", "download_images", "make_samples"):
         edit(project, f"steps/{step}.py", "@step", "NEW = 1\n@step")

@@ -70,18 +70,6 @@ class SnakemakeCall:
                 assignments.append(f"{name}={json.dumps(given, ensure_ascii=False)}")
         return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
 
-    def sparing_downloads(self, study: Study) -> "SnakemakeCall":
-        """Return a call in which a rule's new command or environment downloads nothing again.
-
-        That concerns studies that delete their images. New code still counts, as it is a param.
-        """
-        is_given = any(flag.startswith("--rerun-triggers") for flag in self.flags)
-        is_streamed = any(each.config.source.is_streamed for each in study.with_needed_studies())
-        if is_given or self._in_profile("rerun-triggers") or not is_streamed:
-            return self
-        flags = _with_first_values(list(self.flags), "--rerun-triggers", "mtime", "params", "input")
-        return SnakemakeCall(tuple(flags))
-
     @property
     def folder(self) -> Path:
         """The working directory of the run."""
@@ -113,6 +101,8 @@ class SnakemakeCall:
     def argv(self, *last_flags: str) -> list[str]:
         """Return the whole command line. `last_flags` win over the user's."""
         flags = _with_first_values(list(self.flags), "--resources", *self._limits())
+        if triggers := self._missing_triggers():
+            flags = _with_first_values(flags, "--rerun-triggers", *triggers)
         flags = _with_first_values(flags, "--logger", "quorum")
         end = flags.index("--") if "--" in flags else len(flags)
         flags[end:end] = last_flags
@@ -160,6 +150,14 @@ class SnakemakeCall:
             limits = [limit for limit in limits if not limit.startswith(GPU_SHARE)]
         profile = self.load_profile()
         return limits + (profile.entries("resources") if profile else [])
+
+    def _missing_triggers(self) -> list[str]:
+        """Return the default profile's `rerun-triggers`, unless the user chose others."""
+        is_given = any(flag.startswith("--rerun-triggers") for flag in self.flags)
+        default = Profile.find(DEFAULT_PROFILE)
+        if is_given or self._in_profile("rerun-triggers") or not default:
+            return []
+        return default.entries("rerun-triggers")
 
     def _in_profile(self, key: str) -> object:
         profile = self.load_profile()

@@ -219,7 +219,7 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
     study = call.load_study()
     studies = study.by_rule_prefix()
     try:
-        plan = plan_run(call.sparing_downloads(study))
+        plan = plan_run(call)
     except DryRunError as error:
         raise SystemExit("\n".join(error_lines(RunStatus(), str(error)))) from error
     num_jobs = plan.count_jobs()

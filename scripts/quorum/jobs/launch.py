@@ -59,7 +59,6 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
         LOG.info("clearing the lock of a run that died")
         remove(call.folder / SNAKEMAKE_LOCKS)
     study = call.load_study()
-    call = call.sparing_downloads(study)
 
     warnings = Warnings()
     if profile := call.load_profile():

@@ -54,6 +54,9 @@ retries: 2
 # Continue with other shards and folds if one fails.
 keep-going: true
 
+# An upgrade repeats no download; see profiles/default/config.yaml.
+rerun-triggers: [mtime, params, input]
+
 # These rules run on one machine per shard, because they share large files.
 groups:
   simulate_images: "{shard}"

@@ -144,3 +144,6 @@ rerun-incomplete: true
 
 # Continue with other shards and folds if one fails.
 keep-going: true
+
+# An upgrade repeats no download; see profiles/default/config.yaml.
+rerun-triggers: [mtime, params, input]
