@@ -23,15 +23,15 @@ def is_bounded(weights: WeightVector) -> bool:
 
 
 def find_wrong_starts(starts: Mapping[str, WeightVector]) -> dict[str, InputError]:
-    """Return an error for each site whose starting weights are unbounded, or unlike most others'.
+    """Return an error for each site whose starting weights are unbounded, all 0, or unusual.
 
     If there is no majority, nobody can tell who is right, and every site gets an error.
     """
-    bounded = {name: weights for name, weights in starts.items() if is_bounded(weights)}
+    possible = {name: one for name, one in starts.items() if is_bounded(one) and one.any()}
 
     def has_majority(weights: WeightVector) -> bool:
-        num_alike = sum(_are_alike(weights, other) for other in bounded.values())
-        return num_alike > len(bounded) / 2
+        num_alike = sum(_are_alike(weights, other) for other in possible.values())
+        return num_alike > len(possible) / 2
 
     return {
         name: InputError(
@@ -40,7 +40,7 @@ def find_wrong_starts(starts: Mapping[str, WeightVector]) -> dict[str, InputErro
             "give all sites the same version of Quorum, and images with the same channels",
         )
         for name, weights in starts.items()
-        if name not in bounded or not has_majority(weights)
+        if name not in possible or not has_majority(weights)
     }
 
 
