@@ -182,7 +182,9 @@ def join_across_midnight(images: Sequence[SeriesInfo]) -> list[SeriesInfo]:
     for info in images:
         if info.is_date_inferred and info.study_date:
             dates[study_of(info)].add(info.study_date)
-    starts = {study: min(days) for study, days in dates.items() if (max(days) - min(days)).days == 1}
+    starts = {
+        study: min(days) for study, days in dates.items() if (max(days) - min(days)).days == 1
+    }
     return [
         replace(info, study_date=starts[study_of(info)])
         if info.is_date_inferred and study_of(info) in starts

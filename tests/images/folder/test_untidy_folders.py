@@ -325,7 +325,9 @@ def test_a_pet_series_is_unlike_mr_series():
 
 @pytest.mark.parametrize("are_segments", [False, True])
 @pytest.mark.parametrize(("choice", "num_structures"), [(0, 2), (1, 1)])
-def test_nested_masks_of_unknown_names_are_asked_about(tmp_path, are_segments, choice, num_structures):
+def test_nested_masks_of_unknown_names_are_asked_about(
+    tmp_path, are_segments, choice, num_structures
+):
     inner = ndimage.binary_erosion(ORGAN)
     save_cases(tmp_path, {} if are_segments else {"masks/{}_WT": ORGAN, "masks/{}_TC": inner}, 5)
     if are_segments:

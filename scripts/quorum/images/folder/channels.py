@@ -73,7 +73,9 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         Dropped: If it has another unit, bit depth or DICOM modality.
     """
     if modality in _MODALITIES and channel.name in _MODALITIES and modality != channel.name:
-        raise Dropped("other unit", f"it is {modality}, but the model was trained on {channel.name}")
+        raise Dropped(
+            "other unit", f"it is {modality}, but the model was trained on {channel.name}"
+        )
     found = f"values from {values.low:.4g} to {values.high:.4g} ({modality or values.dtype})"
     has_new_air = values.has_air and channel.has_air is False
     if channel.unit == HU and modality:

@@ -16,7 +16,13 @@ from quorum.core.errors import InputError
 from quorum.images.dicom_files import SliceHeader
 from quorum.images.limits import BadFile
 from quorum.images.local_files import UnusedFile, walk
-from quorum.images.series_info import SeriesInfo, identify_series, join_across_midnight, patient_labels, stored_uid
+from quorum.images.series_info import (
+    SeriesInfo,
+    identify_series,
+    join_across_midnight,
+    patient_labels,
+    stored_uid,
+)
 from quorum.images.slice_selection import SliceSelection
 from quorum.images.volume_files import is_volume
 from quorum.screening.series.choice import Candidate, estimate_lung_ml, rank_series

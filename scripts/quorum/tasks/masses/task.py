@@ -82,7 +82,7 @@ class MassTask(Task[MassBatch, Calibration]):
         self._backgrounds: dict[str, Background] = {}
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return the scans that have neither a known tumour nor pasted nodules, sorted by id.
+        """Return the scans that have neither a large lesion nor pasted nodules, in a fixed order.
 
         Sorting keeps the batches independent of which other samples there are, and of how the
         samples are divided into shards. The scans' spacing is recorded in `self.run`.
@@ -181,7 +181,7 @@ class MassTask(Task[MassBatch, Calibration]):
 
 
 def is_usable_background(samples: SampleSet, index: int) -> bool:
-    """Return whether a scan has neither pasted nodules nor a known tumour."""
+    """Return whether a scan has neither pasted nodules nor a known lesion from `MIN_TUMOUR_MM`."""
     boxes = samples.columns["nodules"][index]
     diameters_mm = ((boxes[:, 3:] - boxes[:, :3]) * samples.spacing_zyx_mm).mean(axis=1)
     is_pasted = samples.columns["data_kind"][index] == "pasted"
