@@ -70,7 +70,7 @@ def score_external_model(
         mask = predicted.probability >= segmenter.threshold
         return paste(mask, predicted.box[:3], samples.shape_vox)
 
-    indices = np.argsort(samples.sample_id).tolist()
+    indices = sorted(range(len(samples)), key=samples.stable_id)
     scores = score_masks(name, samples, indices, mask_of)
     num_seen_patients = _count_seen(set(scores["patient_id"]), trained, models)
     Entry(test_set, scores, num_seen_patients).write(out_tables, AnalysisPlan.read(analysis_plan))

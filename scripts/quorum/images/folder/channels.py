@@ -76,7 +76,7 @@ def require_like(channel: Channel, values: ChannelValues, modality: str | None =
         raise Dropped(
             "other unit", f"it is {modality}, but the model was trained on {channel.name}"
         )
-    found = f"values from {values.low:.4g} to {values.high:.4g} ({modality or values.dtype})"
+    found = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
     has_new_air = values.has_air and channel.has_air is False
     if channel.unit == HU and modality:
         is_alike = modality == "CT"
