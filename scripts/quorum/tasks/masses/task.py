@@ -82,7 +82,7 @@ class MassTask(Task[MassBatch, Calibration]):
         self._backgrounds: dict[str, Background] = {}
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
-        """Return the scans that have neither a large lesion nor pasted nodules, in a fixed order.
+        """Return the scans that have neither a large lesion nor pasted nodules, sorted by id.
 
         Sorting keeps the batches independent of which other samples there are, and of how the
         samples are divided into shards. The scans' spacing is recorded in `self.run`.
@@ -100,7 +100,7 @@ class MassTask(Task[MassBatch, Calibration]):
                 "choose another source, or fewer folds",
             )
         self.run = self.run.replace(spacing_zyx_mm=samples.spacing_zyx_mm)
-        return sorted(usable, key=samples.stable_id)
+        return sorted(usable, key=lambda index: str(samples.sample_id[index]))
 
     def num_inputs(self) -> int:
         """Return one channel per window."""
