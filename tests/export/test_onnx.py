@@ -1,10 +1,10 @@
-"""Each network gives the same as ONNX as in PyTorch, or is known not to be exportable."""
+"""Each network gives the same as ONNX as in PyTorch."""
 
 import numpy as np
 import onnxruntime
 import pytest
 import torch
-from network_factory import names_of_kind, network_for_crop
+from network_factory import build, names_of_kind, network_for_crop
 
 from quorum.export.onnx import trace_onnx
 
@@ -14,16 +14,28 @@ pytestmark = pytest.mark.slow
 # highresnet's logits are largest; measured 1.7e-4.
 MAX_DIFFERENCE = 1e-3
 NETWORKS = {*names_of_kind("segmenter"), *names_of_kind("classifier")}
-NOT_EXPORTABLE = {"alexnet", "lenet", "xprotonet"}
 # Every network accepts it.
 CROP_VOX = (32, 64, 64)
 
 
-@pytest.mark.parametrize("name", sorted(NETWORKS - NOT_EXPORTABLE))
+@pytest.mark.parametrize("name", sorted(NETWORKS))
 def test_a_network_gives_the_same_logits_as_onnx(name):
     network, num_inputs = network_for_crop(name, CROP_VOX)
+    assert_same_logits(network, (num_inputs, *CROP_VOX))
+
+
+@pytest.mark.parametrize("name", ["alexnet", "lenet", "xprotonet"])
+def test_a_classifier_of_photographs_of_an_odd_size_gives_the_same_logits(name):
+    assert_same_logits(build(name, num_inputs=3, dimensions=2), (3, 1, 75, 150))
+
+
+def test_pooling_to_a_grid_that_divides_no_side_is_pytorchs():
+    assert_same_logits(torch.nn.Sequential(torch.nn.AdaptiveAvgPool3d(3)), (2, 2, 7, 11))
+
+
+def assert_same_logits(network, shape):
     generator = torch.Generator().manual_seed(0)
-    traced_image, image = torch.randn(2, 1, num_inputs, *CROP_VOX, generator=generator)
+    traced_image, image = torch.randn(2, 1, *shape, generator=generator)
     session = onnxruntime.InferenceSession(trace_onnx(network, traced_image))
     (logits,) = session.run(None, {"image": image.numpy()})
     with torch.inference_mode():

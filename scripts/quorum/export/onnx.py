@@ -25,7 +25,7 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
     stream = io.BytesIO()
     with _silenced_exporter():
         torch.onnx.export(
-            _with_affine_norms(module.eval()),
+            _exportable_copy(module.eval()),
             (example,),
             stream,  # type: ignore[arg-type]
             dynamo=False,
@@ -36,14 +36,38 @@ def trace_onnx(module: nn.Module, example: Tensor, *, has_dynamic_size: bool = F
     return stream.getvalue()
 
 
-def _with_affine_norms(module: nn.Module) -> nn.Module:
-    """Return an equivalent copy. Without weights, the tracer may not know a norm's channels."""
+def _exportable_copy(module: nn.Module) -> nn.Module:
+    """Return an equivalent copy, without the layers that the exporter fails on."""
     module = copy.deepcopy(module)
-    for layer in module.modules():
-        if isinstance(layer, nn.InstanceNorm2d | nn.InstanceNorm3d) and not layer.affine:
-            layer.weight = nn.Parameter(torch.ones(layer.num_features))
-            layer.bias = nn.Parameter(torch.zeros(layer.num_features))
+    for name, layer in list(module.named_modules()):
+        match layer:
+            case nn.InstanceNorm2d() | nn.InstanceNorm3d() if not layer.affine:
+                # Without weights, the tracer may not know a norm's channels.
+                layer.weight = nn.Parameter(torch.ones(layer.num_features))
+                layer.bias = nn.Parameter(torch.zeros(layer.num_features))
+            case nn.AdaptiveAvgPool2d() | nn.AdaptiveAvgPool3d():
+                if isinstance(layer.output_size, int) and layer.output_size > 1:
+                    module.set_submodule(name, _GridAverage(layer.output_size))
     return module
+
+
+class _GridAverage(nn.Module):
+    """Adaptive average pooling. The exporter has it only for sides that the grid divides."""
+
+    def __init__(self, num_cells: int) -> None:
+        super().__init__()
+        self.num_cells = num_cells
+
+    def forward(self, maps: Tensor) -> Tensor:
+        for axis in range(2, maps.ndim):
+            side = maps.shape[axis]
+            means = []
+            for cell in range(self.num_cells):
+                start = cell * side // self.num_cells
+                stop = ((cell + 1) * side - 1) // self.num_cells + 1
+                means.append(maps.narrow(axis, start, stop - start).mean(axis))
+            maps = torch.stack(means, axis)
+        return maps
 
 
 @contextlib.contextmanager

@@ -142,9 +142,9 @@ class RetinaNet(retinanet_network.RetinaNet):  # type: ignore[misc]
         """
         rows = []
         for maps in head_outputs:
-            by_anchor = maps.unflatten(1, (self.num_anchors, -1))  # (batch, anchor, k, z, y, x)
-            by_position = by_anchor.permute(0, 3, 4, 5, 1, 2)  # (batch, z, y, x, anchor, k)
-            rows.append(by_position.flatten(1, 4))
+            batch_size, num_channels = maps.shape[:2]
+            by_position = maps.permute(0, 2, 3, 4, 1)  # (batch, z, y, x, anchor * k)
+            rows.append(by_position.reshape(batch_size, -1, num_channels // self.num_anchors))
         return torch.cat(rows, dim=1).float()
 
 
@@ -204,7 +204,8 @@ def _flat_indices(points: Tensor, size: Sequence[int]) -> Tensor:
 
     The points are (n, 3), as z, y, x [voxels]. One outside the image gets the nearest voxel.
     """
-    last = torch.tensor(size, device=points.device) - 1
-    z, y, x = points.floor().long().clamp(min=torch.zeros_like(last), max=last).unbind(1)
+    # Axis by axis, because a tensor of the size would be a constant in an ONNX file.
+    indices = points.floor().long()
+    z, y, x = (indices[:, axis].clamp(min=0).clamp(max=size[axis] - 1) for axis in range(3))
     _, height, width = size
     return (z * height + y) * width + x

@@ -90,7 +90,7 @@ class XProtoNet(nn.Module):
         described = self.describe(features)
         # b: batch, p: prototype, n: position, w: width.
         pooled = torch.einsum("bpn,bwn->bpw", maps.flatten(2), described.flatten(2))
-        similarities = functional.cosine_similarity(pooled, self.prototypes, dim=2)
+        similarities = functional.cosine_similarity(pooled, self.prototypes[None], dim=2)
         return Evidence(add_depth(maps), pooled, similarities)
 
 
