@@ -108,10 +108,9 @@ class StudyConfig(Settings):
     write_worklist: WorklistConfig = WorklistConfig()
 
     consensus: Consensus = "majority"
-    """The reference for scoring.
+    """The reference for scoring: `majority`, `staple`, a share of the readers, or `reader1` etc.
 
-    The `majority` (at least half of the readers), `staple`, a share of the readers in (0, 1], or a
-    single one, `reader1` to `reader8`.
+    The majority is at least half of the readers.
 
     Source: STAPLE is from Warfield 2004, doi 10.1109/TMI.2004.828354.
     """

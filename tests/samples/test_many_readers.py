@@ -4,15 +4,18 @@ import numpy as np
 import pytest
 import torch
 from PIL import Image
+from sample_steps import make_data_set
 
 from quorum.agreement.consensus import leave_one_out_mask
 from quorum.agreement.staple import estimate_staple
+from quorum.core.errors import InputError
 from quorum.datasets.folder.samples import read_case
 from quorum.images.folder.description import describe_folder
 from quorum.images.scans import ScanIndex
 from quorum.samples.grid import to_grid
 from quorum.samples.shard_writer import ShardWriter
 from quorum.samples.shards import open_shards
+from quorum.study_config import StudyConfig
 from quorum.tasks.segmentation.targets import make_targets
 from quorum.training.store import STAPLE_TABLES, load_store, look_up_staple
 
@@ -56,3 +59,22 @@ def test_every_reader_counts_in_every_target(tmp_path, num_readers):
         )
         np.testing.assert_allclose(targets.values.squeeze(), values, atol=1e-5, err_msg=name)
         assert targets.has_reader.all()
+
+
+def test_a_collections_named_readers_keep_their_bits_in_a_shard_that_lacks_one(tmp_path):
+    names = [f"reader{number}" for number in range(1, 12)]
+    root = tmp_path / "shard"
+    root.mkdir()
+    distances = np.hypot(*np.ogrid[-16:16, -16:16])
+    Image.fromarray(distances.astype(np.uint8) * 10).save(root / "case.png")
+    for radius, name in enumerate(names[1:], start=2):
+        Image.fromarray(distances < radius).save(root / f"case_{name}.png")
+    source = {"kind": "collection", "root": root, "structures": {"roi": None}}
+    for too_few in ([], names[:-1]):
+        with pytest.raises(InputError, match=r"source\.readers lacks: .*reader11"):
+            make_data_set(tmp_path, **source, readers=too_few)
+
+    samples, _ = make_data_set(tmp_path, **source, readers=names)
+    assert samples.legend.reader_name(9) == "reader10"
+    consensus = StudyConfig.parse({"consensus": "reader10"}, "a test").consensus
+    np.testing.assert_array_equal(samples.consensus(0, consensus).squeeze(), distances < 10)

@@ -13,19 +13,9 @@ Shift: TypeAlias = tuple[NonNegativeInt, NonNegativeInt, NonNegativeInt]
 Spacing: TypeAlias = tuple[PositiveFloat, PositiveFloat, PositiveFloat]
 Axis: TypeAlias = Literal["z", "y", "x"]
 
-ConsensusName: TypeAlias = Literal[
-    "majority",
-    "staple",
-    "reader1",
-    "reader2",
-    "reader3",
-    "reader4",
-    "reader5",
-    "reader6",
-    "reader7",
-    "reader8",
-]
-Consensus: TypeAlias = ConsensusName | Annotated[float, Field(gt=0, le=1)]
+_Share: TypeAlias = Annotated[float, Field(gt=0, le=1)]
+_SingleReader: TypeAlias = Annotated[str, Field(pattern=r"^reader[1-9][0-9]?$")]
+Consensus: TypeAlias = Literal["majority", "staple"] | _Share | _SingleReader
 """How the readers' masks are combined: by name, or the share of readers that must agree."""
 
 

@@ -5,15 +5,21 @@ they are downloaded.
 """
 
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
+from typing import Annotated
+
+from pydantic import AfterValidator, Field
 
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
+from quorum.core.settings import unique
 from quorum.datasets.folder import CaseSource
 from quorum.download.catalog import IdcCollection, read_catalog
 from quorum.images.folder.settings import FolderSettings
+from quorum.images.legend import Legend
 from quorum.samples.fields import CT_IMAGE, SampleField
-from quorum.samples.sample import ListedSample
+from quorum.samples.sample import MAX_READERS, ListedSample
 from quorum.samples.source import DATASETS, INDEX_TABLE
 
 
@@ -35,6 +41,11 @@ class CollectionSource(CaseSource):
 
     Without it, each file of a series is another reader's.
     """
+    readers: Annotated[tuple[str, ...], AfterValidator(unique)] = Field(default=(), max_length=63)
+    """The names of all readers, which the index doesn't have. More than eight need it.
+
+    Without it, readers are numbered anew in each shard.
+    """
 
     @property
     def downloaded_collection(self) -> str | None:
@@ -54,7 +65,17 @@ class CollectionSource(CaseSource):
             reader=self.reader,
             structures=None if self.structures is None else dict(self.structures),
         )
-        return list_folder(describe_folder(self.require_root(), settings, trusts_patient_ids=True))
+        description = describe_folder(self.require_root(), settings, trusts_patient_ids=True)
+        self._check_readers(description.readers)
+        if self.readers:
+            legend = replace(description.legend, readers=self.readers)
+            cases = tuple(replace(case, legend=legend) for case in description.cases)
+            description = replace(description, cases=cases)
+        return list_folder(description)
+
+    def legend(self) -> Legend:
+        """Return the names in `readers`."""
+        return Legend(readers=self.readers)
 
     def structure_names(self) -> tuple[str, ...]:
         """Return the names in `structures`.
@@ -77,3 +98,12 @@ class CollectionSource(CaseSource):
             return ()
         modalities = (entry.modality,) if isinstance(entry.modality, str) else entry.modality
         return (CT_IMAGE,) if "CT" in modalities else ()
+
+    def _check_readers(self, found: tuple[str, ...]) -> None:
+        unnamed = [name for name in found if name not in self.readers]
+        if unnamed and (self.readers or len(found) > MAX_READERS):
+            raise InputError(
+                f"the masks are of readers whom source.readers lacks: {', '.join(unnamed)}",
+                f"all readers' names there, or none and at most {MAX_READERS} readers",
+                "add them",
+            )
