@@ -1,8 +1,10 @@
 """quorum export onnx: the one way from a trained model to the CT reader."""
 
 import dataclasses
+import json
 import os
 
+import onnxruntime
 import pytest
 
 from quorum.cli.export_onnx import export_onnx
@@ -13,6 +15,7 @@ from quorum.export.screening_models import ScreeningGraph
 from quorum.screening.models.loading import load_models
 from quorum.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.training.model_files import load_model, pretrained_path
+from quorum.training.task import create_task
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +31,7 @@ def save(model, folder, **changes):
 
 def test_the_newest_fitting_model_replaces_the_pretrained_one(segmenter, tmp_path):
     run = segmenter.run
-    runs = [run.replace(seed=1), run.replace(seed=2), run.with_settings(inputs="position")]
+    runs = [run.replace(seed=1), run.replace(seed=2), run.with_settings(inputs="coverage")]
     for time_s, changed_run in enumerate(runs):
         os.utime(save(segmenter, tmp_path / f"run{time_s}", run=changed_run), (time_s, time_s))
     with pytest.raises(InputError, match="quorum export onnx"):
@@ -53,7 +56,7 @@ def test_a_model_of_phantoms_stays_alone_and_reads_no_patient(segmenter, tmp_pat
     ("settings", "phrase"),
     [
         ({"method": "threshold"}, "is the baseline threshold"),
-        ({"inputs": "position"}, "uses position"),
+        ({"inputs": "coverage"}, "uses coverage"),
     ],
 )
 def test_a_model_that_does_not_fit_is_refused_by_name(segmenter, tmp_path, settings, phrase):
@@ -63,12 +66,15 @@ def test_a_model_that_does_not_fit_is_refused_by_name(segmenter, tmp_path, setti
         export_onnx(models=[path], out_folder=tmp_path)
 
 
-def test_a_model_with_a_crf_is_refused_by_name(segmenter, tmp_path):
+def test_a_model_with_a_crf_is_exported_but_not_for_the_ct_reader(segmenter, tmp_path):
     with_crf = segmenter.calibration.plain.replace(postprocess="crf")
     calibration = segmenter.calibration.replace(plain=with_crf, flipped=None)
-    path = save(segmenter, tmp_path, calibration=calibration)
-    with pytest.raises(InputError, match=f"{segmenter.run.experiment.name} .* needs a CRF"):
-        export_onnx(models=[path], out_folder=tmp_path)
+    run = segmenter.run.with_settings(postprocess=["crf"])
+    path = save(segmenter, tmp_path, run=run, calibration=calibration)
+    export_onnx(models=[path], out_folder=tmp_path)
+    (exported,) = tmp_path.glob("*.onnx")
+    metadata = onnxruntime.InferenceSession(exported).get_modelmeta().custom_metadata_map
+    assert json.loads(metadata["runs"])[0]["needs_crf"]
 
 
 def test_a_graph_that_has_frozen_a_value_is_refused(tmp_path, monkeypatch):
@@ -89,3 +95,13 @@ def test_a_model_for_whole_images_reaches_the_page_alone(segmenter, tmp_path, mo
     assert '"structures": ["spleen"]' in page
     assert "wholeImage.onnx" in page
     assert "detection.onnx" not in page
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["centre_map", "retinanet"])
+def test_the_other_detectors_are_exported_too(name, tmp_path):
+    detector = load_model(pretrained_path("detection"))
+    run = detector.run.with_settings(network={"name": name})
+    weights = create_task(run).build_network(seed=0).state_dict()
+    export_onnx(models=[save(detector, tmp_path, run=run, weights=weights)], out_folder=tmp_path)
+    assert load_models(tmp_path).detection.path.parent == tmp_path

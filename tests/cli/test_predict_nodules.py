@@ -4,17 +4,27 @@ import dataclasses
 
 import numpy as np
 import onnxruntime
+import pandas as pd
 import pydicom
 import pytest
 import SimpleITK as sitk
+import torch
 from chest_factory import NODULE_LPS_MM, write_chest
-from model_factory import tiny_run_spec
+from model_factory import made_store, tiny_run_spec
 
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.core.tables import read_table
+from quorum.export.screening_models import ScreeningGraph, model_metadata
+from quorum.images.geometry import Geometry, cube_geometry
+from quorum.prediction.new_images.chest_networks import ChestRun, EnsembleNetwork
 from quorum.tasks.classification.calibration import ClassificationCalibration
+from quorum.tasks.segmentation.crf import crf_probability
+from quorum.tasks.segmentation.nodules import to_probability
+from quorum.training.added_inputs import sample_positions, with_clinical
+from quorum.training.crops import center_crops
 from quorum.training.model_files import TrainedModel, load_model, pretrained_path
+from quorum.training.run_spec import NumericColumn
 from quorum.training.task import create_task
 
 pytestmark = pytest.mark.slow
@@ -99,3 +109,70 @@ def test_detectors_put_a_box_around_a_real_nodule(real_data, tmp_path):
     image = np.zeros((1, 1, 32, 48, 64), np.float32)
     (heat,) = onnxruntime.InferenceSession(path).run(None, {"image": image})
     assert heat.shape[-1] == 2 * heat.shape[-3], "it takes lungs of any size"
+
+
+def with_position_and_age(model, **settings):
+    """Return an untrained model that also takes these inputs."""
+    run = model.run.with_settings(inputs="position", clinical=["age"], **settings)
+    run = run.replace(clinical={"age": NumericColumn(mean=60, spread=10)})
+    weights = create_task(run).build_network(seed=0).state_dict()
+    return dataclasses.replace(model, run=run, weights=weights)
+
+
+def test_position_clinical_data_and_crf_are_applied_as_in_evaluation(tmp_path):
+    model = load_model(pretrained_path("segmentation"))
+    with_crf = model.calibration.plain.replace(postprocess="crf", is_flipped=True)
+    calibration = model.calibration.replace(plain=with_crf, flipped=None)
+    run = tiny_run_spec().replace(data_kind="scan")
+    model = dataclasses.replace(model, run=run, calibration=calibration)
+    model = with_position_and_age(model, flip_axes=["x"], postprocess=["crf"])
+    image = np.random.default_rng(0).integers(-1000, 400, (1, *run.settings.crop_vox), np.int16)
+    center_lps_mm = (80, -40, -50)
+    clinical = {"age": np.array([85.0])}
+
+    store = with_clinical(made_store(np.zeros_like(image), image), clinical, model.run.clinical)
+    slices = pd.DataFrame({"series_uid": "a", "z_mm": [-200, 0]})
+    position = sample_positions(center_lps_mm, ["a"], slices=slices, spacing_mm=1)
+    store.columns["position"] = torch.from_numpy(position)
+    flips = [(False, False, False), (False, False, True)]
+    inputs = torch.cat([next(center_crops(store, model.settings, flip=f)).inputs for f in flips])
+    with torch.no_grad():
+        plain, mirrored = to_probability(model.load_network()(inputs), calibration.temperature)
+    expected = crf_probability((plain + mirrored.flip(-1)).numpy() / 2, inputs[0, 0].numpy())
+
+    metadata = model_metadata(model)
+    runs = [ChestRun(tmp_path, model, ScreeningGraph(model), metadata)]
+    scan = Geometry.regular((101, 200, 200), (2, 2, 2), (-200, -200, -200))
+    crop = cube_geometry(scan, center_lps_mm, shape=image.shape[1:], spacing_mm=1)
+    network = EnsembleNetwork(runs, type(metadata), clinical).at(crop, scan)
+    np.testing.assert_allclose(network.predict(image), expected, atol=1e-4)
+
+    model.save(tmp_path / "model.pt")
+    export_onnx(models=[tmp_path], out_folder=tmp_path)
+    added = [np.full(image.shape, value) for value in (0.5, -0.2, 0.4, 85)]
+    session = onnxruntime.InferenceSession(tmp_path / "tiny_ensemble.onnx")
+    (output,) = session.run(None, {"image": np.stack([image, *added], 1).astype(np.float32)})
+    np.testing.assert_allclose(output[0], plain, atol=1e-4)
+
+
+def test_each_scans_clinical_data_reach_the_ratings_and_classes_of_its_nodules(tmp_path):
+    results = tmp_path / "results"
+    classifier = untrained_classifier()
+    with_position_and_age(classifier).save(results / "classes/model.pt")
+    rater = load_model(pretrained_path("rating"))
+    with_position_and_age(rater, network={"name": "class_map"}).save(results / "rating/model.pt")
+    images = tmp_path / "images"
+    images.mkdir()
+    write_chest(images / "chest.nii.gz")
+    for age in ("30", "90"):
+        (images / "patients.csv").write_text(f"image,age\nchest.nii.gz,{age}\n")
+        out = tmp_path / age
+        predict(
+            images=images, models=[results], out_folder=out, point_lps_mm=[NODULE_LPS_MM], threads=1
+        )
+    for name, column in {"ratings.csv": "mean", "classes.csv": "probability"}.items():
+        young, old = (pd.read_csv(tmp_path / age / name)[column] for age in ("30", "90"))
+        assert (young - old).abs().max() > 0.01
+
+    export_onnx(models=[results], out_folder=tmp_path / "onnx")
+    assert len(list(tmp_path.glob("onnx/*_ensemble.onnx"))) == 2

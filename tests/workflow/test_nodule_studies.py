@@ -153,6 +153,7 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
         "select_nodules": {"min_annotations": 4, "num_patients": 12},
         "split_patients": {"test_fraction": 0.25},
         "run_folds": [0, 1],
+        "experiments": ["unet", "rating"],
         "train_model": SMALL_CROPS,
         "compare_with_readers": {"opens_test_set": True},
     }
@@ -166,6 +167,10 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
     scores = read_table(results / "score_predictions/unet/ensemble.csv", "scores")
     assert locked
     assert set(scores["patient_id"]) == locked
+    for experiment in changes["experiments"]:
+        ranked = read_table(results / f"score_ranking/{experiment}/cases.csv", "ranked_cases")
+        assert set(ranked["patient_id"]) == locked
+        assert f"Risk and coverage of {experiment}" in report_text(results)
 
 
 @pytest.fixture(scope="module")

@@ -11,6 +11,7 @@ from quorum.export.screening_models import export_screening_model, metadata_clas
 from quorum.prediction.new_images.ensembles import (
     group_runs,
     is_same_experiment,
+    needs_crf,
     why_not_applicable,
 )
 from quorum.screening.models.metadata import WholeImageMetadata
@@ -31,7 +32,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
             file, such as classes_ensemble.onnx.
 
     Raises:
-        InputError: If there is no model, or one can't be exported, such as one with a CRF.
+        InputError: If there is no model, or one can't be exported.
     """
     by_role: dict[str, TrainedModel] = {}
     members = []
@@ -39,9 +40,12 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
         found = _newest_first(location) if location.is_dir() else [(location, load_model(location))]
         for path, model in found:
             is_applicable = why_not_applicable(model) is None
-            if is_applicable and not is_for_ct_reader(model):
+            if is_applicable and _may_lack_role(model):
                 members.append((path, model))
-                if why_unfit(model, is_whole=True):
+                reason = "needs a CRF" if needs_crf(model) else why_unfit(model, is_whole=True)
+                if reason:
+                    if is_for_ct_reader(model):
+                        LOG.warning("warning: quorum read can't use %s: it %s", path, reason)
                     continue
             role = metadata_class(model).role
             if role not in by_role:
@@ -49,10 +53,10 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
                 print(f"{export_screening_model(model, out_folder)}: from {path}")
             if not is_same_experiment(model.run, by_role[role].run):
                 LOG.info("skipped %s for %s.onnx, which has a model", path, role)
-            elif is_applicable and is_for_ct_reader(model):
+            elif is_applicable and not _may_lack_role(model):
                 members.append((path, model))
     for ensemble in group_runs(sorted(members, key=lambda member: member[0])):
-        if len(ensemble.models) > 1 or not is_for_ct_reader(ensemble.models[0]):
+        if len(ensemble.models) > 1 or _may_lack_role(ensemble.models[0]):
             folds = ", ".join(str(model.run.fold) for model in ensemble.models)
             print(f"{export_ensemble(ensemble, out_folder)}: from the folds {folds}")
     if not by_role and not members:
@@ -61,6 +65,12 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
             "one for nodules, or one that segments or classifies whole images",
             "name another folder of results, or a model.pt",
         )
+
+
+def _may_lack_role(model: TrainedModel) -> bool:
+    """Return whether the CT reader may be unable to use some runs of a model's experiment."""
+    tries_crf = "crf" in model.settings.postprocess
+    return not is_for_ct_reader(model) or tries_crf or why_unfit(model) is not None
 
 
 def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
@@ -73,7 +83,7 @@ def _newest_first(folder: Path) -> Iterator[tuple[Path, TrainedModel]]:
             LOG.warning("skipped: %s", error.what)
             continue
         reason = why_unfit(model, is_whole=metadata_class(model) is WholeImageMetadata)
-        if reason and (why_not_applicable(model) or is_for_ct_reader(model)):
+        if reason and why_not_applicable(model):
             LOG.info("skipped %s: it %s", path, reason)
         elif SWEEP_SEPARATOR in model.run.experiment.name or model.settings.training_patients:
             LOG.info("skipped %s: it was trained only for comparison", path)

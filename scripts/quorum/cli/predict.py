@@ -1,7 +1,6 @@
 """The command `quorum predict`."""
 
 import os
-import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -16,9 +15,9 @@ from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.ranking import describe_ranking
-from quorum.export.screening_models import export_screening_model
+from quorum.export.screening_models import ScreeningGraph, model_metadata
 from quorum.images.folder.cases import Case
-from quorum.prediction.new_images.chest_networks import load_chest_models
+from quorum.prediction.new_images.chest_networks import ChestRun
 from quorum.prediction.new_images.classes import EnsembleClassifier
 from quorum.prediction.new_images.clinical import with_clinical_data
 from quorum.prediction.new_images.ensembles import Ensemble, Kind, is_for_nodules, load_ensembles
@@ -29,7 +28,9 @@ from quorum.prediction.new_images.page import ReviewPage
 from quorum.prediction.new_images.results import FILE_BY_TABLE, CaseResult
 from quorum.prediction.new_images.whole_images import WholeImagePredictor
 from quorum.prediction.quality import ensemble_digest
+from quorum.screening.models.loading import load_models
 from quorum.screening.points import Point
+from quorum.training.devices import choose_device
 
 _NUM_CPUS = os.cpu_count() or 1
 _MAX_PRINTED_CASES = 5
@@ -125,17 +126,17 @@ def _load_predictor(
     if not is_for_nodules(ensembles[0].models[0]):
         return WholeImagePredictor(ensembles, dicom)
     classifier = None
-    files: dict[Kind, list[Path]] = {}
-    with tempfile.TemporaryDirectory() as folder:
-        for ensemble in ensembles:
-            if ensemble.kind == "classes":
-                classifier = EnsembleClassifier(ensemble)
-                continue
-            files[ensemble.kind] = [
-                export_screening_model(model, Path(folder, str(number)))
-                for number, model in enumerate(ensemble.models)
-            ]
-        return NodulePredictor(load_chest_models(files, threads), classifier, points, dicom)
+    device = choose_device()
+    runs: dict[Kind, list[ChestRun]] = {}
+    for ensemble in ensembles:
+        if ensemble.kind == "classes":
+            classifier = EnsembleClassifier(ensemble)
+            continue
+        runs[ensemble.kind] = [
+            ChestRun(path, model, ScreeningGraph(model).to(device), model_metadata(model))
+            for path, model in zip(ensemble.files, ensemble.models, strict=True)
+        ]
+    return NodulePredictor(runs, load_models(threads=threads), classifier, points, dicom)
 
 
 def _ranking_verdict(ensemble: Ensemble) -> str:
@@ -144,10 +145,10 @@ def _ranking_verdict(ensemble: Ensemble) -> str:
         path = folder / "score_ranking" / ensemble.name / "rankings.csv"
         if path.is_file():
             rankings = read_table(path, "rankings")
-            if rankings["models_sha256"].eq(ensemble_digest(ensemble.files)).all():
+            if set(rankings["models_sha256"]) == {ensemble_digest(ensemble.files)}:
                 return describe_ranking(rankings)
     verdict = "How well that works wasn't measured for these runs."
-    if ensemble.kind in ("masks", "classes"):
+    if ensemble.kind != "masses":
         verdict += " A study measures it with the setting compare_with_readers.opens_test_set."
     return verdict
 

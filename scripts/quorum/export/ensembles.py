@@ -14,9 +14,10 @@ from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, safe_file_name
 from quorum.export.onnx import trace_onnx
 from quorum.export.screening_models import ScreeningGraph, example_images, model_metadata
+from quorum.networks import NUM_POSITION_CHANNELS, count_inputs
 from quorum.prediction.new_images.classes import CalibratedClassifier
 from quorum.prediction.new_images.clinical import known_categories
-from quorum.prediction.new_images.ensembles import Ensemble, is_for_nodules, kind_of
+from quorum.prediction.new_images.ensembles import Ensemble, is_for_nodules, kind_of, needs_crf
 from quorum.tasks.segmentation.whole_images import structure_probabilities
 from quorum.training.augmentation import normalize
 from quorum.training.model_files import TrainedModel
@@ -34,7 +35,9 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
     unknown. Its output is the runs' mean probability: (1, class), or (1, structure, z, y, x). Its
     metadata, in JSON, are `outputs`, `thresholds`, `spacing_zyx_mm`, `channels` and `clinical`.
 
-    Networks of the CT reader keep their inputs and outputs. `runs` has the metadata of each.
+    If the position is an input, its three channels come before the clinical ones. Networks of the
+    CT reader keep their outputs, and a rating model's mask comes last. `runs` has the metadata of
+    each, with `needs_crf`: like all post-processing of masks, a CRF is no part of the graph.
 
     Raises:
         InputError: If the network can't be expressed in ONNX.
@@ -71,30 +74,39 @@ def is_for_ct_reader(model: TrainedModel) -> bool:
 class _MeanGraph(nn.Module):
     def __init__(self, ensemble: Ensemble) -> None:
         super().__init__()
-        self.members = nn.ModuleList(
-            ScreeningGraph(model) if is_for_ct_reader(model) else _RunGraph(model, ensemble)
-            for model in ensemble.models
-        )
+        self.members = nn.ModuleList(_RunGraph(model, ensemble) for model in ensemble.models)
 
     def forward(self, image: Tensor) -> Tensor:
         return torch.stack([member(image) for member in self.members]).mean(0)
 
 
 class _RunGraph(nn.Module):
-    """One run of a classifier, or of a segmenter of whole images."""
+    """One run, with the input and the output of `export_ensemble`."""
 
     def __init__(self, model: TrainedModel, ensemble: Ensemble) -> None:
         super().__init__()
         self.run = model.run
         self.categories = _categories(ensemble)
         self.is_classifier = ensemble.kind == "classes"
-        self.network = CalibratedClassifier(model) if self.is_classifier else model.load_network()
+        self.network: nn.Module
+        if is_for_ct_reader(model):
+            self.network = ScreeningGraph(model)
+        elif self.is_classifier:
+            self.network = CalibratedClassifier(model)
+        else:
+            self.network = model.load_network()
 
     def forward(self, image: Tensor) -> Tensor:
         run = self.run
-        inputs = normalize(image[:, : run.num_channels].clone(), run.settings.hu_window)
+        channels = list(image.split(1, dim=1))
         if run.clinical:
-            inputs = torch.cat([inputs, self._encode_clinical(image[:, run.num_channels :])], 1)
+            start = count_inputs(run.settings.inputs, run.num_channels)
+            clinical = slice(start, start + len(run.clinical))
+            channels[clinical] = [self._encode_clinical(image[:, clinical])]
+        if isinstance(self.network, ScreeningGraph):
+            return self.network.forward(torch.cat(channels, 1))
+        normalized = normalize(image[:, : run.num_channels].clone(), run.settings.hu_window)
+        inputs = torch.cat([normalized, *channels[run.num_channels :]], 1)
         output: Tensor = self.network(inputs).float()
         return (
             output if self.is_classifier else structure_probabilities(output, len(run.structures))
@@ -113,13 +125,24 @@ class _RunGraph(nn.Module):
         return torch.stack([channel.float() for channel in channels], 1)
 
 
-def _example_inputs(ensemble: Ensemble) -> tuple[Tensor, Tensor]:
-    if is_for_ct_reader(ensemble.models[0]):
-        return example_images(ensemble.models[0])
+def _example_inputs(ensemble: Ensemble) -> list[Tensor]:
+    """Return two inputs of noise: to trace the graph, and to check it."""
     run = ensemble.run
-    noise = torch.empty(2, 1, run.num_channels + len(run.clinical), *run.settings.crop_vox)
-    noise.uniform_(*run.settings.hu_window, generator=torch.Generator().manual_seed(0))
-    return noise[0], noise[1]
+    generator = torch.Generator().manual_seed(0)
+    if is_for_ct_reader(ensemble.models[0]):
+        images = list(example_images(ensemble.models[0]))
+    else:
+        noise = torch.empty(2, 1, run.num_channels, *run.settings.crop_vox)
+        images = list(noise.uniform_(*run.settings.hu_window, generator=generator))
+    num_added = len(run.clinical)
+    if run.settings.inputs == "position":
+        num_added += NUM_POSITION_CHANNELS
+    inputs = []
+    for image in images:
+        values, mask = image.tensor_split([run.num_channels], dim=1)
+        added = torch.rand(1, num_added, *image.shape[2:], generator=generator)
+        inputs.append(torch.cat([values, added, mask], 1))
+    return inputs
 
 
 def _categories(ensemble: Ensemble) -> dict[str, list[str]]:
@@ -129,7 +152,11 @@ def _categories(ensemble: Ensemble) -> dict[str, list[str]]:
 
 def _metadata(ensemble: Ensemble) -> dict[str, str]:
     if is_for_ct_reader(ensemble.models[0]):
-        return {"runs": json.dumps([model_metadata(model).to_dict() for model in ensemble.models])}
+        runs = [
+            model_metadata(model).to_dict() | {"needs_crf": needs_crf(model)}
+            for model in ensemble.models
+        ]
+        return {"runs": json.dumps(runs), "clinical": json.dumps(_categories(ensemble))}
     run = ensemble.run
     thresholds = [model.calibration.model_dump()["thresholds"] for model in ensemble.models]
     values = {

@@ -16,6 +16,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.export.onnx import trace_onnx
 from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
+from quorum.prediction.new_images.ensembles import needs_crf
 from quorum.samples.grid import SPACING_TOLERANCE
 from quorum.screening.models.metadata import (
     MAX_SPACING_MM,
@@ -54,6 +55,8 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
     """
     kind = metadata_class(model)
     refuse_unfit(model, is_whole=kind is WholeImageMetadata)
+    if needs_crf(model):
+        raise _refusal(model, "it needs a CRF")
     graph = ScreeningGraph(model).eval()
     traced_image, other_image = example_images(model)
     with torch.no_grad():
@@ -146,14 +149,17 @@ class ScreeningGraph(nn.Module):
     def forward(self, image: Tensor) -> Tensor:
         """Return probabilities or logits, as the class of the model's metadata describes them.
 
-        `image` is (1, channels, z, y, x), with raw values such as HU. For a rating model, its
-        second channel is the nodule's mask, as 0 and 1.
+        `image` is (1, channels, z, y, x), with raw values such as HU. Any channels of
+        `append_channels` follow. For a rating model, the last is the nodule's mask, as 0 and 1.
         """
         if self.role == "masses":
             return predict_masses(self.network, image, self.model.settings.hu_window)
         inputs = normalize(image[:, :1].clone(), self.model.settings.hu_window)
+        num_before_mask = image.shape[1] - 1 if self.role == "rating" else image.shape[1]
+        if num_before_mask > 1:
+            inputs = torch.cat([inputs, image[:, 1:num_before_mask]], 1)
         if self.role == "rating":
-            signed_mask = image[:, 1:] * 2 - 1  # -1 and 1, the range of the normalized image
+            signed_mask = image[:, -1:] * 2 - 1  # -1 and 1, the range of the normalized image
             inputs = torch.cat([inputs, signed_mask], 1)
         logits: Tensor = self.network(inputs)
         match self.role:
@@ -232,8 +238,6 @@ def _postprocessing_fields(model: TrainedModel) -> dict[str, object]:
     """Return the threshold, post-processing and flips that were chosen on the validation fold."""
     operating_point = model.calibration_as(NoduleCalibration).operating_point()
     steps = steps_of(operating_point.postprocess)
-    if "crf" in steps:
-        raise _refusal(model, "it needs a CRF")
     fields: dict[str, object] = {
         "threshold": operating_point.threshold,
         "keeps_nearest_component": "component" in steps,

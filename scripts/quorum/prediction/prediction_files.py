@@ -314,7 +314,7 @@ def read_fold_masks(
 
     Args:
         paths: The predictions of one experiment. Of several for the fold, the first is used.
-        fold: The fold.
+        fold: The fold; `ENSEMBLE` for the test set.
         sample_ids: Some of its samples.
 
     Raises:

@@ -8,10 +8,17 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 import numpy as np
+from scipy.optimize import linear_sum_assignment
+from scipy.spatial.distance import cdist
 
 from quorum.agreement.consensus import dice
 from quorum.core.arrays import BoolArray
 from quorum.core.files import sha256_file, sha256_text
+from quorum.screening.measurements.rating_scales import SCALES
+from quorum.screening.points import Point
+
+# ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).
+SAME_LESION_MM = 10
 
 
 def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
@@ -27,6 +34,23 @@ def share_of_runs_agreeing(calls_by_run: BoolArray, calls: BoolArray) -> float |
     """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
     agrees = (calls_by_run == calls).all(axis=1)
     return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
+
+
+def rating_agreement(rating: str, means_by_run: Sequence[float]) -> float:
+    """Return 1 minus the range of the runs' values of a rating, as a share of its scale."""
+    return round(float(1 - np.ptp(means_by_run) / np.ptp(SCALES[rating])), 3)
+
+
+def f1_between_runs(marks_by_run: Sequence[Sequence[Point]]) -> float:
+    """Return the mean F1 of all pairs of runs' marks. Two runs without a mark agree fully."""
+    scores = []
+    for first, second in itertools.combinations(marks_by_run, 2):
+        distances_mm = cdist(np.reshape(first, (-1, 3)), np.reshape(second, (-1, 3)))
+        is_near = distances_mm <= SAME_LESION_MM
+        num_matched = is_near[linear_sum_assignment(is_near, maximize=True)].sum()
+        num_marks = len(first) + len(second)
+        scores.append(2 * num_matched / num_marks if num_marks else 1)
+    return round(float(np.mean(scores)), 3)
 
 
 def ensemble_digest(model_files: Iterable[Path]) -> str:

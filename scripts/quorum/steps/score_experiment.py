@@ -23,7 +23,7 @@ from quorum.evaluation.analysis_plan import (
 from quorum.prediction.judge import UsesJudges
 from quorum.prediction.learned_images import learned_tables
 from quorum.prediction.loading import load_predictor_for
-from quorum.prediction.prediction_files import read_fold_masks
+from quorum.prediction.prediction_files import ENSEMBLE, read_fold_masks
 from quorum.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.splits.split import TEST_PART, fold_name, samples_of
@@ -160,6 +160,7 @@ class _Scorer:
             self.samples, indices, arrays=task.arrays, columns=task.columns, device=device
         )
         if self.predicted_masks:
-            masks = read_fold_masks(self.predicted_masks, task.run.fold, store.sample_id)
+            fold = ENSEMBLE if self.is_test else task.run.fold
+            masks = read_fold_masks(self.predicted_masks, fold, store.sample_id)
             store.arrays[PREDICTED_MASKS] = torch.from_numpy(masks).to(device)
         return store

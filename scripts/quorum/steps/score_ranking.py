@@ -1,5 +1,6 @@
 """The step of the rule score_ranking."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
@@ -8,12 +9,14 @@ import pandas as pd
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.bootstrap import Bootstrap
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.evaluation.comparison import central_clicks, model_against
 from quorum.evaluation.ranking import compare_rankings
 from quorum.prediction.prediction_files import Predictions
-from quorum.prediction.quality import ensemble_digest, share_of_runs_agreeing
+from quorum.prediction.quality import ensemble_digest, rating_agreement, share_of_runs_agreeing
+from quorum.screening.measurements.rating_scales import SCALE_ENDS, SCALES
 from quorum.tasks.classification import MULTI_LABEL
 
 _CASE = ["experiment", "data_kind", "sample_id", "patient_id"]
@@ -38,7 +41,7 @@ def score_ranking(
 
     Args:
         models: The `model.pt` of each run of the ensemble.
-        scores: On the test set: for masks, table `scores`; for classes, score_experiment's folder.
+        scores: On the test set: for masks, table `scores`; otherwise score_experiment's folder.
         predictions: For masks, the ensemble's file of predict_samples.
         out_cases: Table `ranked_cases` to write.
         out_rankings: Table `rankings` to write.
@@ -49,10 +52,18 @@ def score_ranking(
     """
     if predictions:
         cases = _segmented_cases(read_table(scores, "scores"), Predictions(predictions))
+    elif (scores / "rating_scores.csv").is_file():
+        cases = _rated_cases(read_table(scores / "rating_scores.csv", "rating_scores"), len(models))
+    elif (scores / "detections.csv").is_file():
+        cases = _searched_cases(read_table(scores / "detections.csv", "detections"), models)
     else:
         table = read_table(scores / "classifier_scores.csv", "classifier_scores")
         cases = _classified_cases(table, len(models))
     write_table(cases.sort_values(["expected_quality", "sample_id"]), out_cases, "ranked_cases")
+    if cases.empty:
+        LOG.warning("warning: the test set has no whole scan, so the ranking isn't measured")
+        write_table([], out_rankings, "rankings")
+        return
 
     ensemble = cases[["experiment", "data_kind"]].iloc[0].to_dict()
     ensemble["models_sha256"] = ensemble_digest(models)
@@ -74,7 +85,7 @@ def _segmented_cases(scores: pd.DataFrame, predictions: Predictions) -> pd.DataF
         predictions.read("dice_between_runs", sample_id, predictions.central).min()
         for sample_id in cases["sample_id"]
     ]
-    return cases
+    return cases.assign(risk_name="1 − Dice")
 
 
 def _classified_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
@@ -92,7 +103,53 @@ def _classified_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
         case["risk"] = float((calls != truth).any())
         case["expected_quality"] = share_of_runs_agreeing(calls_by_run.to_numpy(bool), calls)
         cases.append(case)
-    return pd.DataFrame(cases).assign(size=np.nan)
+    return pd.DataFrame(cases).assign(size=np.nan, risk_name="error rate")
+
+
+def _rated_cases(scores: pd.DataFrame, num_runs: int) -> pd.DataFrame:
+    """Return each nodule with the mean error of its ratings, as shares of their scales."""
+    # A new image has a model's mask, so the readers' only counts without one.
+    mask_source = "model" if scores["mask_source"].eq("model").any() else "readers"
+    scores = scores[(scores["mask_source"] == mask_source) & scores["rating"].isin(SCALE_ENDS)]
+    cases = []
+    for names, nodule in scores.groupby(_CASE):
+        errors = []
+        agreements = []
+        for rating, runs in nodule.groupby("rating"):
+            if len(runs) < max(num_runs, 2):
+                raise _no_ensemble()
+            agreements.append(rating_agreement(rating, runs["predicted"].tolist()))
+            reader_values = runs["reader_values"].iloc[0]
+            if len(reader_values):
+                error = abs(runs["predicted"].mean() - np.mean(reader_values))
+                errors.append(error / np.ptp(SCALES[rating]))
+        if errors:
+            case = dict(zip(_CASE, names, strict=True))
+            case["size"] = nodule["volume_mm3"].iloc[0]
+            cases.append(case | {"risk": np.mean(errors), "expected_quality": min(agreements)})
+    return pd.DataFrame(cases).assign(risk_name="error, as a share of the scale")
+
+
+def _searched_cases(detections: pd.DataFrame, models: Sequence[Path]) -> pd.DataFrame:
+    """Return each whole scan with 1 minus the F1 of the runs' joint marks."""
+    # Only detectors' thresholds need PyTorch.
+    from quorum.evaluation.ranked_scans import judge_scan
+    from quorum.tasks.detection.calibration import DetectionCalibration
+    from quorum.training.model_files import load_model
+
+    calibrations = {
+        (model.run.fold, model.run.seed): model.calibration_as(DetectionCalibration)
+        for model in map(load_model, models)
+    }
+    # A run may have no row in a scan without nodules, so not every scan shows all runs.
+    runs_by_scan = detections.drop_duplicates(["sample_id", "fold", "seed"]).groupby("sample_id")
+    if runs_by_scan.size().max() < max(len(models), 2):
+        raise _no_ensemble()
+    cases = []
+    for names, rows in detections[~detections["is_cube"]].groupby(_CASE):
+        cases.append((*names, *judge_scan(rows, calibrations)))
+    table = pd.DataFrame(cases, columns=[*_CASE, "expected_quality", "risk"])
+    return table.assign(size=np.nan, risk_name="1 − F1")
 
 
 def _no_ensemble() -> InputError:

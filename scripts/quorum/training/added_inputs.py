@@ -25,6 +25,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
+from quorum.images.geometry import Geometry
 from quorum.samples.shards import SampleSet
 from quorum.training.batches import Draw
 from quorum.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
@@ -99,6 +100,15 @@ def sample_positions(
     x_mm, y_mm, z_mm = np.asarray(centers_lps_mm, float).reshape(-1, 3).T
     offset_mm = np.stack([z_mm - (top_mm + bottom_mm) / 2, y_mm, x_mm], 1)
     return np.stack([offset_mm / half_size_mm, spacing_mm / half_size_mm], 1).astype(np.float32)
+
+
+def position_in_scan(cube: Geometry, scan: Geometry) -> FloatArray:
+    """Return the row (2, 3) of `sample_positions` for a cube in a new scan."""
+    center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
+    ends_mm = [scan.index_to_lps((index, 0, 0))[2] for index in (0, scan.shape[0] - 1)]
+    slices = pd.DataFrame({"series_uid": "new", "z_mm": ends_mm})
+    rows = sample_positions(center_lps_mm, ["new"], slices=slices, spacing_mm=cube.spacing_mm[0])
+    return rows.squeeze(0)
 
 
 def crop_positions(

@@ -16,6 +16,9 @@ from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study, planned_network
 from quorum.networks import FeatureSourceConfig
 
+_RANKED_TASKS = ("classification", "rating", "detection")
+"""Besides those that predict masks."""
+
 
 class RunInputs:
     """A study's runs, each of one experiment, fold and seed. In rules, this is `RUNS`."""
@@ -80,13 +83,13 @@ class RunInputs:
         return self.all_runs(f"<results>/explain_predictions/{{run}}.{suffix}", networks)
 
     def ranked_experiments(self) -> list[str]:
-        """Return the networks for masks or classes of which several runs predict the test set."""
+        """Return the networks that score_ranking can judge: several runs predict the test set."""
         if not self._config.compare_with_readers.opens_test_set:
             return []
         return [
             name
             for name in self.experiments
-            if name in self.segmentations or self.settings_of(name).task.name == "classification"
+            if name in self.segmentations or self.settings_of(name).task.name in _RANKED_TASKS
             if self.settings_of(name).method == "network"
             if len(self.all_runs("{run}", [name])) > 1
         ]
@@ -188,6 +191,8 @@ class RunInputs:
     def masks_for_scoring(self, wildcards: Wildcards) -> Paths:
         """Return the masks of another experiment that a task is also scored on, if any."""
         experiment = self.settings_of(wildcards.experiment).task.mask_experiment()
+        if experiment and self._config.compare_with_readers.opens_test_set:
+            return f"<results>/predict_samples/{experiment}/ensemble.h5"
         return (
             self.all_runs("<results>/predict_samples/{run}.h5", [experiment]) if experiment else []
         )
@@ -233,14 +238,8 @@ class RunInputs:
         return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
 
     def frozen_plan_if_opened(self, wildcards: Wildcards) -> Paths:
-        """Return the frozen plan if a task other than segmentation is scored on the test set.
-
-        A task that needs another experiment's predicted masks is never scored there, because those
-        masks exist only for the held-out folds.
-        """
-        if self._config.compare_with_readers.opens_test_set and not self.masks_for_scoring(
-            wildcards
-        ):
+        """Return the frozen plan if a task other than segmentation is scored on the test set."""
+        if self._config.compare_with_readers.opens_test_set:
             return "<results>/freeze_plan/plan.json"
         return []
 

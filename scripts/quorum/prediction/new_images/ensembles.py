@@ -10,6 +10,8 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.images.legend import HU
 from quorum.tasks.classification.calibration import ClassificationCalibration
+from quorum.tasks.segmentation.calibration import NoduleCalibration
+from quorum.tasks.segmentation.postprocessing import steps_of
 from quorum.training.model_files import TrainedModel, load_model
 from quorum.training.run_spec import RunSpec
 
@@ -119,11 +121,22 @@ def why_not_applicable(model: TrainedModel) -> str | None:
         return f"has learned the task {model.settings.task.name}"
     if label_of(run.data_kind).is_simulated:
         return f"was trained on {run.data_kind} data"
-    if run.clinical and is_for_nodules(model):
-        return "needs clinical data of each nodule"
-    if model.settings.inputs != "image":
-        return f"uses {model.settings.inputs}, not only the image"
+    if model.settings.inputs == "coverage":
+        return "uses coverage, not the image"
+    sees_one_nodule = is_for_nodules(model) and kind_of(model) not in ("boxes", "masses")
+    if model.settings.inputs == "position" and not sees_one_nodule:
+        return "uses position, which only a crop around a nodule has"
+    is_for_ct_volumes = model.settings.network.dimensions == 3 and run.num_channels == 1
+    if is_for_nodules(model) and kind_of(model) != "classes" and not is_for_ct_volumes:
+        return "is for nodules, but uses 2D images or several channels"
     return None
+
+
+def needs_crf(model: TrainedModel) -> bool:
+    """Return whether a model's validation fold chose a CRF to refine its masks."""
+    if not isinstance(model.calibration, NoduleCalibration):
+        return False
+    return "crf" in steps_of(model.calibration.operating_point().postprocess)
 
 
 def kind_of(model: TrainedModel) -> Kind | None:

@@ -1,14 +1,15 @@
 """Apply the ensembles that find, segment, rate or classify nodules, through the CT reader."""
 
 import itertools
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import torch
 from markupsafe import Markup
 
-from quorum.core.arrays import paste
+from quorum.core.arrays import Array, paste
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import Row
 from quorum.images.folder import reading as folder_reading
@@ -23,18 +24,22 @@ from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.images.whole_series import axial_geometry
 from quorum.prediction.new_images.chest_networks import (
+    ChestRun,
+    chest_models,
     detection_agreements,
     mask_agreement,
     several_runs,
 )
 from quorum.prediction.new_images.classes import EnsembleClassifier
+from quorum.prediction.new_images.clinical import clinical_columns
+from quorum.prediction.new_images.ensembles import Kind
 from quorum.prediction.new_images.masks import DicomFormat, MaskFiles
 from quorum.prediction.new_images.page import draw_contours
 from quorum.prediction.new_images.reading import prepare_image
 from quorum.prediction.new_images.results import CasePredictions, Prediction, lowest
+from quorum.prediction.quality import rating_agreement
 from quorum.screening.findings import Finding
 from quorum.screening.masks.segmenter import NoduleMask
-from quorum.screening.measurements.rating_scales import SCALES
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import Models
 from quorum.screening.outputs.console import progress_bar
@@ -42,6 +47,7 @@ from quorum.screening.points import Point
 from quorum.screening.reading import ScanReader, ScanReading
 from quorum.screening.series.opening import open_files, open_series
 from quorum.screening.settings import ReadingConfig
+from quorum.training.added_inputs import position_in_scan
 
 _CT = Legend((Channel("CT", HU),))
 _CONTOUR = "the first findings, from left to right"
@@ -54,7 +60,8 @@ class NodulePredictor:
     """Reads chest CTs with a user's ensembles.
 
     Args:
-        models: From `load_chest_models`.
+        runs: Those of each ensemble that the CT reader applies.
+        pretrained: The models for the other roles.
         classifier: One that learned from cubes around nodules, if any.
         points_lps_mm: Clicks on nodules. With these, no detector runs.
         dicom: How masks of DICOM series are written besides NIfTI.
@@ -64,12 +71,14 @@ class NodulePredictor:
 
     def __init__(
         self,
-        models: Models,
+        runs: Mapping[Kind, Sequence[ChestRun]],
+        pretrained: Models,
         classifier: EnsembleClassifier | None,
         points_lps_mm: Sequence[Point],
         dicom: DicomFormat,
     ) -> None:
-        self._reader = ScanReader(models, ReadingConfig(max_findings=len(points_lps_mm)))
+        self._runs = runs
+        self._pretrained = pretrained
         self._classifier = classifier
         self._points_lps_mm = points_lps_mm
         self._dicom = dicom
@@ -78,28 +87,31 @@ class NodulePredictor:
         """Read a scan of `list_images`, and write its files into a folder.
 
         Raises:
-            Dropped: If it is no usable CT of the chest.
+            Dropped: If it is no usable CT of the chest, or its clinical data don't suit a model.
         """
         if case.dropped:
             raise Dropped(*case.dropped)
+        clinical = self._clinical_columns(case)
+        models = chest_models(self._runs, self._pretrained, clinical)
+        reader = ScanReader(models, ReadingConfig(max_findings=len(self._points_lps_mm)))
         try:
             scan = _open(case, root)
             with progress_bar() as on_stage:
-                reading = self._reader.read(
-                    scan, points_lps_mm=self._points_lps_mm, on_stage=on_stage
-                )
+                reading = reader.read(scan, points_lps_mm=self._points_lps_mm, on_stage=on_stage)
             self._write_masks(case, root, reading.findings, folder)
         except InputError as error:
             raise Dropped("no usable chest CT", error.what) from error
 
         case = replace(case, legend=_CT)
-        predictions = [self._describe_search(reading)]
+        predictions = [self._describe_search(reading, list(clinical))]
         for finding in reading.findings:
             own = [_box(reading, finding)]
             if finding.ratings:
                 own.append(_ratings(reading, finding))
             if self._classifier and finding.segmentation and not finding.is_indeterminate:
-                own.append(_classes(self._classifier, case, reading.scan, finding, folder))
+                own.append(
+                    _classes(self._classifier, case, reading.scan, finding, clinical, folder)
+                )
             for row in itertools.chain.from_iterable(one.rows for one in own):
                 row.update(image=case.name, finding=finding.rank)
             predictions += own
@@ -108,11 +120,22 @@ class NodulePredictor:
             predictions, lambda: [_draw(case, reading.scan, one) for one in shown]
         )
 
-    def _describe_search(self, reading: ScanReading) -> Prediction:
+    def _clinical_columns(self, case: Case) -> dict[str, Array]:
+        ensembles = [[run.model for run in runs] for runs in self._runs.values()]
+        if self._classifier:
+            ensembles.append(self._classifier.ensemble.models)
+        columns: dict[str, Array] = {}
+        for models in ensembles:
+            columns |= clinical_columns(case, [model.run for model in models])
+        return columns
+
+    def _describe_search(self, reading: ScanReading, clinical_names: Sequence[str]) -> Prediction:
         agreement = lowest(detection_agreements(reading))
         remark = f"findings: {len(reading.findings)}"
         if self._points_lps_mm:
             remark += f"; points given: {len(self._points_lps_mm)}"
+        if clinical_names and len(reading.findings) > 1:
+            remark += f"; all were given the scan’s {', '.join(clinical_names)}"
         if agreement is not None:
             remark += f"; F1 between runs {agreement:.2f}"
         return Prediction("predicted_boxes", [], agreement, [*reading.limitations, remark], {})
@@ -188,19 +211,28 @@ def _ratings(reading: ScanReading, finding: Finding) -> Prediction:
         )
         if means := [own.mean[name] for own in by_run]:
             rows[-1] |= {"lowest": round(min(means), 2), "highest": round(max(means), 2)}
-            agreements.append(round(float(1 - np.ptp(means) / np.ptp(SCALES[name])), 3))
+            agreements.append(rating_agreement(name, means))
     rows += [{"rating": name, "category": word} for name, word in ratings.categories.items()]
     remark = f"{ratings.texture}; radiologists’ suspicion {ratings.mean['malignancy']:.1f} of 5"
     return Prediction("predicted_ratings", rows, lowest(agreements), [remark], {})
 
 
 def _classes(
-    classifier: EnsembleClassifier, case: Case, scan: Scan, finding: Finding, folder: Path
+    classifier: EnsembleClassifier,
+    case: Case,
+    scan: Scan,
+    finding: Finding,
+    clinical: Mapping[str, Array],
+    folder: Path,
 ) -> Prediction:
     run = classifier.ensemble.run
     cube = _cut_out(scan, finding, run.settings.crop_vox, run.spacing_mm)
     case = replace(case, name=f"{case.name}_finding{finding.rank}")
-    return classifier.predict(prepare_image(case, cube, scan, run), {}, folder)
+    image = prepare_image(case, cube, scan, run)
+    if run.settings.inputs == "position":
+        position = position_in_scan(cube.geometry, scan.geometry)
+        image.store.columns["position"] = torch.from_numpy(position[None])
+    return classifier.predict(image, clinical, folder)
 
 
 def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:

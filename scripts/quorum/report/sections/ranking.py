@@ -9,6 +9,8 @@ from quorum.pages.figures import Figure
 from quorum.report import SECTIONS
 from quorum.report.section import Content, Section
 
+_SCORE_TABLES = ("scores", "classifier_scores", "rating_scores", "detections")
+
 
 @SECTIONS.register
 class Ranking(Section):
@@ -20,8 +22,8 @@ class Ranking(Section):
 
     def build(self) -> Content | None:
         """Return each ensemble's verdict and curves, or else what it takes to get them."""
-        if "rankings" not in self.tables:
-            has_models = "scores" in self.tables or "classifier_scores" in self.tables
+        if not len(self.tables.get("rankings", ())):
+            has_models = any(name in self.tables for name in _SCORE_TABLES)
             return Content(gist="not measured", values={"verdicts": {}}) if has_models else None
         rankings = self.inputs.ordered("rankings")
         by_experiment = rankings.groupby("experiment", sort=False)
@@ -46,5 +48,5 @@ def _draw_curves(experiment: str, cases: pd.DataFrame) -> Figure:
         f"Risk and coverage of {experiment}",
         curves,
         x_label="share of cases accepted unchecked",
-        y_label="their mean 1 − Dice" if cases["size"].notna().all() else "their error rate",
+        y_label=f"their mean {cases['risk_name'].iloc[0]}",
     )

@@ -163,8 +163,9 @@ class RegionSegmenter:
         metadata = self.metadata
         threshold = metadata.threshold
         image, coverage = read_grid(scan, region.geometry)
+        network = self._network.at(region.geometry, scan.geometry)
         probability = blend_windows(
-            self._network.predict, image, metadata.crop_vox, LARGE_IMAGE_WINDOW_OVERLAP
+            network.predict, image, metadata.crop_vox, LARGE_IMAGE_WINDOW_OVERLAP
         )
 
         if lungs is not None:

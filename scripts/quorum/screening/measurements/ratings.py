@@ -5,6 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from quorum.core.arrays import Array, paste
+from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
 from quorum.images.series_masks import to_series
 from quorum.screening.masks.regions import point_region
@@ -44,8 +45,9 @@ class Ratings:
 
 def rate_nodule(network: Network[RatingMetadata], scan: Scan, nodule: NoduleMask) -> Ratings:
     """Return a nodule's ratings, averaged over the flips of training."""
+    grid = _crop_grid(scan, nodule, network.metadata)
     # For each level of each rating, the share of readers who would rate higher.
-    shares = network.predict(_crop_with_mask(scan, nodule, network.metadata))
+    shares = network.at(grid, scan.geometry).predict(_crop_with_mask(scan, nodule, grid))
     distribution = moments(shares[None])
     means = distribution.mean[0].tolist()
     spreads = distribution.spread[0].tolist()
@@ -61,11 +63,14 @@ def rate_nodule(network: Network[RatingMetadata], scan: Scan, nodule: NoduleMask
     )
 
 
-def _crop_with_mask(scan: Scan, nodule: NoduleMask, model: RatingMetadata) -> Array:
-    """Return the network's input: the crop around a nodule [HU], and its mask; (2, z, y, x)."""
+def _crop_grid(scan: Scan, nodule: NoduleMask, model: RatingMetadata) -> Geometry:
     # Centre the crop on a voxel of the mask's grid. On a grid that is shifted by a fraction of
     # a voxel, the resampled mask would get a ragged edge.
     center_lps_mm = nodule.geometry.index_to_lps(np.array(nodule.mask.shape) // 2)
-    grid = point_region(scan, center_lps_mm, model, name="rated").geometry
+    return point_region(scan, center_lps_mm, model, name="rated").geometry
+
+
+def _crop_with_mask(scan: Scan, nodule: NoduleMask, grid: Geometry) -> Array:
+    """Return the network's input: the crop around a nodule [HU], and its mask; (2, z, y, x)."""
     on_grid = to_series(nodule.mask, nodule.geometry, grid)
     return np.stack([read_grid(scan, grid).image, paste(on_grid.mask, on_grid.start, grid.shape)])

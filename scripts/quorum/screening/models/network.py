@@ -3,13 +3,14 @@
 import json
 import os
 from pathlib import Path
-from typing import Generic, TypeVar
+from typing import Generic, Self, TypeVar
 
 import numpy as np
 import onnxruntime
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, reading
+from quorum.images.geometry import Geometry
 from quorum.screening.models.metadata import METADATA_KEY, Metadata
 
 _CPU = "CPUExecutionProvider"
@@ -56,6 +57,10 @@ class Network(Generic[_Metadata]):
                 "install it, or set QUORUM_DEVICE=cpu",
             )
 
+    def at(self, crop: Geometry, scan: Geometry) -> Self:
+        """Return the network for a crop of a scan. That of a file is the same everywhere."""
+        return self
+
     def run(self, image: Array) -> FloatArray:
         """Return the output for one image (channel, z, y, x), without the batch axis.
 
@@ -79,7 +84,7 @@ class Network(Generic[_Metadata]):
         outputs = []
         for zyx_axes in self.metadata.flips:
             axes = tuple(axis - 3 for axis in zyx_axes)  # from the end, whatever comes before z
-            output = self.run(np.flip(image, axes))
+            output = self._run_flipped(image, axes)
             is_map = output.ndim >= 3
             outputs.append(np.flip(output, axes) if is_map else output)
         mean, *others = outputs
@@ -96,6 +101,9 @@ class Network(Generic[_Metadata]):
         depth, height, width = volume.shape
         padded = np.pad(volume, [(0, -side % shape_divisor) for side in volume.shape], mode="edge")
         return self.predict(padded[None])[:, :depth, :height, :width]
+
+    def _run_flipped(self, image: Array, axes: tuple[int, ...]) -> FloatArray:
+        return self.run(np.flip(image, axes))
 
 
 def _open_session(path: Path, threads: int, *, allow_gpu: bool) -> onnxruntime.InferenceSession:
