@@ -46,6 +46,6 @@ train_model:
   has_validation_fold: false
   max_steps: 3200
 
-experiments: [pretrained_detection]
+experiments: [pretrained_candidates, pretrained_detection]
 run_folds: [0, 1]
 final_models: [pretrained_detection]

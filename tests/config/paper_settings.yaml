@@ -1,7 +1,7 @@
 # The resolved settings of the networks in the papers' studies, by study and experiment.
 luna16/luna16_detection:
   spacing_mm: [2.0, 2.0, 2.0]
-  task: {name: detection, varies_crops: true, varied_share: 1.0, hard_negatives: 0, screened_crops: 4, mined_crops: 1}
+  task: {name: detection, stage: 1, varies_crops: true, screened_crops: 4, mined_crops: 1}
   method: network
   inputs: image
   clinical: []

@@ -24,6 +24,7 @@ from quorum.export.screening_models import export_screening_model, metadata_clas
 from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.models.network import Network
 from quorum.screening.series.opening import open_series
+from quorum.screening.series.survey import survey
 from quorum.screening.settings import ReadingConfig
 from quorum.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
 from quorum.training.task import create_task
@@ -52,12 +53,9 @@ def test_each_model_matches_its_checksum_in_the_card_and_its_list_of_patients(pa
         assert len(model.patients) == (patients["part"] == task).sum()
 
 
-@pytest.mark.parametrize("task", ["masses", "segmentation", "rating"])
+@pytest.mark.parametrize("task", PRETRAINED_TASKS)
 def test_reading_and_fine_tuning_start_from_the_same_model(task, tmp_path):
-    """If this fails, run `quorum export onnx` on the pretrained `.pt` files.
-
-    The two files for detection are different networks; the model card says why.
-    """
+    """If this fails, run `quorum export onnx` on the pretrained `.pt` files."""
     model = load_model(pretrained_path(task))
     exported = Network(export_screening_model(model, tmp_path), metadata_class(model), threads=1)
     shipped = Network(PRETRAINED / f"{task}.onnx", metadata_class(model), threads=1)
@@ -218,6 +216,7 @@ def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
     folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz").folder
     read_scan(image=folder, out_folder=tmp_path / "out", config=ReadingConfig())
     findings = read_table(tmp_path / "out" / "details.csv", "scan_findings")
+    assert {file.reason for file in survey(folder).unused} == {"segmentation"}, "none is damaged"
     tumour_lps_mm = [52.3, -85.8, 277.4]
     is_tumour = [math.dist(center, tumour_lps_mm) < 10 for center in findings["center_lps_mm"]]
     (rank,) = findings.loc[is_tumour, "rank"]

@@ -1,7 +1,5 @@
 """The detector's batches: cubes and scans, varied crops, and mined false positives."""
 
-import copy
-
 import numpy as np
 import pytest
 import torch
@@ -20,11 +18,11 @@ NUM_SCREENED = 3
 LUNG_HU = -850
 
 
-def detector(hard_negatives=0, **changes):
+def detector(**changes):
     """Return a tiny detection task that varies crops and mines one; `changes` are settings."""
     task = {"name": "detection", "varies_crops": True, "screened_crops": NUM_SCREENED}
     return tiny_task(
-        task=task | {"mined_crops": 1, "hard_negatives": hard_negatives},
+        task=task | {"mined_crops": 1},
         network={"name": "local_detector", "channels": [8, 8]},
         crop_vox=[24, 24, 24],
         **{"batch_size": BATCH_SIZE} | changes,
@@ -111,39 +109,9 @@ def test_screening_leaves_the_statistics_of_batch_norm_alone(store):
     assert all(norm.training for norm in norms)
 
 
-def test_a_peak_is_a_hard_negative_only_if_no_nodule_is_marked_there(store):
-    def brightness(inputs):
-        return nn.functional.avg_pool3d(inputs, 2)
-
-    scan = store.part(0, 1)
-    low, high = scan.columns["nodules"][0, 0].clone().chunk(2)
-    marked = detector().find_false_positives(brightness, scan)
-    assert not ((marked >= low) & (marked < high)).all(1).any()
-    scan.columns["nodules"].fill_(torch.nan)
-    highest = detector().find_false_positives(brightness, scan)[0]
-    assert ((highest >= low) & (highest < high)).all()
-
-
-def test_hard_negatives_come_from_complete_scans_and_survive_a_checkpoint(store):
-    store.columns["only_trained"] = torch.tensor([True, False, False, False])
-    task = detector(hard_negatives=2, max_steps=4)
-    first, resumed, forgetful = (trainer_on("cpu", task, store) for _ in range(3))
-    first.fit(until_step=1)
-    assert list(first.state.hard_negatives) == [1]
-    for trainer in (resumed, forgetful):
-        trainer.load_state_dict(copy.deepcopy(first.state_dict()))
-    forgetful.state.hard_negatives.clear()
-
-    losses = []
-    for trainer in (first, resumed, forgetful):
-        trainer.fit(until_step=2)
-        losses.append(trainer.state.history[-1]["loss"])
-    assert losses[0] == losses[1] != losses[2]
-
-
 @pytest.mark.slow
 def test_a_detector_on_cubes_trains_and_resumes_on_a_gpu(store, tmp_path):
     with simulated_gpu() as gpu:
-        losses, scores = train_resume_score(gpu.type, detector(2, **SHORT), store, tmp_path / "run")
+        losses, scores = train_resume_score(gpu.type, detector(**SHORT), store, tmp_path / "run")
     assert np.isfinite(losses).all()
     assert (scores["subject"] == "network").any()

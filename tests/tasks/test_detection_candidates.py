@@ -3,11 +3,9 @@
 import numpy as np
 import pytest
 import torch
-from scipy.special import logit
 
 from quorum.networks.local_detector import LocalDetectorConfig
 from quorum.screening.candidates.peaks import find_peaks
-from quorum.screening.candidates.second_stage import join_stages
 from quorum.tasks.detection.candidates import heat_map
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
 
@@ -45,15 +43,3 @@ def test_peaks_lie_where_nodules_are(is_flipped):
         assert distances_vox.min() < 0.3
     assert len(peaks.centers_vox) == 2
     assert peaks.probabilities[0] == pytest.approx(1)
-
-
-def probability_among(others):
-    """Return the probability of a candidate of 0.7 in the second stage, given the scan's others."""
-    second_logits = logit(np.array([0.7, *others]))
-    return join_stages(np.full(len(second_logits), 0.5), second_logits, (0, 1, 0))[0]
-
-
-def test_a_candidate_counts_less_among_clutter_but_not_among_sure_nodules():
-    assert 0.3 < probability_among([0.49] * 40) < probability_among([0.1] * 40) < 0.4
-    assert probability_among([0.01] * 40) > 0.8
-    assert probability_among([0.99] * 99) == pytest.approx(0.7)

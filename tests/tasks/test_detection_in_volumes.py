@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 
 from quorum.datasets.node21.cubes import open_cube
-from quorum.export.screening_models import export_screening_model
 from quorum.images.geometry import Geometry, whole_geometry
 from quorum.images.image_files import write_volume
 from quorum.samples.context import ReadContext
@@ -15,7 +14,6 @@ from quorum.screening.candidates import nodules as finder
 from quorum.screening.models.loading import load_models
 from quorum.screening.series.opening import open_series
 from quorum.tasks.detection.candidates import blob_map
-from quorum.training.model_files import load_model, pretrained_path
 
 SPACING_MM = (2.0, 2.0, 2.0)
 
@@ -29,7 +27,7 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
     scan = open_series(tmp_path / "scan.nii.gz")
 
     model = load_models().detection
-    model.metadata = model.metadata.replace(spacing_mm=SPACING_MM[0], stage_weights=None)
+    model.metadata = model.metadata.replace(spacing_mm=SPACING_MM[0], output_stride=1)
     monkeypatch.setattr(model, "run", lambda image_hu: blob_map(image_hu[0], SPACING_MM)[None])
 
     candidates = finder.find_nodules(model, scan, min_probability=0.0)
@@ -50,19 +48,18 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
 
 @pytest.mark.slow
 def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_path, monkeypatch):
-    geometry = Geometry.regular((150, 42, 46), (1, 1, 1), (-30, 10, 200))
+    geometry = Geometry.regular((finder.SLAB_VOX + 38, 42, 46), (1, 1, 1), (-30, 10, 200))
     center_vox = (finder.SLAB_VOX - 1, 20, 25)
     distances_mm = np.linalg.norm(np.stack(np.indices(geometry.shape), -1) - center_vox, axis=-1)
     image_hu = np.interp(distances_mm, [3, 5], [40, -850]).astype(np.int16)
     write_volume(tmp_path / "lung.nii.gz", image_hu, geometry, "PHANTOM")
     grid = whole_geometry(geometry, 2)
     scan = open_cube(tmp_path / "lung.nii.gz")
-    export_screening_model(load_model(pretrained_path("detection")), tmp_path)
-    arguments = (load_models(tmp_path).detection, scan, np.ones(grid.shape, bool), grid)
+    arguments = (load_models().detection, scan, np.ones(grid.shape, bool), grid)
 
     (in_slabs,) = finder.search_region(*arguments)
     assert math.dist(in_slabs.center_lps_mm, geometry.index_to_lps(center_vox)) < 0.8
-    monkeypatch.setattr(finder, "SLAB_VOX", 152)
+    monkeypatch.setattr(finder, "SLAB_VOX", 2 * finder.SLAB_VOX)
     (at_once,) = finder.search_region(*arguments)
     assert in_slabs.center_lps_mm == pytest.approx(at_once.center_lps_mm, abs=1e-4)
     assert in_slabs.probability == pytest.approx(at_once.probability, abs=1e-6)

@@ -13,7 +13,7 @@ from quorum.core.yaml_files import load_yaml
 def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     flags = ("-n", "--configfile", "config/studies/networks.yaml", "--config")
     small = "train_nnunet={schedules: [small], inputs: [cubes, native]}"
-    result = snakemake(project, *flags, small, f"source={{root: {tmp_path}}}")
+    result = snakemake(project, *flags, small, f"source={{kind: local, root: {tmp_path}}}")
     jobs = planned_jobs(result)
     names = load_yaml(ROOT / "config/studies/networks.yaml")["experiments"]
     fitted = [job for job in jobs if job.startswith(("train_model:", "fit_baseline:"))]

@@ -3,6 +3,7 @@
 Most share one results folder, so that the samples of a few patients are made only once.
 """
 
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -31,6 +32,7 @@ from workflow_copy import (
 )
 
 from quorum.config.experiment import experiment_paths
+from quorum.core.files import sha256_file
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.datasets.lidc import pylidc_database
@@ -70,8 +72,8 @@ FEWER_EXPERIMENTS = {
 # Whether a study's samples fit on its simulated GPU, or have to be streamed to it.
 IN_MEMORY = ("networks", "ladder", "prototypes", "synthetic_nodules", "lidc_first")
 STREAMED = ("augmentations", "rating", "suspicion", "recipe2021")
-# Patients in config/pretrained_series.csv without a tumour. Simulated chests pose as their scans.
-LUNG_PATIENTS = ("C3N-00247", "LCTSC-Test-S1-102")
+# Patients of LUNA16 and config/pretrained_series.csv. Simulated chests pose as their scans.
+LUNG_PATIENTS = ("LIDC-IDRI-0028", "LIDC-IDRI-0293")
 TWO_FOLDS = {"plan_shards": {"num_shards": 1}, "split_patients": {"num_folds": 2}}
 
 
@@ -117,6 +119,8 @@ def shared_project(tmp_path_factory) -> Path:
         shorten_experiment(project / path.relative_to(ROOT))
     for name in ("position_unet", "unet_coverage", "augmented", "recipe2021"):
         change(experiment_file(project, name), SMALL_CROPS)
+    # Two nodules of each batch are of the favoured kinds.
+    change(experiment_file(project, "pretrained_segmentation"), {"batch_size": 3})
     # No setting has the number of generated nodules.
     rules = project / "workflow/extensions/generation/rules.smk"
     rules.write_text(rules.read_text().replace(" --out-volumes", " --count 16 --out-volumes"))
@@ -173,6 +177,20 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
         assert f"Risk and coverage of {experiment}" in report_text(results)
 
 
+def copy_luna16(project: Path, real_data: RealData, folder: Path) -> None:
+    """Copy LUNA16's tables and DeepLung's candidates, and make them the files of that paper."""
+    folder.mkdir()
+    submission = "submission_deeplung.csv.gz"
+    downloads = []
+    for name in ("annotations.csv", "annotations_excluded.csv", "seriesuids.csv", submission):
+        shutil.copy(real_data / "luna16" / name, folder)
+        sha256 = sha256_file(folder / name)
+        downloads.append({"url": f"https://example.org/{name}", "names": [name], "sha256": sha256})
+    protocol = {"submission": submission, "separator": ",", "series_numbers": None}
+    changes = {"files": {"downloads": downloads}, "protocol": protocol}
+    change(project / "config/papers/zhu2018.yaml", changes)
+
+
 @pytest.fixture(scope="module")
 def pasting_project(shared_project, real_data, real_cubes) -> Path:
     """The shared project with data/pasting: two simulated chests.
@@ -192,7 +210,16 @@ def pasting_project(shared_project, real_data, real_cubes) -> Path:
         "cut_outs": f"{RESULTS}/cut_out_nodules/volumes",
         "generated": f"{RESULTS}/generate_nodules/synthetic_few/fold0_seed0",
     }
+    (root / "cubes").mkdir()
+    for path in sorted(real_cubes.glob("*_dcm_*.mha"))[:12]:
+        shutil.copy(path, root / "cubes")
+    copy_luna16(shared_project, real_data, root / "luna16")
     changes_by_study = {
+        "pretrained_detector": {
+            "source": {"root": str(root / "series"), "cubes": str(root / "cubes")},
+            "fetch_paper_files": {"copies": {"zhu2018": str(root / "luna16")}},
+            "run_folds": [0, 1],
+        },
         "pretrained_lungs": {
             "source": {"root": str(root / "series"), "known": known},
             "run_folds": [0],
@@ -200,6 +227,7 @@ def pasting_project(shared_project, real_data, real_cubes) -> Path:
         "pretrained": {
             "source": cubes,
             "select_nodules": {"patients": patients_with_cubes(real_cubes)[:20]},
+            "run_folds": [0, 1],
         },
         "from_pretrained": {
             "source": cubes,
@@ -213,9 +241,6 @@ def pasting_project(shared_project, real_data, real_cubes) -> Path:
         "experiments": ["synthetic_few"]
     }
     study_file(shared_project, "synthetic_nodules").write_text(yaml.safe_dump(synthetic_nodules))
-    # The detector's study needs NODE21's cubes, so the shipped detector stays.
-    lungs = study_file(shared_project, "pretrained_lungs")
-    lungs.write_text(yaml.safe_dump(load_yaml(lungs) | {"needs": {}}))
     return shared_project
 
 
@@ -236,6 +261,7 @@ def test_pretrained_runs_to_its_report_and_packages_four_models_with_their_card(
     assert models == {"detection", "masses", "rating", "segmentation"}
     card = (results / "export_pretrained/card.md").read_text()
     assert "on 2 scans of 2 patients" in card
+    assert "two_stage_detector, 2 steps on 14 cubes and scans" in card
 
 
 def test_from_pretrained_compares_its_two_starts_on_patients_that_were_held_out(pasting_project):

@@ -190,13 +190,13 @@ def test_a_job_left_behind_is_waited_for_and_its_output_made_again(folder):
     kill_in_the_middle(folder, job_too=False)
     assert live_jobs(folder)
     starter = start(folder)
+    assert any("waiting for a job left behind" in line for line in starter.stdout)
     time.sleep(1.5)  # time in which the new run could wrongly start the step
     assert starter.poll() is None
     assert num_starts(folder) == 1, "nothing may start beside a job that still writes"
     (folder / "go").touch()
     output, _ = starter.communicate()
     assert starter.returncode == 0, output
-    assert "waiting for a job left behind by an earlier run" in output
     assert num_starts(folder) == 2
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
 

@@ -1,16 +1,17 @@
-# The detector: a heat map of nodule centres, learned from crops of 32 mm. Its study sets the steps.
-task: {name: detection, varies_crops: true, varied_share: 0.3, hard_negatives: 4}
-network: {name: local_detector}
+# The detector: pretrained_candidates, and a second stage that learns from its false positives.
+task: {name: detection, stage: 2}
+network: {name: two_stage_detector}
+start_from: {weights: "experiment:pretrained_candidates"}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
 hu_window: [-1000.0, 600.0]
 max_shift_vox: [0, 0, 0]
-flip_axes: [z, y, x]
-intensity: {max_shift_hu: 30.0, max_scale: 0.1, noise_hu: 0.0}
-batch_size: 12
+intensity: {max_shift_hu: 25.0, max_scale: 0.08, noise_hu: 20.0}
+batch_size: 32
+max_steps: 2400
 validate_every_steps: 60000
 checkpoint_every_steps: 500
-optimizer: {name: muon, learning_rate: 0.006, weight_decay: 0.1}
-schedule: {warmup_steps: 100}
+optimizer: {name: muon, learning_rate: 0.005, weight_decay: 0.1}
+schedule: {warmup_steps: 30}
 # Batch normalisation tracks the current weights, not their average.
 ema_decay: 0.0

@@ -30,10 +30,9 @@ class TaskConfig(Settings):
     unsuited_augmentations: ClassVar[tuple[AugmentationName, ...]] = ()
     """Augmentations that are refused, because its targets wouldn't match the changed image."""
 
-    @classmethod
-    def code_module(cls) -> str:
+    def code_module(self) -> str:
         """Return the dotted name of the module that trains and scores."""
-        return f"{cls.__module__}.task"
+        return f"{type(self).__module__}.task"
 
     def input_vox(self, crop_vox: Shape) -> Shape:
         """Return the size (z, y, x) that a crop has when the network gets it."""

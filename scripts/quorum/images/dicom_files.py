@@ -200,9 +200,11 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
         name: The `path` to record in the headers, such as one relative to a root folder.
 
     Raises:
-        BadFile: If it is damaged, too large, or ends before its pixels do.
+        BadFile: If it is a segmentation, damaged, too large, or ends before its pixels do.
     """
     with open_header(path, _SLICE_KEYWORDS) as (stream, header):
+        if header.get("Modality") == "SEG":
+            raise BadFile("segmentation", "masks, not the slices of a scan")
         check_bounds(header)
         check_pixel_bytes(stream, header)
         pixels = _stored_pixels(header, offset=stream.tell())

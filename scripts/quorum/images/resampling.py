@@ -247,17 +247,21 @@ def _fill_uncovered_planes(image: FloatArray, is_inside: Sequence[BoolArray]) ->
 
 
 def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray:
-    """Return an image (z, y, x) with every uncovered voxel copied from the nearest covered one."""
+    """Return an image (z, y, x) with every uncovered voxel copied from the nearest covered one.
+
+    The given array may change.
+    """
     if coverage.all():
         return image
     if not coverage.any():
         return np.zeros_like(image)
     # Most scanners measure the same circle in every slice. The nearest voxel is then in the slice.
-    if (coverage == coverage[0]).all():
-        # (y, x): for each pixel, the index of the nearest covered one in a flattened slice.
-        nearest = np.ravel_multi_index(tuple(_nearest_covered(coverage[0])), image.shape[1:])
-        flat_slices = image.reshape(len(image), -1)
-        return np.asarray(flat_slices.take(nearest, axis=1))
+    circle = coverage.any(axis=0)
+    is_scanned = coverage.any(axis=(1, 2))
+    if (coverage[is_scanned] == circle).all():
+        rows, columns = _nearest_covered(circle)[:, ~circle]
+        image[:, ~circle] = image[:, rows, columns]
+        return _fill_uncovered_planes(image, [is_scanned])
     slices, rows, columns = _nearest_covered(coverage)
     return np.asarray(image[slices, rows, columns])
 

@@ -215,7 +215,15 @@ class Study:
         nnunet = self.config.train_nnunet
         source = self.config.source
         are_images_kept = source.series_rule == "find_images" or source.keep_dicom
-        if nnunet.schedules and "native" in nnunet.inputs and not are_images_kept:
+        if not nnunet.schedules or "native" not in nnunet.inputs:
+            return
+        if source.series_rule is None:
+            raise InputError(
+                f"train_nnunet.inputs includes native, but the source {source.kind} has no series",
+                "a source of LIDC-IDRI's scans, such as idc or local",
+                "use inputs: [cubes]",
+            )
+        if not are_images_kept:
             raise InputError(
                 "train_nnunet.inputs includes native, but images are deleted once their cubes are "
                 "made",

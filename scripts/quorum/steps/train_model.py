@@ -95,6 +95,7 @@ def train_model(
             num_folds=num_folds,
             seed=seed,
             slices=slices,
+            starts_from_same_fold=planned.settings.start_from.experiment is not None,
         )
         if find_batch_size:
             largest_batch_size(task, data, hardware)

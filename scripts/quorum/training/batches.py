@@ -49,7 +49,6 @@ class Stream(IntEnum):
     BLUR = 9
     LOW_RESOLUTION = 10
     GAMMA = 11
-    HARD_NEGATIVES = 12
 
 
 class BatchKey(NamedTuple):

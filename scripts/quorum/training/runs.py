@@ -35,6 +35,7 @@ def prepare_run(
     num_folds: int,
     seed: int,
     slices: Path | None = None,
+    starts_from_same_fold: bool = False,
 ) -> tuple[AnyTask, TrainingData]:
     """Return the task of one run of an experiment, and its samples.
 
@@ -46,6 +47,7 @@ def prepare_run(
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches.
         slices: Table `slices`; only needed if the position is an input.
+        starts_from_same_fold: Whether `start_from.weights` held out the same patients.
 
     Raises:
         InputError: If a part of the split has no usable samples, or the pretrained weights have
@@ -75,7 +77,7 @@ def prepare_run(
     parts = run_samples(
         samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
     )
-    if start.may_have_seen_patients:
+    if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
 

@@ -50,8 +50,6 @@ class TrainerState:
     """Number of validations since the best."""
     spent_s: float = 0.0
     """Time up to the last checkpoint [s]."""
-    hard_negatives: dict[int, Tensor] = field(default_factory=dict)
-    """Where a detector last had false positives: voxels (n, 3), by row of the training store."""
 
     def is_validation_due(self, settings: TrainingConfig) -> bool:
         """Return whether the step that was just completed still has to be validated.

@@ -1,7 +1,5 @@
 """The layers and the loss of the local detector. A *cell* is a voxel of its heat map."""
 
-import math
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
@@ -27,10 +25,6 @@ _NEGATIVES_PER_CROP = 16
 # ASSUME: a false positive, and the place of a peak, weigh half as much as a missed nodule (choice).
 _NEGATIVE_WEIGHT = 0.5
 _LOCATION_WEIGHT = 0.5
-# ASSUME: missing a large nodule costs more, so within this range of radii, its logit must be higher
-# by 1.25 for each doubling (1 and 1.5 were tried on one fold of NODE21's cubes).
-_MARGIN_RADII_VOX = (2.5, 10.0)
-_LOGIT_MARGIN_PER_DOUBLING = 1.25
 
 
 class LocalDetector(nn.Module):
@@ -65,8 +59,7 @@ class LocalDetector(nn.Module):
         return odds.log()
 
     def _cell_logits(self, image: Tensor) -> Tensor:
-        image = image.clamp(-1, 1)
-        features = self.stem(torch.cat([image, torch.log(image + _LOG_OFFSET)], dim=1))
+        features = self.stem(with_logarithm(image))
         for layer in self.residuals:
             features = features + layer(features)
         return channels_to_space(self.head(features) + _INITIAL_LOGIT)
@@ -100,16 +93,19 @@ def create(config: LocalDetectorConfig, num_inputs: int, num_outputs: int) -> Lo
     return LocalDetector(config, num_inputs)
 
 
+def with_logarithm(image: Tensor) -> Tensor:
+    """Return images (batch, channel, z, y, x) from -1 to 1, with as many channels of logarithms."""
+    image = image.clamp(-1, 1)
+    return torch.cat([image, torch.log(image + _LOG_OFFSET)], dim=1)
+
+
 def _peak_loss(logits: Tensor, distances_vox: Tensor, radius_vox: float) -> Tensor:
     """Return the cross-entropies of a nodule's score and of its place, given the cells near it."""
     core_vox = max(radius_vox / 2, _MIN_CORE_VOX)
     score = logits[distances_vox <= core_vox].max()
     gaussian = torch.softmax(-2 * (distances_vox / core_vox) ** 2, dim=0)
     misplacement = functional.kl_div(logits.log_softmax(dim=0), gaussian, reduction="sum")
-    smallest_vox, largest_vox = _MARGIN_RADII_VOX
-    doublings = math.log2(min(max(radius_vox, smallest_vox), largest_vox) / smallest_vox)
-    logit_margin = _LOGIT_MARGIN_PER_DOUBLING * doublings
-    return functional.softplus(logit_margin - score) + _LOCATION_WEIGHT * misplacement
+    return functional.softplus(-score) + _LOCATION_WEIGHT * misplacement
 
 
 def _background_loss(logits: Tensor, is_background: Tensor) -> Tensor:

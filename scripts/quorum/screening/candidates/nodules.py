@@ -13,14 +13,13 @@ from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
 from quorum.images.scans import Scan, read_grid
 from quorum.screening.candidates.peaks import find_peaks
-from quorum.screening.candidates.second_stage import join_stages
 from quorum.screening.lungs.segmentation import read_lungs
 from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point
 
-SLAB_VOX = 112
-"""The lungs are searched in slabs of this many slices, to save memory."""
+SLAB_VOX = 336
+"""Longer lungs are searched in slabs of this many slices, to save memory."""
 
 
 class Candidate(NamedTuple):
@@ -75,18 +74,14 @@ def _search_image(
 ) -> list[Candidate]:
     if min_probability is None:
         min_probability = detector.metadata.min_probability
-    maps = _maps(detector, image_hu)
-    centers_vox, probabilities = find_peaks(maps[0], region)
-    if weights := detector.metadata.stage_weights:
-        second_logits = maps[1, *np.rint(centers_vox).astype(int).T]
-        probabilities = join_stages(probabilities, second_logits, weights)
+    centers_vox, probabilities = find_peaks(_heat_map(detector, image_hu), region)
 
     candidates = []
     for center_vox, probability in zip(centers_vox, probabilities, strict=True):
         if probability >= min_probability:
             x, y, z = grid.index_to_lps(center_vox).tolist()
             candidates.append(Candidate((x, y, z), float(probability)))
-    return sorted(candidates, key=lambda candidate: -candidate.probability)
+    return candidates
 
 
 def _subdivided(grid: Geometry, factor: int) -> Geometry:
@@ -97,8 +92,8 @@ def _subdivided(grid: Geometry, factor: int) -> Geometry:
     return Geometry.regular(shape, spacing_mm, origin_lps_mm, grid.direction)
 
 
-def _maps(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArray:
-    """Return an image's maps (stage, z, y, x). Slabs overlap, so a single pass gives the same."""
+def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArray:
+    """Return an image's heat map (z, y, x). Slabs overlap, so a single pass gives the same."""
     metadata = detector.metadata
     stride = metadata.output_stride
     context_vox = metadata.context_vox or 0
@@ -109,6 +104,6 @@ def _maps(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArray:
         with_context = image_hu[first : start + slab_vox + context_vox]
         heat = detector.predict_volume(with_context, metadata.shape_divisor)
         num_skipped = (start - first) // stride
-        slabs.append(heat[:, num_skipped : num_skipped + slab_vox // stride])
+        slabs.append(heat[0, num_skipped : num_skipped + slab_vox // stride])
     depth, height, width = (side // stride for side in image_hu.shape)
-    return np.concatenate(slabs, axis=1)[:, :depth, :height, :width]
+    return np.concatenate(slabs)[:depth, :height, :width]

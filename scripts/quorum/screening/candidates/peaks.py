@@ -30,28 +30,29 @@ class Candidates(NamedTuple):
     """(n,)."""
 
 
-def find_peaks(heat: FloatArray, lungs: BoolArray) -> Candidates:
-    """Return the peaks of a heat map in and near the lungs, at most `MAX_CANDIDATES`.
+def find_peaks(heat: FloatArray, lungs: BoolArray, limit: int = MAX_CANDIDATES) -> Candidates:
+    """Return the peaks of a heat map in and near the lungs.
 
     Args:
         heat: Probabilities: (z, y, x).
         lungs: (z, y, x).
+        limit: How many to return at most.
     """
-    peaks = _local_maxima(heat, dilate(lungs, steps=LUNG_MARGIN_VOX))
+    peaks = _local_maxima(heat, dilate(lungs, steps=LUNG_MARGIN_VOX), limit)
     return Candidates(_refined(heat, peaks), heat[*peaks.T].astype(float))
 
 
-def _local_maxima(heat: FloatArray, region: BoolArray) -> IntArray:
+def _local_maxima(heat: FloatArray, region: BoolArray, limit: int) -> IntArray:
     """Return the voxels of the highest peaks in a region, the highest first: (n, 3)."""
     highest = ndimage.maximum_filter(heat, PEAK_WINDOW_VOX)
     is_peak = (heat == highest) & region & (heat > 0)
     order = np.argsort(-heat[is_peak], kind="stable")
     # Twice as many as needed, because repeated ones are removed below.
-    peaks = np.argwhere(is_peak)[order[: 2 * MAX_CANDIDATES]]
+    peaks = np.argwhere(is_peak)[order[: 2 * limit]]
     # Neighbours can be equally high, above all in bf16: the first one counts.
     are_neighbours = np.abs(peaks[:, None] - peaks).max(2) <= PEAK_WINDOW_VOX // 2
     has_earlier_neighbour = np.triu(are_neighbours, 1).any(0)
-    distinct_peaks: IntArray = peaks[~has_earlier_neighbour][:MAX_CANDIDATES]
+    distinct_peaks: IntArray = peaks[~has_earlier_neighbour][:limit]
     return distinct_peaks
 
 

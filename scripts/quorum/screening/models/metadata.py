@@ -71,8 +71,6 @@ class DetectionMetadata(ChestMetadata):
     """The margin that a slab of the input needs [voxels]; None if it can't be divided."""
     min_probability: _Probability
     """Candidates with a lower probability aren't listed."""
-    stage_weights: tuple[float, float, float] | None = None
-    """If a second channel has a second stage's logits, the weights for `join_stages`."""
 
     @property
     def map_spacing_mm(self) -> float:

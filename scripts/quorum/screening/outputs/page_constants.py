@@ -7,7 +7,7 @@ and meanings are declared in screening/page/constants.d.ts, under the names on t
 from pydantic.alias_generators import to_camel
 
 from quorum.images import padding, resampling
-from quorum.screening.candidates import aorta, mass_components, masses, nodules, peaks, second_stage
+from quorum.screening.candidates import aorta, mass_components, masses, peaks
 from quorum.screening.guidelines import ordering
 from quorum.screening.guidelines import recommendations as guidelines
 from quorum.screening.lungs import extent as lung_checks
@@ -60,11 +60,6 @@ def shared_constants() -> dict[str, object]:
         "MAX_THIN_SLICE_SPACING_MM": lung_checks.MAX_SPACING_MM,
         # Detection
         "MAX_LOGIT": peaks.MAX_LOGIT,
-        "MAX_STAGE_LOGIT": second_stage.MAX_STAGE_LOGIT,
-        "NUM_CLUTTER_CANDIDATES": second_stage.NUM_CLUTTER_CANDIDATES,
-        "TYPICAL_CLUTTER_LOGIT": second_stage.TYPICAL_CLUTTER_LOGIT,
-        "MAX_CLUTTER_LOGIT": second_stage.MAX_CLUTTER_LOGIT,
-        "SLAB_VOX": nodules.SLAB_VOX,
         "MAX_CANDIDATES": peaks.MAX_CANDIDATES,
         "PEAK_WINDOW_VOX": peaks.PEAK_WINDOW_VOX,
         "CANDIDATE_MARGIN_VOX": peaks.LUNG_MARGIN_VOX,

@@ -22,8 +22,6 @@ export interface DetectionModel extends Model {
   /** The margin that a slab of the input needs; null if it can't be divided. */
   contextVox: number | null;
   minProbability: number;
-  /** If a second channel has a second stage's logits, the weights for `joinStages`. */
-  stageWeights: number[] | null;
 }
 
 /** Its graph takes HU, averages over mirror images, and returns probabilities on the same grid. */
@@ -211,11 +209,6 @@ export const MAX_THIN_SLICE_SPACING_MM: number;
 // Detection
 
 export const MAX_LOGIT: number;
-export const MAX_STAGE_LOGIT: number;
-export const NUM_CLUTTER_CANDIDATES: number;
-export const TYPICAL_CLUTTER_LOGIT: number;
-export const MAX_CLUTTER_LOGIT: number;
-export const SLAB_VOX: number;
 export const MAX_CANDIDATES: number;
 /** The side of the cube for non-maximum suppression. */
 export const PEAK_WINDOW_VOX: number;

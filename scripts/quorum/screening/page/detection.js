@@ -5,20 +5,15 @@
 /** @import { LungCrop } from "./lungs.js" */
 /** @import { Networks } from "./networks.js" */
 /** @import { Candidate, ReportProgress, Volume, Zyx } from "./types.js" */
-import { AXES, crop, padToMultiple, ravelIndex, split, unravelIndex } from "./arrays.js";
-import {
-  CANDIDATE_MARGIN_VOX,
-  MAX_CANDIDATES,
-  MAX_LOGIT,
-  PEAK_WINDOW_VOX,
-  SLAB_VOX,
-} from "./constants.js";
+import { AXES, crop, padToMultiple, ravelIndex, unravelIndex } from "./arrays.js";
+import { CANDIDATE_MARGIN_VOX, MAX_CANDIDATES, MAX_LOGIT, PEAK_WINDOW_VOX } from "./constants.js";
 import { indexToLps, isotropicGrid } from "./geometry.js";
 import { dilate, maximumFilter } from "./morphology.js";
 import { clamp, logit, product, range } from "./numbers.js";
 import { resampleImage } from "./resampling.js";
-import { joinStages } from "./second_stage.js";
 
+/** The workers share the lungs in slabs of this many slices. */
+const SLAB_VOX = 112;
 const PEAK_RADIUS_VOX = Math.floor(PEAK_WINDOW_VOX / 2);
 
 /**
@@ -46,35 +41,29 @@ export async function detectCandidates(scan, lungs, model, networks, reportProgr
     index: AXES.map(() => (model.outputStride - 1) / 2),
   });
   const input = resampleImage(scan, inputGrid);
-  const maps = await predictMaps(input, model, networks, reportProgress);
-  const peaks = findPeaks(maps[0], lungs);
-  const [heat, secondLogits] = maps.map((map) => peaks.map(({ offset }) => map[offset]));
-  const weights = model.stageWeights;
-  const probabilities = weights ? joinStages(heat, secondLogits, weights) : heat;
-  return peaks
-    .map((peak, i) => ({
-      centerLpsMm: indexToLps(image, refinePeak(peak, maps[0], image.shape)),
-      probability: probabilities[i],
+  const heatMap = await predictHeatMap(input, model, networks, reportProgress);
+  return findPeaks(heatMap, lungs)
+    .map((peak) => ({
+      centerLpsMm: indexToLps(image, refinePeak(peak, heatMap, image.shape)),
+      probability: heatMap[peak.offset],
     }))
-    .filter(({ probability }) => probability >= model.minProbability)
-    .sort((a, b) => b.probability - a.probability);
+    .filter(({ probability }) => probability >= model.minProbability);
 }
 
 /**
- * Return each stage's map of an image. Slabs overlap, so a single pass gives the same.
+ * Return the heat map of an image. Slabs overlap, so a single pass gives the same.
  * @param {Volume} image
  * @param {DetectionModel} model
  * @param {Networks} networks
  * @param {ReportProgress} reportProgress
  */
-async function predictMaps(image, model, networks, reportProgress) {
+async function predictHeatMap(image, model, networks, reportProgress) {
   const [depth, height, width] = image.shape;
   const contextVox = model.contextVox ?? 0;
   const slabVox = contextVox ? SLAB_VOX : depth;
   const starts = range(Math.ceil(depth / slabVox)).map((number) => number * slabVox);
   const inMap = (/** @type {Zyx} */ vox) => vox.map((side) => side / model.outputStride);
-  const numStages = model.stageWeights ? 2 : 1;
-  const maps = range(numStages).map(() => new Float32Array(product(inMap(image.shape))));
+  const heatMap = new Float32Array(product(inMap(image.shape)));
   let numDone = 0;
 
   /** @param {number} start */
@@ -92,14 +81,12 @@ async function predictMaps(image, model, networks, reportProgress) {
       start: inMap([start - first, 0, 0]),
       shape: inMap([stop - start, height, width]),
     };
-    for (const [stage, map] of split(output, product(inMap(shape))).entries()) {
-      maps[stage].set(crop(map, inMap(shape), box), product(inMap([start, height, width])));
-    }
+    heatMap.set(crop(output, inMap(shape), box), product(inMap([start, height, width])));
     numDone++;
     reportProgress(`Looking for nodules: ${Math.round((100 * numDone) / starts.length)} %.`);
   };
   await Promise.all(starts.map(addSlab));
-  return maps;
+  return heatMap;
 }
 
 /**

@@ -1,8 +1,8 @@
 """Detection: where in a whole scan are the nodules?"""
 
-from typing import Self
+from typing import Literal, Self
 
-from pydantic import Field, NonNegativeInt, model_validator
+from pydantic import NonNegativeInt, model_validator
 
 from quorum.config.task import TASKS, TaskConfig
 
@@ -12,15 +12,10 @@ class DetectionConfig(TaskConfig):
     """Find the nodules in whole scans, and score them by LUNA16's rules."""
 
     name: str = "detection"
+    stage: Literal[1, 2] = 1
+    """Which stage of a `two_stage_detector` learns. The second has its own augmentation."""
     varies_crops: bool = False
     """Whether crops are rotated and stretched, and vary in density, sharpness and noise."""
-    varied_share: float = Field(default=1.0, gt=0, le=1)
-    """The share of the crops that `varies_crops` applies to. A short training needs less."""
-    hard_negatives: NonNegativeInt = 0
-    """Number of further crops per batch around earlier false positives in whole training scans.
-
-    Source: bootstrapping, Sung and Poggio 1998, doi 10.1109/34.655648.
-    """
     screened_crops: NonNegativeInt = 0
     """Number of further crops of the lungs in which each step looks for false positives."""
     mined_crops: NonNegativeInt = 0
@@ -34,6 +29,10 @@ class DetectionConfig(TaskConfig):
     )
     # The boxes don't follow these settings' warps. They do follow that of `varies_crops`.
     unsuited_augmentations = ("rotation", "scaling")
+
+    def code_module(self) -> str:
+        """Return the dotted name of the module that trains the stage."""
+        return f"{__name__}.second_stage" if self.stage == 2 else super().code_module()
 
     @model_validator(mode="after")
     def _require_crops_to_mine(self) -> Self:

@@ -5,7 +5,7 @@ a scan's lungs in one pass. The baseline is a blob detector, which learns nothin
 """
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -21,7 +21,7 @@ from quorum.datasets import IS_CUBE, MIN_READERS, ONLY_TRAINED
 from quorum.images.geometry import Geometry, tight_box
 from quorum.networks import HasDetectionLoss
 from quorum.samples.shards import SampleSet
-from quorum.screening.candidates.peaks import Candidates, find_peaks
+from quorum.screening.candidates.peaks import find_peaks
 from quorum.screening.lungs.segmentation import MARGIN_MM
 from quorum.screening.measurements.rating_scales import TEXTURES
 from quorum.tasks.detection import DetectionConfig, measures
@@ -29,12 +29,7 @@ from quorum.tasks.detection.calibration import DetectionCalibration, fit_calibra
 from quorum.tasks.detection.candidates import blob_map, heat_map
 from quorum.tasks.detection.froc import froc, match_candidates
 from quorum.tasks.detection.targets import boxes_in_crops, heat_maps
-from quorum.tasks.detection.variations import (
-    LabelledCrop,
-    transpose_at_random,
-    vary_acquisition,
-    vary_density,
-)
+from quorum.tasks.detection.variations import LabelledCrop, vary_acquisition, vary_density
 from quorum.training.augmentation import denormalize, normalize
 from quorum.training.batches import BatchKey, Draw, Stream, plain_draw, random_draw
 from quorum.training.crops import Crops, crop_batch, read_crops
@@ -59,19 +54,15 @@ _MAX_CROP_OFFSET = 0.4
 _SUBSOLID_WEIGHT = 3
 # ASSUME: large nodules are rare and matter most, so within this range, a cube is chosen in
 # proportion to its nodule's diameter (chosen after LIDC-IDRI-0002's ground glass was missed).
-_WEIGHTED_DIAMETERS_MM = (8, 16)
+_WEIGHTED_DIAMETERS_MM = (8, 24)
 # A nodule whose mean rating of texture is lower isn't solid.
-_SUBSOLID_BELOW = TEXTURES[-2][0]
+SUBSOLID_BELOW = TEXTURES[-2][0]
 # ASSUME: this many scans are enough to choose between weights.
 _NUM_VALIDATION_SCANS = 12
 # ASSUME: background has less heat than this, which is about that at a nodule's surface.
 _MIN_HIT_HEAT = math.exp(-2)
 # ASSUME: a nodule weighs as much as 50 voxels, whatever its size (choice).
 _NODULE_WEIGHT = 50
-# ASSUME: one scan is searched for hard negatives every so many steps, in a tenth of their time.
-_STEPS_PER_SEARCH = 100
-# How far a crop's centre may be from a hard negative, as a share of the crop's size.
-_MAX_HARD_OFFSET = 0.25
 # Decompressing a crop takes as long as learning from it. This holds 20 lungs at 1 mm.
 _CACHE_BYTES = 2_000_000_000
 
@@ -85,6 +76,19 @@ class DetectionBatch(NamedTuple):
     """Which voxels count: bool (batch, 1, z, y, x)."""
     boxes: Tensor
     """From `targets.boxes_in_crops`: (batch, nodules, 6), on the CPU."""
+
+
+class SearchedImage(NamedTuple):
+    """The part of a sample in which nodules are looked for."""
+
+    inputs: Tensor
+    """float32 (1, channels, z, y, x)."""
+    lungs: BoolArray
+    """(z, y, x)."""
+    is_valid: BoolArray
+    """Which voxels count: (z, y, x)."""
+    start_vox: IntArray
+    """Its first voxel in the sample."""
 
 
 class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
@@ -136,7 +140,7 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """
         generator = key.rng(Stream.NODULES)
         draw = random_draw(store, self._choose_samples(store, key), self.settings, key)
-        is_cube = _is_cube(store)
+        is_cube = which_are_cubes(store)
         crop = np.array(self.settings.train_crop_vox)
         for row, sample in enumerate(draw.sample.tolist()):
             if is_cube[sample]:
@@ -156,42 +160,18 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """Return the crops of a draw, with their nodules' boxes."""
         crop_vox = self.settings.train_crop_vox
         crops = crop_batch(store, draw, crop_vox, self.settings)
-        scan_boxes = _counted_boxes(store, draw.sample)
+        scan_boxes = counted_boxes(store, draw.sample)
         boxes = boxes_in_crops(scan_boxes, draw.start, draw.is_flipped, crop_vox)
         if self.config.varies_crops:
             return self._vary(crops, boxes, np.random.default_rng(draw.noise_seed))
         return DetectionBatch(crops.inputs, crops.is_valid[:, None], boxes)
 
-    def training_step(self, trainer: "Trainer", batches: Iterable[DetectionBatch]) -> Metrics:
-        """Update the weights once, after looking for new hard negatives if that is due."""
-        num_searches, steps_since = divmod(trainer.state.step, _STEPS_PER_SEARCH)
-        if self.config.hard_negatives and steps_since == 0:
-            store = trainer.stores.train
-            scans = _completely_marked_scans(store)
-            row = int(scans[num_searches % len(scans)])
-            with _evaluation_mode(trainer.network):
-                predict = trainer.speed.predictor(trainer.network)
-                places = self.find_false_positives(predict, store.part(row, row + 1))
-            trainer.state.hard_negatives[row] = trainer.group.broadcast(places)
-        return super().training_step(trainer, batches)
-
-    def find_false_positives(self, predict: Predict, scan: Store) -> Tensor:
-        """Return the voxels (n, 3) of the peaks on no mark in a store's only scan."""
-        peaks = self._peaks(predict, scan, with_baseline=False)["network"]
-        centers = torch.from_numpy(peaks.centers_vox)
-        low, high = scan.columns["nodules"][0].chunk(2, dim=-1)
-        is_in_box = ((centers[:, None] >= low) & (centers[:, None] < high)).all(dim=-1)
-        return centers[~is_in_box.any(dim=1)]
-
     def loss(self, trainer: "Trainer", batch: DetectionBatch) -> Tensor:
         """Return the focal loss, or the network's own."""
         if self.config.screened_crops:
             # Screened crops have few nodules, and mustn't enter the statistics of batch norm.
-            with _evaluation_mode(trainer.network):
+            with evaluation_mode(trainer.network):
                 batch = self.keep_hardest(trainer.speed.predictor(trainer.network), batch)
-        if any(len(places) for places in trainer.state.hard_negatives.values()):
-            negatives = self._hard_negative_batch(trainer)
-            batch = DetectionBatch(*map(torch.cat, zip(batch, negatives, strict=True)))
         if isinstance(trainer.network, HasDetectionLoss):
             with trainer.speed.autocast():
                 inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
@@ -266,44 +246,37 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         for index in range(len(store)):
             scan = store.part(index, index + 1)
             tables.append(self._nodule_rows(scan))
-            for subject, peaks in self._peaks(predict, scan, with_baseline).items():
-                rows = self._rows_at(scan, peaks.centers_vox, subject)
-                tables.append(rows.assign(probability=peaks.probabilities))
+            tables += self._candidate_rows(predict, scan, with_baseline)
         return pd.concat(tables, ignore_index=True)
+
+    def searched_image(self, scan: Store) -> SearchedImage:
+        """Return the box around the lungs of a store's only sample."""
+        low, high = scan.columns["coverage_box"][0].numpy().reshape(2, 3)
+        size_vox = (high - low).tolist()
+        loaded, draw = read_crops(scan, plain_draw([0], low), size_vox)
+        whole = crop_batch(loaded, draw, size_vox, self.settings)
+        # For scans, the mask `readers` holds the lungs.
+        lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
+        z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(self.run.spacing_zyx_mm)))
+        return SearchedImage(
+            inputs=whole.inputs[:, :, z, y, x],
+            lungs=lungs[z, y, x],
+            is_valid=whole.is_valid[0, z, y, x].cpu().numpy(),
+            start_vox=low + np.array([z.start, y.start, x.start]),
+        )
 
     def _choose_samples(self, store: Store, key: BatchKey) -> IntArray:
         """Return the rows of a store that the crops of `sample_batch` are cut from; cubes first."""
         num_crops = self.settings.batch_size + self.config.screened_crops
-        is_cube = _is_cube(store)
+        is_cube = which_are_cubes(store)
         if not is_cube.any():
             return self.sampler(store, num_crops, key)
         rng = key.rng(Stream.PLACES)
-        num_learned = self.settings.batch_size + self.config.hard_negatives
-        num_cubes = min(math.ceil(_CUBE_CROP_SHARE * num_learned), self.settings.batch_size)
-        boxes = store.columns["nodules"][:, 0].nan_to_num().numpy()
-        diameters_mm = (boxes[:, 3] - boxes[:, 0]) * self.run.spacing_zyx_mm[0]
-        size_weights = diameters_mm.clip(*_WEIGHTED_DIAMETERS_MM)
-        weights = is_cube * size_weights * _texture_weights(store.columns["texture"][:, 0])
+        num_cubes = math.ceil(_CUBE_CROP_SHARE * self.settings.batch_size)
+        weights = is_cube * nodule_weights(store, self.run.spacing_zyx_mm[0])[:, 0]
         cubes = rng.choice(len(store), num_cubes, p=weights / weights.sum())
         scans = rng.choice(np.flatnonzero(~is_cube), num_crops - num_cubes)
         return np.concatenate([cubes, scans])
-
-    def _hard_negative_batch(self, trainer: "Trainer") -> DetectionBatch:
-        """Return crops around some of the false positives that the run has found."""
-        store = trainer.stores.train
-        found = trainer.state.hard_negatives
-        rows = np.repeat(list(found), [len(places) for places in found.values()])
-        centers = torch.cat(list(found.values())).numpy()
-
-        key = BatchKey(trainer.seed, trainer.state.step, trainer.group.rank)
-        rng = key.rng(Stream.HARD_NEGATIVES)
-        chosen = rng.choice(len(rows), self.config.hard_negatives)
-        crop = np.array(self.settings.train_crop_vox)
-        offsets = rng.uniform(-_MAX_HARD_OFFSET, _MAX_HARD_OFFSET, (len(chosen), 3)) * crop
-        starts = np.rint(centers[chosen] + offsets - crop / 2).astype(int)
-        draw = random_draw(store, rows[chosen], self.settings, key)
-        draw.start = torch.from_numpy(starts.clip(0, store.shape_vox - crop))
-        return self.make_batch(*self.read_batch(store, draw))
 
     def _vary(self, crops: Crops, boxes: Tensor, rng: np.random.Generator) -> DetectionBatch:
         """Return the crops as if they were of other patients and scanners."""
@@ -311,11 +284,8 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         images_hu = denormalize(crops.inputs[:, 0], window).cpu().numpy()
         varied = []
         for row, is_valid in enumerate(crops.is_valid.cpu().numpy()):
-            crop = LabelledCrop(images_hu[row], is_valid, boxes[row].numpy())
-            if rng.random() < self.config.varied_share:
-                crop = crop._replace(image_hu=vary_density(crop.image_hu, rng))
-                crop = vary_acquisition(crop, rng)
-            varied.append(transpose_at_random(crop, rng))
+            crop = LabelledCrop(vary_density(images_hu[row], rng), is_valid, boxes[row].numpy())
+            varied.append(vary_acquisition(crop, rng))
         hu, are_valid, boxes = (
             torch.from_numpy(np.stack(field)) for field in zip(*varied, strict=True)
         )
@@ -336,17 +306,11 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             texture=scan.columns["texture"][0].numpy()[is_nodule],
         )
 
-    def _peaks(self, predict: Predict, scan: Store, with_baseline: bool) -> dict[str, Candidates]:
-        """Return each detector's peaks in the lungs of a store's only sample, in its voxels."""
-        low, high = scan.columns["coverage_box"][0].numpy().reshape(2, 3)
-        size_vox = (high - low).tolist()
-        loaded, draw = read_crops(scan, plain_draw([0], low), size_vox)
-        whole = crop_batch(loaded, draw, size_vox, self.settings)
-        # For scans, the mask `readers` holds the lungs.
-        lungs = whole.masks["readers"][0, 0].cpu().numpy() > 0
-        z, y, x = tight_box(lungs, margin=math.ceil(MARGIN_MM / min(self.run.spacing_zyx_mm)))
-        inputs = whole.inputs[:, :, z, y, x]
-
+    def _candidate_rows(
+        self, predict: Predict, scan: Store, with_baseline: bool
+    ) -> list[pd.DataFrame]:
+        """Return each detector's table of candidates in the lungs of a store's only sample."""
+        inputs, lungs, _, start_vox = self.searched_image(scan)
         stride = self.settings.network.output_stride
         maps = {"network": heat_map(predict, inputs, self.settings.network)}
         if with_baseline:
@@ -354,13 +318,13 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
             coarse_hu = avg_pool3d(image_hu, stride, ceil_mode=True)[0].numpy()
             maps["blobs"] = blob_map(coarse_hu, [stride * mm for mm in self.run.spacing_zyx_mm])
 
-        map_origin_vox = low + np.array([z.start, y.start, x.start]) + (stride - 1) / 2
-        by_subject = {}
+        map_origin_vox = start_vox + (stride - 1) / 2
+        tables = []
         for subject, heat in maps.items():
-            peaks = find_peaks(heat, lungs[z, y, x][::stride, ::stride, ::stride])
-            centers_vox = map_origin_vox + stride * peaks.centers_vox
-            by_subject[subject] = Candidates(centers_vox, peaks.probabilities)
-        return by_subject
+            peaks = find_peaks(heat, lungs[::stride, ::stride, ::stride])
+            rows = self._rows_at(scan, map_origin_vox + stride * peaks.centers_vox, subject)
+            tables.append(rows.assign(probability=peaks.probabilities))
+        return tables
 
     def _rows_at(self, scan: Store, centers_vox: FloatArray, subject: str) -> pd.DataFrame:
         """Return one row for each point (n, 3) of a scan, with its position in the patient."""
@@ -372,7 +336,9 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         )
         centers_mm = np.reshape([geometry.index_to_lps(center) for center in centers_vox], (-1, 3))
         rows = pd.DataFrame(centers_mm, columns=measures.COORDINATES_MM)
-        return rows.assign(sample_id=scan.sample_id[0], subject=subject, is_cube=_is_cube(scan)[0])
+        return rows.assign(
+            sample_id=scan.sample_id[0], subject=subject, is_cube=which_are_cubes(scan)[0]
+        )
 
 
 def create(run: RunSpec, config: DetectionConfig) -> AnyTask:
@@ -389,7 +355,7 @@ def _choose_box(
     are favoured. Otherwise it is one of the column `places`: boxes of single voxels in the lungs.
     In both columns, rows of nan are padding.
     """
-    boxes = _counted_boxes(store, sample).numpy()
+    boxes = counted_boxes(store, sample).numpy()
     is_nodule = np.isfinite(boxes[:, 0])
     if generator.random() < nodule_share and is_nodule.any():
         weights = _texture_weights(store.columns["texture"][sample]) * is_nodule
@@ -400,7 +366,7 @@ def _choose_box(
     return box
 
 
-def _counted_boxes(store: Store, samples: int | Tensor) -> Tensor:
+def counted_boxes(store: Store, samples: int | Tensor) -> Tensor:
     """Return the boxes of the nodules that enough readers saw, with nan in place of the others.
 
     The result is (box, 6) for one sample, and (batch, box, 6) for several.
@@ -409,29 +375,25 @@ def _counted_boxes(store: Store, samples: int | Tensor) -> Tensor:
     return store.columns["nodules"][samples].masked_fill(is_doubtful[..., None], torch.nan)
 
 
+def nodule_weights(store: Store, slice_spacing_mm: float) -> FloatArray:
+    """Return how often to draw each nodule, (sample, box): large and subsolid ones more often."""
+    boxes = store.columns["nodules"].nan_to_num().numpy()
+    diameters_mm = (boxes[..., 3] - boxes[..., 0]) * slice_spacing_mm
+    size_weights: FloatArray = diameters_mm.clip(*_WEIGHTED_DIAMETERS_MM)
+    return size_weights * _texture_weights(store.columns["texture"])
+
+
 def _texture_weights(textures: Tensor) -> IntArray:
-    return np.where(textures.numpy() < _SUBSOLID_BELOW, _SUBSOLID_WEIGHT, 1)
+    return np.where(textures.numpy() < SUBSOLID_BELOW, _SUBSOLID_WEIGHT, 1)
 
 
-def _is_cube(store: Store) -> BoolArray:
+def which_are_cubes(store: Store) -> BoolArray:
+    """Return whether each sample is a cube around one nodule, not a whole scan."""
     return store.columns.get(IS_CUBE.name, torch.zeros(len(store))).numpy() > 0
 
 
-def _completely_marked_scans(store: Store) -> IntArray:
-    """Return the rows of the scans in which a peak on no mark is known to be false."""
-    is_incomplete = store.columns.get(ONLY_TRAINED.name, torch.zeros(len(store))).numpy() > 0
-    rows = np.flatnonzero(~_is_cube(store) & ~is_incomplete)
-    if not len(rows):
-        raise InputError(
-            "no training scan has complete marks",
-            "one to find hard negatives in",
-            "set task.hard_negatives to 0",
-        )
-    return rows
-
-
 @contextmanager
-def _evaluation_mode(network: nn.Module) -> Iterator[None]:
+def evaluation_mode(network: nn.Module) -> Iterator[None]:
     """Put a network into evaluation mode, and then each layer back: frozen ones stay frozen."""
     was_training = {layer: layer.training for layer in network.modules()}
     network.eval()
@@ -444,5 +406,5 @@ def _evaluation_mode(network: nn.Module) -> Iterator[None]:
 
 def _first_scans(store: Store) -> Store:
     """Return a store's first samples, with up to `_NUM_VALIDATION_SCANS` whole scans."""
-    num_scans_so_far = np.cumsum(~_is_cube(store))
+    num_scans_so_far = np.cumsum(~which_are_cubes(store))
     return store.part(0, int(np.sum(num_scans_so_far <= _NUM_VALIDATION_SCANS)))

@@ -65,6 +65,9 @@ def vary_density(image_hu: FloatArray, rng: np.random.Generator) -> FloatArray:
 
 def vary_acquisition(crop: LabelledCrop, rng: np.random.Generator) -> LabelledCrop:
     """Return a crop in another pose, and with another sharpness, slice thickness and noise."""
+    _, height, width = crop.image_hu.shape
+    if height == width and rng.random() < 0.5:
+        crop = _swap_y_and_x(crop)
     blur_weight = rng.uniform(*_BLUR_RANGE)
     if rng.random() < _WARPED_SHARE:
         crop = warp(crop, _random_matrix(rng))
@@ -102,11 +105,7 @@ def warp(crop: LabelledCrop, matrix: FloatArray) -> LabelledCrop:
     return LabelledCrop(image_hu[0, 0].numpy(), is_valid[0, 0].numpy() > 0, boxes)
 
 
-def transpose_at_random(crop: LabelledCrop, rng: np.random.Generator) -> LabelledCrop:
-    """Swap y and x in every second crop, if its slices are square."""
-    _, height, width = crop.image_hu.shape
-    if height != width or rng.random() < 0.5:
-        return crop
+def _swap_y_and_x(crop: LabelledCrop) -> LabelledCrop:
     boxes = crop.boxes[:, [0, 2, 1, 3, 5, 4]]
     return LabelledCrop(crop.image_hu.swapaxes(1, 2), crop.is_valid.swapaxes(1, 2), boxes)
 
