@@ -3,6 +3,7 @@
 Most share one results folder, so that the samples of a few patients are made only once.
 """
 
+import gzip
 import shutil
 from pathlib import Path
 
@@ -180,13 +181,19 @@ def test_the_study_lidc_scores_the_ensemble_of_its_runs_on_the_test_set(shared_p
 def copy_luna16(project: Path, real_data: RealData, folder: Path) -> None:
     """Copy LUNA16's tables and DeepLung's candidates, and make them the files of that paper."""
     folder.mkdir()
-    submission = "submission_deeplung.csv.gz"
-    downloads = []
-    for name in ("annotations.csv", "annotations_excluded.csv", "seriesuids.csv", submission):
+    for name in ("annotations.csv", "annotations_excluded.csv", "seriesuids.csv"):
         shutil.copy(real_data / "luna16" / name, folder)
-        sha256 = sha256_file(folder / name)
-        downloads.append({"url": f"https://example.org/{name}", "names": [name], "sha256": sha256})
-    protocol = {"submission": submission, "separator": ",", "series_numbers": None}
+    packed = (real_data / "luna16/submission_deeplung.csv.gz").read_bytes()
+    (folder / "dpn26bs32.csv").write_bytes(gzip.decompress(packed))
+    downloads = [
+        {
+            "url": f"https://example.org/{path.name}",
+            "names": [path.name],
+            "sha256": sha256_file(path),
+        }
+        for path in sorted(folder.iterdir())
+    ]
+    protocol = {"separator": ",", "series_numbers": None}
     changes = {"files": {"downloads": downloads}, "protocol": protocol}
     change(project / "config/papers/zhu2018.yaml", changes)
 

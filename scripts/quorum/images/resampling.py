@@ -256,8 +256,8 @@ def _fill_uncovered_voxels(image: FloatArray, coverage: BoolArray) -> FloatArray
     if not coverage.any():
         return np.zeros_like(image)
     # Most scanners measure the same circle in every slice. The nearest voxel is then in the slice.
-    circle = coverage.any(axis=0)
-    is_scanned = coverage.any(axis=(1, 2))
+    circle = np.asarray(coverage.any(axis=0))
+    is_scanned = np.asarray(coverage.any(axis=(1, 2)))
     if (coverage[is_scanned] == circle).all():
         rows, columns = _nearest_covered(circle)[:, ~circle]
         image[:, ~circle] = image[:, rows, columns]

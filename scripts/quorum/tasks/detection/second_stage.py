@@ -291,4 +291,5 @@ def _vary_intensity(patches: Tensor, settings: TrainingConfig, rng: np.random.Ge
     scale, shift, loudness = torch.from_numpy(draws).float()
     noise = torch.from_numpy(rng.standard_normal(patches.shape[1:], np.float32))
     added_hu = limits.max_shift_hu * shift + limits.noise_hu * loudness * noise
-    return patches + (patches + 1) * limits.max_scale * scale + added_hu * 2 / (high_hu - low_hu)
+    changes: Tensor = (patches + 1) * limits.max_scale * scale + added_hu * 2 / (high_hu - low_hu)
+    return patches + changes
