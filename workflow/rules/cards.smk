@@ -136,7 +136,7 @@ rule export_pretrained:
         code=step_code("export_pretrained"),
         templates=files_digest(CARD_TEMPLATES),
     shell:
-        "python {params.script:q}"
+        "QUORUM_DEVICE=cpu python {params.script:q}"
         " --models {input.models:q}"
         " --out-pretrained {output.pretrained:q}"
         " > {log:q} 2>&1"
