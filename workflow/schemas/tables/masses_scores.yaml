@@ -1,6 +1,6 @@
 table: masses_scores
 made_by: score_experiment
-meaning: one row per run of a network for masses and held-out scan without a known lesion of 20 mm or more
+meaning: one row per run of a network for masses and held-out scan without a known large lesion
 columns:
   - sample_id
   - patient_id
