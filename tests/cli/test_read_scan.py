@@ -505,7 +505,8 @@ def test_no_candidate_of_a_detector_is_lost(read, chest, out, monkeypatch):
     report = report_in(out)
     assert "Right lung: a candidate with a probability of 0.60" in report
     assert "no whole nodule could be segmented there" in report
-    assert "Candidates with a probability below 0.2 aren’t listed" in report
+    threshold = load_models().detection.metadata.min_probability
+    assert f"Candidates with a probability below {threshold:.2g} aren’t listed" in report
 
 
 def test_a_candidate_without_a_mask_is_not_counted_as_a_nodule(read, chest, monkeypatch):
