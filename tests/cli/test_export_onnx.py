@@ -101,7 +101,7 @@ def test_a_model_for_whole_images_reaches_the_page_alone(segmenter, tmp_path, mo
 @pytest.mark.parametrize("name", ["centre_map", "retinanet"])
 def test_the_other_detectors_are_exported_too(name, tmp_path):
     detector = load_model(pretrained_path("detection"))
-    run = detector.run.with_settings(network={"name": name})
+    run = detector.run.with_settings(task={"name": "detection"}, network={"name": name})
     weights = create_task(run).build_network(seed=0).state_dict()
     export_onnx(models=[save(detector, tmp_path, run=run, weights=weights)], out_folder=tmp_path)
     assert load_models(tmp_path).detection.path.parent == tmp_path

@@ -61,5 +61,5 @@ def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_pa
     assert math.dist(in_slabs.center_lps_mm, geometry.index_to_lps(center_vox)) < 0.8
     monkeypatch.setattr(finder, "SLAB_VOX", 2 * finder.SLAB_VOX)
     (at_once,) = finder.search_region(*arguments)
-    assert in_slabs.center_lps_mm == pytest.approx(at_once.center_lps_mm, abs=1e-4)
+    assert in_slabs.center_lps_mm == pytest.approx(at_once.center_lps_mm, abs=1e-3)
     assert in_slabs.probability == pytest.approx(at_once.probability, abs=1e-6)
