@@ -15,7 +15,7 @@ from playwright.sync_api import Page
 from report_inputs import make_inputs, save
 
 from quorum.config.evaluation import ReportConfig
-from quorum.prediction.explanation_files import write_explanations
+from quorum.prediction.explanations.files import write_explanations
 from quorum.report import NIIVUE
 from quorum.samples.shards import open_shards
 from quorum.steps.write_report import write_report

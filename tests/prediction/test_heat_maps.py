@@ -5,7 +5,7 @@ import pytest
 import torch
 from network_factory import build
 
-from quorum.prediction.explain import (
+from quorum.prediction.explanations.heat_maps import (
     ClassMap,
     PooledLogit,
     cam,

@@ -9,9 +9,9 @@ import torch
 from network_factory import build
 from scipy import ndimage
 
-from quorum.prediction.explain import ClassMap, PooledLogit, explain_crop
-from quorum.prediction.explanation_files import TEST_SIGNS
-from quorum.prediction.map_tests import box_iou, measure_maps
+from quorum.prediction.explanations.files import TEST_SIGNS
+from quorum.prediction.explanations.heat_maps import ClassMap, PooledLogit, explain_crop
+from quorum.prediction.explanations.map_tests import box_iou, measure_maps
 
 SHAPE = (1, 48, 48)
 SPOT_PX = 10
@@ -105,7 +105,7 @@ def train_classifier():
 
 def test_the_maps_of_a_trained_classifier_find_the_planted_cause(monkeypatch):
     """The classifier learns where to look from labels alone, without any mask or box."""
-    monkeypatch.setattr("quorum.prediction.map_tests.NUM_STEPS", 10)
+    monkeypatch.setattr("quorum.prediction.explanations.map_tests.NUM_STEPS", 10)
     class_map = ClassMap(train_classifier(), output=0)
     everywhere = np.ones(SHAPE, bool)
     methods = ("cam", "grad_cam")

@@ -7,8 +7,8 @@ from model_factory import SHAPE
 from scored_runs import CROP, explain, predicting_positive, train_classifier, train_rater
 
 from quorum.core.tables import read_table
-from quorum.prediction.explain import ClassMap, explain_crop
-from quorum.prediction.explanation_files import Explanations
+from quorum.prediction.explanations.files import Explanations
+from quorum.prediction.explanations.heat_maps import ClassMap, explain_crop
 from quorum.screening.measurements.ordinal import SUSPICIOUS_STEP
 from quorum.tasks.rating.task import RatingTask
 from quorum.training.model_files import load_model

@@ -24,7 +24,7 @@ from quorum.config.evaluation import ExplanationConfig
 from quorum.config.network import NETWORKS
 from quorum.core.errors import Preempted
 from quorum.core.tables import read_table
-from quorum.prediction.explain import check_sanity
+from quorum.prediction.explanations.heat_maps import check_sanity
 from quorum.steps.explain_predictions import explain_predictions
 from quorum.training.devices import CPU
 from quorum.training.hardware import Hardware

@@ -4,6 +4,8 @@ from pathlib import Path
 
 from quorum.core.files import atomic_folder, check_replaceable, write_text
 from quorum.core.provenance import step
+from quorum.folder_preview.oddities import find_oddities, measure_masks
+from quorum.folder_preview.page import render_page
 from quorum.images.folder.cases import FolderQuery
 from quorum.images.folder.description import describe_folder
 from quorum.images.folder.layouts import masks_only
@@ -11,8 +13,6 @@ from quorum.images.folder.listing import find_layout
 from quorum.images.folder.names import plain_name
 from quorum.images.folder.settings import SETTINGS_FILE, FolderSettings
 from quorum.images.folder.summary import summarize, to_yaml
-from quorum.inspection.oddities import find_oddities, measure_masks
-from quorum.inspection.page import render_page
 
 
 @step

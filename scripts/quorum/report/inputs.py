@@ -18,7 +18,7 @@ from quorum.core.errors import InputError, reading
 from quorum.core.tables import read_tables
 from quorum.download.catalog import Collection
 from quorum.images.legend import UNNAMED_STRUCTURE
-from quorum.prediction.explanation_files import Explanations
+from quorum.prediction.explanations.files import Explanations
 from quorum.prediction.prediction_files import Predictions
 from quorum.report.labels import Terms
 from quorum.samples.shards import MM, SampleSet

@@ -17,7 +17,12 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.prediction.explain import (
+from quorum.prediction.explanations.files import (
+    METHOD_LABELS,
+    ExplanationAttributes,
+    write_explanations,
+)
+from quorum.prediction.explanations.heat_maps import (
     ClassMap,
     HeatMaps,
     ListsEvidence,
@@ -25,13 +30,8 @@ from quorum.prediction.explain import (
     check_sanity,
     resize_map,
 )
-from quorum.prediction.explanation_files import (
-    METHOD_LABELS,
-    ExplanationAttributes,
-    write_explanations,
-)
+from quorum.prediction.explanations.map_tests import measure_maps
 from quorum.prediction.loading import load_predictor_for
-from quorum.prediction.map_tests import measure_maps
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.shards import SampleSet, open_shards
 from quorum.splits.split import fold_name, samples_of
@@ -86,7 +86,7 @@ def explain_predictions(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         slices: Table `slices`; only needed if the position is an input.
-        out_maps: HDF5 file to write; `quorum.prediction.explanation_files` has its layout.
+        out_maps: HDF5 file to write; `quorum.prediction.explanations.files` has its layout.
         out_sanity: Table `explanation_sanity` to write.
         out_tests: Table `explanation_tests` to write; only classifiers have rows.
         out_evidence: The table to write in which a task lists what its predictions are made of. For

@@ -20,8 +20,8 @@ from quorum.evaluation.analysis_plan import (
     read_frozen_plan,
     read_test_set_accesses,
 )
+from quorum.prediction.explanations.learned_images import learned_tables
 from quorum.prediction.judge import UsesJudges
-from quorum.prediction.learned_images import learned_tables
 from quorum.prediction.loading import load_predictor_for
 from quorum.prediction.prediction_files import ENSEMBLE, read_fold_masks
 from quorum.samples.shard_writer import MAX_SINGLE_CHUNK_VOX

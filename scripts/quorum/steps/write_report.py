@@ -10,7 +10,7 @@ from quorum.core.files import atomic_folder
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.download.catalog import read_catalog
-from quorum.prediction.explanation_files import Explanations
+from quorum.prediction.explanations.files import Explanations
 from quorum.prediction.prediction_files import Predictions
 from quorum.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
 from quorum.report.labels import LABELS

@@ -16,7 +16,7 @@ from quorum.images.image_files import write_volume
 from quorum.images.mask import Mask
 from quorum.networks import HasClassMap
 from quorum.pages.pictures import display_levels
-from quorum.prediction.explain import ClassMap, grad_cam, resize_map
+from quorum.prediction.explanations.heat_maps import ClassMap, grad_cam, resize_map
 from quorum.prediction.new_images.ensembles import Ensemble
 from quorum.prediction.new_images.reading import NewImage
 from quorum.prediction.new_images.results import Prediction

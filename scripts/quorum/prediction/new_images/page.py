@@ -9,11 +9,11 @@ from pathlib import Path
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
+from quorum.folder_preview.planes import contour_classes, draw_masks
 from quorum.images.folder.cases import Case
 from quorum.images.folder.reading import CaseImage, CaseMasks
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
-from quorum.inspection.planes import contour_classes, draw_masks
 from quorum.pages.templating import open_templates, read_style
 from quorum.prediction.new_images.ensembles import Ensemble, is_for_nodules
 from quorum.prediction.new_images.results import CasePredictions, CaseResult, lowest

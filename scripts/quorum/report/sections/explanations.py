@@ -11,7 +11,7 @@ from quorum.core.bootstrap import Bootstrap, significant_signs
 from quorum.pages import charts, pictures
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, python_value
-from quorum.prediction.explanation_files import METHOD_LABELS, TEST_SIGNS, Explanations
+from quorum.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.report import SECTIONS
 from quorum.report.labels import IS_BETTER
 from quorum.report.section import Content, File, Section

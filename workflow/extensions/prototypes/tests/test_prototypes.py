@@ -9,7 +9,7 @@ from simulated_gpu import simulated_gpu
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.prediction.explanation_files import Explanations
+from quorum.prediction.explanations.files import Explanations
 from quorum.report.inputs import ReportInputs
 from quorum.training.model_files import load_model
 from quorum_prototypes.report.sections.prototypes import Prototypes

@@ -9,11 +9,11 @@ from markupsafe import Markup
 
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
+from quorum.folder_preview.oddities import Drawing, Drawings
+from quorum.folder_preview.planes import contour_classes, draw_case
 from quorum.images.folder.cases import Case
 from quorum.images.folder.description import FolderDescription
 from quorum.images.folder.summary import list_facts
-from quorum.inspection.oddities import Drawing, Drawings
-from quorum.inspection.planes import contour_classes, draw_case
 from quorum.pages.templating import open_templates, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"

@@ -24,7 +24,7 @@ from torch import Tensor
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
-from quorum.prediction.explain import HeatMaps
+from quorum.prediction.explanations.heat_maps import HeatMaps
 
 NUM_STEPS = 50
 """In how many steps all voxels are blurred or restored."""

@@ -1,0 +1,1 @@
+"""Where a network looks and what it has learned: Grad-CAM and other heat maps, and their tests."""
