@@ -12,6 +12,7 @@ from quorum.core.errors import InputError
 from quorum.networks.local_detector import LocalDetectorConfig
 from quorum.networks.two_stage_detector import TwoStageDetectorConfig
 from quorum.screening.candidates.peaks import find_peaks
+from quorum.tasks.detection.second_stage import Example, Examples
 
 NETWORK = {"name": "two_stage_detector", "channels": [8, 8]}
 TASK = {"name": "detection", "stage": 2}
@@ -59,6 +60,19 @@ def test_an_unmarked_ball_is_a_false_positive_only_if_the_marks_are_complete(tas
     examples = task.find_examples(Brightness(), store)
     assert [is_bright(example) for example in examples.nodules] == [True]
     assert any(map(is_bright, examples.false_positives)) == is_complete
+
+
+def test_large_and_enlarged_nodules_need_a_margin_and_false_positives_none(task):
+    spot = Example(torch.zeros(1, 8, 8, 8), np.full(3, 4.0), weight=1)
+
+    def highest_margin(**nodule) -> float:
+        examples = Examples([spot._replace(**nodule)], [spot])
+        batch = examples.batch(task.settings.replace(batch_size=32), np.random.default_rng(0))
+        assert not batch.margins[batch.labels == 0].any()
+        return batch.margins.max().item()
+
+    assert highest_margin(diameter_vox=4) == 0
+    assert 0 < highest_margin(diameter_vox=4, is_subsolid=True) < highest_margin(diameter_vox=20)
 
 
 def test_the_second_stage_learns_and_the_first_stays_as_it_is(task):
