@@ -44,11 +44,11 @@ def test_every_network_of_the_catalogue_has_a_row(tmp_path):
 
 def test_the_table_describes_each_network_and_omits_baselines(tmp_path):
     path = tmp_path / "networks.csv"
-    names = ("strided_unet", "position_unet", "prob_unet", "threshold")
+    names = ("strided_unet", "position_unet", "prob_unet", "two_stage_detector", "threshold")
     experiments = [experiment_paths()[name] for name in names]
     compare_networks(settings=tiny_settings(), experiments=experiments, out_networks=path)
     table = read_table(path, "networks").set_index("experiment")
-    assert sorted(table.index) == ["position_unet", "prob_unet", "strided_unet"]
+    assert set(table.index) == set(names) - {"threshold"}
     assert table.loc["position_unet", "inputs"] == "position"
     assert table.loc["prob_unet", "target"] == "random_reader"
     assert table.loc["strided_unet", "source"].startswith("Ronneberger 2015")

@@ -44,7 +44,8 @@ def compare_networks(
     Each network runs on one crop of the experiment's `crop_vox`, on torch's meta device, which
     computes only shapes. Convolutions and matrix products count; as usual, normalisation,
     activation and interpolation don't. A probabilistic network's posterior counts as parameters,
-    but isn't used for inference. Settings that are `auto` have their defaults here.
+    but isn't used for inference. A detector's second stage counts for one candidate. Settings that
+    are `auto` have their defaults here.
 
     Source: torch.utils.flop_counter.FlopCounterMode.
 
