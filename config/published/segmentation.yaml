@@ -2,9 +2,6 @@
 # we haven't read their protocols. Papers that are reproduced are in config/papers.
 # read: primary = the paper's abstract or repository; second_hand = quoted by others, so check the
 # paper before citing it. Protocol details that weren't found are `unknown`.
-# reader_values: the readers' result in the same metric, as stated or derived from a stated
-# difference; two values if the sign of that difference is unknown. nearest: our experiments, closest
-# protocol first.
 topic: segmentation
 rows:
   - method: iW-Net, automatic stage (Aresta 2019)
@@ -13,11 +10,9 @@ rows:
     spread: null
     nodules: unknown
     readers: "between readers IoU 0.59"
-    reader_values: [0.59]
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [unet]
     source: arXiv 1811.12789
     url: https://arxiv.org/abs/1811.12789
     read: primary
@@ -28,11 +23,9 @@ rows:
     spread: null
     nodules: "893"
     readers: "model 1.98 points from its readers; which comparison is unknown"
-    reader_values: [0.8017, 0.8413]
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [unet]
     source: 10.1016/j.media.2017.06.014
     url: https://doi.org/10.1016/j.media.2017.06.014
     read: second_hand
@@ -43,11 +36,9 @@ rows:
     spread: null
     nodules: "986"
     readers: "model 0.49 points above the readers' own; which comparison is unknown"
-    reader_values: [0.8225]
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [segresnet, unet]
     source: arXiv 1905.08413
     url: https://arxiv.org/abs/1905.08413
     read: primary
@@ -58,11 +49,9 @@ rows:
     spread: null
     nodules: 1186 (LUNA16)
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: 2D slices
-    nearest: [unetplusplus, unet]
     source: arXiv 2003.09293
     url: https://arxiv.org/abs/2003.09293
     read: primary
@@ -73,11 +62,9 @@ rows:
     spread: null
     nodules: unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: a 2D region drawn by a person
-    nearest: [unet]
     source: 10.1038/s41598-020-69817-y
     url: https://doi.org/10.1038/s41598-020-69817-y
     read: second_hand
@@ -88,11 +75,9 @@ rows:
     spread: null
     nodules: unknown
     readers: "0.39 points between model and readers; which comparison is unknown"
-    reader_values: [0.8265, 0.8343]
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [unet]
     source: PMC8666775
     url: https://www.ncbi.nlm.nih.gov/pmc/articles/PMC8666775/
     read: primary
@@ -103,11 +88,9 @@ rows:
     spread: null
     nodules: unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [vnet, unet]
     source: 10.3934/era.2024138
     url: https://doi.org/10.3934/era.2024138
     read: primary
@@ -118,11 +101,9 @@ rows:
     spread: null
     nodules: LUNA16, number unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [vnet, unet]
     source: PMC12514721
     url: https://www.ncbi.nlm.nih.gov/pmc/articles/PMC12514721/
     read: primary
@@ -133,11 +114,9 @@ rows:
     spread: null
     nodules: LUNA16, number unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [vnet, unet]
     source: PMC12514721
     url: https://www.ncbi.nlm.nih.gov/pmc/articles/PMC12514721/
     read: primary
@@ -148,11 +127,9 @@ rows:
     spread: 0.217
     nodules: unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: LIDC-IDRI as external test
     input: unknown
-    nearest: [unet]
     source: PMC8250017
     url: https://www.ncbi.nlm.nih.gov/pmc/articles/PMC8250017/
     read: primary
@@ -163,11 +140,9 @@ rows:
     spread: 0.1344
     nodules: unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: whole CT; nodules are detected first
-    nearest: [unet]
     source: 10.1109/BIBM62325.2024.10822571
     url: https://doi.org/10.1109/BIBM62325.2024.10822571
     read: primary
@@ -178,11 +153,9 @@ rows:
     spread: null
     nodules: unknown
     readers: unknown
-    reader_values: []
     consensus: unknown
     split: unknown
     input: unknown
-    nearest: [unet]
     source: Cancer Imaging 2020;20:53
     url: null
     read: second_hand

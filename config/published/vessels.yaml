@@ -11,7 +11,6 @@ rows:
     consensus: the first observer
     split: unknown
     input: unknown
-    nearest: [vessels]
     source: arXiv 1802.06955, as quoted in 10.1155/2022/5188362, table 5
     url: https://arxiv.org/abs/1802.06955
     read: second_hand
@@ -25,7 +24,6 @@ rows:
     consensus: the first observer
     split: unknown
     input: unknown
-    nearest: [vessels]
     source: arXiv 1912.05763, as quoted in 10.1155/2022/5188362, table 5
     url: https://arxiv.org/abs/1912.05763
     read: second_hand
@@ -39,7 +37,6 @@ rows:
     consensus: the first observer
     split: unknown
     input: unknown
-    nearest: [vessels]
     source: 10.1155/2022/5188362, table 5
     url: https://doi.org/10.1155/2022/5188362
     read: primary

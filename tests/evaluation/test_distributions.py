@@ -1,4 +1,4 @@
-"""Calibration in a band, generalised energy distance, STAPLE and majority vote: known results."""
+"""Calibration in a band, and generalised energy distance: known results."""
 
 import itertools
 
@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 from quorum.evaluation.distributions import (
     band_around,
     bin_rows,
-    compare_staple,
     count_bins,
     energy_distance,
     iou_distances,
@@ -122,21 +121,3 @@ def test_energy_distance_of_known_masks():
     empty = np.zeros((2, 4), bool)
     assert energy_distance(empty, empty).ged_squared == 0  # both empty is IoU 1
     assert iou_distances(empty, readers).tolist() == [[1, 1], [1, 1]]
-
-
-def test_staple_is_compared_with_the_majority_vote_in_covered_voxels():
-    """Two readers drew 10 columns of 100 voxels, and two only the first 4 of them.
-
-    The vote has all 10 columns, as has the model. The given STAPLE has the 4.
-    """
-    readers = slab(5, 15).astype(np.uint8) * 0b0011 | slab(5, 9).astype(np.uint8) * 0b1100
-    staple = slab(5, 9) * 0.9
-    covered = np.ones(SHAPE, bool)
-    result = compare_staple(slab(5, 15), readers, num_readers=4, staple=staple, coverage=covered)
-    assert result.model_dice_vote == 1  # 2 of 4 are at least half
-    assert result.model_dice_staple == result.staple_dice_vote == pytest.approx(2 * 4 / 14)
-    assert result.staple_voxels_different == 100 * 6
-    # If only the first 4 columns are covered, both agree.
-    covered[:, :, 9:] = False
-    result = compare_staple(slab(5, 15), readers, num_readers=4, staple=staple, coverage=covered)
-    assert (result.staple_voxels_different, result.staple_dice_vote) == (0, 1)

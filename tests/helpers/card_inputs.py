@@ -1,13 +1,11 @@
-"""Inputs of the cards and the summary: a small cohort of synthetic cubes, scored and described."""
+"""Inputs of the cards: a small cohort of synthetic cubes, scored and described."""
 
 import json
 from pathlib import Path
 
-import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 from image_tables import write_filled
-from prediction_factory import write_predicted_masks
 from shard_factory import make_shard
 
 from quorum.config.evaluation import BootstrapConfig
@@ -32,7 +30,7 @@ _NUM_TEST_NODULES = 2
 
 
 def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, object]:
-    """Write every input, and return the arguments of write_cards that write_summary shares."""
+    """Write every input, and return the arguments of write_cards that name them."""
     cubes = open_shards(
         make_shard(folder / "shard00.h5", num_nodules=6, shape=SHAPE, data_kind=data_kind)
     )
@@ -242,15 +240,3 @@ def write_record(folder: Path, experiment: Experiment, data_kind: str) -> Path:
     path = folder / f"record-{experiment.name}.json"
     record.save(path)
     return path
-
-
-def write_predictions(folder: Path, cubes: SampleSet, name: str = "unet") -> Path:
-    """Write a run that predicts the n-th nodule's majority n voxels off in x; return the path."""
-    offsets_mm = (0.0, 4.0)  # of the two clicks, which get the same prediction
-    probabilities = []
-    for index in range(len(cubes)):
-        (majority,) = cubes.consensus(index, "majority")
-        probability = 0.9 * np.roll(majority, index, axis=2)
-        probabilities.append([probability] * len(offsets_mm))
-    path = folder / f"predictions-{name}.h5"
-    return write_predicted_masks(path, cubes, probabilities, experiment=name, offsets_mm=offsets_mm)

@@ -34,7 +34,6 @@ def evaluation_rows(
         for name, rows in rows_by_table.items():
             tables[name] += [shared | row for row in rows]
     tables["sample_results"].sort(key=lambda row: (row["experiment"], row["consensus_iou"]))
-    tables["papers"] = [_paper_row(experiments[-1], cubes.data_kind, num_scored)]
     return dict(tables)
 
 
@@ -97,33 +96,3 @@ def _sample_result_rows(cubes: SampleSet, ious: np.ndarray) -> list[Row]:
         }
         for index, iou in enumerate(ious.tolist())
     ]
-
-
-def _paper_row(experiment: str, data_kind: str, num_scored: int) -> Row:
-    """Return a published Dice. Only whole scans get the experiment's own beside it."""
-    paper = {
-        "topic": "segmentation",
-        "method": "DB-ResNet (Cao 2019)",
-        "metric": "Dice",
-        "value": 0.8274,
-        "nodules": "986",
-        "readers": "unknown",
-        "consensus": "unknown",
-        "split": "unknown",
-        "source": "arXiv",
-        "read": "primary",
-        "url": "https://arxiv.org/abs/1905.08413",
-        "reader_values": [0.8225],
-        "differences": "other nodules; consensus unknown",
-    }
-    if data_kind != "scan":
-        return paper | {"no_value_reason": "phantom images"}
-    return paper | {
-        "no_value_reason": None,
-        "our_experiment": experiment,
-        "our_reference": "consensus",
-        "our_value": 0.8,
-        "our_low": 0.78,
-        "our_high": 0.82,
-        "our_num_nodules": num_scored,
-    }

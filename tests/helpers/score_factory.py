@@ -76,10 +76,6 @@ def make_distributions(scores: pd.DataFrame) -> pd.DataFrame:
         ged_squared_distinct=np.nan,
         samples_diversity=np.nan,
         readers_diversity=0.35,
-        staple_dice_vote=0.9,
-        staple_voxels_different=0,
-        model_dice_staple=0.8,
-        model_dice_vote=0.8,
     )
 
 

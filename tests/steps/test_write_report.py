@@ -79,9 +79,7 @@ def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, s
     """Only the readers' contours and the run's costs have no label: they aren't simulated."""
     for (report, _), kind in ((phantom, "phantom"), (scan, "scan")):
         pictures = [
-            path
-            for path in report.rglob("*.svg")
-            if not path.stem.startswith(("reader", "costs", "papers"))
+            path for path in report.rglob("*.svg") if not path.stem.startswith(("reader", "costs"))
         ]
         assert len(pictures) > 15
         for path in [*report.glob("*.html"), *pictures]:
@@ -92,6 +90,12 @@ def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, s
             is_without_images = path.stem.startswith(("reader", "agreement", "papers", *PROVENANCE))
             table_kinds = set(pd.read_csv(path)["data_kind"])
             assert table_kinds <= {"none" if is_without_images else kind}, path
+
+
+def test_only_published_results_on_the_studys_data_are_listed(phantom):
+    text = read_pages(phantom.folder)["papers"]
+    assert "DB-ResNet (Cao 2019)" in text
+    assert "IterNet" not in text  # which segments retinal vessels
 
 
 def test_a_report_on_few_patients_warns_against_conclusions(phantom, scan):

@@ -1,11 +1,8 @@
 """The configuration of ten networks plans all of them, and nnU-Net if requested."""
 
-import re
-
 import pytest
 from workflow_copy import ROOT, planned_jobs, snakemake
 
-from quorum.config.experiment import experiment_paths
 from quorum.core.yaml_files import load_yaml
 
 
@@ -29,23 +26,3 @@ def test_ten_networks_and_nnunet_are_planned_on_one_split(project, tmp_path):
     for name in ("nnunet_small", "nnunet_native_small"):
         for path in ("train_nnunet/{}/fold0_seed0.h5", "score_predictions/{}/fold0_seed0.csv"):
             assert path.format(name) in report_inputs
-    # The table of `compare_networks` is only made on request.
-    assert "compare_networks" not in {job.split(":")[0] for job in jobs}
-
-
-def test_the_study_has_at_least_ten_different_architectures():
-    names = load_yaml(ROOT / "config/studies/networks.yaml")["experiments"]
-    networks = set()
-    for name in names:
-        changes = load_yaml(experiment_paths()[name])
-        # An experiment that doesn't say otherwise trains a network.
-        if changes.get("method", "network") == "network":
-            networks.add(changes["network"]["name"])
-    assert len(networks) >= 10
-
-
-def test_the_comment_at_the_top_of_the_study_states_its_number_of_steps():
-    path = ROOT / "config/studies/networks.yaml"
-    max_steps = load_yaml(path)["train_model"]["max_steps"]
-    header = path.read_text().partition("source:")[0]
-    assert re.search(rf"\b{max_steps} steps", header)

@@ -28,7 +28,6 @@ RULES = {
 OTHER_TARGETS = [
     "score_ranking/unet/rankings.csv",
     "search_skips/fold0_seed0.yaml",
-    "compare_networks/networks.csv",
     "learn_gates/gates.csv",
     "infer_membership/unet.csv",
     "export_encoder/encoder.md",
@@ -41,7 +40,6 @@ OTHER_TARGETS = [
     "reproduce_papers/results.csv",
 ]
 STEPS_WITH_NETWORKS = {
-    "compare_networks",
     "explain_predictions",
     "export_encoder",
     "follow_nodules",

@@ -74,15 +74,14 @@ def test_a_study_has_the_models_of_the_study_that_it_needs_as_inputs(project):
 
 def test_optional_results_join_the_dag_on_request_and_not_because_their_files_exist(project):
     before = planned_jobs(snakemake(project, "-n"))
-    for path in ("compare_networks/networks.csv", "reproduce_papers/results.csv"):
-        (project / "results" / path).parent.mkdir(parents=True)
-        (project / "results" / path).touch()
+    (project / "results/reproduce_papers").mkdir(parents=True)
+    (project / "results/reproduce_papers/results.csv").touch()
     (project / "results/score_radiomics").mkdir()
     result = snakemake(project, "-n")
     assert planned_jobs(result) == before
-    assert "networks.csv" not in result.stdout
-    asked = snakemake(project, "-n", "--config", "write_report={extras: [networks]}")
-    assert "results/compare_networks/networks.csv" in asked.stdout
+    assert "results/score_radiomics" not in result.stdout
+    asked = snakemake(project, "-n", "--config", "write_report={extras: [radiomics]}")
+    assert "results/score_radiomics" in asked.stdout
 
 
 @pytest.mark.slow

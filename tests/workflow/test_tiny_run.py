@@ -26,8 +26,8 @@ SERIES = {
     for shard in SHARDS
 }
 CHECKS = {"check_samples", "accept_samples"}
-PAGES = {"write_cards", "write_summary", "write_report"}
-AFTER_COMPARISON = {"compare_experiments", "compare_papers", "describe_splits"} | PAGES
+PAGES = {"write_cards", "write_report"}
+AFTER_COMPARISON = {"compare_experiments", "describe_splits"} | PAGES
 AFTER_SCORES = AFTER_COMPARISON | {"compare_with_readers"}
 AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet"}
 AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}

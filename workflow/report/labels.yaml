@@ -16,9 +16,6 @@ codes:
     ged_squared: GED²
     ged_squared_distinct: GED², distinct pairs
     readers_diversity: diversity of the readers
-    staple_dice_vote: Dice of STAPLE with the majority vote
-    model_dice_staple: Dice of the model with STAPLE
-    model_dice_vote: Dice of the model with the majority vote
     diversity: diversity (1 − IoU)
     icc_diameter_mm: ICC(1,1) of the diameter
     icc_volume_mm3: ICC(1,1) of the volume
@@ -36,7 +33,6 @@ codes:
     latent: the simulated true surface
     others: the other readers
     readers: each single reader
-    staple: the readers, if STAPLE and majority vote differ
   our_reference: *reference
   subject:
     blobs: difference of Gaussians
@@ -113,13 +109,12 @@ pages:
     description: which voxels the networks relied on
   papers:
     title: Papers
-    description: comparison with published results
+    description: published results on the same data
   provenance:
     title: Provenance
     description: configuration, versions and run times
 
 documents:
-  summary.pdf: One-page summary (PDF)
   model_card.html: Model card
   data_card.html: Data card
   methods.html: Methods and results

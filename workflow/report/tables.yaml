@@ -53,9 +53,6 @@ calibration:
     ged_squared_distinct:
     samples_diversity: diversity of the model’s masks
     readers_diversity:
-    model_dice_vote:
-    model_dice_staple:
-    staple_dice_vote:
 
 checks:
   caption: Data checks
@@ -288,19 +285,6 @@ measures:
     difference difference_low difference_high: difference
     num_nodules:
 
-networks:
-  caption: All networks
-  columns:
-    experiment: model
-    network:
-    num_parameters:
-    multiply_adds_g: multiply-adds, 10⁹
-    crop_vox: crop
-    training_crop_vox: training crop
-    inputs:
-    target:
-    source: published in
-
 origins:
   caption: Provenance of each table
   columns:
@@ -324,18 +308,19 @@ pairs:
     num_patients:
 
 papers:
-  caption: Published results and ours
+  caption: Published results
   columns:
+    topic:
     method:
     metric:
     value: published
     spread: ± SD
-    our_value our_low our_high: ours (95 % CI)
-    our_experiment: our model
-    reader_values: the paper’s readers
-    our_reader_value: our readers
-    nodules: the paper’s {nodules}
+    nodules: cases
+    readers: its readers
     consensus: its consensus
+    split:
+    input:
+    note:
     source:
 
 performance:

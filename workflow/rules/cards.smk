@@ -1,13 +1,4 @@
-# Documents to share with the results: Table 1, one-page summary, exported models' cards.
-
-SUMMARY_TABLES = [
-    "<results>/describe_splits/performance.csv",
-    rules.select_nodules.output.nodules,
-    rules.list_runs.output.runs,
-    rules.compare_experiments.output.summary,
-    rules.compare_with_readers.output.fifth_reader,
-    *RUNS.all_runs("<results>/score_predictions/{run}.csv"),
-]
+# Documents to share with the results: Table 1, and exported models' cards.
 
 
 rule describe_splits:
@@ -79,40 +70,6 @@ rule export_encoder:
         " --splits {input.splits:q}"
         " --out-weights {output.weights:q}"
         " --out-card {output.card:q}"
-        " > {log:q} 2>&1"
-
-
-rule write_summary:
-    """Write a one-page summary as PDF."""
-    input:
-        tables=SUMMARY_TABLES,
-        records=RUNS.all_runs("<results>/train_model/{run}/record.json"),
-        shards=SHARD_FILES,
-        predictions=RUNS.all_runs("<results>/predict_samples/{run}.h5"),
-    output:
-        summary="<results>/write_summary/summary.pdf",
-    log:
-        "<logs>/write_summary/write_summary.log",
-    benchmark:
-        "<benchmarks>/write_summary/write_summary.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        # Measured: 1.8 s of CPU, 200 MB.
-        mem_mb=per_attempt(1000),
-        runtime=per_attempt(10),
-    params:
-        script=script("write_summary"),
-        code=step_code("write_summary"),
-        flags=as_flags(study=STUDY.shareable_config()),
-    shell:
-        "python {params.script:q}"
-        " --tables {input.tables:q}"
-        " --records {input.records:q}"
-        " --shards {input.shards:q}"
-        " --predictions {input.predictions:q}"
-        " --out-summary {output.summary:q}"
-        " {params.flags}"
         " > {log:q} 2>&1"
 
 

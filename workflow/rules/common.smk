@@ -1,9 +1,8 @@
 # The names that all rules share. Their input functions are in scripts/quorum/jobs/inputs.
 from pathlib import Path
 
-from quorum.config.network import NETWORKS
 from quorum.config.nnunet import NNUNET_VARIANTS
-from quorum.evaluation.published_results import published_files
+from quorum.config.published import PUBLISHED
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import THEME, WORKLIST_TEMPLATES
@@ -72,7 +71,6 @@ SHARDS = DATA.shards
 SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)
 LISTING_TABLES = [f"<results>/{path}" for path in SOURCE.listing_tables.values()]
 COHORT_TABLES = {name: f"<results>/{path}" for name, path in SOURCE.cohort_tables.items()}
-PUBLISHED = [project_file(path) for path in published_files(SOURCE)]
 
 if COLLECTION:
     SERIES_INDEX = f"<results>/list_dataset/{COLLECTION}.csv"

@@ -238,37 +238,6 @@ rule score_external_model:
         " > {log:q} 2>&1"
 
 
-rule compare_papers:
-    """Put published results beside our closest run, as context, and list how they differ."""
-    input:
-        published=local(PUBLISHED),
-        scores=RUNS.all_runs("<results>/score_predictions/{run}.csv"),
-        distributions=RUNS.all_runs("<results>/score_predictions/{run}.distributions.csv"),
-        splits=rules.split_patients.output.splits,
-    output:
-        papers="<results>/compare_papers/papers.csv",
-    log:
-        "<logs>/compare_papers/compare_papers.log",
-    benchmark:
-        "<benchmarks>/compare_papers/compare_papers.tsv"
-    localrule: True
-    conda:
-        "../../envs/quorum.yaml"
-    params:
-        script=script("compare_papers"),
-        code=step_code("compare_papers"),
-        flags=as_flags(CONFIG.compare_experiments, consensus=CONFIG.consensus),
-    shell:
-        "python {params.script:q}"
-        " --published {input.published:q}"
-        " --scores {input.scores:q}"
-        " --distributions {input.distributions:q}"
-        " --splits {input.splits:q}"
-        " --out-papers {output.papers:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
-
-
 rule measure_radiomics:
     """Measure radiomic features of a shard's nodules, once per reader's mask."""
     input:

@@ -30,10 +30,6 @@ if SEGMENTATIONS:
 
 if SEGMENTATIONS and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
-    REPORT_DOCUMENTS += rules.write_summary.output
-
-if SEGMENTATIONS and PUBLISHED:
-    REPORT_TABLES.append("<results>/compare_papers/papers.csv")
 
 REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.external_models)
 
@@ -42,9 +38,6 @@ if IS_XML:
 
 if ENCODERS:
     REPORT_DOCUMENTS.append(rules.export_encoder.output.card)
-
-if "networks" in CONFIG.write_report.extras:
-    REPORT_TABLES.append(rules.compare_networks.output.networks)
 
 if "radiomics" in CONFIG.write_report.extras:
     REPORT_TABLES.append(rules.score_radiomics.output.tables)
@@ -120,7 +113,7 @@ rule write_report:
     params:
         script=script("write_report"),
         code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
-        templates=files_digest(THEME, *report_template_folders()),
+        templates=files_digest(THEME, PUBLISHED, *report_template_folders()),
         flags=as_flags(
             CONFIG.write_report,
             study=STUDY.shareable_config(),

@@ -81,9 +81,5 @@ class ReportConfig(Settings):
 
     max_viewer_nodules: NonNegativeInt = 1000
     """Number of nodules in the 3D viewer, failures first. Each takes about 0.4 MB."""
-    extras: Annotated[tuple[Literal["networks", "radiomics"], ...], AfterValidator(unique)] = ()
-    """Further analyses to run and show.
-
-    The cost of all available `networks`, and ratings predicted from `radiomics`, which needs
-    `make env-radiomics`.
-    """
+    extras: Annotated[tuple[Literal["radiomics"], ...], AfterValidator(unique)] = ()
+    """Further analyses: ratings predicted from `radiomics`, which needs `make env-radiomics`."""

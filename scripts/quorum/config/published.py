@@ -45,10 +45,6 @@ class PublishedScore(Cited):
     """How test cases were set apart, or `unknown`."""
     input: Text = "unknown"
     """The input at prediction, or `unknown`."""
-    reader_values: tuple[_Share | None, ...] = Field(default=(), max_length=2)
-    """The readers' result in the same metric; two if the sign of a stated difference is unknown."""
-    nearest: tuple[str, ...] = ()
-    """Our experiments, the one with the closest protocol first."""
 
 
 class PublishedScores(Settings):

@@ -42,14 +42,13 @@ _AGAINST_ALL_READERS = (
     "ged_squared_distinct",
     "readers_diversity",
 )
-_AGAINST_STAPLE = ("staple_dice_vote", "model_dice_staple", "model_dice_vote")
 
 Side: TypeAlias = Literal["model", "reader", "difference"]
 """Whose result a row of the summary is. A difference is the model's minus the reader's."""
 
 
 class MeasureKey(NamedTuple):
-    """A measure, and its reference: `consensus`, `latent`, `others`, `readers` or `staple`."""
+    """A measure, and its reference: `consensus`, `latent`, `others` or `readers`."""
 
     measure: str
     reference: str
@@ -203,10 +202,7 @@ def pair_with_readers(
 
 
 def sample_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleValues:
-    """Return each measure's `run_means` for the summary, from one experiment's two tables.
-
-    The measures against STAPLE only include samples where STAPLE differs from the majority vote.
-    """
+    """Return each measure's `run_means` for the summary, from one experiment's two tables."""
     rows = central_clicks(scores)
     rows = rows.assign(**{rate: rows[column] for rate, column in _RATES.items()})
     return _model_values(rows) | _paired_values(rows) | _distribution_values(distributions)
@@ -247,18 +243,11 @@ def _paired_values(rows: pd.DataFrame) -> SampleValues:
 
 
 def _distribution_values(distributions: pd.DataFrame) -> SampleValues:
-    """Return the `run_means` against all readers at once, and against STAPLE.
-
-    The latter only include samples where STAPLE's mask differs from the majority vote.
-    """
-    values = {}
-    for measure in _AGAINST_ALL_READERS:
-        values[MeasureKey(measure, "readers")] = run_means(distributions, measure)
-    unlike_vote = distributions[distributions["staple_voxels_different"] > 0]
-    if len(unlike_vote):
-        for measure in _AGAINST_STAPLE:
-            values[MeasureKey(measure, "staple")] = run_means(unlike_vote, measure)
-    return values
+    """Return the `run_means` against all readers at once."""
+    return {
+        MeasureKey(measure, "readers"): run_means(distributions, measure)
+        for measure in _AGAINST_ALL_READERS
+    }
 
 
 def _scored_samples(rows: pd.DataFrame) -> set[tuple[object, ...]]:

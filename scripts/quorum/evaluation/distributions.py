@@ -10,10 +10,6 @@ from numpy.typing import ArrayLike
 from scipy.ndimage import distance_transform_edt
 
 from quorum.agreement.consensus import (
-    MAJORITY_LEVEL,
-    STAPLE_THRESHOLD,
-    dice,
-    level_mask,
     share_of_readers,
 )
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
@@ -60,16 +56,6 @@ class EnergyDistance:
     """The mean distance between two readers."""
     num_samples: int
     num_readers: int
-
-
-@dataclass(frozen=True)
-class StapleComparison:
-    """How much STAPLE and the majority vote differ, and the model's Dice with either."""
-
-    staple_voxels_different: int = 0
-    staple_dice_vote: float = np.nan
-    model_dice_staple: float = np.nan
-    model_dice_vote: float = np.nan
 
 
 class DistributionScores(NamedTuple):
@@ -212,33 +198,6 @@ def iou_distances(masks: BoolArray, others: BoolArray) -> FloatArray:
         if union := np.count_nonzero(masks[row] | others[column]):
             distances[row, column] = 1.0 - np.count_nonzero(masks[row] & others[column]) / union
     return distances
-
-
-def compare_staple(
-    model: BoolArray,
-    readers: ReaderBits,
-    *,
-    num_readers: int,
-    staple: FloatArray | None,
-    coverage: BoolArray,
-) -> StapleComparison:
-    """Compare the model's mask, the majority vote and STAPLE within the covered voxels.
-
-    All arrays are (z, y, x). `staple` is STAPLE's probability, or None for a sample without.
-    """
-    if staple is None:
-        return StapleComparison()
-    window = tight_box(model, readers > 0, staple >= STAPLE_THRESHOLD)
-    is_covered = coverage[window]
-    vote_mask = level_mask(readers[window], num_readers, MAJORITY_LEVEL) & is_covered
-    staple_mask = (staple[window].astype(np.float32) >= STAPLE_THRESHOLD) & is_covered
-    model_mask = model[window] & is_covered
-    return StapleComparison(
-        staple_voxels_different=int(np.count_nonzero(staple_mask != vote_mask)),
-        staple_dice_vote=dice(staple_mask, vote_mask),
-        model_dice_staple=dice(model_mask, staple_mask),
-        model_dice_vote=dice(model_mask, vote_mask),
-    )
 
 
 def _mean_of_distinct_pairs(distances: FloatArray) -> float:

@@ -1,4 +1,4 @@
-"""The HTML report, the model cards and the one-page summary.
+"""The HTML report and the model cards.
 
 The Snakefile imports this module, so it imports nothing slow.
 

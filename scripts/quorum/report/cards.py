@@ -48,7 +48,7 @@ def card_templates() -> jinja2.Environment:
     return open_templates(
         CARD_TEMPLATES,
         is_html=False,
-        mean=format_mean,
+        mean=_format_mean,
         counted=format_count,
         percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
         shape=recipe.format_shape,
@@ -178,6 +178,6 @@ def _escape_tags(text: str) -> str:
     return re.sub(r"<(?=[A-Za-z/!?])", "&lt;", text)
 
 
-def format_mean(row: Record | None) -> str:
+def _format_mean(row: Record | None) -> str:
     """Return a row's mean with its interval, such as `0.801 (0.761 to 0.831)`."""
     return MISSING if row is None else format_interval(row["value"], row["low"], row["high"])

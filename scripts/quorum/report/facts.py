@@ -1,4 +1,4 @@
-"""A study's results, as the cards, the checklists and the summary quote them."""
+"""A study's results, as the cards and the checklists quote them."""
 
 import functools
 from collections import Counter
@@ -75,16 +75,6 @@ class ExperimentFacts:
             for calibration in calibrations
             if calibration.threshold is not None
         ]
-
-    @property
-    def dice_with_others(self) -> Record | None:
-        """The model's mean Dice with the majority of the readers, of whom one is left out."""
-        return self.means.get(("dice", "others"))
-
-    @property
-    def reader_dice(self) -> Record | None:
-        """A left-out reader's mean Dice with the majority of the other readers."""
-        return self.means.get(("reader_dice", "others"))
 
     @property
     def percent_missed(self) -> float | None:

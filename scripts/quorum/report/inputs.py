@@ -72,7 +72,7 @@ class ReportInputs:
         predictions: One file per run.
         explanations: The heat maps, one file per run.
         catalog: The public collections of config/datasets.yaml.
-        links: To the cards and the one-page summary.
+        links: To the cards.
         benchmarks: The folder of Snakemake's benchmarks.
         niivue: The script of the 3D viewer.
         max_viewer_samples: Most samples that the viewer can open; 0 for as many as fit.

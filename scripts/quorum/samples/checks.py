@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple, TypeAlias
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import MAJORITY_LEVEL, STAPLE_THRESHOLD, level_mask
+from quorum.agreement.consensus import MAJORITY_LEVEL, level_mask
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.logs import LOG
 from quorum.images.folder.copies import Fingerprint, central_slices, find_copies, fingerprint
@@ -75,7 +75,6 @@ class MaskSizes:
 
     readers_vox: list[int]
     majority_vox: int
-    staple_vox: int
 
 
 def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
@@ -104,7 +103,6 @@ def measure_masks(cubes: SampleSet, index: int) -> MaskSizes:
     return MaskSizes(
         readers_vox=[int((readers >> reader & 1).sum()) for reader in range(num_readers)],
         majority_vox=int(level_mask(readers, num_readers, MAJORITY_LEVEL).sum()),
-        staple_vox=int((cubes.array("staple", index) >= STAPLE_THRESHOLD).sum()),
     )
 
 
@@ -321,16 +319,6 @@ def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]
         limit = MAX_ABSOLUTE_BIAS[size]
         checks.append(check_mean("volume, absolute", np.abs(errors), limit, f"|{formula}|"))
     return checks
-
-
-def check_staple(sizes: Sequence[MaskSizes]) -> list[Check]:
-    """Report how often STAPLE's mask has the majority's size within 10 %. There is no limit."""
-    ratios = [size.staple_vox / size.majority_vox for size in sizes if size.majority_vox]
-    if not ratios:
-        return []
-    similar_share = float(np.mean([abs(ratio - 1) <= 0.1 for ratio in ratios]))
-    detail = "share of nodules where STAPLE's mask has the majority's size within 10 %"
-    return [Check("STAPLE like the vote", ALL_SHARDS, True, similar_share, None, detail)]
 
 
 def _fingerprint(image: Array) -> Fingerprint | None:

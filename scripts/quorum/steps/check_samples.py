@@ -91,10 +91,9 @@ def check_samples(
         if shard_checks.fingerprints:
             parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
             results.append(checks.check_copies(shard_checks.fingerprints, parts.to_dict()))
-    are_nodules = bool(shard_checks.mask_sizes)
+    are_nodules = bool(shard_checks.volume_rows)
     if are_nodules:
         results += checks.check_volumes(volumes)
-        results += checks.check_staple(shard_checks.mask_sizes)
         results += _check_alignment(all_samples)
 
     write_table([check._asdict() for check in results], out_checks, "checks")
@@ -117,7 +116,6 @@ class _ShardChecks:
     checks: list[Check] = field(default_factory=list)
     volume_rows: list[Row] = field(default_factory=list)
     fingerprints: dict[str, Fingerprint] = field(default_factory=dict)
-    mask_sizes: list[MaskSizes] = field(default_factory=list)
 
 
 def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> None:
@@ -139,7 +137,6 @@ def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> No
     if are_nodules:
         shard_checks.checks.extend(checks.check_centers(shard, scope))
         shard_checks.checks.extend(checks.check_nodules(shard, scope, contents, sizes))
-        shard_checks.mask_sizes.extend(sizes)
         for index, size in enumerate(sizes):
             shard_checks.volume_rows.extend(_volume_rows(shard, index, size))
 

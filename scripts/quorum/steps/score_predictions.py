@@ -1,6 +1,5 @@
 """The step of the rule score_predictions."""
 
-import dataclasses
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,7 +17,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table
 from quorum.evaluation.analysis_plan import log_test_set_access, read_frozen_plan
 from quorum.evaluation.comparison import central_clicks, model_against
-from quorum.evaluation.distributions import NUM_BINS, bin_rows, compare_staple, score_distribution
+from quorum.evaluation.distributions import NUM_BINS, bin_rows, score_distribution
 from quorum.evaluation.scores import reference_masks, score_structure
 from quorum.prediction.prediction_files import Predictions
 from quorum.samples.shards import SampleSet, open_shards
@@ -133,7 +132,6 @@ class _Scorer:
         probabilities = run.probability(sample_id) if "probability" in run.arrays else None
         sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
         coverage = samples.coverage(index) > 0
-        has_staple = "staple" in samples.arrays or self.consensus == "staple"
         latent = self._optional_array("latent", index)
 
         for number, readers in enumerate(samples.readers(index)):
@@ -141,7 +139,7 @@ class _Scorer:
             drawn_by = reader_indices(samples.drawn_by[index, number])
             if not drawn_by:
                 continue
-            staple = samples.staple(index, number, readers) if has_staple else None
+            staple = samples.staple(index, number, readers) if self.consensus == "staple" else None
             # The structure has one predicted mask per click; these are indices into `masks`.
             clicks = np.flatnonzero(run.structure == structure)
             central = clicks[np.argmin(run.offsets_mm[clicks])]
@@ -169,10 +167,6 @@ class _Scorer:
                 coverage=coverage,
                 spacing_mm=samples.spacing_zyx_mm,
             )
-            against_staple = compare_staple(
-                masks[central], readers, num_readers=len(drawn_by), staple=staple, coverage=coverage
-            )
-            distribution |= dataclasses.asdict(against_staple)
             distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
             sample_columns = self._describe(index) | {"structure": structure}
             yield _StructureResult(

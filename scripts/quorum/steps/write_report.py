@@ -44,7 +44,7 @@ def write_report(
         shards: The samples.
         predictions: The predictions of every run.
         explanations: The heat maps of every run.
-        documents: The cards and the one-page summary, to link to.
+        documents: The cards, to link to.
         datasets: config/datasets.yaml, for citations.
         benchmarks: The folder of Snakemake's benchmarks.
         viewer: The script of NiiVue. Without it, the report has no 3D viewer.
@@ -87,7 +87,7 @@ def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
         if not path.is_file():
             raise InputError(
                 f"{path}, which the report links to, is missing",
-                "a file that write_cards or write_summary made",
+                "a file that write_cards made",
                 "make it with that rule, or remove it from --documents",
             )
     paths = {path.name: path.resolve() for path in documents}

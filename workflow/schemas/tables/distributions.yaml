@@ -19,7 +19,3 @@ columns:
   - {name: ged_squared_distinct, dtype: number, unit: null, nullable: true, meaning: "the same over distinct pairs (U-statistic, unbiased, can be negative); missing with one sample or one reader"}
   - {name: samples_diversity, dtype: number, unit: null, nullable: true, meaning: mean 1 - IoU over distinct pairs of samples; missing with one}
   - {name: readers_diversity, dtype: number, unit: null, nullable: true, meaning: mean 1 - IoU over distinct pairs of readers; missing with one}
-  - {name: staple_dice_vote, dtype: number, unit: null, nullable: true, meaning: Dice of STAPLE (at least 0.5) with the majority vote (at least half of the readers)}
-  - {name: staple_voxels_different, dtype: integer, unit: null, nullable: false, meaning: covered voxels in only one of the two}
-  - {name: model_dice_staple, dtype: number, unit: null, nullable: true, meaning: Dice of the model with STAPLE}
-  - {name: model_dice_vote, dtype: number, unit: null, nullable: true, meaning: Dice of the model with the majority vote}

@@ -6,7 +6,6 @@ from collections.abc import Iterable
 
 from snakemake.iocontainers import Wildcards
 
-from quorum.config.experiment import experiment_paths
 from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import one_line_errors
@@ -105,10 +104,6 @@ class RunInputs:
         if wildcards.experiment in self.segmentations:
             return f"<results>/predict_samples/{wildcards.experiment}/ensemble.h5"
         return []
-
-    def experiment_files(self) -> list[str]:
-        """Return the files of all experiments, whether or not the study runs them."""
-        return [project_file(path) for path in experiment_paths().values()]
 
     def experiment_flag(self, wildcards: Wildcards) -> str:
         """Return an experiment as one JSON flag. Settings that are `auto` are left unresolved."""

@@ -12,9 +12,6 @@ _MEASURES = [
     "ged_squared_distinct",
     "samples_diversity",
     "readers_diversity",
-    "model_dice_vote",
-    "model_dice_staple",
-    "staple_dice_vote",
 ]
 
 
@@ -31,23 +28,17 @@ class Calibration(Section):
         distributions = self.inputs.ordered("distributions")
         if distributions.empty:
             return None
-        # The column `num_samples` counts the masks that a model draws per nodule. The value of that
-        # name below counts the nodules.
+        # The column `num_samples` counts the masks that a model draws per nodule.
         counts = distributions.groupby("experiment", sort=False).agg(
             num_nodules=("sample_id", "nunique"), num_samples=("num_samples", "max")
         )
         sample_means = distributions.groupby(["experiment", "sample_id"])[_MEASURES].mean()
         means = counts.join(sample_means.groupby("experiment").mean()).reset_index()
-        staple_differs = distributions["staple_voxels_different"] > 0
         return Content(
             gist="does a probability of 0.5 mean half of the readers?",
             tables=[self.table("calibration", means)],
             figures=[self._draw_curves()],
-            values={
-                "band_mm": float(distributions["band_mm"].iloc[0]),
-                "num_different": distributions.loc[staple_differs, "sample_id"].nunique(),
-                "num_samples": distributions["sample_id"].nunique(),
-            },
+            values={"band_mm": float(distributions["band_mm"].iloc[0])},
         )
 
     def _draw_curves(self) -> Figure:

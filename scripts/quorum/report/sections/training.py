@@ -20,7 +20,7 @@ class Training(Section):
     title = "Learning curves and runs"
     pages = {"training": 10}
     required_tables = ("history",)
-    optional_tables = ("runs", "networks")
+    optional_tables = ("runs",)
 
     def build(self) -> Content:
         """Return losses and validation scores as curves, and one row per run."""
@@ -36,8 +36,6 @@ class Training(Section):
             runs = self.inputs.ordered("runs")
             runs["network"] = runs["experiment"].map(self.inputs.architecture_of)
             tables.append(self.table("runs", runs))
-        if "networks" in self.tables:
-            tables.append(self.table("networks", self.inputs.ordered("networks")))
         return Content(tables=tables, figures=[figure for figure in figures if figure])
 
 

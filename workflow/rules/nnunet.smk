@@ -1,33 +1,4 @@
-# The available networks with their cost, and nnU-Net as a baseline.
-
-
-rule compare_networks:
-    """List every available network with its source, parameters and multiply-adds."""
-    input:
-        experiments=RUNS.experiment_files(),
-    output:
-        networks="<results>/compare_networks/networks.csv",
-    log:
-        "<logs>/compare_networks/compare_networks.log",
-    benchmark:
-        "<benchmarks>/compare_networks/compare_networks.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        # Measured on 24 networks: 900 MB, 11 s of CPU.
-        mem_mb=per_attempt(2000),
-        runtime=per_attempt(10),
-    params:
-        script=script("compare_networks"),
-        code=step_code("compare_networks", *plugin_modules(NETWORKS)),
-        layers=module_code(*expand("{package}.model", package=plugin_modules(NETWORKS))),
-        flags=as_flags(settings=CONFIG.train_model.as_written()),
-    shell:
-        "python {params.script:q}"
-        " --experiments {input.experiments:q}"
-        " --out-networks {output.networks:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+# nnU-Net as a baseline.
 
 
 rule train_nnunet:
