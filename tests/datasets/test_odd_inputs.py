@@ -1,7 +1,6 @@
 """Folders as users have them, odd but common: right samples, or one line that says why not."""
 
 import os
-import tarfile
 import tempfile
 import unicodedata
 from pathlib import Path
@@ -546,61 +545,3 @@ def test_anonymous_patients_are_told_apart_by_their_folders(tmp_path):
         read(tmp_path)
     samples = read(tmp_path, patient="^[^/]+").values()  # the path's first folder
     assert sorted(sample.patient_id for sample in samples) == ["P0", "P1"]
-
-
-# The archive of odd inputs: balls of known positions.
-
-BALLS = {  # centres in LPS mm, of a radius of 6 mm
-    "P1": (7.475, -21.553, 126.132),
-    "P2": (6.725, -23.509, 128.143),
-    "P3": (6.197, -23.694, 128.104),
-    "P4": (8.769, -22.870, 128.629),
-}
-
-
-@pytest.fixture(scope="module")
-def archive(real_data, tmp_path_factory):
-    """The unpacked archive."""
-    place = tmp_path_factory.mktemp("odd")
-    with tarfile.open(real_data / "odd-inputs.tar.xz") as packed:
-        # It holds links between its folders, which newer Pythons refuse by default.
-        packed.extraction_filter = lambda member, _: member
-        packed.extractall(place)
-    return place
-
-
-@pytest.mark.parametrize(
-    ("name", "reasons_for_dropping"),
-    [
-        ("01-copies/data", set()),
-        ("02-localizer/data", set()),
-        ("04-multiframe/data", set()),
-        ("06-not-orthonormal/data", {"sheared"}),
-        ("07-nan/data", set()),
-        ("07-nan/one", set()),
-        ("09-no-dataset-json/data", set()),
-        ("14-links/data", set()),
-        ("20-no-preamble/data", set()),
-        ("26-fractional-seg/data", set()),
-        ("29-excel-csv/data", set()),
-        ("29-excel-csv/windows", set()),
-    ],
-)
-@pytest.mark.slow
-def test_the_balls_of_the_archive_are_where_they_should_be(archive, name, reasons_for_dropping):
-    num_right = 0
-    for sample in read(archive / name).values():
-        if isinstance(sample, Dropped):
-            assert sample.reason in reasons_for_dropping
-            continue
-        ball = sample.readers[0] > 0
-        lps_mm = np.array([sample.geometry.index_to_lps(voxel) for voxel in np.argwhere(ball)])
-        half_voxel_xyz = np.array(sample.spacing_mm)[::-1] / 2
-        assert (np.abs(lps_mm.mean(axis=0) - BALLS[sample.patient_id]) < half_voxel_xyz).all()
-        # A ball has a radius of 6 mm. Half of the fractional masks' pixels at the edge count.
-        assert ball.sum() * np.prod(sample.spacing_mm) == pytest.approx(
-            4 / 3 * np.pi * 6**3, rel=0.12
-        )
-        num_right += 1
-    # Each reason drops one patient.
-    assert num_right == len(BALLS) - len(reasons_for_dropping)

@@ -51,6 +51,17 @@ def test_a_wrong_checksum_leaves_no_file_and_stops_no_other_download(tmp_path):
     assert (tmp_path / "out/good/inner/a.csv").read_text() == "text"
 
 
+def test_only_the_listed_files_of_an_archive_are_kept(tmp_path):
+    busi = Sources.read(SOURCES).archives["busi"]
+    with zipfile.ZipFile(tmp_path / "all.zip", "w") as archive:
+        for name, number in itertools.product(("benign", "malignant", "normal"), range(1, 160)):
+            archive.writestr(f"{busi.root}/{name}/{name} ({number}).png", "")
+    with serve_folder(tmp_path) as server:
+        served = busi.replace(url=f"{server}/all.zip", sha256=sha256_file(tmp_path / "all.zip"))
+        download(tmp_path, {"archives": {"busi": served.to_dict()}})
+    assert len(list(tmp_path.glob("out/busi/*/*.png"))) == 3 * 7
+
+
 @pytest.mark.slow
 def test_all_listed_series_are_public():
     folders = Sources.read(SOURCES).series.values()

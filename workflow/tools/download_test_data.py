@@ -18,11 +18,14 @@ from quorum.core.files import sha256_file
 from quorum.core.http import HttpClient, TransferError
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
+from quorum.datasets.luna16.tables import read_reference
 from quorum.download.node21 import cube_url, read_checksums
 from quorum.download.public_series import fetch_public_series
 from quorum.download.published_files import get_files
 from quorum.images.image_files import write_volume
 from quorum.papers.paper import find_paper
+from quorum.papers.protocols.luna16_submission.scoring import read_submission
+from quorum.papers.protocols.luna16_submission.settings import SubmissionSettings
 from quorum.screening.series.opening import open_series
 
 SOURCES = Path(__file__).with_name("test_data.yaml")
@@ -38,6 +41,10 @@ class Archive(Settings):
     """The publisher's address."""
     sha256: str
     """The archive's checksum."""
+    root: str = "."
+    """The folder in it whose content is kept."""
+    patterns: tuple[str, ...] = ("**/*",)
+    """The files to keep, as glob patterns below `root`."""
 
 
 class Sources(Settings):
@@ -62,7 +69,7 @@ def download_test_data(
     index: Path | None = None,
     endpoint: str | None = None,
 ) -> None:
-    """Download and verify the tests' public data: about 1 GB. What is there already is kept.
+    """Download and verify the tests' public data: 1.2 GB. What is there already is kept.
 
     Args:
         out_folder: The folder for QUORUM_REAL_DATA.
@@ -78,9 +85,7 @@ def download_test_data(
     for name, uids in listed.series.items():
         writers[name] = functools.partial(_write_series, uids, index, endpoint)
     for name, paper in listed.papers.items():
-        files = find_paper(paper).files
-        assert files is not None
-        writers[name] = functools.partial(_write_files, files.downloads)
+        writers[name] = functools.partial(_write_paper, paper)
     for name, download in listed.files.items():
         writers[name] = functools.partial(_write_files, [download])
     for name, archive in listed.archives.items():
@@ -146,6 +151,16 @@ def _write_files(downloads: Sequence[Download], folder: Path) -> None:
                 (folder / name).write_bytes(content)
 
 
+def _write_paper(name: str, folder: Path) -> None:
+    paper = find_paper(name)
+    assert paper.files is not None
+    _write_files(paper.files.downloads, folder)
+    if isinstance(paper.protocol, SubmissionSettings):
+        # DeepLung numbers its series. The tests read its candidates in LUNA16's own format.
+        candidates = read_submission(folder, paper.protocol, read_reference(folder))
+        candidates.to_csv(folder / "submission_deeplung.csv.gz", index=False)
+
+
 def _write_cubes(folder: Path) -> None:
     downloads = [
         Download(url=cube_url(name, endpoint=None), names=(name,), sha256=sha256)
@@ -161,7 +176,15 @@ def _write_archive(archive: Archive, folder: Path) -> None:
         if sha256_file(path) != archive.sha256:
             expected = f"the SHA-256 {archive.sha256}"
             raise InputError(f"{archive.url} has another checksum", expected, "run again")
-        shutil.copytree(unpack(path).folder, folder, dirs_exist_ok=True)
+        root = unpack(path).folder / archive.root
+        for pattern in archive.patterns:
+            files = [file for file in root.glob(pattern) if file.is_file()]
+            if not files:
+                raise InputError(f"{archive.url} lacks files", pattern, "correct the pattern")
+            for file in files:
+                target = folder / file.relative_to(root)
+                target.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(file, target)
 
 
 if __name__ == "__main__":

@@ -106,9 +106,8 @@ def draw_pictures(
     """Run the commands of the guides, and draw their results.
 
     Args:
-        data: The folder of `make test-data`, with these folders added: `busi`, some images of
-            BUSI; `new_images`, two retinas; `cohort`, a few scans of LIDC-IDRI; `earlier` and
-            `later`, two CTs of one patient.
+        data: The folder of `make test-data`, with these folders added: `new_images`, two retinas;
+            `cohort`, a few scans of LIDC-IDRI; `earlier` and `later`, two CTs of one patient.
         only: The names of the pictures to draw; by default all. `report` includes the nodules.
         runs: Where the commands run. Results that are there already are reused.
         out_folder: Where to put the pictures.

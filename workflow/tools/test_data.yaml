@@ -69,6 +69,12 @@ archives:
   lidc-xml/tcia-lidc-xml.tar.xz:
     url: https://www.cancerimagingarchive.net/wp-content/uploads/LIDC-XML-only.zip
     sha256: 644557a3aa305602609c718b0cae33a93be762e8901a80bcd9df735b0ec6ab90
+  # CC BY 4.0; the checksum is from torch-em too. Seven images of each class, with their masks.
+  busi:
+    url: https://scholar.cu.edu.eg/Dataset_BUSI.zip
+    sha256: b2ce09f6063a31a73f628b6a6ee1245187cbaec225e93e563735691d68654de7
+    root: Dataset_BUSI_with_GT
+    patterns: ["benign/*(1[5-9])*", "benign/*(2[01])*", "malignant/*([1-7])*", "normal/*([1-7])*"]
 
 # CC BY 3.0
 cubes: [node21]
