@@ -46,7 +46,7 @@ test: test-env  ## run the quick tests, with a whole tiny study
 test-integration: test-env system-packages  ## run the tests with servers, browsers, real data and more workflows
 	$(PYTEST) -m "integration and not slow" $(WORKERS) $(ARGS)
 
-test-data: env  ## download public files for the tests on real data (1 GB)
+test-data: env  ## download public files for the tests on real data (1.2 GB)
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 test-full: test-env env-nnunet env-radiomics $(EXTENSION_ENVS) system-packages  ## run all tests
@@ -98,7 +98,7 @@ docs: test-env  ## write the reference pages, and build the site in build/site
 	$(BIN)/python -m mkdocs build
 	@echo 'site: build/site/index.html'
 
-clean:  ## remove checkpoints, partial downloads, stale locks
+clean:  ## remove checkpoints, partial downloads, temporary files
 	@[ ! -x $(BIN)/python ] || $(QUORUM) clean $(ARGS)
 	rm -rf build/site build/coverage build/lib .pytest_cache .ruff_cache .hypothesis
 

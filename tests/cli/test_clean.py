@@ -6,7 +6,6 @@ import pytest
 
 from quorum.cli import workflow
 from quorum.core.errors import InputError
-from quorum.jobs.locks import SNAKEMAKE_LOCKS
 
 KEPT = (
     "make_samples/shard00.h5",
@@ -51,13 +50,6 @@ def test_other_programs_files_stay(results):
         (results / name).write_text("{}")
     workflow.clean()
     assert files_in(results) == set(KEPT) | theirs
-
-
-def test_a_stale_lock_is_removed(results, tmp_path):
-    (tmp_path / SNAKEMAKE_LOCKS).mkdir(parents=True)
-    (tmp_path / SNAKEMAKE_LOCKS / "0.input.lock").write_text("results/a\n")
-    workflow.clean()
-    assert not (tmp_path / SNAKEMAKE_LOCKS).exists()
 
 
 def test_nothing_is_removed_during_a_run(results, monkeypatch):

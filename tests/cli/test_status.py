@@ -19,7 +19,7 @@ from quorum.jobs.events import (
 )
 from quorum.jobs.locks import LOCK_OWNER
 from quorum.jobs.slurm import QueuedJob
-from quorum.jobs.status import RunStatus, format_duration, read_mean_job_seconds
+from quorum.jobs.status import RunStatus, format_duration
 
 NO_SUCH_PID = 2**22 + 1  # above Linux's largest process ID
 
@@ -61,20 +61,20 @@ def append(folder, *events):
         stream.writelines(f"{event.model_dump_json()}\n" for event in events)
 
 
-def read(folder, **mean_job_s) -> RunStatus:
-    """Return the status of the run in a folder, given each rule's mean time per job [s]."""
-    run = RunStatus(folder, mean_job_s=mean_job_s)
+def read(folder) -> RunStatus:
+    """Return the status of the run in a folder."""
+    run = RunStatus(folder)
     run.update()
     return run
 
 
 def test_the_status_lists_running_waiting_and_failed_jobs(folder):
-    run = read(folder, list_series=30, make_samples=60, train_model=90)
+    run = read(folder)
     # The training's own estimate, 700 s, is about 12 min.
-    assert status_lines(run, now_s=100.0) == [
-        "1 of 6 steps done, about 12 min left",
+    assert status_lines(run) == [
+        "1 of 6 steps done, at least 12 min left",
         "running:",
-        "  Train one run, and record its history and provenance (train_model unet_0)",
+        "  train_model unet_0",
         "    step 20 of 90, about 700 s left",
         "waiting: all 1, make_samples 1, train_model 1",
         f"failed: make_samples shard00 ({folder / 'cubes.log'})",
@@ -94,40 +94,16 @@ def test_jobs_that_are_done_still_count_if_a_checkpoint_leaves_nothing_to_do(tmp
     assert read(tmp_path).unstarted_jobs().total() == 0
 
 
-def test_the_time_left_is_the_remaining_work_at_the_pace_so_far(folder):
-    """The run has 1 job of list_series (done), 2 of make_samples, and 2 of train_model.
-
-    One training has been running since second 90.
-    """
-    costs = {"list_series": 30, "make_samples": 60, "train_model": 90}
-    # With an empty log, the training gives no estimate of its own.
-    (folder / "train.log").write_text("")
-    # In 100 s: 30 s of finished work and 10 s of a running training, out of 30 + 2 * 60 + 2 * 90.
-    assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (330 - 40) / 40)
-    # A rule without a measurement gets the mean of the others, 45 s: 240 s of work in all.
-    del costs["train_model"]
-    assert read(folder, **costs).seconds_left(now_s=100) == pytest.approx(100 * (240 - 40) / 40)
-    # A running job counts as at most 90 % done, however long it takes.
-    done_s = 30 + 0.9 * 45
-    assert read(folder, **costs).seconds_left(now_s=900) == pytest.approx(
-        900 * (240 - done_s) / done_s
-    )
-
-
 @pytest.mark.parametrize("is_retry", [False, True])
-def test_a_job_in_a_clusters_queue_is_waiting_and_has_done_no_work(folder, is_retry):
+def test_a_job_in_a_clusters_queue_is_waiting_and_announces_no_time(folder, is_retry):
     """It was submitted at second 90. It has no log yet, or that of its last attempt."""
     if is_retry:
         os.utime(folder / "train.log", (80, 80))
     else:
         (folder / "train.log").unlink()
-    run = read(folder, list_series=30, make_samples=60, train_model=90)
-    assert run.seconds_left(now_s=900) == pytest.approx(900 * (330 - 30) / 30)
-    assert status_lines(run, now_s=900)[1] == "waiting: all 1, make_samples 1, train_model 2"
-
-
-def test_the_time_left_is_unknown_before_a_run_starts():
-    assert RunStatus().seconds_left(now_s=100) is None
+    run = read(folder)
+    assert run.progress_line() == "1 of 6 steps done"
+    assert status_lines(run)[1] == "waiting: all 1, make_samples 1, train_model 2"
 
 
 def test_a_restarted_job_counts_as_running_and_no_longer_as_failed(folder):
@@ -188,17 +164,3 @@ def test_only_this_folders_jobs_in_slurms_queue_are_counted():
     queue = {"16": QueuedJob("RUNNING", Path("/x")), "17": QueuedJob("PENDING", Path("/x"))}
     queue["18"] = QueuedJob("PENDING", Path("/other"))
     assert cluster_lines(Path("/x"), queue) == ["in SLURM's queue: 1 of 2 submitted jobs"]
-
-
-def test_costs_are_the_mean_of_the_measured_jobs(tmp_path):
-    """Eight jobs of train_model took 8000 * 0.2 s and 6 * 20 s in all."""
-    path = tmp_path / "costs.csv"
-    rows = ["train_model,2,8000,0.2", "train_model,6,6,20.0", "write_report,1,1,3.5"]
-    path.write_text("\n".join(["rule,num_jobs,num_items,wall_s_per_item", *rows]) + "\n")
-    expected = {"train_model": (1600 + 120) / 8, "write_report": 3.5}
-    assert read_mean_job_seconds(path) == pytest.approx(expected)
-
-
-def test_in_the_shipped_costs_training_takes_longer_than_listing():
-    measured = read_mean_job_seconds()
-    assert measured["train_model"] > measured["list_series"] > 0

@@ -11,7 +11,7 @@ from image_folders import write
 from image_tables import fill_rows
 from simulated_gpu import simulated_gpu
 
-from quorum.cli.workflow import plan
+from quorum.cli.workflow import COSTS, plan
 from quorum.core.tables import read_table, write_table
 from quorum.download.disk_space import CUBE_MB
 from quorum.jobs import estimate
@@ -28,7 +28,6 @@ from quorum.jobs.estimate import (
     work_per_step,
 )
 from quorum.jobs.events import JobStarted
-from quorum.jobs.status import COSTS
 from quorum.samples.listing import write_listing
 from quorum.samples.sample import ListedSample
 from quorum.study_config import StudyConfig

@@ -59,9 +59,9 @@ def test_a_leftover_job_is_recognised_by_its_environment_variable(folder):
 
 
 def test_a_lock_of_another_machine_is_refused(folder):
-    (folder / locks.SNAKEMAKE_LOCKS).mkdir(parents=True)
-    lock = folder / locks.SNAKEMAKE_LOCKS / "0.output.lock"
-    lock.write_text("results/a\n")
+    lock = folder / locks.RUN_LOCK
+    lock.parent.mkdir()
+    lock.touch()
 
     def record_start_on(host):
         (folder / LOCK_OWNER).write_text(json.dumps({"host": host, "pid": 1}))

@@ -138,7 +138,7 @@ def test_an_active_run_shows_its_status_blocks_a_second_run_and_leaves_no_job_af
         wait_for_checkpoint(untrained)
         status = quorum(untrained, "status").stdout
         # The job of fold 0 and seed 0 is running, so none is waiting in the queue.
-        assert "(train_model unet_0_0)\n" in status
+        assert "  train_model unet_0_0\n" in status
         assert "in SLURM's queue: 0 of 1 submitted jobs\n" in status
         assert "failed" not in status
         second = quorum(untrained, "train")
@@ -159,8 +159,7 @@ def test_a_new_run_is_refused_while_a_killed_snakemakes_job_is_still_running(
         process.kill()
         process.wait()
     # Without Snakemake's own lock, only the leftover job can be the reason for a refusal.
-    shutil.rmtree(untrained / ".snakemake" / "locks", ignore_errors=True)
-    result = submit(untrained, TRAINED)
+    result = submit(untrained, TRAINED, "--nolock")
     assert result.returncode != 0
     assert f"scancel {job}" in result.stdout
     cluster.run("scancel", job)

@@ -15,11 +15,12 @@ from pathlib import Path
 
 import psutil
 import pytest
-from workflow_copy import copy_project, environment_of, quorum
+from workflow_copy import copy_project, environment_of, quorum, snakemake
 
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.console import outcome_lines
-from quorum.jobs.locks import live_processes
+from quorum.jobs.console import error_lines, outcome_lines
+from quorum.jobs.locks import RUN_LOCK, live_processes
+from quorum.jobs.status import RunStatus
 
 # Two steps; the second waits for a file, so that a test can stop during it. With the rule `all`,
 # Snakemake counts three.
@@ -52,7 +53,6 @@ rule first:
 
 
 rule second:
-    "The page, after a while."
     input:
         "results/first.txt",
     output:
@@ -159,8 +159,7 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     page = folder / "results" / "write_report" / "index.html"
     lines = first.stdout.splitlines()
     assert len(lines) == 4, "one per rule, one for the whole run, and the report"
-    # The line of the rule `second` quotes its docstring in SNAKEFILE.
-    assert re.fullmatch(r"\d of 3 steps done.*: The page, after a while \(second\)", lines[1])
+    assert re.fullmatch(r"\d of 3 steps done: second", lines[1])
     assert lines[-1] == f"report: {page}"
     before = page.stat().st_mtime_ns
     second = train(folder)
@@ -172,14 +171,13 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
 
 
 @pytest.mark.slow
-def test_a_run_after_a_crash_clears_the_lock_and_goes_on(folder):
+def test_a_run_after_a_crash_goes_on(folder):
     kill_in_the_middle(folder, job_too=True)
-    assert list((folder / ".snakemake" / "locks").glob("*.lock"))
+    assert (folder / RUN_LOCK).exists()
     first = (folder / "results" / "first.txt").stat().st_mtime_ns
     (folder / "go").touch()
     result = train(folder)
     assert result.returncode == 0, result.stdout
-    assert "clearing the lock of a run that died" in result.stdout
     assert (folder / "results" / "write_report" / "index.html").read_text() == "whole"
     assert (folder / "results" / "first.txt").stat().st_mtime_ns == first
     assert num_starts(folder) == 2
@@ -216,12 +214,13 @@ def test_a_leftover_job_that_does_not_end_is_an_error_that_says_how_to_kill_it(f
 def test_a_second_run_is_refused_and_leaves_the_active_one_alone(folder):
     starter = start(folder)
     wait_until(lambda: num_starts(folder) == 1, "the second step")
-    locks = sorted((folder / ".snakemake" / "locks").iterdir())
-    assert locks
     result = train(folder)
     assert result.returncode == 1
     assert "error: another run is active" in result.stdout
-    assert sorted((folder / ".snakemake" / "locks").iterdir()) == locks
+    by_hand = snakemake(folder, "--cores", "1", "--rerun-incomplete")
+    assert "another run writes to results" in by_hand.stdout
+    assert (folder / RUN_LOCK).exists()
+    assert (folder / "results" / "write_report" / "index.html").read_text() == "half"
     (folder / "go").touch()
     output, _ = starter.communicate()
     assert starter.returncode == 0, output
@@ -253,8 +252,8 @@ def test_a_snakemake_started_by_hand_blocks_a_second_run_and_is_shown_by_status(
         assert f"error: another run is active in {folder} (process {by_hand.pid})" in result.stdout
         status = quorum(folder, "status").stdout.splitlines()
         assert status[0].startswith("1 of 3 steps done")
-        # The running job with its docstring, and one waiting job of the rule `all`.
-        assert status[2:] == ["  The page, after a while (second)", "waiting: all 1"]
+        # The running job, and one waiting job of the rule `all`.
+        assert status[2:] == ["  second", "waiting: all 1"]
         (folder / "go").touch()
         assert by_hand.wait() == 0
 
@@ -288,7 +287,7 @@ def test_sigterm_ends_a_run_with_its_jobs_and_the_next_one_goes_on(folder, is_gr
     assert starter.returncode == 143, output  # 128 + SIGTERM
     assert output.splitlines()[-1] == "interrupted; run again to continue"
     wait_until(lambda: not live_runs(folder) and not live_jobs(folder), "the end")
-    assert not list((folder / ".snakemake").glob("locks/*.lock"))
+    assert not (folder / RUN_LOCK).exists()
     assert not (folder / "results" / ".lock").exists()
     (folder / "go").touch()
     assert train(folder).returncode == 0
@@ -342,13 +341,13 @@ def test_a_step_that_crashes_names_its_log(folder):
     (folder / "scripts" / "step.py").write_text("{}['0']\n")
     last = train(folder).stdout.splitlines()[-1]
     assert last.startswith("error: second ended with \"KeyError: '0'\"; expected")
-    assert "results/second.log" in last
+    assert last.endswith("results/second.log.")
 
 
 @pytest.mark.slow
-def test_a_step_ended_by_sigkill_is_reported_as_probably_out_of_memory(folder):
+def test_a_step_ended_by_sigkill_is_reported_as_perhaps_out_of_memory(folder):
     (folder / "scripts" / "step.py").write_text("import os\nos.kill(os.getpid(), 9)\n")
-    assert "was killed, probably because memory ran out" in train(folder).stdout.splitlines()[-1]
+    assert "killed for lack of memory" in train(folder).stdout.splitlines()[-1]
 
 
 @pytest.mark.slow
@@ -398,22 +397,12 @@ def test_in_a_terminal_progress_is_redrawn_and_ctrl_c_ends_a_run_that_can_be_con
     assert num_starts(folder) == 2
 
 
-@pytest.mark.slow
-def test_a_full_disk_is_a_one_line_error(folder):
-    """Snakemake writes notes after each step. Their folder is put on a disk of only 4 kB."""
-    notes = folder / ".snakemake" / "metadata"
-    notes.mkdir(parents=True)
-    argv = ["mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", notes]
-    if subprocess.run(argv, stderr=subprocess.DEVNULL, check=False).returncode:
-        pytest.skip("this machine lets nobody mount a small disk")
-    try:
-        (folder / "go").touch()
-        result = train(folder)
-    finally:
-        subprocess.run(["umount", notes], check=True)
-    assert result.returncode == 1
-    assert result.stdout.splitlines()[-1].startswith("error: the disk filled up; expected")
-    assert "Traceback" not in result.stdout
+def test_a_full_disk_is_a_one_line_error(tmp_path, monkeypatch):
+    assert error_lines(RunStatus(tmp_path), 1, "Traceback\n") == ["Traceback"]
+    full = shutil.disk_usage(tmp_path)._replace(free=0)
+    monkeypatch.setattr(shutil, "disk_usage", lambda path: full)
+    (line,) = error_lines(RunStatus(tmp_path), 1, "Traceback\n")
+    assert line.startswith("error: the disk filled up; expected")
 
 
 def test_an_empty_results_folder_has_no_last_lines(tmp_path):
@@ -428,16 +417,6 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
         (tmp_path / "check_samples" / f"{name}.csv").write_text("\n".join(rows) + "\n")
     table = tmp_path / "check_samples" / "dropped.csv"
     assert outcome_lines(tmp_path) == [f"312 of 319 cases used; 7 left out: see {table}"]
-
-
-@pytest.mark.slow
-def test_a_read_only_cache_folder_is_a_one_line_error(folder, monkeypatch):
-    monkeypatch.setenv("XDG_CACHE_HOME", "/sys/cache")
-    result = train(folder)
-    assert result.returncode == 1
-    assert result.stdout.startswith("error: /sys/cache")
-    assert "can't be written" in result.stdout
-    assert len(result.stdout.splitlines()) == 1
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,6 @@
 """What a run repeats after Quorum was upgraded."""
 
+import re
 import sys
 
 import numpy as np
@@ -100,6 +101,6 @@ def test_a_repeated_download_keeps_its_verified_files(project, server):
         make_samples(project, source | {"keep_dicom": True})
         before = modification_times()
         printed = make_samples(project, source | {"keep_dicom": True}, "-R", "download_images")
-    assert "(download_images)" in printed
+    assert re.search(r"steps done.*: download_images$", printed, re.M)
     assert before
     assert modification_times() == before

@@ -124,7 +124,7 @@ SUBCOMMANDS = {
         "show the progress and the failures of a run", "quorum.cli.workflow", "status"
     ),
     "clean": Subcommand(
-        "remove checkpoints, partial downloads and stale locks", "quorum.cli.workflow", "clean"
+        "remove checkpoints, partial downloads and temporary files", "quorum.cli.workflow", "clean"
     ),
     "export masks": Subcommand(
         "write masks as DICOM SEG and SR, or NIfTI",

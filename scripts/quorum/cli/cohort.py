@@ -1,4 +1,4 @@
-"""The subcommands for many patients: cohort and report."""
+"""The subcommand `cohort`, which reads the CTs of many patients."""
 
 import sys
 from collections.abc import Sequence

@@ -2,7 +2,6 @@
 
 import socket
 import sys
-import time
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
@@ -13,12 +12,16 @@ from quorum.core import advice
 from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG
+from quorum.core.paths import WORKFLOW
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import failed_job_lines
 from quorum.jobs.launch import run_workflow
-from quorum.jobs.locks import SNAKEMAKE_LOCKS, read_owner, refuse_live_run, wait_for_jobs
+from quorum.jobs.locks import read_owner, refuse_live_run, wait_for_jobs
 from quorum.jobs.slurm import QueuedJob, read_queue
-from quorum.jobs.status import COSTS, RunStatus
+from quorum.jobs.status import RunStatus
+
+COSTS = WORKFLOW / "profiles" / "costs.csv"
+"""Table `costs`: the measured time and memory of rules."""
 
 _LEFTOVER_PATTERNS = (".checkpoints", ".partial", ".verified", ".*.[0-9]*.tmp*")
 _METADATA_SUFFIX = "-metadata.json"
@@ -33,9 +36,9 @@ def train(
 ) -> None:
     """Run a study, and print where its report is. Results go below the working directory.
 
-    This is `snakemake --cores all` with a shorter display. After a crash it clears the lock and
-    resumes. All other flags, such as `--configfile`, `--config` and `-n`, go to Snakemake, whose
-    full log is in .snakemake/log.
+    This is `snakemake --cores all` with a shorter display. After a crash it resumes. All other
+    flags, such as `--configfile`, `--config` and `-n`, go to Snakemake, whose full
+    log is in .snakemake/log.
 
     Args:
         study: One of the bundled studies, such as `nodules`. The default simulates its images.
@@ -107,14 +110,14 @@ def status(*, folder: Path = Path()) -> None:
     elif run.host == socket.gethostname() and not psutil.pid_exists(run.pid):
         lines.append("the run was killed; run again to continue")
         run.has_ended = True
-    lines += status_lines(run, time.time())
+    lines += status_lines(run)
     if run.uses_cluster and not run.has_ended:
         lines += cluster_lines(folder, read_queue())
     print("\n".join(lines))
 
 
 def clean(*, results: Path = Path("results")) -> None:
-    """Remove checkpoints, partial downloads, temporary files and stale locks. Outputs stay.
+    """Remove checkpoints, partial downloads and temporary files. Outputs stay.
 
     Args:
         results: The results folder.
@@ -128,13 +131,12 @@ def clean(*, results: Path = Path("results")) -> None:
     for path in leftovers:
         LOG.info("removing %s", path)
         remove(path)
-    remove(SNAKEMAKE_LOCKS)
     LOG.info("removed %d leftover files and folders", len(leftovers))
 
 
-def status_lines(run: RunStatus, now_s: float) -> list[str]:
+def status_lines(run: RunStatus) -> list[str]:
     """Return a run's progress and its running and waiting jobs; errors of failed jobs come last."""
-    lines = [run.progress_line(now_s)]
+    lines = [run.progress_line()]
     if run.running_jobs() and not run.has_ended:
         lines += ["running:", *run.running_lines()]
     queued = Counter(job.rule for job in run.jobs_in("running") if not job.has_begun())

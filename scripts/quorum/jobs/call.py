@@ -22,6 +22,8 @@ from quorum.jobs.study import DEFAULT_CONFIG, Study, read_config_file
 
 _SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
 
+# The exit status of argparse.
+_EXIT_WRONG_FLAG = 2
 _FLAGS_THAT_LIMIT_JOBS = ("--workflow-profile", "--profile", "--executor", "-e")
 _DEPLOYMENT_KEYS = ("sdm", "software-deployment-method", "use-conda", "use-apptainer")
 # Snakemake drops a profile's whole block if the command line has the same flag.
@@ -106,7 +108,7 @@ class SnakemakeCall:
         flags = _with_first_values(flags, "--logger", "quorum")
         end = flags.index("--") if "--" in flags else len(flags)
         flags[end:end] = last_flags
-        return [*_SNAKEMAKE, *self.cores_flags(), "--rerun-incomplete", *flags]
+        return [*_SNAKEMAKE, *self.cores_flags(), "--rerun-incomplete", "--nolock", *flags]
 
     def load_profile(self) -> Profile | None:
         """Return the profile, if the flags name one by its path.
@@ -175,16 +177,17 @@ class SnakemakeCall:
         try:
             return parser.parse_known_args(self.flags)[0]
         except argparse.ArgumentError as error:
-            raise wrong_flag_error(str(error)) from error
+            raise _wrong_flag_error(str(error)) from error
 
 
-def wrong_flag_error(complaint: str) -> InputError:
-    """Return the error for flags that neither Quorum nor Snakemake accepts."""
-    return InputError(
-        f"the flags are wrong ({complaint})",
-        "this command's flags, or Snakemake's, such as --cores, --config and --dry-run",
-        "correct them; --help lists this command's",
-    )
+def failure_message(exit_status: int, output: str) -> str:
+    """Return why Snakemake failed if no job did: Quorum's own error line, or else all `output`."""
+    lines = output.splitlines()
+    if own_errors := [line for line in lines if line.startswith("error: ")]:
+        return own_errors[-1]
+    if exit_status == _EXIT_WRONG_FLAG and lines:
+        return f"error: {_wrong_flag_error(lines[-1])}"
+    return output.rstrip()
 
 
 def snakemake_environment() -> dict[str, str]:
@@ -216,6 +219,15 @@ def find_study(name: str) -> Path:
     paths = study_paths()
     check_name(name, paths, "study", "correct the name, or pass your own file with --configfile")
     return paths[name]
+
+
+def _wrong_flag_error(complaint: str) -> InputError:
+    """Return the error for flags that neither Quorum nor Snakemake accepts."""
+    return InputError(
+        f"the flags are wrong ({complaint})",
+        "this command's flags, or Snakemake's, such as --cores, --config and --dry-run",
+        "correct them; --help lists this command's",
+    )
 
 
 def _with_first_values(flags: list[str], flag: str, *values: str) -> list[str]:

@@ -2,7 +2,7 @@
 
 import csv
 import json
-import re
+import shutil
 import sys
 import time
 from collections import Counter, defaultdict
@@ -15,9 +15,8 @@ from rich.text import Text
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.core import advice
 from quorum.core.data_kinds import label_of
-from quorum.jobs.call import wrong_flag_error
+from quorum.jobs.call import failure_message
 from quorum.jobs.repeats import outdated_sample_lines
-from quorum.jobs.rule_descriptions import describe_rule
 from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.jobs.study import Study
 
@@ -29,13 +28,8 @@ _VERDICTS = {
     "not_shown": "was not shown to agree with the readers as well as they agree with each other",
 }
 _MAX_WARNINGS_PER_RULE = 3
-# How argparse ends its usage text.
-_WRONG_FLAG = re.compile(r"^usage: .*^\S[^\n]*: error: ([^\n]+)", re.MULTILINE | re.DOTALL)
-_KILLED = "exit status 137"
-# Snakemake writes its metadata into the working directory, and its cache into the home folder.
-_PERMISSION_DENIED = re.compile(
-    r"^(?:Permission|OS)Error: \[Errno (?:1|13|30)\] (.+): '(.+)'$", re.MULTILINE
-)
+# With less, a failure is put down to the disk.
+_MIN_FREE_BYTES = 1 << 20
 
 
 class TerminalProgress:
@@ -48,7 +42,7 @@ class TerminalProgress:
     def show(self, status: RunStatus) -> None:
         """Replace what was shown before."""
         if status.num_jobs:
-            lines = [status.progress_line(time.time()), *status.running_lines()]
+            lines = [status.progress_line(), *status.running_lines()]
         else:
             lines = ["planning the run"]
         self._live.update(Text("\n".join(lines), no_wrap=True, overflow="ellipsis"), refresh=True)
@@ -72,8 +66,7 @@ class LogProgress:
         if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
             jobs = status.jobs_in("running")
         for rule in dict.fromkeys(job.rule for job in jobs):
-            description = describe_rule(rule)
-            print(f"{status.progress_line(now_s)}: {description} ({rule})", flush=True)
+            print(f"{status.progress_line()}: {rule}", flush=True)
             self._announced_rules.add(rule)
             self._last_line_s = now_s
 
@@ -155,42 +148,30 @@ def outcome_lines(results: Path) -> list[str]:
     return lines + _verdict_lines(results) + _next_study_lines(results)
 
 
-def error_lines(status: RunStatus, output: str) -> list[str]:
+def error_lines(status: RunStatus, exit_status: int, output: str) -> list[str]:
     """Return what to print after a failed run, with the most helpful line last.
 
     Args:
         status: The run's last status.
+        exit_status: Snakemake's.
         output: All that Snakemake printed.
     """
-    if "No space left on device" in output:
+    if shutil.disk_usage(status.folder).free < _MIN_FREE_BYTES:
         return [
             "error: the disk filled up; expected space for the results; to fix it, free some space "
             "and run again: finished steps are kept."
         ]
-    if lines := failed_job_lines(status, output):
-        return lines
-    if own_errors := re.findall(r"^error: .*", output, re.MULTILINE):
-        return own_errors[-1:]
-    if wrong_flag := _WRONG_FLAG.search(output):
-        return [f"error: {wrong_flag_error(wrong_flag[1])}"]
-    if denials := _PERMISSION_DENIED.findall(output):
-        reason, path = denials[-1]
-        return [
-            f"error: {path} can't be written ({reason}); expected permission to do so; to fix it, "
-            "change its permissions, copy this project to a folder of your own, or for a cache set "
-            "XDG_CACHE_HOME to one."
-        ]
-    return without_preamble(output).splitlines()
+    return failed_job_lines(status) or [failure_message(exit_status, output)]
 
 
-def failed_job_lines(status: RunStatus, output: str = "") -> list[str]:
+def failed_job_lines(status: RunStatus) -> list[str]:
     """Return two lines per distinct error: the jobs that failed with it, and the error itself.
 
-    The first line also names the log of one of these jobs. `output` is all that Snakemake printed.
+    The first line also names the log of one of these jobs.
     """
     jobs_by_error = defaultdict(list)
     for job in status.jobs_in("failed"):
-        jobs_by_error[_error_of(job, output)].append(job)
+        jobs_by_error[_error_of(job)].append(job)
     lines = []
     for error, jobs in jobs_by_error.items():
         names = [str(job) for job in jobs[:_MAX_NAMED_JOBS]]
@@ -198,11 +179,6 @@ def failed_job_lines(status: RunStatus, output: str = "") -> list[str]:
             names.append("...")
         lines += [f"failed: {', '.join(names)} ({jobs[0].log})", error]
     return lines
-
-
-def without_preamble(output: str) -> str:
-    """Return Snakemake's output from where it has built the DAG."""
-    return output.rpartition("Building DAG of jobs...\n")[2]
 
 
 def _data_lines(results: Path) -> list[str]:
@@ -362,16 +338,17 @@ def _read_rows(path: Path) -> list[dict[str, str]]:
         return list(csv.DictReader(stream))
 
 
-def _error_of(job: Job, output: str) -> str:
+def _error_of(job: Job) -> str:
     """Return the error line in a failed job's log, or else say how the job ended."""
     log_lines = job.log_tail()
     if errors := [line for line in log_lines if line.startswith("error: ")]:
         return errors[-1]
-    if _KILLED in output:
-        return (
-            f"error: {job} was killed, probably because memory ran out; expected enough memory; "
-            "to fix it, close other programs, or run fewer steps at a time with "
-            f"{advice.flags('--cores 1')}."
-        )
     ending = f"with {log_lines[-1]!r}" if log_lines else "without a message"
-    return f"error: {job} ended {ending}; expected a result; to fix it, read its log: {job.log}."
+    error = f"error: {job} ended {ending}; expected a result; to fix it, read its log: {job.log}."
+    has_traceback = any(line.startswith('File "') for line in log_lines)
+    if has_traceback:
+        return error
+    return (
+        f"{error} If it was killed for lack of memory, give it more, or run fewer steps at a time "
+        f"with {advice.flags('--cores 1')}."
+    )

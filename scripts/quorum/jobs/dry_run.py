@@ -7,12 +7,12 @@ from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
 
-from quorum.jobs.call import SnakemakeCall, snakemake_environment
+from quorum.jobs.call import SnakemakeCall, failure_message, snakemake_environment
 from quorum.jobs.events import EVENT, GroupStarted, JobStarted
 
 
 class DryRunError(Exception):
-    """A dry run has failed. The message is all that Snakemake printed."""
+    """A dry run has failed. The message is what to tell the user."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +61,8 @@ def plan_run(call: SnakemakeCall, attempt: int = 1) -> Plan:
         argv = call.argv(*flags, f"--logger-quorum-path={path}")
         dry_run = subprocess.run(argv, env=snakemake_environment(), capture_output=True, text=True)
         if dry_run.returncode:
-            raise DryRunError(dry_run.stdout + dry_run.stderr)
+            output = dry_run.stdout + dry_run.stderr
+            raise DryRunError(failure_message(dry_run.returncode, output))
         events = map(EVENT.validate_json, path.read_bytes().splitlines())
 
     groups: list[list[JobStarted]] = []

@@ -28,10 +28,8 @@ from quorum.core.tables import read_table
 from quorum.download.catalog import IdcCollection, read_catalog
 from quorum.download.disk_space import CUBE_VOXELS
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.console import error_lines
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.repeats import repeat_lines
-from quorum.jobs.status import RunStatus
 from quorum.jobs.study import Study
 from quorum.samples.expected_size import expected_voxels, stored_mb
 from quorum.samples.grid import choose_spacing, shape_on_grid
@@ -221,7 +219,7 @@ def estimate_run(call: SnakemakeCall, costs_table: Path, line_mbit: float) -> Es
     try:
         plan = plan_run(call)
     except DryRunError as error:
-        raise SystemExit("\n".join(error_lines(RunStatus(), str(error)))) from error
+        raise SystemExit(str(error)) from error
     num_jobs = plan.count_jobs()
     jobs_by_prefix = _split_by_study(num_jobs, studies)
     costs = read_table(costs_table, "costs")

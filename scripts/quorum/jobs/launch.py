@@ -12,8 +12,6 @@ import time
 from pathlib import Path
 from types import FrameType
 
-from quorum.core.files import remove
-from quorum.core.logs import LOG
 from quorum.jobs.call import SnakemakeCall, snakemake_environment
 from quorum.jobs.console import (
     Warnings,
@@ -23,11 +21,10 @@ from quorum.jobs.console import (
     open_progress,
     other_study_lines,
     outcome_lines,
-    without_preamble,
 )
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.gpus import check_gpus, may_use_gpu
-from quorum.jobs.locks import SNAKEMAKE_LOCKS, is_locked, refuse_live_run, wait_for_jobs
+from quorum.jobs.locks import LOCK_OWNER, refuse_live_run, wait_for_jobs
 from quorum.jobs.repeats import repeat_lines
 from quorum.jobs.slurm import check_requests
 from quorum.jobs.status import RunStatus, find_warnings
@@ -40,7 +37,7 @@ _EXIT_BY_SIGNAL = 128
 
 
 def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
-    """Clean up after a crash, run Snakemake, and print where the results are.
+    """Run Snakemake, also after a crash, and print where the results are.
 
     Args:
         call: Snakemake's flags.
@@ -52,12 +49,9 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
     Raises:
         InputError: If a setting is wrong, or another run is active in the folder.
     """
-    call.folder.mkdir(parents=True, exist_ok=True)
+    (call.folder / LOCK_OWNER).parent.mkdir(parents=True, exist_ok=True)
     refuse_live_run(call.folder)
     wait_for_jobs(wait_s, call.folder)
-    if is_locked(call.folder):
-        LOG.info("clearing the lock of a run that died")
-        remove(call.folder / SNAKEMAKE_LOCKS)
     study = call.load_study()
 
     warnings = Warnings()
@@ -75,7 +69,7 @@ def run_workflow(call: SnakemakeCall, wait_s: float) -> int:
 
 def _look_ahead(call: SnakemakeCall, warnings: Warnings) -> None:
     """Say what a run will repeat, and check that its jobs can get their GPUs and nodes."""
-    has_history = (call.folder / ".snakemake").is_dir()
+    has_history = (call.folder / LOCK_OWNER).is_file()
     needs_checks = not call.is_dry_run and (call.executor == "slurm" or may_use_gpu())
     if not (has_history or needs_checks):
         return
@@ -120,10 +114,10 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
         print("interrupted; run again to continue", file=sys.stderr)
         return _EXIT_BY_SIGNAL + received_signals[0]
     if snakemake.returncode:
-        print("\n".join(error_lines(status, output)), file=sys.stderr)
+        print("\n".join(error_lines(status, snakemake.returncode, output)), file=sys.stderr)
     elif not status.num_jobs:
         # A dry run, or nothing to be done.
-        print(without_preamble(output), end="")
+        print(output, end="")
     return snakemake.returncode
 
 

@@ -1,6 +1,8 @@
-"""Find out who is using a folder: a live Snakemake, jobs of a dead one, or only a stale lock.
+"""Allow one run at a time in a working directory, and in a results folder.
 
-Snakemake's locks don't name their owner, so we look at the process table.
+Snakemake's own lock doesn't name its owner, so after a crash nobody can tell that it is stale.
+`quorum train` therefore runs with `--nolock`. On this machine, the process table shows who is at
+work. For other machines, a run leaves a file with its host's name.
 """
 
 import atexit
@@ -21,7 +23,8 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 
-SNAKEMAKE_LOCKS = Path(".snakemake", "locks")
+RUN_LOCK = Path(".snakemake", "quorum.lock")
+"""Exists from a run's first job to its end."""
 LOCK_OWNER = Path(".snakemake", "owner.json")
 """The `host` and `pid` of the newest run, however it was started."""
 
@@ -60,6 +63,8 @@ def mark_run() -> None:
     """Record that this process runs the workflow in the working directory, and mark its jobs."""
     os.environ[RUN_FOLDER_VARIABLE] = os.getcwd()
     write_text(LOCK_OWNER, json.dumps({"host": socket.gethostname(), "pid": os.getpid()}))
+    RUN_LOCK.touch()
+    atexit.register(RUN_LOCK.absolute().unlink, missing_ok=True)
 
 
 def read_owner(folder: Path) -> RunOwner | None:
@@ -68,11 +73,6 @@ def read_owner(folder: Path) -> RunOwner | None:
         return RunOwner(**json.loads((folder / LOCK_OWNER).read_bytes()))
     except (OSError, TypeError, ValueError):
         return None
-
-
-def is_locked(folder: Path = Path()) -> bool:
-    """Return whether Snakemake holds a lock in a folder, or has left one there."""
-    return any((folder / SNAKEMAKE_LOCKS).glob("*.lock"))
 
 
 def live_processes(folder: Path = Path()) -> LiveProcesses:
@@ -117,14 +117,15 @@ def refuse_live_run(folder: Path = Path()) -> None:
             f"wait until it has ended, or stop it with: kill {_pids(runs)}",
         )
     # No run is alive on this machine. A lock is thus stale, or held by a run on another machine.
-    if not is_locked(folder):
+    lock = folder / RUN_LOCK
+    if not lock.exists():
         return
     owner = read_owner(folder)
     if owner and owner.host != socket.gethostname():
         raise InputError(
             f"a run on the machine {owner.host} holds the lock of {real_folder}",
             "one run at a time per folder",
-            "wait until it has ended; if it is dead, remove the lock with: snakemake --unlock",
+            f"wait until it has ended; if it is dead, remove {lock}",
         )
 
 
@@ -173,7 +174,7 @@ def lock_results(results: Path) -> None:
                 f"wait until it has ended; if it is dead, remove {lock}",
             )
     write_text(lock, json.dumps({"host": host, "folder": os.getcwd()}) + "\n")
-    atexit.register(lock.unlink, missing_ok=True)
+    atexit.register(lock.absolute().unlink, missing_ok=True)
 
 
 def end_on_sigterm() -> None:

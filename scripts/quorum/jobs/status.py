@@ -1,16 +1,14 @@
 """The status of a run, replayed from its events: jobs, progress, time left."""
 
 import contextlib
-import csv
 import re
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal, TypeAlias
 
 from pydantic import ValidationError
 
-from quorum.core.paths import WORKFLOW
 from quorum.jobs.events import (
     EVENT,
     EVENTS_FILE,
@@ -22,18 +20,9 @@ from quorum.jobs.events import (
     RunEnded,
     RunStarted,
 )
-from quorum.jobs.rule_descriptions import describe_rule
 
 JobState: TypeAlias = Literal["running", "done", "failed"]
 
-COSTS = WORKFLOW / "profiles" / "costs.csv"
-"""Table `costs`: the measured time and memory of each rule."""
-
-# The pace is known after this much measured work [s], or after this share of a short run.
-_PACE_AFTER_S = 60.0
-_PACE_AFTER_SHARE = 0.05
-# A job that takes longer than was measured counts as this far done.
-_MAX_SHARE_DONE = 0.9
 _LOG_TAIL_BYTES = 4000
 # Some file systems round a file's time down by this much.
 _FILE_TIME_RESOLUTION_S = 2.0
@@ -101,17 +90,6 @@ def find_warnings(log: str) -> list[str]:
     return [line for line in log.splitlines() if line.startswith("warning: ")]
 
 
-def read_mean_job_seconds(path: Path = COSTS) -> dict[str, float]:
-    """Return the mean wall time of a job [s] by rule, from a table `costs`."""
-    total_s: dict[str, float] = defaultdict(float)
-    num_jobs: Counter[str] = Counter()
-    with open(path, newline="", encoding="utf-8") as stream:
-        for row in csv.DictReader(stream):
-            total_s[row["rule"]] += float(row["wall_s_per_item"]) * int(row["num_items"])
-            num_jobs[row["rule"]] += int(row["num_jobs"])
-    return {rule: total_s[rule] / count for rule, count in num_jobs.items()}
-
-
 @dataclass
 class RunStatus:
     """What the events of the newest run in a folder say so far. Call `update` to read on."""
@@ -125,7 +103,6 @@ class RunStatus:
     jobs: dict[int, Job] = field(default_factory=dict)
     """The jobs that have been started, by Snakemake's ID."""
     uses_cluster: bool = False
-    mean_job_s: dict[str, float] = field(default_factory=read_mean_job_seconds)
     _num_counted: int = 0
     _num_bytes_read: int = 0
 
@@ -167,55 +144,26 @@ class RunStatus:
         total = self.num_jobs - len(self.jobs)
         return by_rule if by_rule.total() == total else Counter(steps=total)
 
-    def seconds_left(self, now_s: float) -> float | None:
-        """Estimate the time until the run ends [s]; None while too little is done to know.
+    def progress_line(self) -> str:
+        """Return a line such as "12 of 44 steps done, at least 3 min left".
 
-        A job's work is its rule's mean time in the table `costs`. The estimate assumes that the
-        remaining work goes at the same pace as the work so far. If a running job's log announces a
-        longer time, that is returned instead.
+        The time is the longest that a running job has announced in its log, if any has.
         """
-        running = self.running_jobs()
-        done_work_s = sum(self._work_s(job.rule) for job in self.jobs_in("done"))
-        for job in running:
-            # A running job counts with its time so far, but never as finished.
-            done_work_s += min(_MAX_SHARE_DONE * self._work_s(job.rule), now_s - job.started_s)
-        total_work_s = sum(self._work_s(job.rule) for job in self.jobs.values())
-        for rule, count in self.unstarted_jobs().items():
-            total_work_s += count * self._work_s(rule)
-        enough_work_s = min(_PACE_AFTER_S, _PACE_AFTER_SHARE * total_work_s)
-        if not done_work_s or done_work_s < enough_work_s:
-            return None
-
-        elapsed_s = now_s - self.started_s
-        remaining_work_s = total_work_s - done_work_s
-        at_this_pace_s = elapsed_s * remaining_work_s / done_work_s
-        matches = [_TIME_LEFT.search(job.last_log_line()) for job in running]
-        reported_s = [float(match[1]) for match in matches if match]
-        return max([at_this_pace_s, *reported_s])
-
-    def progress_line(self, now_s: float) -> str:
-        """Return a line such as "12 of 44 steps done, about 3 min left"."""
         line = f"{len(self.jobs_in('done'))} of {self.num_jobs} steps done"
-        left_s = None if self.has_ended else self.seconds_left(now_s)
-        if left_s is None:
+        matches = [_TIME_LEFT.search(job.last_log_line()) for job in self.running_jobs()]
+        left_s = [float(match[1]) for match in matches if match]
+        if self.has_ended or not left_s:
             return line
-        return f"{line}, about {format_duration(left_s)} left"
+        return f"{line}, at least {format_duration(max(left_s))} left"
 
     def running_lines(self) -> list[str]:
-        """Return what each running job does, and the last line of its log."""
+        """Return each running job, and the last line of its log."""
         lines = []
         for job in self.running_jobs():
-            lines.append(f"  {describe_rule(job.rule)} ({job})")
+            lines.append(f"  {job}")
             if last_line := job.last_log_line():
                 lines.append(f"    {last_line}")
         return lines
-
-    def _work_s(self, rule: str) -> float:
-        """Return a job's measured time; for a rule that wasn't measured, the mean of the others."""
-        if rule == "all":  # it only names the targets, and runs nothing
-            return 0.0
-        mean_of_all_s = sum(self.mean_job_s.values()) / max(1, len(self.mean_job_s))
-        return self.mean_job_s.get(rule, mean_of_all_s)
 
     def _apply(self, event: Event) -> None:
         match event:
