@@ -52,7 +52,6 @@ nav:
           - guides/read-a-cohort.md
           - guides/follow-up.md
           - guides/read-in-a-browser.md
-          - guides/score.md
           - guides/benchmark.md
           - guides/external-test.md
           - guides/export.md

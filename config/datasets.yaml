@@ -5,8 +5,7 @@
 # structure:
 #   quorum train --study lung_tumours --config 'source={kind: collection, collection: my_entry, structures: {tumour: gtv}}'
 #
-# Those with `ask_at` must be downloaded manually, some after registration. To check the files:
-#   quorum check --dataset drive --root /data/drive --out-files drive.csv
+# Those with `ask_at` must be downloaded manually, some after registration.
 lidc_idri:
   title: LIDC-IDRI
   source: Imaging Data Commons
@@ -214,7 +213,6 @@ chase_db1:
   doi: 10.1109/tbme.2012.2205687
   size_gb: 0.003
   purpose: the study fundus, which downloads it unless you name a copy
-  holds: {"Image_???.jpg": 28, "Image_*_1stHO.png": 28, "Image_*_2ndHO.png": 28}
 drive:
   title: DRIVE
   source: Grand Challenge
@@ -224,10 +222,6 @@ drive:
   doi: 10.1109/tmi.2004.825627
   size_gb: 0.03
   purpose: retinal vessels; list its images in a CSV to use them (docs/guides/own-images.md)
-  holds:
-    "training/images/*_training.tif": 20
-    "training/1st_manual/*_manual1.gif": 20
-    "test/images/*_test.tif": 20
 ham10000:
   title: HAM10000
   source: Harvard Dataverse
@@ -237,7 +231,6 @@ ham10000:
   doi: 10.1038/sdata.2018.161
   size_gb: 2.7
   purpose: the study skin
-  holds: {"ISIC_*.jpg": 10015, "HAM10000_metadata*": 1}
 isic_2018:
   title: ISIC 2018, tasks 1 and 2
   source: International Skin Imaging Collaboration
@@ -247,7 +240,6 @@ isic_2018:
   doi: 10.48550/arxiv.1902.03368
   size_gb: 10.4
   purpose: segmented skin lesions
-  holds: {"ISIC_*.jpg": 2594, "ISIC_*_segmentation.png": 2594}
 chestxray14:
   title: ChestX-ray14
   source: NIH Clinical Center
@@ -257,7 +249,6 @@ chestxray14:
   doi: 10.1109/cvpr.2017.369
   size_gb: 42
   purpose: the study chest_xray
-  holds: {"????????_???.png": 112120, "Data_Entry_2017*.csv": 1, "test_list.txt": 1}
 busi:
   title: Breast Ultrasound Images
   source: Cairo University
@@ -267,7 +258,6 @@ busi:
   doi: 10.1016/j.dib.2019.104863
   size_gb: 0.2
   purpose: the study ultrasound
-  holds: {"normal (*).png": 133, "benign (*).png": 437, "malignant (*).png": 210, "*_mask.png": 780}
 brats_2021:
   title: BraTS 2021
   source: Synapse
@@ -277,12 +267,6 @@ brats_2021:
   doi: 10.48550/arxiv.2107.02314
   size_gb: 13
   purpose: the study brain
-  holds:
-    "BraTS2021_*_flair.nii.gz": 1251
-    "BraTS2021_*_t1.nii.gz": 1251
-    "BraTS2021_*_t1ce.nii.gz": 1251
-    "BraTS2021_*_t2.nii.gz": 1251
-    "BraTS2021_*_seg.nii.gz": 1251
 deeplesion:
   title: DeepLesion
   source: NIH Clinical Center
@@ -292,7 +276,6 @@ deeplesion:
   doi: 10.1117/1.jmi.5.3.036501
   size_gb: 225
   purpose: 32,735 lesions of all organs, each with a box and two diameters
-  holds: {"Images_png/*/*.png": null, "DL_info.csv": 1}
 luna16:
   title: LUNA16
   source: Grand Challenge
@@ -302,7 +285,6 @@ luna16:
   doi: 10.1016/j.media.2017.06.015
   size_gb: 67
   purpose: 888 scans of LIDC-IDRI with the folds and annotations of the standard detection benchmark
-  holds: {"subset?/*.mhd": 888, "subset?/*.raw": 888, "annotations.csv": 1}
 lndb:
   title: LNDb
   source: Grand Challenge
@@ -312,7 +294,6 @@ lndb:
   doi: 10.48550/arxiv.1911.08434
   size_gb: null
   purpose: an external test set, annotated like LIDC-IDRI by up to three of five radiologists
-  holds: {"LNDb-????.mhd": null, "LNDb-????_rad?.mhd": null, "trainNodules.csv": 1}
 dsb_2017:
   title: Data Science Bowl 2017
   source: Kaggle
@@ -322,7 +303,6 @@ dsb_2017:
   doi: null
   size_gb: null
   purpose: scans with a diagnosis of lung cancer within a year, without masks
-  holds: {"stage1/*/*.dcm": null, "stage1_labels.csv": 1}
 mnist:
   title: MNIST
   source: LeCun, Cortes and Burges; their site no longer serves the files
@@ -332,7 +312,6 @@ mnist:
   doi: 10.1109/5.726791
   size_gb: 0.01
   purpose: the study digits, with 70,000 of them
-  holds: {"train-*-idx?-ubyte*": 2, "t10k-*-idx?-ubyte*": 2}
 zubal_phantom:
   title: Zubal phantom
   source: Yale University
@@ -342,7 +321,6 @@ zubal_phantom:
   doi: 10.1118/1.597290
   size_gb: null
   purpose: a body of labelled voxels, for simulating images
-  holds: {"*.*": null}
 osirix_library:
   title: OsiriX DICOM Image Library
   source: Pixmeo
@@ -352,7 +330,6 @@ osirix_library:
   doi: null
   size_gb: null
   purpose: single cases of many kinds, for testing file readers
-  holds: {"*.dcm": null}
 dicom_library:
   title: DICOM Library
   source: DICOM Library
@@ -362,4 +339,3 @@ dicom_library:
   doi: null
   size_gb: null
   purpose: single cases shared by users, for testing file readers
-  holds: {"*.dcm": null}

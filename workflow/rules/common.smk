@@ -16,7 +16,6 @@ from quorum.jobs.inputs.scans import ScanInputs
 from quorum.jobs.params import (
     as_flags,
     files_digest,
-    format_flags,
     hardware_flags,
     module_code,
     optional_inputs,
@@ -57,8 +56,6 @@ SERIES_RULE = SOURCE.series_rule
 COLLECTION = SOURCE.downloaded_collection
 IS_LOCAL = SERIES_RULE == "find_images"
 IS_XML = bool(CONFIG.read_annotations.xml)
-# Samples are cubes around places such as nodules; otherwise they are whole images.
-IS_CUT_OUT = CONFIG.make_samples.shape_vox is not None
 LIDC_PAGE = "https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx"
 
 ROOT = DATA.root

@@ -173,11 +173,6 @@ SUBCOMMANDS = {
         "quorum.cli.score_detections",
         "score_detections",
     ),
-    "check": Subcommand(
-        "check a public collection that you downloaded by hand",
-        "quorum.cli.check_dataset",
-        "check_dataset",
-    ),
     "fetch": Subcommand(
         "download the viewers that reports and pages embed",
         "quorum.cli.fetch_viewer",

@@ -67,8 +67,6 @@ class ManualCollection(Collection):
 
     ask_at: str = Field(pattern="^https?://")
     """Where to request or download it."""
-    holds: dict[str, PositiveInt | None] = Field(min_length=1)
-    """Its files: patterns, valid in any folder, with the number of files; empty for one or more."""
 
 
 def read_catalog(path: str | Path) -> dict[str, IdcCollection | ManualCollection]:
