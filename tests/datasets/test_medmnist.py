@@ -76,7 +76,7 @@ def test_the_real_breastmnist_has_the_stated_checksum_and_split(real_data, tmp_p
     source = MedMnistSource(kind="medmnist", root=str(real_data / "medmnist"))
     listed = download_and_list(source, tmp_path / "out")
     parts = Counter(sample.published_part for sample in listed)
-    assert tuple(parts.values()) == SETS["breastmnist"].counts
+    assert tuple(parts.values()) == (546, 78, 156)
     # BUSI has 210 malignant images, 437 benign and 133 normal ones.
     classes = Counter(sample.category for sample in listed)
     assert classes == {"malignant": 210, "benign or normal": 437 + 133}

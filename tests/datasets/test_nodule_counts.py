@@ -21,11 +21,10 @@ def test_luna_keeps_thin_even_series_with_one_slice_at_each_z():
     assert luna16_series(series, slices) == {"1.1"}
 
 
-def ball(row: int, diameter_mm: float, session: int) -> dict[str, object]:
+def ball(row: int, diameter_mm: float) -> dict[str, object]:
     """An annotation with a ball's volume at a row (0.5 mm per pixel)."""
     annotation = {
         "series_uid": "1.2.3",
-        "session": session,
         "volume_mm3": np.pi / 6 * diameter_mm**3,
     }
     for axis, position in (("row", row), ("column", 10), ("z_mm", 0.0)):
@@ -36,16 +35,15 @@ def ball(row: int, diameter_mm: float, session: int) -> dict[str, object]:
 def test_marks_closer_than_the_sum_of_their_radii_are_merged():
     marks = pd.DataFrame(
         [
-            ball(row=0, diameter_mm=6, session=1),
-            ball(row=11, diameter_mm=6, session=2),
-            ball(row=24, diameter_mm=6, session=2),
-            ball(row=24, diameter_mm=6, session=2),
+            ball(row=0, diameter_mm=6),
+            ball(row=11, diameter_mm=6),
+            ball(row=24, diameter_mm=6),
+            ball(row=24, diameter_mm=6),
         ]
     )
     groups = merge_by_radii(marks, make_series())
     # The radii add up to 6 mm. Rows 0 and 11 are 5.5 mm apart, but rows 11 and 24 are 6.5 mm.
     assert sorted(groups["num_marks"]) == [2, 2]
-    assert sorted(groups["num_sessions"]) == [1, 2]
 
 
 def nodules(*groups) -> pd.DataFrame:

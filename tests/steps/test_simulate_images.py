@@ -20,7 +20,7 @@ from quorum.core.tables import read_table
 from quorum.datasets.lidc.latent import Latent, read_latent, write_latent
 from quorum.datasets.lidc.nodules import Nodule
 from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, make_chest
-from quorum.datasets.phantom.dicom import decimal_string, phantom_uid
+from quorum.datasets.phantom.dicom import phantom_uid
 from quorum.datasets.phantom.nodules import (
     WALL_CONTACT_MM,
     Tissue,
@@ -43,7 +43,6 @@ UNEVEN = "LIDC-IDRI-0002"
 # DICOM's root for UIDs that no organisation has issued.
 UUID_ROOT = "2.25."
 MAX_UID_LENGTH = 64
-MAX_DECIMAL_STRING_LENGTH = 16
 
 
 def made_up_scans() -> list[dict[str, object]]:
@@ -219,9 +218,9 @@ def test_a_missing_file_of_latent_surfaces_is_refused(tmp_path):
 def test_a_latent_surface_is_read_back_only_under_its_nodules_id(tmp_path):
     path = tmp_path / "latent.h5"
     mask = np.ones((2, 3, 4), bool)
-    write_latent(path, {"a": Latent(mask, (1, 2, 3), origin="reader1")}, z_mm=[0, 1, 2])
+    write_latent(path, {"a": Latent(mask, (1, 2, 3))}, z_mm=[0, 1, 2])
     latent, z_mm = read_latent(path, "a")
-    assert (latent.start_zyx, latent.origin) == ((1, 2, 3), "reader1")
+    assert latent.start_zyx == (1, 2, 3)
     np.testing.assert_array_equal(latent.mask, mask)
     np.testing.assert_array_equal(z_mm, [0, 1, 2])
     with pytest.raises(InputError, match="no latent surface of the nodule b"):
@@ -340,21 +339,6 @@ def test_slices_next_to_a_gap_do_not_swell():
     """Towards the gap, a slice extends 3/4 of the usual 2 mm instead of a half."""
     low, high = slice_cells(np.array([0.0, 2, 4, 42, 44]))
     np.testing.assert_allclose(high - low, [2, 2, 2.5, 2.5, 2])
-
-
-@given(st.floats(-20000, 20000))
-def test_decimal_strings_fit_dicoms_length_and_keep_eight_decimals(value):
-    assert len(decimal_string(value)) <= MAX_DECIMAL_STRING_LENGTH
-    assert abs(float(decimal_string(value)) - value) <= 1e-8
-
-
-def test_short_decimals_are_exact():
-    for value in (0.703125, -118.699997, 0.5566406250):
-        assert float(decimal_string(value)) == value
-
-
-def test_a_decimal_that_is_too_long_is_rounded():
-    assert decimal_string(1.8000000000000114) == "1.8"
 
 
 def test_uids_are_equal_for_equal_arguments_and_differ_otherwise():

@@ -87,8 +87,6 @@ class AnalysisPlan(Settings):
     """Reason for that margin."""
     averaging: _Explanation
     """What a network gains by averaging readers alone."""
-    one_sided_alpha: float = Field(gt=0, le=0.05)
-    """One-sided significance level, above 0 and at most 0.05."""
     interval: _Sentence
     """Description of the confidence interval."""
     resamples: int = Field(ge=2000)

@@ -6,8 +6,8 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import leave_one_out_mask
-from quorum.core.arrays import BoolArray, paste
+from quorum.agreement.consensus import dice, leave_one_out_mask
+from quorum.core.arrays import paste
 from quorum.core.bootstrap import Bootstrap, Estimate, weighted_auc
 from quorum.core.logs import log_counts, progress
 from quorum.core.tables import Row, read_table
@@ -156,14 +156,9 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
         "is_at_wall": is_at_wall(image_hu, readers > 0),
         "has_cavity": has_cavity(image_hu, readers > 0),
         "malignancy": np.nanmedian(nodule.ratings["malignancy"]),
-        "model": np.mean([_dice(mask, reference) for reference in others]),
-        "reader": np.mean(list(map(_dice, drawn, others))),
+        "model": np.mean([dice(mask, reference) for reference in others]),
+        "reader": np.mean(list(map(dice, drawn, others))),
         "has_leaked": mask.sum() > _LEAK_RATIO * np.count_nonzero(drawn) / _NUM_READERS,
         "share_suspecting": ratings.share_suspecting if ratings else np.nan,
         "rated_texture": ratings.texture if ratings else None,
     }
-
-
-def _dice(mask: BoolArray, reference: BoolArray) -> float:
-    total = np.count_nonzero(mask) + np.count_nonzero(reference)
-    return float(2 * np.count_nonzero(mask & reference) / total)

@@ -7,13 +7,12 @@ A nodule's *latent* surface is its true one, which real scans never reveal.
 - attributes: schema, schema_version, data_kind (`phantom`), images_uid, series_uid, seed
 - `z_mm` float64 (slices,) [mm]: z of every slice of the phantom series, ascending
 - `nodules/<sample_id>/mask` uint8 (z, y, x), 1 = inside the true surface, cropped to its box, with
-  the other attributes of `Latent`
+  the attribute `start_zyx`
 """
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypeAlias
 
 import h5py
 import numpy as np
@@ -28,9 +27,6 @@ FILE_NAME = "latent.h5"
 SCHEMA = "quorum-latent"
 SCHEMA_VERSION = 1
 
-Attachment: TypeAlias = Literal["none", "vessel", "wall"]
-"""What a nodule touches."""
-
 
 @dataclass(frozen=True)
 class Latent:
@@ -39,16 +35,10 @@ class Latent:
     Attributes:
         mask: (z, y, x), cropped to a box with an empty border where possible.
         start_zyx: Slice, row and column of the box's first voxel; slice 0 is the lowest.
-        origin: How it was drawn from the readers: `reader<k>`, `vote<level>` or `union`.
-        attachment: What it touches.
-        body_hu: Its mean attenuation, once it has one.
     """
 
     mask: BoolArray
     start_zyx: tuple[int, ...]
-    origin: str = ""
-    attachment: Attachment = "none"
-    body_hu: float = np.nan
 
 
 def write_latent(
@@ -73,12 +63,7 @@ def write_latent(
                 compression="gzip",
                 compression_opts=1,
             )
-            dataset.attrs.update(
-                start_zyx=np.asarray(latent.start_zyx, np.int64),
-                origin=latent.origin,
-                attachment=latent.attachment,
-                body_hu=latent.body_hu,
-            )
+            dataset.attrs["start_zyx"] = np.asarray(latent.start_zyx, np.int64)
 
 
 def read_latent(path: str | Path, sample_id: str) -> tuple[Latent, FloatArray]:
@@ -98,9 +83,6 @@ def read_latent(path: str | Path, sample_id: str) -> tuple[Latent, FloatArray]:
         latent = Latent(
             mask=dataset[()].astype(bool),
             start_zyx=tuple(dataset.attrs["start_zyx"].tolist()),
-            origin=dataset.attrs["origin"],
-            attachment=dataset.attrs["attachment"],
-            body_hu=float(dataset.attrs["body_hu"]),
         )
         return latent, file["z_mm"][()]
 

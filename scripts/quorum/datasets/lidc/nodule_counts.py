@@ -31,7 +31,7 @@ def merge_by_radii(annotations: pd.DataFrame, series: pd.DataFrame) -> pd.DataFr
     (Setio 2017, doi 10.1016/j.media.2017.06.015).
 
     Returns:
-        One row per group: `series_uid`, `num_marks` and `num_sessions`.
+        One row per group: `series_uid` and `num_marks`.
     """
     pixel_mm = dict(zip(series["series_uid"], series["pixel_spacing_mm"], strict=True))
     rows = []
@@ -42,6 +42,5 @@ def merge_by_radii(annotations: pd.DataFrame, series: pd.DataFrame) -> pd.DataFr
         radii_mm = np.cbrt(3 * marks["volume_mm3"].to_numpy(float) / (4 * np.pi))
         distances_mm = np.linalg.norm(centers_mm[:, None] - centers_mm[None], axis=-1)
         _, labels = connected_components(distances_mm < radii_mm[:, None] + radii_mm[None])
-        for _, sessions in marks["session"].groupby(labels):
-            rows.append((uid, len(sessions), sessions.nunique()))
-    return pd.DataFrame(rows, columns=["series_uid", "num_marks", "num_sessions"])
+        rows += [(uid, num_marks) for num_marks in np.bincount(labels)]
+    return pd.DataFrame(rows, columns=["series_uid", "num_marks"])

@@ -25,22 +25,18 @@ class MedMnistSet:
     Attributes:
         title: Its name in the paper.
         md5: The checksum of its file.
-        counts: The number of images for training, validation and test.
         classes: The meaning of each label, from 0.
         dimensions: 2 for pictures, 3 for volumes.
         num_channels: 1 for grey, 3 for RGB.
         is_multi_label: Whether an image has a label for each class, instead of one class.
-        licence: That of the images.
     """
 
     title: str
     md5: str
-    counts: tuple[int, int, int]
     classes: tuple[str, ...]
     dimensions: Literal[2, 3] = 2
     num_channels: Literal[1, 3] = 1
     is_multi_label: bool = False
-    licence: str = "CC BY 4.0"
 
     @property
     def shape_vox(self) -> tuple[int, int, int]:
@@ -58,11 +54,23 @@ class MedMnistSet:
         return f"{_PUBLISHER}/{self.file_name}?download=1"
 
 
+_ORGANS_2D = (
+    "bladder",
+    "femur-left",
+    "femur-right",
+    "heart",
+    "kidney-left",
+    "kidney-right",
+    "liver",
+    "lung-left",
+    "lung-right",
+    "pancreas",
+    "spleen",
+)
 _SETS = (
     MedMnistSet(
         title="PathMNIST",
         md5="a8b06965200029087d5bd730944a56c1",
-        counts=(89996, 10004, 7180),
         classes=(
             "adipose",
             "background",
@@ -79,7 +87,6 @@ _SETS = (
     MedMnistSet(
         title="ChestMNIST",
         md5="02c8a6516a18b556561a56cbdd36c4a8",
-        counts=(78468, 11219, 22433),
         classes=(
             "atelectasis",
             "cardiomegaly",
@@ -101,7 +108,6 @@ _SETS = (
     MedMnistSet(
         title="DermaMNIST",
         md5="0744692d530f8e62ec473284d019b0c7",
-        counts=(7007, 1003, 2005),
         classes=(
             "actinic keratoses and intraepithelial carcinoma",
             "basal cell carcinoma",
@@ -112,38 +118,32 @@ _SETS = (
             "vascular lesions",
         ),
         num_channels=3,
-        licence="CC BY-NC 4.0",
     ),
     MedMnistSet(
         title="OCTMNIST",
         md5="c68d92d5b585d8d81f7112f81e2d0842",
-        counts=(97477, 10832, 1000),
         classes=("choroidal neovascularization", "diabetic macular edema", "drusen", "normal"),
     ),
     MedMnistSet(
         title="PneumoniaMNIST",
         md5="28209eda62fecd6e6a2d98b1501bb15f",
-        counts=(4708, 524, 624),
         classes=("normal", "pneumonia"),
     ),
     MedMnistSet(
         title="RetinaMNIST",
         md5="bd4c0672f1bba3e3a89f0e4e876791e4",
-        counts=(1080, 120, 400),
         classes=("grade 0", "grade 1", "grade 2", "grade 3", "grade 4"),
         num_channels=3,
     ),
     MedMnistSet(
         title="BreastMNIST",
         md5="750601b1f35ba3300ea97c75c52ff8f6",
-        counts=(546, 78, 156),
         # Published as "normal, benign". By default, the alphabetically last class is positive.
         classes=("malignant", "benign or normal"),
     ),
     MedMnistSet(
         title="BloodMNIST",
         md5="7053d0359d879ad8a5505303e11de1dc",
-        counts=(11959, 1712, 3421),
         classes=(
             "basophil",
             "eosinophil",
@@ -159,7 +159,6 @@ _SETS = (
     MedMnistSet(
         title="TissueMNIST",
         md5="ebe78ee8b05294063de985d821c1c34b",
-        counts=(165466, 23640, 47280),
         classes=(
             "Collecting Duct, Connecting Tubule",
             "Distal Convoluted Tubule",
@@ -174,61 +173,21 @@ _SETS = (
     MedMnistSet(
         title="OrganAMNIST",
         md5="68e3f8846a6bd62f0c9bf841c0d9eacc",
-        counts=(34561, 6491, 17778),
-        classes=(
-            "bladder",
-            "femur-left",
-            "femur-right",
-            "heart",
-            "kidney-left",
-            "kidney-right",
-            "liver",
-            "lung-left",
-            "lung-right",
-            "pancreas",
-            "spleen",
-        ),
+        classes=_ORGANS_2D,
     ),
     MedMnistSet(
         title="OrganCMNIST",
         md5="b9ceb9546e10131b32923c5bbeaea2b1",
-        counts=(12975, 2392, 8216),
-        classes=(
-            "bladder",
-            "femur-left",
-            "femur-right",
-            "heart",
-            "kidney-left",
-            "kidney-right",
-            "liver",
-            "lung-left",
-            "lung-right",
-            "pancreas",
-            "spleen",
-        ),
+        classes=_ORGANS_2D,
     ),
     MedMnistSet(
         title="OrganSMNIST",
         md5="9ab87b696fb54e2a387ebe992d6ed5f1",
-        counts=(13932, 2452, 8827),
-        classes=(
-            "bladder",
-            "femur-left",
-            "femur-right",
-            "heart",
-            "kidney-left",
-            "kidney-right",
-            "liver",
-            "lung-left",
-            "lung-right",
-            "pancreas",
-            "spleen",
-        ),
+        classes=_ORGANS_2D,
     ),
     MedMnistSet(
         title="OrganMNIST3D",
         md5="a0c5a1ff56af4f155c46d46fbb45a2fe",
-        counts=(971, 161, 610),
         classes=(
             "liver",
             "kidney-right",
@@ -247,35 +206,30 @@ _SETS = (
     MedMnistSet(
         title="NoduleMNIST3D",
         md5="8755a7e9e05a4d9ce80a24c3e7a256f3",
-        counts=(1158, 165, 310),
         classes=("benign", "malignant"),
         dimensions=3,
     ),
     MedMnistSet(
         title="AdrenalMNIST3D",
         md5="bbd3c5a5576322bc4cdfea780653b1ce",
-        counts=(1188, 98, 298),
         classes=("normal", "hyperplasia"),
         dimensions=3,
     ),
     MedMnistSet(
         title="FractureMNIST3D",
         md5="6aa7b0143a6b42da40027a9dda61302f",
-        counts=(1027, 103, 240),
         classes=("buckle rib fracture", "nondisplaced rib fracture", "displaced rib fracture"),
         dimensions=3,
     ),
     MedMnistSet(
         title="VesselMNIST3D",
         md5="b41fd4f7e7e2feedddb201585ecafa1b",
-        counts=(1335, 191, 382),
         classes=("vessel", "aneurysm"),
         dimensions=3,
     ),
     MedMnistSet(
         title="SynapseMNIST3D",
         md5="1235b78a3cd6280881dd7850a78eadb6",
-        counts=(1230, 177, 352),
         classes=("inhibitory synapse", "excitatory synapse"),
         dimensions=3,
     ),

@@ -7,13 +7,12 @@ resemble an adult's chest.
 """
 
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, Literal, NamedTuple, TypeAlias
 
 import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import FloatArray
-from quorum.datasets.lidc.latent import Attachment
 from quorum.datasets.phantom.slab import Slab
 
 # ASSUME: the chest's width is 0.88 of the field of view, its depth 0.70 of its width (field of view
@@ -39,6 +38,8 @@ _CLEARANCE_MM = 2.0
 _COST_PER_SHIFT_MM = 0.15
 _COST_PER_SCALE = 60
 
+Attachment: TypeAlias = Literal["none", "vessel", "wall"]
+"""What a nodule touches."""
 Millimetres: TypeAlias = Any
 """A number, or an array of any shape. NumPy's types can't follow such mixed arithmetic."""
 

@@ -1,6 +1,6 @@
 """DICOM CT files of a phantom series: valid, and clearly marked as a phantom."""
 
-import hashlib
+import uuid
 from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple, SupportsFloat
@@ -10,6 +10,7 @@ import pydicom
 from numpy.typing import NDArray
 from pydicom.dataset import Dataset, FileMetaDataset
 from pydicom.uid import UID, CTImageStorage, ExplicitVRLittleEndian
+from pydicom.valuerep import format_number_as_ds
 
 from quorum.datasets.phantom.slab import AXIAL_PIXELS, Slab
 
@@ -19,13 +20,6 @@ _INTERCEPT_HU = -1024
 _DATE = "20000101"
 _TIME = "000000"
 _IMPLEMENTATION_UID = UID("2.25.284270817463095013047012936021471385094")
-_MAX_DECIMAL_STRING_LENGTH = 16
-
-# RFC 9562: version 8 is a UUID with custom content, here a digest.
-_UUID_VERSION_BITS = 0xF << 76
-_UUID_VERSION_8 = 8 << 76
-_UUID_VARIANT_BITS = 0x3 << 62
-_UUID_STANDARD_VARIANT = 0x2 << 62
 
 
 class SliceFile(NamedTuple):
@@ -69,15 +63,15 @@ def write_slices(
     `header` is from `series_header`; `planes_hu` has (rows, columns) for each of the slab's slices.
     """
     images_uid = str(header.SeriesInstanceUID)
-    corner_x = decimal_string(slab.x_of(0))
-    corner_y = decimal_string(slab.y_of(0))
+    corner_x = _decimal_string(slab.x_of(0))
+    corner_y = _decimal_string(slab.y_of(0))
     files = []
     for number, (z_mm, plane_hu) in enumerate(zip(slab.z_mm, planes_hu, strict=True), start=1):
         instance_uid = phantom_uid("slice", images_uid, number)
         header.SOPInstanceUID = instance_uid
         header.InstanceNumber = number
-        header.ImagePositionPatient = [corner_x, corner_y, decimal_string(z_mm)]
-        header.SliceLocation = decimal_string(z_mm)
+        header.ImagePositionPatient = [corner_x, corner_y, _decimal_string(z_mm)]
+        header.SliceLocation = _decimal_string(z_mm)
         pixels = (plane_hu - np.int16(_INTERCEPT_HU)).astype("<i2")
         header.add_new("PixelData", "OW", pixels.tobytes())
         path = folder / f"{number:04d}.dcm"
@@ -96,16 +90,11 @@ def phantom_uid(*parts: str | int) -> str:
     Source: DICOM PS3.5 annex B.2 (2.25 and a UUID as one integer).
     """
     text = "\n".join(["quorum-phantom", *map(str, parts)])
-    uuid = int.from_bytes(hashlib.sha256(text.encode()).digest()[:16], "big")
-    uuid = (uuid & ~_UUID_VERSION_BITS) | _UUID_VERSION_8
-    uuid = (uuid & ~_UUID_VARIANT_BITS) | _UUID_STANDARD_VARIANT
-    return f"2.25.{uuid}"
+    return f"2.25.{uuid.uuid5(uuid.NAMESPACE_OID, text).int}"
 
 
-def decimal_string(value: SupportsFloat) -> str:
-    """Return a number below 1e5 as a DICOM decimal string, rounded to 8 decimals if too long."""
-    exact = repr(float(value))
-    return exact if len(exact) <= _MAX_DECIMAL_STRING_LENGTH else repr(round(float(value), 8))
+def _decimal_string(value: SupportsFloat) -> str:
+    return format_number_as_ds(float(value))
 
 
 def _add_patient(header: Dataset, patient_id: str) -> None:
@@ -140,7 +129,7 @@ def _add_acquisition(header: Dataset, slab: Slab) -> None:
     header.BurnedInAnnotation = "NO"
     header.SeriesNumber = 1
     header.AcquisitionNumber = 1
-    header.SliceThickness = decimal_string(slab.thickness_mm)
+    header.SliceThickness = _decimal_string(slab.thickness_mm)
     header.KVP = 120
     header.ConvolutionKernel = "PHANTOM"
 
@@ -149,7 +138,7 @@ def _add_pixel_format(header: Dataset, slab: Slab) -> None:
     """Add the pixels' grid and format: signed 16 bit, HU = pixel - 1024, in a lung window."""
     header.ImageOrientationPatient = [slab.sign, 0, 0, 0, slab.sign, 0]
     header.PositionReferenceIndicator = ""
-    header.PixelSpacing = [decimal_string(slab.pixel_mm), decimal_string(slab.pixel_mm)]
+    header.PixelSpacing = [_decimal_string(slab.pixel_mm), _decimal_string(slab.pixel_mm)]
     header.SamplesPerPixel = 1
     header.PhotometricInterpretation = "MONOCHROME2"
     header.Rows = AXIAL_PIXELS

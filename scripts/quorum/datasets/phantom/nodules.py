@@ -9,8 +9,8 @@ import numpy as np
 from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.datasets.lidc.latent import Attachment, Latent
-from quorum.datasets.phantom.chest import Chest, Site, lung_with_sites, wall_normal
+from quorum.datasets.lidc.latent import Latent
+from quorum.datasets.phantom.chest import Attachment, Chest, Site, lung_with_sites, wall_normal
 from quorum.datasets.phantom.slab import Slab
 from quorum.images.contours import Contour, annotation_mask, contour_box
 
@@ -114,14 +114,11 @@ def sample_latent(readers: Sequence[list[Contour]], slab: Slab, rng: np.random.G
     level = float(rng.uniform(*_VOTE_LEVEL_RANGE))
     if rng.random() < _SINGLE_READER_SHARE:
         mask = _largest_component(masks[reader])
-        origin = f"reader{reader + 1}"
     else:
         mask = _largest_component(_smooth_vote(masks, slab.pixel_mm) >= level)
-        origin = f"vote{level:.2f}"
     if mask.sum() < _MIN_VOXELS:
         mask = _largest_component(np.logical_or.reduce(masks))
-        origin = "union"
-    return Latent(mask, tuple(start for start, _ in box), origin)
+    return Latent(mask, tuple(start for start, _ in box))
 
 
 def place_site(latent: Latent, slab: Slab, chest: Chest, rng: np.random.Generator) -> Site:

@@ -105,10 +105,8 @@ def make_patient(
         latent = sample_latent(nodule.contours, slab, rng)
         site = place_site(latent, slab, chest, rng)
         chest = chest.with_site(site)
-        body = make_body(latent, slab, _tissue_of(nodule), rng)
-        bodies.append(body)
-        body_hu = _mean_hu(body, latent)
-        latents[nodule.sample_id] = replace(latent, attachment=site.attachment, body_hu=body_hu)
+        bodies.append(make_body(latent, slab, _tissue_of(nodule), rng))
+        latents[nodule.sample_id] = latent
     tubes = grow_vessels(chest, slab, seeded_rng(seed, uid, "vessels"))
     return Patient(slab, chest, tubes, latents, bodies)
 
@@ -154,14 +152,6 @@ def _tissue_of(nodule: Nodule) -> Tissue:
     """Return a nodule's median texture and calcification; `Tissue`'s default for an unrated one."""
     medians = {rating: nodule.median_ratings[rating] for rating in Tissue._fields}
     return Tissue(**{rating: value for rating, value in medians.items() if not np.isnan(value)})
-
-
-def _mean_hu(body: Body, latent: Latent) -> float:
-    """Return a nodule's mean attenuation inside its true surface."""
-    # The body has the rows and columns of the latent mask, but more slices.
-    start = latent.start_zyx[0] - body.start_zyx[0]
-    hu = body.hu[start : start + len(latent.mask)]
-    return float(hu[latent.mask].mean())
 
 
 def _noise_correlation(slab: Slab) -> float:
