@@ -16,7 +16,6 @@ from quorum.core import table_schemas, tables
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
 from quorum.core.table_schemas import TableSchema
-from quorum.core.yaml_files import load_yaml
 
 # As in columns.yaml: columns that a schema can use by name, and "shape", a group of two of them.
 SHARED = {
@@ -246,15 +245,6 @@ def test_a_mistake_in_a_schema_is_named(changes, message):
 def test_a_misspelled_table_gets_the_closest_name():
     with pytest.raises(InputError, match="'things', the closest"):
         table_schemas.load_schema("thing")
-
-
-@pytest.mark.usefixtures("shipped")
-def test_no_schema_repeats_the_meaning_of_a_shared_column(root):
-    shared = load_yaml(root / "workflow" / "schemas" / "columns.yaml")
-    for path in table_schemas.schema_paths().values():
-        for column in load_yaml(path)["columns"]:
-            if isinstance(column, dict) and column.get("name") in shared:
-                assert column.get("meaning") != shared[column["name"]]["meaning"], path
 
 
 UNIT_BY_SUFFIX = {

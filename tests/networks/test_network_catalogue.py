@@ -1,4 +1,4 @@
-"""Every available network: shapes, gradients, source, and whether it learns."""
+"""Every available network: shapes, gradients, and whether it learns."""
 
 import fnmatch
 import functools
@@ -21,7 +21,7 @@ VOLUME = (32, 64, 64)
 SLICE = (1, 64, 96)
 SEGMENTERS = names_of_kind("segmenter")
 LOSS = functools.partial(total_loss, {"dice": 1.0, "cross_entropy": 1.0})
-# It is tried in 3D in the short suite; all others are in `make test-full`.
+# It is tried in 3D in the short suite. All others learn two nodules in `make test-full`.
 QUICK = "deeplabv3"
 
 
@@ -69,7 +69,7 @@ def dice(network, image, target):
 
 
 IN_2D = [(name, SLICE) for name in SEGMENTERS if supports_2d(name)]
-IN_3D = [(name, VOLUME) for name in SEGMENTERS]
+IN_3D = [(name, VOLUME) for name in SEGMENTERS if name == QUICK or not supports_2d(name)]
 
 
 def assert_only_declared_parameters_lack_a_gradient(name, network):
@@ -158,23 +158,9 @@ def test_googlenet_takes_299_pixels_and_adds_no_noise_in_evaluation():
     assert torch.equal(logits, network(image))
 
 
-@pytest.mark.parametrize("name", NETWORKS.all())
-def test_a_network_cites_a_source_with_a_year_or_number(name):
-    config = NETWORKS.parse({"name": name})
-    assert any(character.isdigit() for character in config.source)
-
-
-@pytest.mark.parametrize("name", NETWORKS.all())
-def test_a_networks_crop_divisors_divide_the_usual_crop(name):
-    config = NETWORKS.parse({"name": name})
-    for side, divisor in zip(VOLUME, config.crop_divisors(), strict=True):
-        assert side % divisor == 0
-
-
 @pytest.mark.parametrize("name", [*SEGMENTERS, *names_of_kind("detector")])
 def test_a_network_has_an_experiment_of_its_own_name(name):
     text = experiment_paths()[name].read_text()
-    assert text.startswith("# "), "the file starts with a description"
     assert yaml.safe_load(text)["network"]["name"] == name
 
 

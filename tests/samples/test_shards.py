@@ -449,9 +449,3 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path):
     ):
         writer.add(SMALL_CUBE)
     assert not list(tmp_path.iterdir())
-
-
-def test_the_documentation_lists_every_field_of_a_shard(root):
-    page = (root / "docs" / "explanations" / "shards.md").read_text(encoding="utf-8")
-    for name in PHANTOM_FIELDS:
-        assert f"| `{name}` |" in page

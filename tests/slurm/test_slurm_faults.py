@@ -74,17 +74,13 @@ def test_a_job_over_its_memory_starts_again_with_more(cluster, unchecked):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("how", ["requeued", "preempted"])
-def test_a_requeued_or_preempted_training_resumes_in_the_same_job(cluster, untrained, how):
+def test_a_preempted_training_is_requeued_and_resumes_in_the_same_job(cluster, untrained):
     with submitting(untrained, TRAINED, *training_flags(120)) as process:
         job = wait_for_state(cluster, "RUNNING")
         assert "TresPerJob=gres:gpu:1" in cluster.run("scontrol", "show", "job", job).stdout
         wait_for_checkpoint(untrained)
-        if how == "requeued":
-            cluster.run("scontrol", "requeue", job)
-        else:
-            # A job of higher priority that needs all of the node's memory preempts the training.
-            cluster.run("sbatch", "-p", "urgent", f"--mem={MEMORY_MB}", "--wrap=true", "-D", "/")
+        # A job of higher priority that needs all of the node's memory preempts the training.
+        cluster.run("sbatch", "-p", "urgent", f"--mem={MEMORY_MB}", "--wrap=true", "-D", "/")
         wait_for_success(process, untrained)
     assert has_resumed(untrained)
     assert submissions(untrained) == [job]

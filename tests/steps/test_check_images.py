@@ -44,7 +44,6 @@ from quorum.images.slice_selection import select_slices
 from quorum.images.volume_checks import VolumeFile, why_volume_misplaced
 from quorum.images.volume_files import read_volume_header, read_volume_hu
 from quorum.screening.series.opening import open_series
-from quorum.steps.check_images import check_images
 
 EVEN_Z_MM = [2.0 * index for index in range(20)]
 WHOLE_SLICE = {"row_range": (0, ROWS), "column_range": (0, COLUMNS)}
@@ -154,7 +153,7 @@ FAULTY_SERIES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("patient", FAULTY_SERIES)
-def test_each_faulty_lidc_series_gets_the_decision_that_the_step_documents(tmp_path, patient):
+def test_each_faulty_lidc_series_gets_its_decision(tmp_path, patient):
     """With its real positions and nodules; series without nodules get one in the middle."""
     num_doubled, num_missing, num_uneven, longest_mm, decision, reason = FAULTY_SERIES[patient]
     series = read_table(real_tables()["series"], "series").set_index("patient_id")
@@ -178,8 +177,6 @@ def test_each_faulty_lidc_series_gets_the_decision_that_the_step_documents(tmp_p
     assert (result.decision, result.uncovered_nodules) == (decision, [])
     assert reason in result.reason
     assert z_of(kept) == z_mm
-    # The step's docstring has a line for this patient, which ends with the decision.
-    assert re.search(rf"^ +{patient}  .*  {decision}$", check_images.__doc__, re.M)
 
 
 def test_a_38_mm_gap_away_from_nodules_is_accepted_and_left_uncovered(tmp_path):

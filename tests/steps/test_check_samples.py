@@ -15,8 +15,10 @@ from quorum.samples.sample import ListedSample
 from quorum.samples.shards import open_shards
 from quorum.steps.check_samples import check_samples
 
+ENOUGH_TO_ALIGN = (7, 6)
 
-def make_inputs(folder, shards=(7, 6), *, dropped=()):
+
+def make_inputs(folder, shards=(4, 1), *, dropped=()):
     """Write shards of synthetic nodules, and their tables; return the step's arguments.
 
     `shards` has each shard's number of nodules. `dropped` are ids that are listed, but in no shard.
@@ -76,14 +78,14 @@ def failed(checks) -> set[str]:
 
 
 def test_valid_samples_pass_all_checks(tmp_path):
-    assert failed(run_check_samples(make_inputs(tmp_path))) == set()
+    assert failed(run_check_samples(make_inputs(tmp_path, ENOUGH_TO_ALIGN))) == set()
 
 
 def test_volumes_are_listed_for_each_reader_and_the_consensus(tmp_path):
-    files = make_inputs(tmp_path, shards=(7, 6))
+    files = make_inputs(tmp_path, shards=(2, 1))
     run_check_samples(files)
     volumes = read_table(files["out_volumes"], "volumes")
-    assert len(volumes) == (7 + 6) * 5  # nodules, each with four readers and their consensus
+    assert len(volumes) == (2 + 1) * 5  # nodules, each with four readers and their consensus
     assert set(volumes["subject"]) == {"consensus", "reader1", "reader2", "reader3", "reader4"}
     assert (volumes["volume_grid_mm3"] == volumes["volume_native_mm3"]).all()
 
@@ -181,7 +183,7 @@ def exchanged_masks(shard):
     ],
 )
 def test_each_damage_fails_its_own_check(tmp_path, damage, checks):
-    files = make_inputs(tmp_path)
+    files = make_inputs(tmp_path, ENOUGH_TO_ALIGN if "alignment" in checks else (4, 1))
     with h5py.File(files["shards"][0], "a") as shard:
         damage(shard)
     failed_checks = failed(run_check_samples(files))

@@ -445,21 +445,6 @@ def test_when_nnunet_fails_nothing_is_written(tmp_path, fake_nnunet):
     assert not (tmp_path / "record.json").exists()
 
 
-@pytest.mark.slow
-@pytest.mark.usefixtures("nnunet")
-def test_nnunet_itself_trains_and_predicts(tmp_path):
-    cohort = make_cohort(tmp_path)
-    train_nnunet(**arguments_of(cohort, NNUNET_PYTHON))
-    with open_predictions(tmp_path / "p.h5") as file:
-        probability = file["probability"][:]
-    assert 0 < probability.max() <= 1
-    record = json.loads((tmp_path / "record.json").read_text())
-    assert record["num_parameters"] > 1e5
-    assert min(record["patch_vox"]) > 1
-    assert record["batch_size"] == 3
-    assert record["spacing_mm"] == [1.0, 1.0, 1.0]
-
-
 def killed_once(command, log: Path, is_moment) -> str:
     """Start a job, kill it as soon as `is_moment()` is true, and return its output."""
     with log.open("w") as stream:
@@ -474,7 +459,7 @@ def killed_once(command, log: Path, is_moment) -> str:
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("nnunet")
-def test_nnunet_itself_resumes_where_it_was_killed(tmp_path):
+def test_nnunet_itself_trains_resumes_and_predicts(tmp_path):
     """It is killed after its first checkpoint, and again while predicting. The third job ends."""
     command = command_of(arguments_of(make_cohort(tmp_path), NNUNET_PYTHON, epochs=3))
     log = tmp_path / "log.txt"
@@ -494,6 +479,11 @@ def test_nnunet_itself_resumes_where_it_was_killed(tmp_path):
     assert "Epoch" not in third.stdout + third.stderr
     with open_predictions(tmp_path / "p.h5") as file:
         assert 0 < file["probability"][:].max() <= 1
+    record = json.loads((tmp_path / "record.json").read_text())
+    assert record["num_parameters"] > 1e5
+    assert min(record["patch_vox"]) > 1
+    assert record["batch_size"] == 3
+    assert record["spacing_mm"] == [1.0, 1.0, 1.0]
 
 
 def in_its_python(code: str, *argv):

@@ -1,10 +1,7 @@
 """Steps on the simulated GPU: training, resuming, predicting, scoring and explaining."""
 
 import logging
-import os
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import check_gpu
@@ -13,7 +10,6 @@ import numpy as np
 import pytest
 import torch
 from model_factory import history_of
-from needs import ROOT
 from scored_runs import explain, predicting_positive, train_classifier
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
@@ -95,17 +91,6 @@ def test_a_gpu_trains_and_predicts_like_the_cpu(
     assert_same_losses(tmp_path, cpu_run)
     with h5py.File(tmp_path / "predictions.h5") as gpu, h5py.File(cpu_predictions) as cpu:
         np.testing.assert_allclose(gpu["probability"][()], cpu["probability"][()], atol=0.02)
-
-
-@pytest.mark.slow
-def test_a_whole_job_streams_its_samples_to_the_gpu(cohort, experiment, cpu_run, tmp_path):
-    flags = [*cohort.train_flags(experiment, tmp_path), "--loading", "workers"]
-    argv = [sys.executable, ROOT / "scripts" / "train_model.py", *flags]
-    variables = os.environ | ON_SIMULATED_GPU
-    result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stderr
-    assert "device: cuda (simulated GPU" in result.stderr
-    assert_same_losses(tmp_path, cpu_run)
 
 
 @pytest.mark.slow

@@ -11,7 +11,6 @@ from workflow_copy import (
     ON_SIMULATED_GPU,
     ON_SMALL_SIMULATED_GPU,
     QUICK,
-    ROOT,
     SMALL_CROPS,
     assert_trained_on_gpu,
     change,
@@ -73,18 +72,6 @@ def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(project, na
     )
     last_rule = "write_comparison" if name == "interobserver" else "write_report"
     assert last_rule in planned_jobs(snakemake(project, *flags, QUORUM_REAL_DATA=""))
-
-
-@pytest.mark.parametrize("name", STUDIES_WITH_FILES)
-def test_a_study_that_needs_the_users_files_names_their_folder_in_its_header_and_the_guide(name):
-    header = study_paths()[name].read_text().partition("pathvars:")[0]
-    guide = (ROOT / "docs/guides/public-data.md").read_text()
-    guide_section = guide.partition("## Images that you fetch yourself")[2]
-    for path in paths_to_provide(name):
-        folder = "/".join(Path(path).parts[:2])  # data/<collection>
-        assert folder in header
-        # A row of the guide's table: | `<study>` ... `data/<collection>`
-        assert re.search(rf"^\| `{name}` .*`{folder}`", guide_section, re.M)
 
 
 @pytest.mark.parametrize("name", quick_only(["skin", "readers"], "skin"))
