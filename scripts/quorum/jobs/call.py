@@ -186,7 +186,8 @@ def failure_message(exit_status: int, output: str) -> str:
     if own_errors := [line for line in lines if line.startswith("error: ")]:
         return own_errors[-1]
     if exit_status == _EXIT_WRONG_FLAG and lines:
-        return f"error: {_wrong_flag_error(lines[-1])}"
+        complaint = lines[-1].rpartition("error: ")[2]
+        return f"error: {_wrong_flag_error(complaint)}"
     return output.rstrip()
 
 
