@@ -48,7 +48,7 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
 
 @pytest.mark.slow
 def test_the_local_detector_finds_a_ball_between_two_slabs_as_in_one_pass(tmp_path, monkeypatch):
-    geometry = Geometry.regular((finder.SLAB_VOX + 38, 42, 46), (1, 1, 1), (-30, 10, 200))
+    geometry = Geometry.regular((2 * finder.SLAB_VOX - 2, 42, 46), (1, 1, 1), (-30, 10, 200))
     center_vox = (finder.SLAB_VOX - 1, 20, 25)
     distances_mm = np.linalg.norm(np.stack(np.indices(geometry.shape), -1) - center_vox, axis=-1)
     image_hu = np.interp(distances_mm, [3, 5], [40, -850]).astype(np.int16)

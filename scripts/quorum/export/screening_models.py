@@ -15,6 +15,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.export.onnx import trace_onnx
+from quorum.export.sliced_detector import declare_equal_shapes, slice_detectors
 from quorum.images.intensities import FULL_SCALE, SCALING_PERCENTILES
 from quorum.prediction.new_images.ensembles import needs_crf
 from quorum.samples.grid import SPACING_TOLERANCE
@@ -61,6 +62,7 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
     traced_image, other_image = example_images(model)
     with torch.no_grad():
         expected = graph(other_image)[0].numpy()
+    slice_detectors(graph)
     metadata = model_metadata(model)
 
     path = folder / f"{kind.role}.onnx"
@@ -70,6 +72,7 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
         except RuntimeError as error:
             raise _refusal(model, str(error).partition("\n")[0]) from error
         proto = onnx.load_from_string(traced)
+        declare_equal_shapes(proto.graph)
         onnx.helper.set_model_props(proto, {METADATA_KEY: metadata.model_dump_json()})
         temporary.write_bytes(proto.SerializeToString())
 

@@ -1,7 +1,7 @@
 """Dilate and erode the mask of a whole scan.
 
-The results are those of SciPy's `binary_dilation` and `binary_erosion`, which a test checks. On
-millions of voxels, those take ten times as long.
+The results are those of SciPy's `binary_dilation`, `binary_erosion` and `maximum_filter`, which a
+test checks. On millions of voxels, those take up to ten times as long.
 """
 
 import math
@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from quorum.core.arrays import BoolArray
+from quorum.core.arrays import BoolArray, FloatArray
 
 
 def dilate(mask: BoolArray, steps: int) -> BoolArray:
@@ -29,6 +29,18 @@ def dilate(mask: BoolArray, steps: int) -> BoolArray:
 def erode(mask: BoolArray, steps: int) -> BoolArray:
     """Return a mask without its outer layers. The array's own border doesn't erode it."""
     return ~dilate(~mask, steps)
+
+
+def maximum_in_cube(values: FloatArray, radius: int) -> FloatArray:
+    """Return for each voxel the highest value that is at most `radius` away along each axis."""
+    for axis in range(values.ndim):
+        planes = np.moveaxis(values, axis, 0)
+        values = values.copy()
+        highest = np.moveaxis(values, axis, 0)
+        for step in range(1, radius + 1):
+            np.maximum(highest[step:], planes[:-step], out=highest[step:])
+            np.maximum(highest[:-step], planes[step:], out=highest[:-step])
+    return values
 
 
 def dilate_by_ball(mask: BoolArray, radius_mm: float, spacing_mm: Sequence[float]) -> BoolArray:

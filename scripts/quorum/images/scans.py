@@ -367,11 +367,12 @@ def read_cube(scan: Scan, cube: Geometry) -> ResampledImage:
 
 def read_grid(scan: Scan, grid: Geometry) -> ResampledImage:
     """Return a CT on a large, canonical grid, read in slabs of slices."""
-    slabs = [read_cube(scan, grid.part(box)) for box in _slabs(grid.shape, _SLAB_VOX)]
-    return ResampledImage(
-        image=np.concatenate([slab.image for slab in slabs]),
-        coverage=np.concatenate([slab.coverage for slab in slabs]),
-    )
+    image = np.empty(grid.shape, np.int16)
+    coverage = np.empty(grid.shape, np.uint8)
+    for box in _slabs(grid.shape, _SLAB_VOX):
+        slices = slice(*box[0])
+        image[slices], coverage[slices] = read_cube(scan, grid.part(box))
+    return ResampledImage(image, coverage)
 
 
 def _by_series(table: pd.DataFrame | None) -> dict[str, pd.DataFrame]:

@@ -53,10 +53,7 @@ class LocalDetector(nn.Module):
         """
         odds = self._cell_logits(image).float().clamp(-_MAX_LOGIT, _MAX_LOGIT).exp()
         # Twice the mean of three neighbours along each axis: a triangular kernel of five cells.
-        for padding in [(1, 0, 0), (0, 1, 0), (0, 0, 1)] * 2:
-            kernel = [2 * side + 1 for side in padding]
-            odds = functional.avg_pool3d(odds, kernel, stride=1, padding=padding)
-        return odds.log()
+        return _local_mean(_local_mean(odds)).log()
 
     def _cell_logits(self, image: Tensor) -> Tensor:
         features = self.stem(with_logarithm(image))
@@ -97,6 +94,15 @@ def with_logarithm(image: Tensor) -> Tensor:
     """Return images (batch, channel, z, y, x) from -1 to 1, with as many channels of logarithms."""
     image = image.clamp(-1, 1)
     return torch.cat([image, torch.log(image + _LOG_OFFSET)], dim=1)
+
+
+def _local_mean(maps: Tensor) -> Tensor:
+    """Return `avg_pool3d(maps, 3, stride=1, padding=1)`, which is slow in ONNX Runtime."""
+    sums = functional.pad(maps, [1] * 6)
+    sums = sums[..., :-2, :, :] + sums[..., 1:-1, :, :] + sums[..., 2:, :, :]
+    sums = sums[..., :-2, :] + sums[..., 1:-1, :] + sums[..., 2:, :]
+    sums = sums[..., :-2] + sums[..., 1:-1] + sums[..., 2:]
+    return sums / 27
 
 
 def _peak_loss(logits: Tensor, distances_vox: Tensor, radius_vox: float) -> Tensor:

@@ -5,6 +5,7 @@ Example:
     candidates = find_nodules(load_models().detection, scan)
 """
 
+import math
 from typing import NamedTuple
 
 import numpy as np
@@ -18,8 +19,8 @@ from quorum.screening.models.metadata import DetectionMetadata
 from quorum.screening.models.network import Network
 from quorum.screening.points import Point
 
-SLAB_VOX = 336
-"""Longer lungs are searched in slabs of this many slices, to save memory."""
+SLAB_VOX = 176
+"""Longer lungs are searched in slabs of at most this many slices, to save memory."""
 
 
 class Candidate(NamedTuple):
@@ -97,7 +98,7 @@ def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArr
     metadata = detector.metadata
     stride = metadata.output_stride
     context_vox = metadata.context_vox or 0
-    slab_vox = SLAB_VOX if context_vox else len(image_hu)
+    slab_vox = _slab_depth(len(image_hu), metadata.shape_divisor) if context_vox else len(image_hu)
     slabs = []
     for start in range(0, len(image_hu), slab_vox):
         first = max(start - context_vox, 0)
@@ -107,3 +108,9 @@ def _heat_map(detector: Network[DetectionMetadata], image_hu: Array) -> FloatArr
         slabs.append(heat[0, num_skipped : num_skipped + slab_vox // stride])
     depth, height, width = (side // stride for side in image_hu.shape)
     return np.concatenate(slabs)[:depth, :height, :width]
+
+
+def _slab_depth(depth: int, divisor: int) -> int:
+    """Return the multiple of `divisor` that splits an image into the fewest, about equal slabs."""
+    num_slabs = math.ceil(depth / SLAB_VOX)
+    return divisor * math.ceil(depth / num_slabs / divisor)

@@ -3,11 +3,10 @@
 from typing import NamedTuple
 
 import numpy as np
-from scipy import ndimage
 from scipy.special import logit
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
-from quorum.images.morphology import dilate
+from quorum.images.morphology import dilate, maximum_in_cube
 
 MAX_CANDIDATES = 100
 """Only this many candidates of a scan count, the most probable ones."""
@@ -44,7 +43,7 @@ def find_peaks(heat: FloatArray, lungs: BoolArray, limit: int = MAX_CANDIDATES) 
 
 def _local_maxima(heat: FloatArray, region: BoolArray, limit: int) -> IntArray:
     """Return the voxels of the highest peaks in a region, the highest first: (n, 3)."""
-    highest = ndimage.maximum_filter(heat, PEAK_WINDOW_VOX)
+    highest = maximum_in_cube(heat, radius=PEAK_WINDOW_VOX // 2)
     is_peak = (heat == highest) & region & (heat > 0)
     order = np.argsort(-heat[is_peak], kind="stable")
     # Twice as many as needed, because repeated ones are removed below.

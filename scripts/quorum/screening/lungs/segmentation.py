@@ -215,7 +215,7 @@ def _connected_to_sides(mask: Mask) -> Mask:
     is_connected[labels[:, [0, -1], :]] = True
     is_connected[labels[:, :, [0, -1]]] = True
     is_connected[0] = False
-    return np.asarray(is_connected.take(labels), bool)
+    return np.asarray(is_connected[labels], bool)
 
 
 def _within_body(soft_tissue: Mask) -> Mask:

@@ -76,7 +76,8 @@ class Network(Generic[_Metadata]):
             (outputs,) = self._session.run(None, {"image": batch}, options)
             if not np.isfinite(outputs).all():
                 raise ValueError("its output isn't finite")
-        output: FloatArray = outputs[0]
+        # A view would keep a whole block of ONNX Runtime's memory in use.
+        output: FloatArray = outputs[0].copy()
         return output
 
     def predict(self, image: Array) -> FloatArray:
@@ -111,6 +112,8 @@ def _open_session(path: Path, threads: int, *, allow_gpu: bool) -> onnxruntime.I
     options.intra_op_num_threads = threads
     # A second run would otherwise get a new block for all that the first one has used.
     options.enable_mem_pattern = False
+    # Otherwise, a large array is held until another one of the same shape is needed.
+    options.enable_mem_reuse = False
     options.log_severity_level = _LOG_ONLY_FATAL_ERRORS
     # Most of a reading happens between the networks, where spinning threads would waste the cores.
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")
