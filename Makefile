@@ -26,7 +26,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-data test-full coverage check-gpu rehearsal lint lint-js viewer docs clean help test-env env-export system-packages
+.PHONY: env env-nnunet env-radiomics run read page doctor plan status test test-integration test-data test-full coverage check-gpu rehearsal lint lint-js viewer docs pictures clean help test-env env-export system-packages
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -46,7 +46,7 @@ test: test-env  ## run the quick tests, with a whole tiny study
 test-integration: test-env system-packages  ## run the tests with servers, browsers, real data and more workflows
 	$(PYTEST) -m "integration and not slow" $(WORKERS) $(ARGS)
 
-test-data: env  ## download public files for the tests on real data (1.2 GB)
+test-data: env  ## download public files for the tests on real data (1.5 GB)
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 test-full: test-env env-nnunet env-radiomics $(EXTENSION_ENVS) system-packages  ## run all tests
@@ -97,6 +97,9 @@ docs: test-env  ## write the reference pages, and build the site in build/site
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py
 	$(BIN)/python -m mkdocs build
 	@echo 'site: build/site/index.html'
+
+pictures: test-env test-data  ## redraw docs/images from real runs, with Chromium; ARGS="--only reading page" for some
+	PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python workflow/tools/draw_pictures.py --data "$(QUORUM_REAL_DATA)" $(ARGS)
 
 clean:  ## remove checkpoints, partial downloads, temporary files
 	@[ ! -x $(BIN)/python ] || $(QUORUM) clean $(ARGS)

@@ -69,7 +69,7 @@ def download_test_data(
     index: Path | None = None,
     endpoint: str | None = None,
 ) -> None:
-    """Download and verify the tests' public data: 1.2 GB. What is there already is kept.
+    """Download and verify the tests' public data: 1.5 GB. What is there already is kept.
 
     Args:
         out_folder: The folder for QUORUM_REAL_DATA.

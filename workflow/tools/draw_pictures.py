@@ -1,7 +1,4 @@
-"""Draw the pictures in docs/images from real runs. Screenshots need Chromium.
-
-python workflow/tools/draw_pictures.py --data data/tests
-"""
+"""Draw the pictures in docs/images from real runs: `make pictures`. Screenshots need Chromium."""
 
 import io
 import shlex
@@ -23,6 +20,7 @@ from quorum.agreement.consensus import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
+from quorum.core.files import remove
 from quorum.core.paths import PROJECT
 from quorum.datasets.lidc.ratings import NUM_READERS
 from quorum.export.results_folder import ResultsFolder
@@ -52,19 +50,29 @@ _SCAN = "data/lidc-dicom/LIDC-IDRI-0001"
 _NODULES = "results/studies/nodules"
 _RETINAS = "results/studies/chase-db1"
 _ULTRASOUNDS = "results/studies/busi"
+# The folders in `inputs`: for each, a folder of the test data and which of its files are copied.
+_INPUTS = {
+    "chase-db1": ("chase-db1", "Image_0*"),
+    "new_eyes": ("chase-db1", "Image_10?.jpg"),
+    "cohort/LIDC-IDRI-0005": ("scans/LIDC-IDRI-0005", "*.dcm"),
+    "cohort/LIDC-IDRI-0007": ("scans/LIDC-IDRI-0007", "*.dcm"),
+    "cohort/LIDC-IDRI-0028": ("scans/LIDC-IDRI-0028", "*.dcm"),
+    "earlier": ("scans/Lung_Dx-A0001_2", "*.dcm"),
+    "later": ("scans/Lung_Dx-A0001", "*.dcm"),
+}
 # By the folder that it writes, each command of `quorum`. No data here may be under CC BY-NC.
 _RUNS = {
     _NODULES: "train --study nodules",
-    _RETINAS: "train --data data/chase-db1",
+    _RETINAS: "train --data inputs/chase-db1",
     _ULTRASOUNDS: "train --data data/busi",
     "results/write_report": "train",
     "results/reproduce_papers": "train reproduce_papers",
-    "results/cohort": "cohort data/cohort",
+    "results/cohort": "cohort inputs/cohort",
     "agreement": "compare data/chase-db1 --out-folder agreement",
     "inspection": "inspect data/busi --out-folder inspection",
-    "predictions": f"predict data/new_images --models {_RETINAS} --out-folder predictions",
+    "predictions": f"predict inputs/new_eyes --models {_RETINAS} --out-folder predictions",
     "reading": f"read {_SCAN} --out-folder reading",
-    "follow_up": "read data/later --previous data/earlier --out-folder follow_up",
+    "follow_up": "read inputs/later --previous inputs/earlier --out-folder follow_up",
     "page": "page --out-folder page",
 }
 
@@ -106,8 +114,7 @@ def draw_pictures(
     """Run the commands of the guides, and draw their results.
 
     Args:
-        data: The folder of `make test-data`, with these folders added: `new_images`, two retinas;
-            `cohort`, a few scans of LIDC-IDRI; `earlier` and `later`, two CTs of one patient.
+        data: The folder of `make test-data`.
         only: The names of the pictures to draw; by default all. `report` includes the nodules.
         runs: Where the commands run. Results that are there already are reused.
         out_folder: Where to put the pictures.
@@ -115,13 +122,9 @@ def draw_pictures(
     for name in only:
         check_name(name, _SCREENSHOTS, "picture", "correct --only")
     shots = {name: _SCREENSHOTS[name] for name in only or _SCREENSHOTS}
-    runs.mkdir(parents=True, exist_ok=True)
-    (runs / "data").unlink(missing_ok=True)
-    (runs / "data").symlink_to(data.resolve())
+    prepare_inputs(data, runs)
     for shot in shots.values():
-        if not (runs / shot.run / shot.page).exists():
-            command = [sys.executable, "-m", "quorum", *shlex.split(_RUNS[shot.run])]
-            subprocess.run(command, cwd=runs, check=True)
+        _run_if_missing(shot, runs)
 
     if "report" in shots:
         held_out = _read_held_out(ResultsFolder(runs / _NODULES))
@@ -134,6 +137,35 @@ def draw_pictures(
             with browser.new_page(viewport={"width": _WIDTH_PX, "height": shot.height_px}) as tab:
                 picture = _take_screenshot(tab, shot, runs.resolve())
             picture.save(out_folder / f"{name}.webp", quality=_WEBP_QUALITY)
+
+
+def prepare_inputs(data: Path, runs: Path) -> None:
+    """Link the test data as `<runs>/data`, and copy the parts in `_INPUTS` to `<runs>/inputs`.
+
+    Raises:
+        InputError: If some of these files are missing.
+    """
+    for name, (source, pattern) in _INPUTS.items():
+        files = sorted((data / source).glob(pattern))
+        if not files:
+            what = f"{data / source} has no {pattern}"
+            raise InputError(what, "the public test data", "run make test-data")
+        folder = runs / "inputs" / name
+        remove(folder)
+        folder.mkdir(parents=True)
+        for file in files:
+            shutil.copy2(file, folder)
+    (runs / "data").unlink(missing_ok=True)
+    (runs / "data").symlink_to(data.resolve())
+
+
+def _run_if_missing(shot: _Screenshot, runs: Path) -> None:
+    if (runs / shot.run / shot.page).exists():
+        return
+    if shot.run == "predictions":
+        _run_if_missing(_SCREENSHOTS["own_report"], runs)  # it trains the models
+    command = [sys.executable, "-m", "quorum", *shlex.split(_RUNS[shot.run])]
+    subprocess.run(command, cwd=runs, check=True)
 
 
 @dataclass(frozen=True)
